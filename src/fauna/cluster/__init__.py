@@ -1,22 +1,25 @@
-"""A replica group of MariaDB servers that outlives its machines.
+"""A replica group of MariaDB servers with automatic failover.
 
-For      what the group agrees on, and the agent that keeps one server of it: its start, its only door, who leads.
-Not for  statements and sessions: those are the query nodes'.  Consensus is the coordinator's, storage and replication
-         MariaDB's.
+This package holds the group's shared state and the agent that runs one server: startup, proxy and leader election.
+Statements and sessions belong to the query nodes, consensus to the coordinator, and storage and replication to MariaDB.
 
-    topology.py   what stands in the coordinator: the group, its members, and how they are named there
-    decide.py     what an agent does next, as a pure function of what it sees: begin here
-    agent.py      the loop round it; mandate.py: the lease of who may lead, and until when it counts
-    server.py     one MariaDB server: its process, settings, SQL, relay logs and copies are in modules of these names
-    door.py       the only way to it, for query nodes and other agents; gate.py: until when it is open
-    answers.py    what an agent does for others; peers.py: how they ask
-    node.py       all of it put together, as `faunadb node` runs it; belonging.py: whose directory that is
-    changing.py   what a person changes; status.py: how the nodes are, for whoever keeps them
+    topology.py         the group and its members, as stored in the coordinator
+    failover/decide.py  the agent's next action, as a pure function of its view (start reading here)
+    failover/           leader election, heartbeats, fencing and GTID positions
+    agent.py            the control loop around `decide`
+    mariadb/            one MariaDB server: process, settings, SQL, relay logs and cloning
+    proxy/              the only route to the server, for query nodes and other agents
+    peer_handlers.py    requests served for other agents; peer_client.py sends them
+    data_node.py        a whole data node, as `faunadb node` runs it; identity.py ties its directory to a cluster
+    admin.py            operator commands; status.py reports on the nodes; upgrading.py restarts them in turn
+    tls.py              mutual TLS between nodes; certificates.py generates the certificates
+    prerequisites.py    checks of the installed MariaDB
+    local/              a whole cluster on one machine
 
 Invariants
-    - A commit is acknowledged when a second voter has it.  Who leads has everything that was ever acknowledged.
-    - A server that may not lead any more is read-only or dead before another can.  Nothing but SIGKILL ends a primary
-      whose commits may be waiting.
-    - Every change of the group is a compare-and-set, and an epoch is never used twice: GTIDs begin anew with each.
-    - What a server has received is applied before any of its replication threads starts.
+    - A commit is acknowledged once a second voter has it. The primary has every commit that was ever acknowledged.
+    - A former primary is read-only or dead before another server becomes primary. A primary whose commits may be waiting is
+      stopped only with SIGKILL.
+    - Every change to the group is a compare-and-set. An epoch is never reused, and each has its own range of GTIDs.
+    - A server applies the changes that it has received before any of its replication threads starts.
 """

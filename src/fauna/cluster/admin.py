@@ -1,6 +1,6 @@
-"""What a person changes in a replica group: who leads, who belongs to it, and whether it helps itself.
+"""Operator commands on a replica group: switchover, removing a member and resuming automatic failover.
 
-Each is one compare-and-set of the group; the agents see it and do what follows.
+Each command is one compare-and-set of the group. The agents see the change and act on it.
 """
 
 from __future__ import annotations
@@ -18,12 +18,12 @@ from fauna.cluster.topology import GROUP, Group, State, node_lease
 from fauna.coordinator.protocol import Coordinator
 from fauna.errors import FaunaError
 
-_NONE_YET: Final = "the cluster has no group yet: its first data node makes one"
+_NONE_YET: Final = "the cluster has no replica group yet: start its first data node"
 _ACKNOWLEDGED_S_MAX: Final = 15.0
 
 
 def group_of(coordinator: Coordinator) -> Group:
-    """FaunaError when there is none yet."""
+    """Return the replica group; raise FaunaError if it does not exist yet."""
     stored = coordinator.read(GROUP)
     if stored is None:
         raise FaunaError(_NONE_YET)
@@ -31,7 +31,7 @@ def group_of(coordinator: Coordinator) -> Group:
 
 
 def change_group(coordinator: Coordinator, change: Callable[[Group], Group]) -> Group:
-    """Replace the group by what `change` makes of it, again when somebody else was quicker."""
+    """Replace the group with `change(group)`, retrying after a concurrent update."""
     while True:
         stored = coordinator.read(GROUP)
         if stored is None:
@@ -42,7 +42,7 @@ def change_group(coordinator: Coordinator, change: Callable[[Group], Group]) -> 
 
 
 def wait_for_change(coordinator: Coordinator, name: str, is_so: Callable[[], bool], timeout_s: float) -> bool:
-    """Look again each time that the coordinator tells of a change of `name`.  False when it takes too long."""
+    """Wait until `is_so()` is true, checking it at each change of `name`. Return False on timeout."""
     ends_s = time.monotonic() + timeout_s
     changed = threading.Event()
     end_watch = coordinator.watch(name, changed.set)
@@ -57,13 +57,13 @@ def wait_for_change(coordinator: Coordinator, name: str, is_so: Callable[[], boo
 
 
 def switch_over(coordinator: Coordinator, name: str, timeout_s: float) -> None:
-    """Have the voter of that name lead.  What was refused or not done in time leaves the one that leads now."""
+    """Make the named voter the primary. After a refusal or a timeout, the current primary stays."""
 
     def want(group: Group) -> Group:
         if name not in group.voters:
-            raise FaunaError(f"'{name}' cannot lead; these can: {', '.join(sorted(group.voters))}")
+            raise FaunaError(f"'{name}' cannot become primary; the voting nodes are: {', '.join(sorted(group.voters))}")
         if group.state is not State.OPEN:
-            raise FaunaError("nobody leads now, so nobody can hand over; see faunadb cluster status")
+            raise FaunaError("a switchover needs a primary, and there is none now; see faunadb cluster status")
         return replace(group, candidate=name)
 
     def is_primary() -> bool:
@@ -75,30 +75,32 @@ def switch_over(coordinator: Coordinator, name: str, timeout_s: float) -> None:
     change_group(coordinator, want)
     if not wait_for_change(coordinator, GROUP, is_primary, timeout_s):
         change_group(coordinator, lambda group: replace(group, candidate=None))
-        raise FaunaError(f"'{name}' has not taken over in {timeout_s:.0f} s; '{group_of(coordinator).primary}' goes on")
+        raise FaunaError(
+            f"'{name}' did not become primary within {timeout_s:.0f} s; '{group_of(coordinator).primary}' remains primary"
+        )
 
 
 def must_be_removable(group: Group, name: str) -> None:
-    """FaunaError for who leads, and for the last but one who may."""
+    """Raise FaunaError unless the node is a member other than the primary, and two voters would remain."""
     if name not in group.members:
-        raise FaunaError(f"'{name}' is no member; these are: {', '.join(sorted(group.members))}")
+        raise FaunaError(f"'{name}' is not a member; the members are: {', '.join(sorted(group.members))}")
     if name == group.primary:
-        raise FaunaError(f"'{name}' leads: let another node do that first (faunadb cluster switchover)")
+        raise FaunaError(f"'{name}' is the primary: switch to another node first (faunadb cluster switchover)")
     if name in group.voters and len(group.voters) <= 2:
-        raise FaunaError(f"without '{name}' nobody could acknowledge a commit: add a node first (faunadb cluster add-node)")
+        raise FaunaError(f"without '{name}' no replica could acknowledge a commit: add a node first (faunadb cluster add-node)")
 
 
 def take_out(coordinator: Coordinator, name: str, certificates: Path) -> None:
-    """Make a node that has ended no member any more.
+    """Remove a stopped node from the group.
 
-    What only it had acknowledged would be lost with the primary.  So it stays a member until one that remains has acknowledged a
-    commit of now, and so has everything before it, too.
+    Commits that only this node acknowledged would be lost if the primary failed. The node therefore stays a member until a
+    remaining voter has acknowledged a new commit, and so has all earlier ones.
     """
     group = group_of(coordinator)
     must_be_removable(group, name)
     remaining = sorted(group.voters - {name, group.primary})
     if group.leader is None:
-        raise FaunaError("nobody leads now; a node can be taken out when somebody does")
+        raise FaunaError("a node cannot be removed while there is no primary; see faunadb cluster status")
     if remaining:
         peers = Peers(name, client_context(certificates))
         try:
@@ -109,22 +111,22 @@ def take_out(coordinator: Coordinator, name: str, certificates: Path) -> None:
     def without(now: Group) -> Group:
         must_be_removable(now, name)
         if (now.primary, now.epoch) != (group.primary, group.epoch):
-            raise FaunaError("another node has begun to lead meanwhile: try again")
+            raise FaunaError("the primary changed during the removal: try again")
         return now.without_member(name)
 
     change_group(coordinator, without)
 
 
 def take_out_ended(coordinator: Coordinator, name: str, certificates: Path) -> None:
-    """The same for a node on another machine: whoever keeps that has ended its agent, or it will never live again."""
+    """Remove a node on another machine, whose agent the operator has stopped or which is permanently dead."""
     must_be_removable(group_of(coordinator), name)
     if coordinator.lease(node_lease(name)) is not None:
-        raise FaunaError(f"'{name}' lives: end its agent first (systemctl stop, or SIGTERM), and wait a few seconds")
+        raise FaunaError(f"'{name}' is still running: stop its agent first (systemctl stop, or SIGTERM), and wait a few seconds")
     take_out(coordinator, name, certificates)
 
 
 def allow_failovers(coordinator: Coordinator) -> bool:
-    """Let nodes take over by themselves again.  False when they do."""
+    """Resume automatic failover. Return False if it was not paused."""
     if not group_of(coordinator).paused:
         return False
     change_group(coordinator, lambda group: replace(group, paused=False, failovers=()))

@@ -1,4 +1,4 @@
-"""The agent of one data node: looks, has `decide` say what to do, does it, and looks again."""
+"""The agent of a data node: a control loop that observes, calls `decide` and performs the chosen action."""
 
 from __future__ import annotations
 
@@ -66,12 +66,12 @@ class Agent:
             server, fence_state, self.promises, lambda: self.leader_lease.epoch > 0, self._is_complete, self.stop
         )
         self._stopping = False
-        self._failed: tuple[Action | None, str] = None, ""  # the last step, and why
+        self._failed: tuple[Action | None, str] = None, ""  # the last action and its error
 
-    # ── the loop ──
+    # ── control loop ──
 
     def run(self) -> None:
-        """Until `stop`; the thread that calls this is the one that the server lives and dies with."""
+        """Run until `stop` is called. The server process ends when the calling thread does."""
         self._heartbeat.begin()
         try:
             while not self._stopping:
@@ -88,7 +88,7 @@ class Agent:
         self._wake.set()
 
     def _pause(self, wait_s: float) -> None:
-        """Until something has changed, at most so long."""
+        """Wait for a change, for at most `wait_s` seconds."""
         self._wake.wait(wait_s)
         self._wake.clear()
 
@@ -102,7 +102,7 @@ class Agent:
         self._peers.close()
 
     def _do(self, action: Action) -> None:
-        """What fails again and again for the same reason is told once."""
+        """Perform an action. Repeated failures with the same cause are logged once."""
         known, self._failed = self._failed, (action, "")
         if known[0] != action or not known[1]:
             log.info("%s: %s %s", self.node.name, action.do.name.lower(), action.of)
@@ -117,12 +117,12 @@ class Agent:
             self._pause(_IDLE_S)
 
     def _fail(self) -> None:
-        """A step that fails ends the attempt.  Who has led last has the most to offer, and keeps trying."""
+        """Abandon the takeover after a failed step. The last primary has the most data, so it keeps trying."""
         self._observer.fenced = 0, {}
         if self._observer.group is not None and self._observer.group.primary != self.node.name:
             self._resign()
 
-    # ── what it sees ──
+    # ── observation ──
 
     def look(self) -> View:
         server = self._observer.look()
@@ -132,7 +132,7 @@ class Agent:
     def _update_fence(self, group: Group | None, epoch: int, follows: str | None) -> None:
         fence_state = self.fence_state
         is_primary = bool(epoch) and group is not None and group.primary == self.node.name and group.state is State.OPEN
-        is_primary = is_primary and self.server.writable  # not while it takes over again
+        is_primary = is_primary and self.server.writable  # false while it takes over again
         reads = not epoch and group is not None and follows is not None and follows == group.primary and group.state is State.OPEN
         if group is None or not (is_primary or reads):
             fence_state.shut()
@@ -140,7 +140,7 @@ class Agent:
             until_s = self.leader_lease.until_s if is_primary else boottime_s() + LEASE_S
             fence_state.open_for(group.epoch, group.catalog, is_primary=is_primary, until_s=until_s)
 
-    # ── steps: one for each `Do` ──
+    # ── actions: one for each `Do` ──
 
     def _bootstrap(self, _: str) -> None:
         me = self.node.name
@@ -149,7 +149,7 @@ class Agent:
                 self.server.process.install()
             self.server.start(is_primary=True)
         position = position_of(*self.server.sql.positions())
-        while first_of(self.leader_lease.epoch) <= position:  # a coordinator that has lost its data counts from 1 again
+        while first_of(self.leader_lease.epoch) <= position:  # after losing its data, a coordinator counts epochs from 1
             self.leader_lease.give_up()
             if not self.leader_lease.take():
                 return
@@ -161,7 +161,10 @@ class Agent:
     def _clone(self, primary: str) -> None:
         assert self._observer.group is not None
         if self.node.name not in self._observer.group.members and (self.server.process.place.directory / RESTORED).exists():
-            raise FaunaError("this node was restored from a backup, and another one has made the group: it has to be the first")
+            raise FaunaError(
+                "this node was restored from a backup, but another node has already bootstrapped the group: start the "
+                "restored node first"
+            )
         source = self._observer.group.members[primary]
         with self.server.hands, self._peers.asked(source.address, {"copy": True}, _COPY_IDLE_S_MAX) as (_, line):
             replace_with(self.server.process, pieces(line))
@@ -205,7 +208,7 @@ class Agent:
             self._pause(_BUSY_S)
 
     def _resign(self, _: str = "") -> None:
-        """Others may take over at once: what could be written here cannot be any more."""
+        """Stop accepting writes and release the lease, so that another node can take over at once."""
         self.shut()
         if self.leader_lease.epoch:
             group = self._observer.group
@@ -220,10 +223,10 @@ class Agent:
         epoch, me, group = self.leader_lease.epoch, self.node.name, self._observer.group
 
         def enough(names: Iterable[str]) -> bool:
-            """Whoever stands still must not keep the others waiting."""
+            """Return whether enough voters have replied; a frozen node must not delay the takeover."""
             return is_complete(group, dict.fromkeys([*names, me], 0))
 
-        own = self._peers.start(self.handlers.fence)  # all at once: each may wait for a server that does not answer
+        own = self._peers.start(self.handlers.fence)  # in parallel: each may wait for an unresponsive server
         answers = self._peers.ask_all(self._observer.others(), {"ask": "fence", "epoch": epoch}, _FENCED_S_MAX, enough)
         fenced = {name: int(answer["position"]) for name, answer in answers.items() if isinstance(answer, dict)}
         self._observer.fenced = epoch, {**fenced, me: own.result()}
@@ -239,7 +242,7 @@ class Agent:
         self._follow(other)
         if not self.server.sql.wait_for(self._observer.fenced[1][other], _FENCED_S_MAX):
             self.server.failed = True
-            raise FaunaError(f"this server cannot catch up with '{other}', which has a later history: it will be copied anew")
+            raise FaunaError(f"this server cannot catch up with '{other}', which has a later history: it will be cloned again")
         self.server.sql.stop_receiving()
 
     def _attach(self, _: str) -> None:
@@ -286,7 +289,7 @@ class Agent:
     def _open(self, _: str) -> None:
         assert self._observer.group is not None
         group = replace(self._observer.group, epoch=self.leader_lease.epoch, state=State.OPEN, candidate=None, alone=False)
-        # The door first: who reads that it is open comes at once.
+        # Open the proxy first: query nodes connect as soon as they read that the group is open.
         self.fence_state.open_for(group.epoch, group.catalog, is_primary=True, until_s=self.leader_lease.until_s)
         self._observer.publish(group)
 
@@ -295,7 +298,7 @@ class Agent:
         self._observer.publish(replace(self._observer.group, alone=not self._observer.group.alone))
 
     def _switchover(self, to: str) -> None:
-        """To who lives and is not behind.  What has begun is answered first, for some time; nothing new begins."""
+        """Hand over to a replica that is alive and not lagging. Running commands get time to finish; new ones are refused."""
         assert self._observer.group is not None
         behind_ms = self._peers.ask(self._observer.group.members[to].address, {"status": True}, _STATUS_S_MAX)["lag_ms"]
         if behind_ms is None or behind_ms > _BEHIND_MS_MAX:
@@ -306,11 +309,11 @@ class Agent:
         until_s = boottime_s() + _DRAINED_S_MAX
         while not self.is_quiet() and boottime_s() < until_s:
             time.sleep(_BUSY_S / 10)
-        time.sleep(_BUSY_S)  # the end of an answer follows its beginning
+        time.sleep(_BUSY_S)  # let results that have started to arrive finish
         self.dismiss_sessions()
         self._resign()
 
-    # ── the coordinator and the others ──
+    # ── coordinator and peers ──
 
     def _is_complete(self) -> bool:
         epoch = self.leader_lease.epoch

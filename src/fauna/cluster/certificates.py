@@ -1,7 +1,7 @@
-"""The certificates of a cluster's nodes, and the authority of its own that signs them.
+"""TLS certificates for the nodes of a cluster, and the cluster's own certificate authority (CA).
 
-AUTHORITY/ca.pem, ca-key.pem         the key stays here: who has it can let anybody in
-NODE/ca.pem, cert.pem, key.pem       what one node needs, and nothing more
+AUTHORITY/ca.pem, ca-key.pem         the CA; its key stays here, because it can admit any node
+NODE/ca.pem, cert.pem, key.pem       the only files that a node needs
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ _VALID_DAYS: Final = 3650
 
 
 def make_authority(directory: Path, cluster: str = "") -> None:
-    """Make a cluster's authority, unless it is there.  cluster: what all its certificates name; one is made up."""
+    """Create a cluster's CA unless it exists. `cluster` is the name in all its certificates; by default one is generated."""
     if (directory / CA).exists() and (directory / _CA_KEY).exists():
         return
     directory.mkdir(0o700, parents=True, exist_ok=True)
@@ -49,7 +49,7 @@ def make_authority(directory: Path, cluster: str = "") -> None:
 
 
 def make_certificate(authority: Path, directory: Path, node: str, hosts: Sequence[str]) -> None:
-    """Make what the node of that name shows to others, unless it is there.  hosts: names and addresses by which they reach it."""
+    """Create a node's certificate and key unless they exist. `hosts` are the node's host names and addresses."""
     if all((directory / name).exists() for name in (CA, CERTIFICATE, KEY)):
         return
     issuer, issuer_key = _authority(authority)
@@ -71,7 +71,7 @@ def make_certificate(authority: Path, directory: Path, node: str, hosts: Sequenc
 
 
 def node_in(certificates: Path) -> str:
-    """Whose certificate is there."""
+    """Return the node name in the directory's certificate."""
     try:
         certificate = x509.load_pem_x509_certificate((certificates / CERTIFICATE).read_bytes())
         return str(certificate.subject.get_attributes_for_oid(NameOID.COMMON_NAME)[0].value)
@@ -84,9 +84,9 @@ def _authority(directory: Path) -> tuple[x509.Certificate, ec.EllipticCurvePriva
         certificate = x509.load_pem_x509_certificate((directory / CA).read_bytes())
         key = serialization.load_pem_private_key((directory / _CA_KEY).read_bytes(), None)
     except (OSError, ValueError, TypeError) as problem:
-        raise StartError(f"the cluster's authority in {directory} cannot be used: {problem}") from None
+        raise StartError(f"the cluster's certificate authority in {directory} cannot be used: {problem}") from None
     if not isinstance(key, ec.EllipticCurvePrivateKey):
-        raise StartError(f"{directory / _CA_KEY} is not the key that was made there")
+        raise StartError(f"{directory / _CA_KEY} is not the key that was generated for this certificate authority")
     return certificate, key
 
 

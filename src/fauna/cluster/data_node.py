@@ -1,4 +1,4 @@
-"""A data node: its agent, its server and its door, put together and run."""
+"""A running data node: the agent, its MariaDB server and its proxy."""
 
 from __future__ import annotations
 
@@ -32,9 +32,11 @@ _THREADS: Final = 32
 
 @dataclass(frozen=True, slots=True)
 class NodeOptions:
-    """host  by which the others reach this machine
-    port  of the door; the server has the next one
-    bootstraps  the group is made anew of this node's data: the coordinator has lost it
+    """The options of `faunadb node`.
+
+    host        the address at which other nodes reach this machine
+    port        the proxy's port; the MariaDB server uses the next one
+    bootstraps  recreate the group from this node's data, because the coordinator has lost it
     """
 
     name: str
@@ -52,7 +54,7 @@ class DataNode:
     def __init__(self, options: NodeOptions, coordinator: Coordinator) -> None:
         node_identity = NodeIdentity(options.data, options.name, bootstraps=options.bootstraps)
         if (options.data / FILE_NAME).exists():
-            must_be_safe(options.data / FILE_NAME)  # before anything is copied
+            must_be_safe(options.data / FILE_NAME)  # check before cloning starts
         fence_state = FenceState()
         place = Place(
             options.data.absolute(),
@@ -79,7 +81,7 @@ class DataNode:
         self._loop = uvloop.new_event_loop()
 
     def run(self) -> None:
-        """Until the agent is stopped.  The server ends with the thread that calls this."""
+        """Run until the agent is stopped. The server process ends when the calling thread does."""
         self._loop.run_until_complete(self._proxy.open(self._options.host, self._options.port, self._tls))
         serving = threading.Thread(target=self._loop.run_forever, name="proxy", daemon=True)
         serving.start()
@@ -100,5 +102,5 @@ class DataNode:
 
 
 def _server_id(name: str) -> int:
-    """MariaDB wants numbers that differ within the group."""
+    """Derive MariaDB's server_id, which must be unique in the group, from the node name."""
     return int.from_bytes(hashlib.blake2s(name.encode(), digest_size=4).digest(), "big") % (2**32 - 2) + 1

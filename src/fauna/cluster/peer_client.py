@@ -1,4 +1,4 @@
-"""What an agent asks another: one line of JSON each way, at the other's door."""
+"""The client for requests between agents: one line of JSON each way, through the peer's proxy."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ _LATE_S_MAX: Final = 0.3
 
 
 class Unreachable(FaunaError):
-    """It did not answer; whether it has done what was asked nobody knows."""
+    """A peer's failure to reply. The request may or may not have been carried out."""
 
 
 class Peers:
@@ -32,7 +32,7 @@ class Peers:
 
     @contextlib.contextmanager
     def asked(self, address: str, question: Reply, answer_s_max: float) -> Iterator[tuple[Reply, IO[bytes]]]:
-        """The answer, and what follows it on the line.  SqlError when it refuses."""
+        """Yield the reply and the rest of the stream; raise SqlError if the peer refuses."""
         try:
             with socket.create_connection(host_and_port(address), _CONNECT_S_MAX) as plain:
                 plain.settimeout(answer_s_max)
@@ -40,7 +40,7 @@ class Peers:
                     line.sendall(json.dumps({"node": self._me, **question}).encode() + b"\n")
                     answer = json.loads(answers.readline() or b"null")
                     if not isinstance(answer, dict):
-                        raise Unreachable(f"{address} has closed its door without an answer")
+                        raise Unreachable(f"{address} closed the connection without a reply")
                     if "error" in answer:
                         raise SqlError(*answer["error"])
                     yield answer, answers
@@ -58,8 +58,10 @@ class Peers:
         answer_s_max: float,
         enough: Callable[[Iterable[str]], bool] = lambda _: False,
     ) -> dict[str, Reply | FaunaError]:
-        """All at once: each one's answer by its name, or why there is none.  enough: whether those who matter have answered;
-        the others get a moment more."""
+        """Send a request to all peers in parallel, and return each one's reply or error by name.
+
+        Once `enough` returns True for the names that have replied, the others get only a short grace period.
+        """
 
         def one(address: str) -> Reply | FaunaError:
             try:
@@ -79,11 +81,11 @@ class Peers:
         return found | {name: Unreachable("it has not answered yet") for name in left.values()}
 
     def tell(self, address: str, question: Reply, answer_s_max: float) -> None:
-        """Ask without waiting for the answer."""
+        """Send a request without waiting for the reply."""
         self._threads.submit(self.ask, address, question, answer_s_max)
 
     def start(self, do: Callable[[], int]) -> Future[int]:
-        """Something of our own beside what the others are asked."""
+        """Run a local task in parallel with the requests to peers."""
         return self._threads.submit(do)
 
     def close(self) -> None:

@@ -1,4 +1,4 @@
-"""What an agent answers others at its door: who leads asks these to fence, follow and confirm; new members ask for a copy."""
+"""Handlers for requests from other agents: fence, follow and confirm from a primary, and clone from a new member."""
 
 from __future__ import annotations
 
@@ -25,18 +25,19 @@ _ACKNOWLEDGED_S_MAX: Final = 10.0
 
 
 class Refused(FaunaError):
-    """Not now, or not for you."""
+    """A request that is refused at this time or from this peer."""
 
 
 def replica_user(name: str) -> str:
-    """The account by which a node's server follows the primary: one for each, so that one can be shut out."""
+    """Return a node's replication account. Each node has its own, so that it can be locked out separately."""
     return f"replica_{name}"[:80]
 
 
 class Promises:
-    """Whom this agent has let lead: while one stands it neither stands itself nor helps another to take over.
+    """The promises made to a primary. While one is valid, this agent neither requests the lease nor helps another node take
+    over.
 
-    seen  the highest epoch that anybody has shown it; who shows a lower one has been replaced
+    seen  the highest epoch that any peer has presented; a peer with a lower one has been replaced
     """
 
     def __init__(self) -> None:
@@ -53,13 +54,13 @@ class Promises:
             self.seen, self.node, self.until_s = epoch, node, boottime_s() + LEASE_S
 
     def may_acquire_lease(self) -> bool:
-        """From here on nobody is confirmed, until `stood`."""
+        """Return whether no promise is valid. If so, refuse confirmations until `stood` is called."""
         with self._lock:
             self.standing = boottime_s() >= self.until_s
             return self.standing
 
     def stood(self, epoch: int) -> None:
-        """epoch  of the lease that I have got; 0 for none"""
+        """Record the epoch of the lease that this node acquired, or 0 if it got none."""
         with self._lock:
             self.seen = max(self.seen, epoch)
             self.standing = epoch > 0
@@ -70,13 +71,15 @@ class Promises:
                 raise Refused(f"epoch {epoch} of '{node}' is over: this node has seen {self.seen}")
             if node != self.node and boottime_s() < self.until_s:
                 raise Refused(f"this node has confirmed '{self.node}' as primary for {self.until_s - boottime_s():.1f} s more")
-            self.seen, self.node = epoch, node  # what I had confirmed to this very node holds
+            self.seen, self.node = epoch, node  # an earlier confirmation of the same node stays valid
 
 
 class PeerHandlers:
-    """is_primary     whether this node has the lease: it then obeys nobody
-    complete  whether its server has besides everything that was ever acknowledged
-    leave     ends the agent in good order
+    """The dispatcher for requests from other agents.
+
+    is_primary  returns whether this node holds the lease, in which case it refuses other nodes' commands
+    complete    returns whether its server also has every acknowledged commit
+    leave       shuts the agent down cleanly
     """
 
     def __init__(
@@ -108,7 +111,7 @@ class PeerHandlers:
         }.get(question["ask"])
         if answer is None:
             raise Refused(
-                f"'{question['ask']}' is nothing that this agent knows: its FaunaDB is older or newer than that of '{node}'"
+                f"this agent does not know the request '{question['ask']}': its FaunaDB is older or newer than that of '{node}'"
             )
         return answer(node, question)
 
@@ -138,21 +141,21 @@ class PeerHandlers:
 
     def _confirm(self, node: str, question: Reply) -> Reply:
         if self._is_primary():
-            raise Refused("this node leads")
+            raise Refused("this node is the primary")
         self._promises.confirm(node, int(question["epoch"]))
         return {}
 
     def _fence(self, node: str, question: Reply) -> Reply:
-        """From here on this server acknowledges nobody and is written by nobody; says how far it is."""
+        """Stop this server from acknowledging commits and accepting writes, and return its position."""
         if self._is_primary():
-            raise Refused("this node leads")
+            raise Refused("this node is the primary")
         self._promises.obey(node, int(question["epoch"]))
         return {"position": self.fence()}
 
     def fence(self) -> int:
         with _Hands(self._server) as server:
             if not server.process.running:
-                raise Refused("there is no server here that could say how far it is")
+                raise Refused("this node's server is not running, so it cannot report its position")
             self._fence_state.shut()
             server.shut()
             return server.sql.stop_receiving()
@@ -164,17 +167,17 @@ class PeerHandlers:
         return {}
 
     def _restart(self, node: str, question: Reply) -> Reply:
-        """Whoever keeps the agent starts it again, as it is installed now."""
+        """Exit, so that the service manager restarts the agent with the installed version."""
         if self._is_primary():
-            raise Refused("this node leads: let another one do that first (faunadb cluster switchover)")
-        log.info("'%s' wants this node to start anew", node)
+            raise Refused("this node is the primary: switch to another node first (faunadb cluster switchover)")
+        log.info("restarting at the request of '%s'", node)
         self._leave()
         return {}
 
     def _remove(self, node: str, question: Reply) -> Reply:
-        """A member acknowledges nothing any more, and somebody who remains has everything that it had acknowledged."""
+        """Lock a member out of replication, and ensure that a remaining replica has every commit that it acknowledged."""
         if not self._fence_state.open or not self._fence_state.is_primary:
-            raise Refused("this node does not lead the group")
+            raise Refused("this node is not the primary")
         user, sql = replica_user(str(question["member"])), self._server.sql
         sql.run(f"DROP USER IF EXISTS '{user}'@'%'")
         for row in sql.run("SHOW PROCESSLIST"):
@@ -184,15 +187,15 @@ class PeerHandlers:
         return {}
 
     def copy(self, question: Reply) -> Iterator[bytes]:
-        """The server's files: for a backup, or for a new member, with an account in them by which that one can follow."""
+        """Stream the server's files for a backup, or for a new member together with its replication account."""
         if "backup" in question:
             return send(self._server, str(question["backup"]), str(question["has"]))
         if not self._complete():
-            raise Refused("this node does not lead the group")
+            raise Refused("this node is not the primary")
         return take(self._server.process, lambda: self.admit(str(question["node"])))
 
     def admit(self, node: str) -> None:
-        """An account for its server, unless there is one: only who may write makes one."""
+        """Create a node's replication account unless it exists. Only a writable server creates one."""
         user = replica_user(node)
         if self._server.sql.run(f"SELECT 1 AS known FROM mysql.user WHERE User = '{user}'"):
             return
@@ -204,7 +207,7 @@ class PeerHandlers:
 
 
 class _Hands:
-    """The server, unless its agent is busy with it for long."""
+    """A context manager that locks the server, or refuses the request if the agent holds the lock for too long."""
 
     def __init__(self, server: Server) -> None:
         self._server = server

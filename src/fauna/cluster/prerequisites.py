@@ -19,7 +19,7 @@ _ANSWER_S_MAX: Final = 10
 
 
 def obstacles(directory: Path) -> dict[str, Obstacle]:
-    """Return them by the name of the check; none if MariaDB is not installed.  `directory` is the path that MariaDB sees."""
+    """Return the obstacles by check name; none if MariaDB is not installed. `directory` is the path that MariaDB sees."""
     try:
         program = Path(must_find("mariadbd")).resolve()
     except StartError:

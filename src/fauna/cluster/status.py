@@ -1,4 +1,4 @@
-"""How each node of a cluster is, wherever it runs: the coordinator knows who there is, and data nodes are asked themselves."""
+"""The status of a cluster's nodes on any machines. The coordinator lists them, and data nodes are asked directly."""
 
 from __future__ import annotations
 
@@ -27,15 +27,18 @@ _THREADS: Final = 16
 
 @dataclass(frozen=True, slots=True)
 class NodeStatus:
-    """kind   `data`, `query` or `coordinator`
-    role   `primary` or `replica` of a data node that answers
-    pid    of a data node: its MariaDB server's; None when it does not run, or nobody here knows
-    state  `up`, `down`, or `silent`: it runs and does not answer
-    clock_ms  how far a data node's clock is before ours; 0 when it differs by no more than the answer took
-    versions  of a data node that answers: FaunaDB's and MariaDB's
-    free_bytes  on the disk of a data node that answers
-    host   where it is
-    problem  why it does not answer"""
+    """The status of one node.
+
+    kind        `data`, `query` or `coordinator`
+    role        `primary` or `replica`, for a responding data node
+    pid         for a data node, that of its MariaDB server; None if not running or unknown
+    state       `up`, `down`, or `silent` (running but not responding)
+    clock_ms    how far a data node's clock is ahead of the local one; 0 if within the round-trip time
+    versions    the FaunaDB and MariaDB versions of a responding data node
+    free_bytes  the free disk space of a responding data node
+    host        the node's host
+    problem     the reason why it does not respond
+    """
 
     name: str
     kind: str
@@ -54,7 +57,7 @@ class NodeStatus:
 
 
 def asked(name: str, address: str, peers: Peers) -> NodeStatus:
-    """What a data node's agent says; `silent` when it says nothing."""
+    """Ask a data node's agent for its status, which is `silent` if there is no reply."""
     host, port = host_and_port(address)
     asked_us = time.time_ns() // 1000
     answer: dict[str, Any] = {}
@@ -80,7 +83,7 @@ def _ahead_ms(theirs_us: int | None, asked_us: int) -> int:
 
 
 def statuses(address: CoordinatorAddress, certificates: Path) -> list[NodeStatus]:
-    """Of all who have ever belonged to it, data nodes first, then query nodes and the coordinator's."""
+    """Return the status of all nodes ever registered: data nodes, then query nodes and the coordinator's members."""
     with contextlib.closing(address.open()) as coordinator, ThreadPoolExecutor(_THREADS) as threads:
         peers = Peers("status", client_context(certificates))
         try:
@@ -124,10 +127,10 @@ def _plain(name: str, kind: str, address: str, state: str) -> NodeStatus:
 
 @dataclass(frozen=True, slots=True)
 class ClusterTarget:
-    """A cluster as somebody reaches it who keeps it.
+    """A cluster as an operator's command reaches it.
 
-    certificates  of one who belongs to it
-    statuses      how its nodes are now
+    certificates  the certificate directory of one of its nodes
+    statuses      returns the current status of its nodes
     """
 
     coordinator: CoordinatorAddress

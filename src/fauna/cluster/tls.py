@@ -1,7 +1,7 @@
-"""TLS between the nodes of a cluster: each shows a certificate of the cluster's own CA, and takes no other.
+"""Mutual TLS between cluster nodes: each presents a certificate from the cluster's CA and accepts no other.
 
-A node's directory of certificates has `ca.pem`, and its own `cert.pem` and `key.pem`.  Names are not compared: whoever has a
-certificate of this CA is one of the cluster, and an address may be any.
+A node's certificate directory has `ca.pem` and the node's `cert.pem` and `key.pem`. Host names are not checked: any holder of
+a certificate from this CA belongs to the cluster, at any address.
 """
 
 from __future__ import annotations
@@ -18,21 +18,21 @@ KEY: Final = "key.pem"
 
 
 def shown(problem: Exception) -> str:
-    """Why there is no connection.  Of a certificate's own errors it says what to do about them."""
+    """Describe a connection failure, with advice for certificate errors."""
     if isinstance(problem, ssl.SSLCertVerificationError):
-        return "it has a certificate of another cluster than ours: see --certificates"
+        return "it has a certificate of another cluster: check --certificates"
     if isinstance(problem, ssl.SSLError) and "ALERT" in str(problem.reason):
-        return "it does not take our certificate, which another cluster has made, or which has expired: see --certificates"
+        return "it rejected our certificate, which is from another cluster or has expired: check --certificates"
     return str(problem)
 
 
 def server_context(certificates: Path) -> ssl.SSLContext:
-    """For who listens."""
+    """Return the TLS context for accepting connections."""
     return _context(certificates, ssl.PROTOCOL_TLS_SERVER)
 
 
 def client_context(certificates: Path) -> ssl.SSLContext:
-    """For who connects."""
+    """Return the TLS context for outgoing connections."""
     return _context(certificates, ssl.PROTOCOL_TLS_CLIENT)
 
 

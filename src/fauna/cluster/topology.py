@@ -1,6 +1,6 @@
-"""What the coordinator has of a replica group, as values.
+"""The topology of a replica group, as stored in the coordinator.
 
-The group is one value that every change replaces by compare-and-set, so all that read it see one moment of it.
+The group is a single value that each change replaces by compare-and-set, so every reader sees a consistent state.
 """
 
 from __future__ import annotations
@@ -14,34 +14,36 @@ from typing import Any, Final
 from fauna.errors import FaunaError
 
 FORMAT: Final = 1
-# The group's value, and the lease of who leads it; the holder of the lease is a member's name.
+# The key of the group's value and of its leader lease. The lease's holder is a member's name.
 GROUP: Final = "group/0"
 
 
 def node_lease(name: str) -> str:
-    """Held while that data node's agent lives."""
+    """Return the name of the lease that a data node's agent holds while it is alive."""
     return f"node/{name}"
 
 
 def query_lease(name: str) -> str:
-    """Held while that query node lives; the value of the same name is its address."""
+    """Return the name of the lease that a query node holds while it is alive. The value of that name is its address."""
     return f"query/{name}"
 
 
 def host_and_port(address: str) -> tuple[str, int]:
-    """Of `host:port`, where IPv6 has brackets."""
+    """Split `host:port`. An IPv6 address is in brackets."""
     host, _, port = address.rpartition(":")
     return host.strip("[]"), int(port)
 
 
 class UnreadableTopology(FaunaError):
-    """The coordinator has something else there than a group that this release knows."""
+    """A value in the coordinator that this release cannot read as a group."""
 
 
 class State(Enum):
-    """deciding  the primary has everything and may be asked by other shards, not by clients
-    open      clients read and write
-    closed    nobody leads
+    """The state of a replica group.
+
+    deciding  the primary has every commit and serves other shards, but not clients
+    open      clients can read and write
+    closed    there is no primary
     """
 
     DECIDING = "deciding"
@@ -51,11 +53,11 @@ class State(Enum):
 
 @dataclass(frozen=True, slots=True)
 class Member:
-    """One data node.
+    """A data node in a replica group.
 
-    address         host:port where its agent lets query nodes in
-    replication  host:port of its server, for replicas
-    reader       follows and answers reads, and neither acknowledges nor leads
+    address      host:port of its proxy, for query nodes
+    replication  host:port of its MariaDB server, for replicas
+    reader       a non-voting replica: it serves reads, but neither acknowledges commits nor becomes primary
     """
 
     address: str
@@ -65,14 +67,16 @@ class Member:
 
 @dataclass(frozen=True, slots=True)
 class Group:
-    """cluster     the cluster's id: a server of another one is refused
-    epoch       of the lease under which `primary` leads, or led last
-    primary     who has led last, also while the group is closed; None before the first
-    catalog     the number of the definitions that statements must be planned by
-    candidate      the member that a person wants to lead: a planned switchover that has not happened yet
-    failovers   when servers were replaced without a person's doing, UTC seconds, of the last hour
-    alone       no replica acknowledges the primary's commits: a write would wait for one, and is refused
-    paused      too many of them: no other than the last primary leads until a person has said `faunadb cluster resume`
+    """A replica group.
+
+    cluster    the cluster's id; a server from another cluster is refused
+    epoch      the epoch of the current or last primary's lease
+    primary    the current or last primary, even while the group is closed; None before the first
+    catalog    the catalog version with which statements must be planned
+    candidate  the target of a pending switchover
+    failovers  the times of the automatic failovers in the last hour, in UTC seconds
+    alone      no replica acknowledges the primary's commits, so writes are refused instead of waiting
+    paused     after too many failovers, only the last primary may be elected until `faunadb cluster resume`
     """
 
     cluster: str
@@ -88,12 +92,12 @@ class Group:
 
     @property
     def voters(self) -> frozenset[str]:
-        """Who acknowledges commits and may lead."""
+        """Return the members that acknowledge commits and can become primary."""
         return frozenset(name for name, member in self.members.items() if not member.reader)
 
     @property
     def leader(self) -> Member | None:
-        """Where to write, if anywhere."""
+        """Return the member that accepts writes, if any."""
         return self.members.get(self.primary) if self.primary is not None and self.state is State.OPEN else None
 
     def with_member(self, name: str, member: Member) -> Group:
@@ -117,13 +121,14 @@ class Group:
         try:
             return cls._of(json.loads(text))
         except (ValueError, TypeError, KeyError, AttributeError) as problem:
-            raise UnreadableTopology(f"what the coordinator has under '{GROUP}' is no group: {problem!r}") from None
+            raise UnreadableTopology(f"the value of '{GROUP}' in the coordinator is not a replica group: {problem!r}") from None
 
     @classmethod
     def _of(cls, content: dict[str, Any]) -> Group:
         if content["format"] != FORMAT:
             raise UnreadableTopology(
-                f"the group has format {content['format']}, this FaunaDB knows {FORMAT}: upgrade this node as the others were"
+                f"the group has format {content['format']}, but this FaunaDB supports {FORMAT}: upgrade this node "
+                "to match the others"
             )
         return cls(
             cluster=str(content["cluster"]),

@@ -1,4 +1,4 @@
-"""Data nodes started anew one after the other, so that each runs the programs that are installed now, while clients go on."""
+"""Rolling upgrade: data nodes restart one at a time with the installed programs while clients keep working."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from fauna.cluster.tls import client_context
 from fauna.coordinator.protocol import Coordinator
 from fauna.errors import FaunaError
 
-_BACK_S_MAX: Final = 900.0  # MariaDB may have to recover, and to change its own tables
+_BACK_S_MAX: Final = 900.0  # MariaDB may have to recover and to upgrade its system tables
 _STEADY_S: Final = 1.0
 _LOOK_S: Final = 0.25
 _SWITCHOVER_S_MAX: Final = 60.0
@@ -24,21 +24,23 @@ Tell = Callable[[str], None]
 
 
 def upgrade(cluster: ClusterTarget, names: Sequence[str], tell: Tell) -> None:
-    """Who leads is the last, and hands over first.  names: of some; none for all.
+    """Restart the named nodes, or all if `names` is empty. The primary goes last, after a switchover.
 
-    It ends at the first node that does not come back: the others go on as they were.
+    The upgrade stops at the first node that does not come back, and leaves the others as they are.
     """
     with closing(cluster.coordinator.open()) as coordinator:
         group = group_of(coordinator)
         unknown = sorted(set(names) - group.members.keys())
         if unknown:
-            raise FaunaError(f"'{unknown[0]}' is no member; these are: {', '.join(sorted(group.members))}")
+            raise FaunaError(f"'{unknown[0]}' is not a member; the members are: {', '.join(sorted(group.members))}")
         for name in sorted(names or group.members, key=lambda name: (name == group.primary, name in group.voters, name)):
             before = _must_be_well(cluster)
             if before[name].role == "primary":
                 others = [each for each in before.values() if each.name != name and each.name in group.voters]
                 if not others:
-                    raise FaunaError(f"'{name}' leads, and nobody else could: add a node first (faunadb cluster add-node)")
+                    raise FaunaError(
+                        f"'{name}' is the primary, and no other node can take over: add a node first (faunadb cluster add-node)"
+                    )
                 target = min(others, key=lambda each: (each.lag_ms, each.name)).name
                 switch_over(coordinator, target, _SWITCHOVER_S_MAX)
                 tell(f"{target} leads")
@@ -46,7 +48,7 @@ def upgrade(cluster: ClusterTarget, names: Sequence[str], tell: Tell) -> None:
 
 
 def _restart(cluster: ClusterTarget, coordinator: Coordinator, name: str) -> str:
-    """Its versions, once it follows again."""
+    """Restart a node, wait until it replicates again, and return its versions."""
     former = _must_be_well(cluster)[name].pid
     peers = Peers("upgrade", client_context(cluster.certificates))
     try:
@@ -70,7 +72,7 @@ def _restart(cluster: ClusterTarget, coordinator: Coordinator, name: str) -> str
 
 
 def _must_be_well(cluster: ClusterTarget) -> dict[str, NodeStatus]:
-    """With one node less there must still be one that acknowledges.  Patient: somebody may have taken over just now."""
+    """Wait until all data nodes are healthy, so that a replica remains during a restart. A failover may be in progress."""
     ends_s = time.monotonic() + _SWITCHOVER_S_MAX
     while True:
         nodes = {node.name: node for node in cluster.statuses() if node.kind == "data"}
@@ -78,7 +80,7 @@ def _must_be_well(cluster: ClusterTarget) -> dict[str, NodeStatus]:
         if not problems and any(node.role == "primary" for node in nodes.values()):
             return nodes
         if time.monotonic() > ends_s:
-            raise FaunaError(f"{', '.join(problems) or 'nobody is_primary'}: see to that first (faunadb cluster check)")
+            raise FaunaError(f"{', '.join(problems) or 'there is no primary'}: fix that first (faunadb cluster check)")
         time.sleep(_LOOK_S)
 
 
@@ -86,5 +88,5 @@ def _problem(node: NodeStatus) -> str:
     if node.state != "up":
         return f"is {node.state}"
     if node.role == "replica" and node.lag_ms != 0:
-        return "does not follow" if node.lag_ms is None else f"is {node.lag_ms} ms behind"
+        return "is not replicating" if node.lag_ms is None else f"is {node.lag_ms} ms behind"
     return ""

@@ -1,16 +1,13 @@
-"""What an agent does next: `decide(view, now_s)`, a pure function of what it sees.
+"""The failover state machine: `decide(view, now_s)` is a pure function that returns an agent's next action.
 
-Nothing is kept between two calls but what the view says, so an agent that begins anew goes on where things stand.  The
-simulator of the tests runs this very function.
+All state is in the view, so a restarted agent continues where it left off. The simulator in the tests runs this function.
 
-A server that leads has everything that was ever acknowledged, because of three facts:
-  - A commit is acknowledged when one voter besides the primary has it.
-  - Who takes over has first made voters acknowledge nobody (`Fence`): the last primary and one more, or all voters but that
-    one.
-    Among these the furthest has everything, and the new primary catches up with it.
-  - Its first own commit (`Begin`) is acknowledged by a voter before the coordinator names it primary.  Until then the old one
-    must not
-    come back as a replica, for which it would cut off the end of its log.
+The primary has every commit that was ever acknowledged, for three reasons:
+  - A commit is acknowledged once one voter besides the primary has it.
+  - A node that takes over first stops voters from acknowledging (`Do.FENCE`): either the last primary and one more, or all
+    voters except the last primary. The most advanced of these has every commit, and the new primary catches up with it.
+  - A voter acknowledges the new primary's first commit (`Do.BEGIN`) before the coordinator names it primary. Until then the
+    old primary must not restart as a replica, which would truncate its log.
 """
 
 from __future__ import annotations
@@ -23,26 +20,26 @@ from typing import Final
 from fauna.cluster.failover.gtid import first_of
 from fauna.cluster.topology import Group, State
 
-# How long the others have for a takeover before the last primary is started again to lead.
+# The time that other nodes have to take over before the last primary is restarted as primary.
 PATIENCE_S: Final = 4.0
-# After so long without a replica that listens clients are told.  Later another node leads, if all others live: they may
-# reach each other.
+# After ALONE_S without an acknowledging replica, clients are told. After CUT_OFF_S another node takes over if all the others
+# are alive, since they may be able to reach each other.
 ALONE_S: Final = 0.5
-CUT_OFF_S: Final = 6.0  # by then the leases of agents that do not live have run out
+CUT_OFF_S: Final = 6.0  # by then the heartbeats of dead agents have expired
 
 
 @dataclass(frozen=True, slots=True)
 class Server:
-    """What its agent sees of a server.
+    """The state of a MariaDB server, as its agent observes it.
 
-    installed  it has files of this cluster
-    running    it answers
-    able       it can commit, as far as one can tell: False for a full disk, too
+    installed  it has this cluster's data files
+    running    it responds
+    able       it appears able to commit; False if the disk is full
     writable   read_only is off
-    position   how far its history goes (`positions`)
-    follows    whose changes it receives and applies
-    failed     it cannot follow that one with the history that it has: a new copy helps, or to follow somebody else
-    listeners  replicas that would acknowledge its commits
+    position   its position in the history (see `gtid`)
+    follows    the member that it replicates from
+    failed     its history prevents replicating from that member; it needs a new clone or another source
+    listeners  the number of replicas that would acknowledge its commits
     """
 
     installed: bool = True
@@ -57,20 +54,20 @@ class Server:
 
 @dataclass(frozen=True, slots=True)
 class View:
-    """What an agent knows.
+    """The input of `decide`: everything that an agent knows.
 
-    group      as the coordinator had it last; None: there has never been one
-    holder     of the lease of who may lead, as the coordinator had it last
-    lease      the epoch of my own, while it holds; 0: I may not lead
-    fenced     how far those are who acknowledge nobody under my lease, me included
-    attached   the epoch in which I have told the others to follow me
-    began      the epoch whose first commit of mine a replica has acknowledged
-    rests_until_s  I do not stand before: I have just failed, or confirmed a primary, or begun to run
-    down_since_s   when my server ended while I ran
-    free_since_s   since when nobody has held the lease
-    alone_since_s  since when no replica has listened to my server; infinite while one does
-    others_live    the agents of all other voters do, says the coordinator
-    moved          the group has another address of mine than I have
+    group          the group as last read from the coordinator; None if there has never been one
+    holder         the holder of the leader lease, as last read from the coordinator
+    lease          the epoch of this node's valid lease; 0 if it has none
+    fenced         the positions of the voters fenced under that lease, including this node
+    attached       the epoch in which this node told the others to replicate from it
+    began          the epoch in which a replica acknowledged this node's first commit
+    rests_until_s  no lease is requested before this time, after a failure, a confirmation of a primary or a start
+    down_since_s   when the server ended while the agent was running
+    free_since_s   when the lease became free
+    alone_since_s  when the last acknowledging replica was lost; infinite while there is one
+    others_live    the coordinator reports the agents of all other voters as alive
+    moved          the group has an outdated address for this node
     """
 
     me: str
@@ -91,7 +88,7 @@ class View:
 
 
 def after_resigning(group: Group, me: str) -> Group:
-    """What the group is when I give up the lease: closed if I led it, and no longer waiting for me if I have failed."""
+    """Return the group after `me` releases the lease: closed if `me` was primary, and without `me` as candidate."""
     led = group.primary == me and group.state is not State.CLOSED
     return replace(
         group, state=State.CLOSED if led else group.state, candidate=None if group.candidate == me else group.candidate
@@ -100,26 +97,26 @@ def after_resigning(group: Group, me: str) -> Group:
 
 class Do(Enum):
     WAIT = auto()
-    BOOTSTRAP = auto()  # make the group, of me alone
-    CLONE = auto()  # copy the server of `of`, and follow it
-    REGISTER = auto()  # I have caught up: I am a member
-    MOVE = auto()  # publish where I am
-    START = auto()  # my server, as a replica
-    START_LEADING = auto()  # my server, with all that it has logged
-    FOLLOW = auto()  # the server of `of`
-    SHUT = auto()  # let nobody write here, within half a second
-    ACQUIRE_LEASE = auto()  # ask for the lease
-    RESIGN = auto()  # give it up
-    FENCE = auto()  # voters acknowledge nobody any more, and say how far they are
-    CATCH_UP = auto()  # with `of`, who is further
-    ATTACH = auto()  # the others follow me
+    BOOTSTRAP = auto()  # create the group with this node as its only member
+    CLONE = auto()  # clone the server of `of` and replicate from it
+    REGISTER = auto()  # become a member, after catching up
+    MOVE = auto()  # publish this node's new address
+    START = auto()  # start the server as a replica
+    START_LEADING = auto()  # start the server without truncating its log
+    FOLLOW = auto()  # replicate from the server of `of`
+    SHUT = auto()  # stop all writes here within half a second
+    ACQUIRE_LEASE = auto()  # request the leader lease
+    RESIGN = auto()  # release the leader lease
+    FENCE = auto()  # make voters stop acknowledging and report their positions
+    CATCH_UP = auto()  # replicate from `of`, which is ahead
+    ATTACH = auto()  # make the other nodes replicate from this one
     BEGIN = auto()  # commit the epoch's first row and have it acknowledged
-    DECIDING = auto()  # publish that I am the primary
-    ALLOW = auto()  # writes on my server
-    OPEN = auto()  # publish that clients may come
-    TELL_ALONE = auto()  # publish that no replica listens, or that one does again
-    SWITCHOVER = auto()  # end clients' work, and give the lease to who is wanted
-    LEAVE = auto()  # I am no member any more
+    DECIDING = auto()  # publish this node as the primary
+    ALLOW = auto()  # enable writes on the server
+    OPEN = auto()  # publish that clients may connect
+    TELL_ALONE = auto()  # publish whether any replica acknowledges commits
+    SWITCHOVER = auto()  # drain clients and pass the lease to the candidate
+    LEAVE = auto()  # stop, because this node is no longer a member
 
 
 @dataclass(frozen=True, slots=True)
@@ -141,7 +138,7 @@ def decide(view: View, now_s: float) -> Action:
     return _without_lease(view)
 
 
-# ── who may lead ──
+# ── with the lease ──
 
 
 def _with_lease(view: View, now_s: float) -> Action:
@@ -155,9 +152,9 @@ def _with_lease(view: View, now_s: float) -> Action:
     if not server.running and server.installed and group.primary == view.me and view.began != view.lease:
         return Action(Do.START_LEADING)
     if not server.running or not server.able:
-        return Action(Do.RESIGN)  # others are there sooner than this server would be again
+        return Action(Do.RESIGN)  # another node can take over before this server recovers
     if view.began != view.lease and server.position >= first_of(view.lease):
-        return Action(Do.RESIGN)  # nobody has acknowledged this epoch's first commit in time: the next attempt has its own
+        return Action(Do.RESIGN)  # the epoch's first commit was not acknowledged in time; retry in a new epoch
     if group.primary == view.me and group.state is State.OPEN and server.writable:
         return _leading(view, group, now_s)
     return _taking_over(view, group)
@@ -167,7 +164,7 @@ def _leading(view: View, group: Group, now_s: float) -> Action:
     if view.others_live and now_s >= view.alone_since_s + CUT_OFF_S:
         return Action(Do.RESIGN)
     if view.began != view.lease:
-        return Action(Do.BEGIN)  # the lease had run out, and I have it again: nobody has led meanwhile
+        return Action(Do.BEGIN)  # the lease expired and was reacquired, with no other primary in between
     if group.epoch != view.lease:
         return Action(Do.OPEN)
     if group.candidate is not None and group.candidate != view.me and group.candidate in group.voters:
@@ -179,15 +176,15 @@ def _leading(view: View, group: Group, now_s: float) -> Action:
 
 def _taking_over(view: View, group: Group) -> Action:
     if len(group.voters) < 2:
-        return WAIT  # nobody could acknowledge a commit: others copy my server and join
+        return WAIT  # no replica could acknowledge a commit until others clone and join
     if view.began != view.lease:
         if not is_complete(group, view.fenced):
             return Action(Do.FENCE)
         furthest = max(view.fenced, key=lambda name: (view.fenced[name], name == view.me))
         if view.fenced[furthest] > view.server.position:
-            # With another history than the furthest it is that one's turn.
+            # If the history here has diverged from that of the most advanced node, that node must take over.
             return Action(Do.RESIGN) if view.server.failed else Action(Do.CATCH_UP, furthest)
-        # Whoever has come back meanwhile is told again; who cannot follow copies my server first.
+        # Nodes that have come back are told again; a node that cannot replicate clones this server first.
         attached = view.attached == view.lease and view.server.listeners
         return Action(Do.BEGIN) if attached else Action(Do.ATTACH)
     if group.epoch != view.lease:
@@ -196,12 +193,12 @@ def _taking_over(view: View, group: Group) -> Action:
 
 
 def is_complete(group: Group, fenced: Mapping[str, int]) -> bool:
-    """Whether the furthest of these has every acknowledged commit, and one can acknowledge the next."""
+    """Return whether the most advanced fenced voter has every acknowledged commit, and another can acknowledge the next."""
     voters = group.voters & fenced.keys()
     return len(voters) >= 2 and (group.primary in voters or voters >= group.voters - {group.primary})
 
 
-# ── who may not ──
+# ── without the lease ──
 
 
 def _may_acquire_lease(view: View, now_s: float) -> bool:
@@ -213,9 +210,9 @@ def _may_acquire_lease(view: View, now_s: float) -> bool:
     if view.me not in group.voters or not server.able or not server.installed:
         return False
     if group.paused and view.me not in (group.primary, group.candidate):
-        return False  # who has led last may lead again: that replaces nobody
+        return False  # only the last primary may resume, since that is not a failover
     if group.candidate not in (None, view.me) and now_s < view.free_since_s + PATIENCE_S:
-        return False  # that one first
+        return False  # the switchover candidate goes first
     if group.primary == view.me:
         return server.running or now_s >= view.down_since_s + PATIENCE_S
     return server.running
@@ -233,10 +230,11 @@ def _without_lease(view: View) -> Action:
     if not server.installed or server.failed:
         if leader is not None:
             return Action(Do.CLONE, leader)
-        # While nobody leads it has to say how far it is: without that another may not know whether it has everything.
+        # Without a primary, the server must run to report its position, or no node may be able to tell that it has every
+        # commit.
         return Action(Do.START) if server.installed and not server.running else WAIT
     if group.primary == view.me:
-        return WAIT  # it is started to lead again, or to follow when somebody else does
+        return WAIT  # the server starts later, as primary again or as a replica of the new one
     if not server.running:
         return Action(Do.START)
     if leader == group.primary and group.state is not State.CLOSED and server.follows != leader:

@@ -1,7 +1,7 @@
-"""How far a server's history goes, as one number.
+"""Replication positions: the sequence number of a MariaDB GTID, as one integer.
 
-Each epoch begins its own transactions at a multiple of `EPOCH`, so of two servers the one with the higher number has the later
-history, and two that have gone different ways never have the same one.  It is the sequence number of MariaDB's GTIDs.
+Each epoch numbers its transactions from a multiple of `EPOCH`. The server with the higher position therefore has the later
+history, and two servers that have diverged never have the same position.
 """
 
 from __future__ import annotations
@@ -12,16 +12,16 @@ EPOCH: Final = 10**12
 
 
 def first_of(epoch: int) -> int:
-    """The number of the row by which a primary begins its epoch."""
+    """Return the position of the commit with which a primary begins its epoch."""
     return epoch * EPOCH + 1
 
 
 def position_of(*gtids: str | None) -> int:
-    """The furthest of some GTID positions, as `0-2-7000000000042`; 0 for none."""
+    """Return the highest position in GTIDs such as `0-2-7000000000042`, or 0 if there is none."""
     numbers = [int(gtid.rsplit("-", 1)[1]) for each in gtids if each for gtid in each.split(",") if gtid.startswith("0-")]
     return max(numbers, default=0)
 
 
 def furthest(*gtids: str | None) -> str:
-    """That position's text."""
+    """Return the GTID with the highest position."""
     return max((gtid or "" for gtid in gtids), key=position_of)

@@ -1,4 +1,4 @@
-"""The lease by which others see that an agent lives."""
+"""An agent's heartbeat: a lease that shows other nodes that the agent is alive."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from fauna.coordinator.protocol import Coordinator, Lease
 from fauna.errors import FaunaError
 
 log = logging.getLogger("fauna")
-_ALIVE_S: Final = 4.0  # ZooKeeper adds up to 1.5 s, and by `decide.CUT_OFF_S` who has died must be known
+_ALIVE_S: Final = 4.0  # ZooKeeper adds up to 1.5 s, and a death must be known within `decide.CUT_OFF_S`
 
 
 class Heartbeat:
@@ -32,7 +32,7 @@ class Heartbeat:
             self._coordinator.release_lease(self._lease)
 
     def lives(self, name: str) -> bool:
-        """Whether another agent does."""
+        """Return whether the named agent is alive."""
         return self._coordinator.lease(node_lease(name)) is not None
 
     def _renew(self) -> None:

@@ -1,7 +1,8 @@
-"""The lease of who may lead, and how long I may rely on it.
+"""Leader election: the primary's lease, and the time until which it can be relied on.
 
-It counts from before the renewal that was answered was sent, on a clock that goes on while the machine sleeps.  While the
-coordinator is away the other voters can confirm a primary: who has confirmed does not stand for the length of a lease.
+The lease counts from just before the last successful renewal was sent, on a clock that keeps running while the machine
+sleeps. While the coordinator is unreachable, the other voters can confirm the primary. A voter that has done so does not
+request the lease for the length of one lease.
 """
 
 from __future__ import annotations
@@ -18,15 +19,17 @@ from fauna.operating_system import boottime_s
 
 log = logging.getLogger("fauna")
 LEASE_S: Final = 5.0
-# The door shuts so much before the lease can have run out: the server has half a second to stop writing, and clocks differ.
+# The proxy closes this long before the lease can expire: the server needs half a second to stop writing, and clocks differ.
 MARGIN_S: Final = 1.0
 _RENEW_S: Final = 1.0
 
 
 class LeaderLease:
-    """extended   told until when I may lead, each time that it is later
-    confirmed  asks all other voters, under an epoch; True when each of them has confirmed me
-    ended      called once when I may not lead any more, from a thread of its own
+    """This node's leader lease, with the threads that renew and watch it.
+
+    extended   called with the new deadline each time the lease is extended
+    confirmed  asks all other voters to confirm this node in an epoch; returns True if all do
+    ended      called once, from a separate thread, when the lease expires
     """
 
     def __init__(
@@ -44,7 +47,7 @@ class LeaderLease:
         self._ended = ended
         self._lease: Lease | None = None
         self._until_s = 0.0
-        self._lock = threading.Lock()  # of the two above
+        self._lock = threading.Lock()  # guards the two fields above
         self._changed = threading.Condition(self._lock)
         self._closed = threading.Event()
         for work in (self._renewing, self._confirming, self._watching):
@@ -56,7 +59,7 @@ class LeaderLease:
 
     @property
     def epoch(self) -> int:
-        """Of the lease that I can rely on; 0 for none."""
+        """Return the epoch of the valid lease, or 0 if there is none."""
         lease = self._lease
         return lease.epoch if lease is not None and boottime_s() < self._until_s else 0
 
@@ -72,7 +75,7 @@ class LeaderLease:
         return True
 
     def give_up(self) -> None:
-        """Whoever relies on it has stopped."""
+        """Release the lease. Everything that relies on it must have stopped."""
         with self._lock:
             lease, self._lease = self._lease, None
             self._until_s = 0.0
@@ -81,7 +84,7 @@ class LeaderLease:
             try:
                 self._coordinator.release_lease(lease)
             except FaunaError as problem:
-                log.warning("the lease runs out by itself: %s", problem)
+                log.warning("cannot release the leader lease; it will expire: %s", problem)
 
     def close(self) -> None:
         self._closed.set()
@@ -98,12 +101,12 @@ class LeaderLease:
                 if self._coordinator.renew_lease(lease, LEASE_S):
                     self._extend(lease, sent_s)
                 elif self.epoch:
-                    self.take()  # it had run out while the coordinator was away, and others have confirmed me
+                    self.take()  # it expired while the coordinator was unreachable, and the voters confirmed this node
             except FaunaError as problem:
-                log.warning("the lease is not renewed: %s", problem)
+                log.warning("cannot renew the leader lease: %s", problem)
 
     def _confirming(self) -> None:
-        """Begins early enough for two attempts, and asks nobody while the coordinator answers."""
+        """Ask the voters for confirmation when renewals fail, early enough for two attempts."""
         while not self._closed.wait(_RENEW_S / 2):
             lease, sent_s = self._lease, boottime_s()
             if lease is None or self._until_s - sent_s > LEASE_S - MARGIN_S - 1.5 * _RENEW_S or sent_s >= self._until_s:
@@ -128,5 +131,5 @@ class LeaderLease:
                     self._changed.wait(left_s)
                     continue
                 self._lease = None
-            log.warning("nobody has confirmed in time that I lead: this server is shut")
+            log.warning("leader lease expired; fencing this server")
             self._ended()

@@ -1,4 +1,4 @@
-"""What an agent decides by: the group as the coordinator has it, its server as it is, and what nobody else knows of it."""
+"""The observer, which builds an agent's view from the coordinator, the server and the agent's own state."""
 
 from __future__ import annotations
 
@@ -19,9 +19,11 @@ from fauna.operating_system import boottime_s
 
 @dataclass(frozen=True, slots=True)
 class Node:
-    """name           and how the others reach it
-    failovers_max  in an hour; then nobody takes over by himself until a person has looked for the reason
-    node_identity      to a cluster, once it is a member
+    """The configuration of this data node.
+
+    name, member   its name and addresses
+    failovers_max  the failovers allowed per hour; beyond that, automatic failover pauses until an operator resumes it
+    node_identity  its tie to a cluster, once it is a member
     """
 
     name: str
@@ -31,16 +33,18 @@ class Node:
 
 
 class Observer:
-    """fenced         under which epoch of mine, and how far those are who acknowledge nobody else
-    attached       the epoch in which I have told the others to follow me
-    began          the epoch whose first commit of mine a replica has acknowledged
-    rests_until_s  I do not stand before
+    """The builder of an agent's `View`.
+
+    fenced         this node's epoch, and the positions of the voters fenced under it
+    attached       the epoch in which this node told the others to replicate from it
+    began          the epoch in which a replica acknowledged this node's first commit
+    rests_until_s  no lease is requested before this time
     """
 
     def __init__(
         self, node: Node, server: Server, watcher: TopologyWatcher, promises: Promises, lives: Callable[[str], bool]
     ) -> None:
-        """lives: whether the coordinator says so of an agent."""
+        """Set up the observer. `lives` returns whether the coordinator reports an agent as alive."""
         self.fenced: tuple[int, dict[str, int]] = (0, {})
         self.attached = 0
         self.began = 0
@@ -58,33 +62,33 @@ class Observer:
 
     @property
     def group(self) -> Group | None:
-        """As it was when the agent looked last: what it publishes replaces this one or nothing."""
+        """Return the group as last observed. `publish` replaces only this version."""
         return self._seen[0]
 
     def others(self) -> list[tuple[str, str]]:
-        """The other voters, and their doors."""
+        """Return the names and proxy addresses of the other voters."""
         group = self.group
         return [(name, group.members[name].address) for name in group.voters - {self._node.name}] if group is not None else []
 
     def placed(self, group: Group) -> Group:
-        """With the addresses that I have.  Whether I am a reader is not for a restart to change."""
+        """Return the group with this node's current addresses. A restart never changes whether the node votes."""
         known, own = group.members.get(self._node.name), self._node.member
         if known is None:
             return group
         return group.with_member(self._node.name, replace(known, address=own.address, replication=own.replication))
 
     def publish(self, group: Group) -> None:
-        """In the place of the one that was seen; an error when that has changed."""
+        """Replace the observed group; raise FaunaError if it has changed since."""
         if not self._watcher.publish(self._seen, group):
-            raise FaunaError("the group has changed meanwhile")
+            raise FaunaError("the group was changed concurrently")
         self._seen = self._watcher.seen
 
     def publish_left(self, group: Group) -> None:
-        """The same of who leaves, for whom nothing depends on it."""
+        """Publish the group while resigning, and ignore a failure."""
         self._watcher.publish(self._seen, group)
 
     def look(self) -> ServerView:
-        asked = self._watcher.holder != ""  # before what it has said
+        asked = self._watcher.holder != ""  # read before the state that the coordinator reported
         self._seen = self._watcher.seen
         group = self.group
         if group is not None:
@@ -100,7 +104,7 @@ class Observer:
         return server
 
     def view(self, server: ServerView, epoch: int) -> View:
-        """server: as it was seen just now; epoch: of my own lease."""
+        """Build the view from the server's current state and the epoch of this node's lease."""
         group = self.group
         return View(
             self._node.name, group, server, self._watcher.holder, epoch,
@@ -110,7 +114,7 @@ class Observer:
         )  # fmt: skip
 
     def _others_live(self) -> bool:
-        """Asked when it matters: while my server leads and nobody listens to it."""
+        """Return whether all other voters are alive. The coordinator is asked only while this primary has no replica."""
         if self.group is None or not self._server.writable or boottime_s() < self._alone_since_s + CUT_OFF_S:
             return False
         try:
@@ -119,6 +123,10 @@ class Observer:
             return False
 
     def _stands_from_s(self) -> float:
-        """Whom this agent has confirmed just before it ended it does not know: nobody but the last primary stands at once."""
+        """Return the earliest time at which this node may request the lease.
+
+        A restarted agent may have confirmed a primary just before it ended, so only the last primary may request the lease at
+        once.
+        """
         unknown = self.group is not None and self.group.primary != self._node.name
         return max(self.rests_until_s, self._promises.until_s, self._began_s + LEASE_S if unknown else 0.0)

@@ -1,4 +1,4 @@
-"""What the coordinator says of the group, read in a thread of its own: an agent that waits for it would not see its server."""
+"""The topology watcher, which reads the group in its own thread so that a slow coordinator does not block the agent."""
 
 from __future__ import annotations
 
@@ -19,9 +19,11 @@ Seen = tuple[Group | None, Versioned | None]
 
 
 class TopologyWatcher:
-    """seen          the group, None when there has never been one, and how it is stored
-    holder        of the lease of who may lead; "" while nobody knows
-    free_since_s  since when there has been none, as seen from here
+    """The latest state of the group and its leader lease in the coordinator.
+
+    seen          the group (None if there has never been one) and its stored version
+    holder        the holder of the leader lease; "" while unknown
+    free_since_s  when this node first saw the lease free
     """
 
     def __init__(self, coordinator: Coordinator, changed: Callable[[], None]) -> None:
@@ -30,17 +32,17 @@ class TopologyWatcher:
         self.free_since_s = float("-inf")
         self._coordinator = coordinator
         self._changed = changed
-        self._lock = threading.Lock()  # of whoever changes what is seen
+        self._lock = threading.Lock()  # guards changes to `seen`
         self._look = threading.Event()
         self._closed = False
         threading.Thread(target=self._looking, name="topology-watcher", daemon=True).start()
 
     def publish(self, before: Seen, group: Group) -> bool:
-        """Replace the group that was seen; False when it has changed meanwhile, or nobody can say."""
+        """Replace the group `before`. Return False if it has changed since, or the outcome is unknown."""
         try:
             stored = self._coordinator.compare_and_set(GROUP, before[1], group.to_json())
         except FaunaError as problem:
-            log.warning("the group's state is not published: %s", problem)
+            log.warning("cannot publish the group's state: %s", problem)
             return False
         if stored is not None:
             self._take(stored)
@@ -52,7 +54,7 @@ class TopologyWatcher:
         self._look.set()
 
     def _take(self, stored: Versioned | None) -> None:
-        """Two threads read: what is older than what stands here is nothing new."""
+        """Record a stored group unless the other thread has already recorded a newer one."""
         with self._lock:
             known = self.seen[1]
             if stored is not None and (known is None or stored.version > known.version):
@@ -73,7 +75,7 @@ class TopologyWatcher:
                 self.holder = lease.holder if lease is not None else None
             except FaunaError as problem:
                 log.warning("the coordinator does not answer: %s", problem)
-                self.holder = self.holder or ""  # nobody stands who cannot ask
+                self.holder = self.holder or ""  # do not request the lease while the coordinator is unreachable
             group = self.seen[0]
             if (group, self.holder) != told:
                 told = group, self.holder

@@ -1,14 +1,20 @@
-"""A whole cluster on one machine, for trying it: `faunadb cluster`.
+"""A whole cluster on one machine, for evaluation: `faunadb cluster`.
 
-For      starting its programs, starting again what has died, and stopping them; killing and freezing some on purpose.
-Not for  a cluster on several machines, where the system's own service manager does that; nor for deciding anything about groups.
+This package starts, restarts and stops the cluster's programs, and kills or freezes them on request. It makes no decisions
+about replica groups. On several machines, the system's service manager runs the programs instead.
 
-    programs.py            a program: its command, its directory, the port on which it answers
-    etcd_servers.py        the coordinator's programs: etcd's or ZooKeeper's
-    zookeeper_servers.py
-    ports.py               ports that nobody has
+    local_cluster.py      the cluster's description in `cluster.json`
+    programs.py           one program: its command, directory and port
+    etcd_servers.py       the coordinator's programs, for etcd
+    zookeeper_servers.py  the coordinator's programs, for ZooKeeper
+    supervisor.py         the background process that restarts programs; processes.py records their process ids
+    starting.py           starting and stopping the cluster
+    resizing.py           adding and removing data nodes
+    faults.py             fault injection
+    status.py             the status of each node
+    ports.py              free ports
 
 Invariants
-    - Everything listens on loopback, and servers run without root's rights.
-    - Only processes that it has started are ended, each by its own id.
+    - Everything listens on loopback, and servers run without root privileges.
+    - Only processes that this package started are stopped, each by its process id.
 """

@@ -8,13 +8,13 @@ from fauna.cluster.local.ports import free_ports
 from fauna.cluster.local.programs import Program
 from fauna.cluster.mariadb.run_as import must_find
 
-# etcd's own defaults are for networks: its shortest lease would be 2 s, an election 1 s.
+# etcd's defaults are meant for networks: the shortest lease would be 2 s and an election 1 s.
 _HEARTBEAT_MS: Final = 50
 _ELECTION_MS: Final = 500
 
 
 def etcd_members(count: int) -> list[Program]:
-    """On ports that are free now.  StartError when etcd is not installed."""
+    """Describe `count` etcd members on free ports; raise StartError if etcd is not installed."""
     daemon = must_find("etcd")
     ports = free_ports(2 * count)
     names = [f"coordinator{number + 1}" for number in range(count)]

@@ -1,4 +1,4 @@
-"""Doing harm to a node on purpose: to see that the cluster bears it."""
+"""Fault injection: killing, freezing and restarting the nodes of a local cluster."""
 
 from __future__ import annotations
 
@@ -16,12 +16,12 @@ _LOOK_S: Final = 0.1
 
 
 def kill(cluster: LocalCluster, name: str, *, machine: bool) -> list[int]:
-    """SIGKILL for what `processes_of` finds; returns the numbers.  What has died is started again by whoever is its parent."""
+    """Send SIGKILL to the node's processes and return their ids. Their parents restart them."""
     return _send(processes_of(cluster, name, machine=machine), signal.SIGKILL, name)
 
 
 def pause(cluster: LocalCluster, name: str, *, machine: bool) -> list[int]:
-    """They stand still, and hold their connections, until `wake`."""
+    """Freeze the node's processes, with their connections open, until `wake`."""
     return _send(processes_of(cluster, name, machine=machine), signal.SIGSTOP, name)
 
 
@@ -30,7 +30,7 @@ def wake(cluster: LocalCluster, name: str) -> list[int]:
 
 
 def restart_query_nodes(cluster: LocalCluster) -> list[str]:
-    """They end in good order, and are started again as they are installed now.  Returns those that are back."""
+    """Restart the query nodes gracefully with the installed version, and return the names of those that came back."""
     processes, back = read_processes(cluster.directory), []
     for program in cluster.programs:
         if program.kind == "query" and program.name in processes:
@@ -44,7 +44,7 @@ def restart_query_nodes(cluster: LocalCluster) -> list[str]:
 
 
 def processes_of(cluster: LocalCluster, name: str, *, machine: bool) -> list[Process]:
-    """A data node's MariaDB server, or the process of any other; machine: with its agent, the agent first."""
+    """Return a data node's MariaDB server, or another program's process. With `machine`, the agent comes first."""
     program = cluster.program(name)
     process = read_processes(cluster.directory).get(name)
     if process is None:
@@ -58,5 +58,5 @@ def processes_of(cluster: LocalCluster, name: str, *, machine: bool) -> list[Pro
 def _send(processes: list[Process], number: signal.Signals, name: str) -> list[int]:
     reached = [process.pid for process in processes if process.send(number)]
     if not reached:
-        raise FaunaError(f"'{name}' does not run")
+        raise FaunaError(f"'{name}' is not running")
     return reached

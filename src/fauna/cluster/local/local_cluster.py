@@ -1,4 +1,4 @@
-"""What a cluster on this machine consists of: the file `cluster.json` in its directory."""
+"""The description of a local cluster: the file `cluster.json` in its directory."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from fauna.errors import FaunaError, StartError
 FILE_NAME: Final = "cluster.json"
 CERTIFICATES: Final = "certificates"
 AUTHORITY: Final = "authority"
-# Two may be lost of none, one of three.
+# Three members tolerate the loss of one; two tolerate none.
 COORDINATORS: Final = 3
 NODES_MAX: Final = 9
 _HOST: Final = "127.0.0.1"
@@ -40,7 +40,7 @@ SERVICES: Final[dict[str, Callable[[Path, int], list[Program]]]] = {
 
 @dataclass(frozen=True, slots=True)
 class LocalCluster:
-    """port  on which clients are served"""
+    """The programs of a cluster on this machine. Clients connect to `port`."""
 
     directory: Path
     coordinator: CoordinatorAddress
@@ -49,15 +49,17 @@ class LocalCluster:
 
     @classmethod
     def make(cls, directory: Path, nodes: int, service: str, port: int) -> LocalCluster:
-        """Describe a new one, and make its certificates.  service: "" for the one that is installed.  StartError with what to
-        install when something is missing."""
+        """Describe a new cluster and generate its certificates.
+
+        An empty `service` selects the installed coordinator. If a program is missing, the StartError says what to install.
+        """
         if not 1 <= nodes <= NODES_MAX:
             raise StartError(f"a cluster on one machine has 1 to {NODES_MAX} data nodes, not {nodes}")
         if port and not is_free(port):
             raise StartError(f"port {port} on {_HOST} is taken", "choose another one with --port")
         directory.mkdir(0o700, parents=True, exist_ok=True)
         if any(directory.iterdir()):
-            raise StartError(f"{directory} is neither empty nor a cluster's", "give another directory with --data")
+            raise StartError(f"{directory} is not empty and does not contain a cluster", "give another directory with --data")
         try:
             return cls._made(directory, nodes, service, port)
         except BaseException:
@@ -83,11 +85,13 @@ class LocalCluster:
         try:
             content = json.loads((directory / FILE_NAME).read_bytes())
             if content["format"] != _FORMAT:
-                raise StartError(f"{directory} was made by a newer FaunaDB", "use that one")
+                raise StartError(f"{directory} was made by a newer FaunaDB", "use that version of FaunaDB")
             programs = tuple(Program(**{**each, "command": tuple(each["command"])}) for each in content["programs"])
             return cls(directory, coordinator_address(content["coordinator"]), content["port"], programs)
         except FileNotFoundError:
-            raise StartError(f"there is no cluster in {directory}", "faunadb cluster up makes one; --data says where") from None
+            raise StartError(
+                f"there is no cluster in {directory}", "create one with faunadb cluster up, or give its directory with --data"
+            ) from None
         except (ValueError, KeyError, TypeError) as problem:
             raise StartError(f"{directory / FILE_NAME} cannot be read: {problem!r}") from None
 
@@ -101,14 +105,16 @@ class LocalCluster:
     def program(self, name: str) -> Program:
         found = next((program for program in self.programs if program.name == name), None)
         if found is None:
-            raise FaunaError(f"there is no '{name}' here; there are {', '.join(program.name for program in self.programs)}")
+            raise FaunaError(
+                f"the cluster has no node '{name}'; its nodes are {', '.join(program.name for program in self.programs)}"
+            )
         return found
 
     def certificates(self, name: str) -> Path:
         return self.directory / CERTIFICATES / name
 
     def with_node(self, *, reader: bool) -> LocalCluster:
-        """With one data node more, under a name that none has had."""
+        """Return the cluster with one more data node, under a name that has never been used."""
         numbers = [int(path.name.removeprefix("node")) for path in (self.directory / CERTIFICATES).glob("node*")]
         name = f"node{max(numbers, default=0) + 1}"
         port = free_ports(1, 2)[0]
@@ -130,18 +136,18 @@ class LocalCluster:
         ), port)  # fmt: skip
 
     def _certify(self, name: str) -> str:
-        """Make a node's certificate; where it is, as that node sees it."""
+        """Generate a node's certificate and return its path relative to the node's directory."""
         make_certificate(self.certificates(AUTHORITY), self.certificates(name), name, [_HOST, "localhost"])
         return f"../{CERTIFICATES}/{name}"
 
 
 def _faunadb(command: str) -> tuple[str, ...]:
-    """The same FaunaDB as this one, wherever it is called."""
+    """Return a command line that runs this installation of FaunaDB from any directory."""
     return (sys.executable, "-P", "-m", "fauna", command)
 
 
 def _coordinators(directory: Path, service: str) -> tuple[str, list[Program]]:
-    """Of the service that is wanted, or else the first that is installed."""
+    """Return the requested coordinator service, or else the first one installed, and its programs."""
     problems = []
     for each in [service] if service else list(SERVICES):
         try:

@@ -1,4 +1,4 @@
-"""Ports of this machine that nobody has."""
+"""Allocation of free TCP ports on this machine."""
 
 from __future__ import annotations
 
@@ -8,14 +8,14 @@ from typing import Final
 
 from fauna.errors import StartError
 
-# Below those that Linux gives to outgoing connections: a program that is started again must find its port free.
+# The range is below Linux's ephemeral ports, so that a restarted program finds its port free.
 _FIRST: Final = 20_000
 _LAST: Final = 32_000
 _TRIES: Final = 2000
 
 
 def free_ports(count: int, width: int = 1) -> list[int]:
-    """All different; the `width` - 1 ports after each are free as well."""
+    """Return `count` distinct free ports, each followed by `width` - 1 more free ports."""
     found: list[int] = []
     for _ in range(_TRIES):
         if len(found) == count:
@@ -23,7 +23,9 @@ def free_ports(count: int, width: int = 1) -> list[int]:
         port = random.randrange(_FIRST, _LAST, width)
         if port not in found and all(is_free(port + each) for each in range(width)):
             found.append(port)
-    raise StartError(f"there are no {count} free ports from {_FIRST} to {_LAST} on 127.0.0.1", "stop something")
+    raise StartError(
+        f"cannot find {count} free ports from {_FIRST} to {_LAST} on 127.0.0.1", "stop programs that use these ports"
+    )
 
 
 def is_free(port: int) -> bool:

@@ -1,4 +1,4 @@
-"""Which process each program of a cluster is: the file `processes.json`, which the keeper writes and everybody may read."""
+"""The processes of a local cluster: the file `processes.json`, which the supervisor writes and any process may read."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ FILE_NAME: Final = "processes.json"
 
 @dataclass(frozen=True, slots=True)
 class Process:
-    """started  when, in the kernel's ticks: another process may get the same number later"""
+    """A process id with its start time in kernel ticks, which detects reuse of the id."""
 
     pid: int
     started: int
@@ -30,11 +30,11 @@ class Process:
         return self.started > 0 and _started(self.pid) == self.started
 
     def wait_end(self, timeout_s: float) -> bool:
-        """False when it goes on."""
+        """Wait for the process to exit; return False on timeout."""
         return wait_for_exit(self.pid, self.is_alive, timeout_s)
 
     def send(self, signal_number: int) -> bool:
-        """False when it is not there any more.  Nobody else is ever sent one."""
+        """Send a signal; return False if the process is gone. A process that reused the id is never signalled."""
         if not self.is_alive():
             return False
         with contextlib.suppress(ProcessLookupError):
@@ -49,7 +49,7 @@ def write_processes(directory: Path, processes: dict[str, Process]) -> None:
 
 
 def read_processes(directory: Path) -> dict[str, Process]:
-    """Those that live."""
+    """Return the recorded processes that are alive, by program name."""
     try:
         found = json.loads((directory / FILE_NAME).read_bytes())
     except (OSError, ValueError):
@@ -58,7 +58,7 @@ def read_processes(directory: Path) -> dict[str, Process]:
 
 
 def _started(pid: int) -> int:
-    """0 when there is none, or it has ended and nobody has asked for its exit code yet."""
+    """Return a process's start time, or 0 if it does not exist or is a zombie."""
     try:
         fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
     except OSError:
@@ -67,7 +67,7 @@ def _started(pid: int) -> int:
 
 
 def server_below(agent: Process) -> Process | None:
-    """The MariaDB server that a data node's agent has started."""
+    """Return the MariaDB server that a data node's agent has started."""
     for pid in _children(agent.pid):
         if _name(pid) == "mariadbd":
             return Process.of(pid)

@@ -1,4 +1,4 @@
-"""A program of a cluster: how it is started, and where."""
+"""The command line and directory of a program in a local cluster."""
 
 from __future__ import annotations
 
@@ -17,10 +17,13 @@ LOG_NAME: Final = "log"
 
 @dataclass(frozen=True, slots=True)
 class Program:
-    """kind     `coordinator`, `data` or `query`
-    command  it runs in a directory of its name, and its paths are relative to that
-    host     of this machine, and the port there on which it answers
-    demoted  when root starts it, it runs as a user without rights"""
+    """A program of a local cluster.
+
+    kind        `coordinator`, `data` or `query`
+    command     runs in a directory named after the program; its paths are relative to that directory
+    host, port  the address at which it listens on this machine
+    demoted     it runs as an unprivileged user when root starts it
+    """
 
     name: str
     kind: str
@@ -30,7 +33,10 @@ class Program:
     host: str = "127.0.0.1"
 
     def start(self, cluster: Path, environment: Mapping[str, str] | None = None) -> subprocess.Popen[bytes]:
-        """In `cluster`/NAME, where its output goes to `log`.  environment: added to ours.  StartError when it cannot be run."""
+        """Start the program in `cluster`/NAME with its output in `log`; raise StartError if it cannot be run.
+
+        `environment` is added to that of this process.
+        """
         directory = cluster / self.name
         try:
             directory.mkdir(0o700, parents=True, exist_ok=True)

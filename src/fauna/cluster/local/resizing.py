@@ -1,4 +1,4 @@
-"""A local cluster gets one data node more, or one less."""
+"""Adding a data node to a local cluster, and removing one."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ _LEFT_S_MAX: Final = 30.0
 
 
 def add_node(cluster: LocalCluster, coordinator: Coordinator, *, reader: bool) -> str:
-    """Its name, when it has copied everything and is a member."""
+    """Add a data node, wait until it has been cloned and is a member, and return its name."""
     supervisor = must_run(cluster)
     larger = cluster.with_node(reader=reader)
     larger.save()
@@ -27,29 +27,29 @@ def add_node(cluster: LocalCluster, coordinator: Coordinator, *, reader: bool) -
     name = larger.programs[-1].name
     if not wait_for_change(coordinator, GROUP, lambda: name in group_of(coordinator).members, _JOINED_S_MAX):
         log = cluster.directory / name / LOG_NAME
-        raise StartError(f"'{name}' is not a member after {_JOINED_S_MAX:.0f} s, and still tries", f"see {log}")
+        raise StartError(f"'{name}' has not joined the group after {_JOINED_S_MAX:.0f} s and is still trying", f"see {log}")
     return name
 
 
 def remove_node(cluster: LocalCluster, coordinator: Coordinator, name: str, *, dead: bool) -> None:
-    """dead: it does not live, and never will again."""
+    """Stop and remove a data node. `dead` declares that the node is down for good."""
     supervisor = must_run(cluster)
     if cluster.program(name).kind != "data":
-        raise FaunaError(f"'{name}' is no data node")
+        raise FaunaError(f"'{name}' is not a data node")
     must_be_removable(group_of(coordinator), name)
     lives = coordinator.lease(node_lease(name)) is not None
     if lives and dead:
-        raise FaunaError(f"'{name}' lives: leave out --dead, and it ends in good order")
+        raise FaunaError(f"'{name}' is still running: omit --dead to shut it down cleanly")
     if not lives and not dead:
-        raise FaunaError(f"'{name}' does not answer the others; when it will never come back, say --dead")
+        raise FaunaError(f"'{name}' is not responding; if it is down for good, use --dead")
     process = read_processes(cluster.directory).get(name)
     cluster.without(name).save()
     supervisor.send(signal.SIGHUP)
     try:
         if process is not None and not process.wait_end(_LEFT_S_MAX):
-            raise FaunaError(f"'{name}' does not end")
+            raise FaunaError(f"'{name}' did not stop in time")
         take_out(coordinator, name, cluster.certificates("query1"))
     except FaunaError:
-        cluster.save()  # it goes on as a member
+        cluster.save()  # the node stays a member
         supervisor.send(signal.SIGHUP)
         raise

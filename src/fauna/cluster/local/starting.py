@@ -1,4 +1,4 @@
-"""Starting and stopping a whole local cluster, with nobody waiting longer than it takes."""
+"""Startup and shutdown of a whole local cluster."""
 
 from __future__ import annotations
 
@@ -23,37 +23,44 @@ Tell = Callable[[str], None]
 
 
 def start(cluster: LocalCluster, password: str, tell: Tell) -> None:
-    """Start what does not run, and return when a client can write.  password: root's, for a cluster without accounts; tell: hears
-    of each step."""
+    """Start the programs that are not running, and return once a client can write.
+
+    `password` is root's password for a cluster without accounts. `tell` is called with a message for each step.
+    """
     start_supervisor(cluster.directory, password)
     ends_s = time.monotonic() + _UP_S_MAX
     coordinator = opened(cluster, ends_s)
     try:
         tell(f"{cluster.coordinator.service} answers")
-        _must_become(coordinator, GROUP, lambda: _is_open(coordinator), ends_s, f"no data node leads: {_logs(cluster, 'data')}")
+        _must_become(
+            coordinator, GROUP, lambda: _is_open(coordinator), ends_s, f"no data node became primary: {_logs(cluster, 'data')}"
+        )
         tell("the data nodes have a primary")
         for program in cluster.programs:
             if program.kind == "query":
                 lease = query_lease(program.name)
                 _must_become(coordinator, lease, lambda name=lease: coordinator.lease(name) is not None, ends_s,  # type: ignore[misc]
-                         f"the query node does not come up: {_logs(cluster, 'query')}")  # fmt: skip
+                         f"the query node did not start: {_logs(cluster, 'query')}")  # fmt: skip
     finally:
         coordinator.close()
 
 
 def stop(cluster: LocalCluster) -> bool:
-    """End all of it; False when it was not running."""
+    """Stop the cluster; return False if it was not running."""
     supervisor = supervisor_of(cluster.directory)
     if supervisor is None:
         return False
     supervisor.send(signal.SIGTERM)
     if not supervisor.wait_end(_DOWN_S_MAX):
-        raise StartError(f"the cluster does not end; process {supervisor.pid} is at it", f"see {cluster.directory / LOG_NAME}")
+        raise StartError(
+            f"the cluster has not stopped yet; its supervisor, process {supervisor.pid}, is still trying",
+            f"see {cluster.directory / LOG_NAME}",
+        )
     return True
 
 
 def must_run(cluster: LocalCluster) -> Process:
-    """Its keeper."""
+    """Return the cluster's supervisor; raise StartError if the cluster is not running."""
     supervisor = supervisor_of(cluster.directory)
     if supervisor is None:
         raise StartError("the cluster is not running", f"faunadb cluster up --data {cluster.directory}")
@@ -66,7 +73,7 @@ def _must_become(coordinator: Coordinator, name: str, is_so: Callable[[], bool],
 
 
 def opened(cluster: LocalCluster, ends_s: float) -> Coordinator:
-    """Connected, and answering: its members have found each other."""
+    """Connect to the coordinator, waiting until its members have formed a quorum."""
     while True:
         try:
             coordinator = cluster.coordinator.open()
@@ -74,7 +81,7 @@ def opened(cluster: LocalCluster, ends_s: float) -> Coordinator:
             return coordinator
         except CoordinatorUnreachable as problem:
             if supervisor_of(cluster.directory) is None:
-                raise StartError("the process that keeps the cluster has ended", f"see {cluster.directory / LOG_NAME}") from None
+                raise StartError("the cluster's supervisor process has exited", f"see {cluster.directory / LOG_NAME}") from None
             if time.monotonic() > ends_s:
                 raise StartError(f"{problem}: {_logs(cluster, 'coordinator')}") from None
 

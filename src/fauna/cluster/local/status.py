@@ -1,4 +1,4 @@
-"""How each node of a local cluster is, asked at its own door: it works without the coordinator, too."""
+"""The status of a local cluster's nodes. Each is asked directly, so the coordinator is not needed."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from fauna.cluster.tls import client_context
 
 
 def node_statuses(cluster: LocalCluster) -> list[NodeStatus]:
-    """Data nodes first, then query nodes and the coordinator's."""
+    """Return the status of the data nodes, then of the query nodes and the coordinator's members."""
     processes = read_processes(cluster.directory)
     peers = Peers("status", client_context(cluster.certificates("query1")))
     try:

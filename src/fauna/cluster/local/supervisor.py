@@ -1,6 +1,6 @@
-"""The process in the background that is the parent of a local cluster's programs: it starts again what has died.
+"""The supervisor of a local cluster: a background process that starts its programs and restarts those that die.
 
-On a machine of production the system's service manager does this.
+In production, the system's service manager does this.
 """
 
 from __future__ import annotations
@@ -26,12 +26,12 @@ from fauna.errors import StartError
 NAME: Final = "keeper"
 _LOCK: Final = "LOCK"
 _PASSWORD: Final = "FAUNADB_ROOT_PASSWORD"
-# What dies sooner than this after its start has a reason that will not go away at once.
+# A program that dies within this time of starting has a problem that will not go away at once.
 _STEADY_S: Final = 5.0
 _DELAY_S_MIN: Final = 0.1
 _DELAY_S_MAX: Final = 2.0
 _END_S_MAX: Final = 20.0
-# The last to come is the first to go: an agent that leaves tells the coordinator.
+# The shutdown order is the reverse of the startup order, because an agent tells the coordinator when it leaves.
 _KINDS: Final = ("query", "data", "coordinator")
 
 
@@ -46,12 +46,12 @@ class _Supervised:
 class Supervisor:
     def __init__(self, directory: Path) -> None:
         self._directory = directory
-        self._password = os.environ.pop(_PASSWORD, "")  # only the query nodes' affair
+        self._password = os.environ.pop(_PASSWORD, "")  # passed to the query nodes only
         self._kept: dict[str, _Supervised] = {}
-        self._late: dict[str, tuple[float, float]] = {}  # when to start it again, and how long that took this time
+        self._late: dict[str, tuple[float, float]] = {}  # the time of the next restart, and the current delay
 
     def run(self) -> None:
-        """Until SIGTERM or SIGINT, or the cluster's directory has gone; SIGHUP: what it consists of has changed."""
+        """Run until SIGTERM or SIGINT, or until the cluster's directory is gone. SIGHUP reloads the list of programs."""
         woken = _signals()
         stop_leftovers(self._directory)
         try:
@@ -103,7 +103,7 @@ class Supervisor:
 
 
 def start_supervisor(directory: Path, password: str) -> None:
-    """Start it in the background, unless it is there.  password: root's, for a cluster that has none yet."""
+    """Start the supervisor in the background unless it is running. `password` is root's, for a new cluster."""
     if supervisor_of(directory) is not None:
         return
     with open(directory / LOG_NAME, "ab") as log:
@@ -114,7 +114,7 @@ def start_supervisor(directory: Path, password: str) -> None:
 
 
 def supervisor_of(directory: Path) -> Process | None:
-    """Its process, if there is one: who has the lock has written its number there."""
+    """Return the running supervisor, if any. The holder of the lock file has written its process id there."""
     with contextlib.suppress(FileNotFoundError, ValueError), open(directory / _LOCK) as lock:
         try:
             fcntl.flock(lock, fcntl.LOCK_SH | fcntl.LOCK_NB)
@@ -124,13 +124,13 @@ def supervisor_of(directory: Path) -> Process | None:
 
 
 def stop_leftovers(directory: Path) -> None:
-    """End what a keeper that was killed has left behind."""
+    """Kill the processes that a killed supervisor left behind."""
     for process in read_processes(directory).values():
         process.send(signal.SIGKILL)
 
 
 def _signals() -> socket.socket:
-    """Readable after a signal, with the signals' numbers."""
+    """Return a socket from which the numbers of received signals can be read."""
     woken, waker = socket.socketpair()
     woken.setblocking(False)
     waker.setblocking(False)

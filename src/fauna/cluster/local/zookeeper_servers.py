@@ -18,10 +18,13 @@ _TICK_MS: Final = 250
 
 
 def zookeeper_members(cluster: Path, count: int) -> list[Program]:
-    """On ports that are free now, with their settings below `cluster`.  StartError when ZooKeeper or Java is not installed."""
+    """Describe `count` ZooKeeper servers on free ports, and write their settings under `cluster`.
+
+    Raise StartError if ZooKeeper or Java is not installed.
+    """
     java = must_find("java")
     if find_spec("kazoo") is None:
-        raise StartError("Python's module 'kazoo' is not installed, which speaks to ZooKeeper", "pip install kazoo")
+        raise StartError("the Python module 'kazoo' is not installed; it is needed to connect to ZooKeeper", "pip install kazoo")
     if not os.path.exists(_JAR):
         raise StartError("ZooKeeper is not installed", "Debian and Ubuntu: apt install zookeeper")
     ports = free_ports(3 * count)

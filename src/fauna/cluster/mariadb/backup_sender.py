@@ -1,7 +1,7 @@
-"""What a member gives for a backup: a copy of its server, or the files of its binlog since the last one.
+"""The sending side of a cluster backup: a copy of this member's server, or its binlog files since the last backup.
 
-The line carries pieces as `copies` has them: first a JSON object that says what comes, then each file and its end, then a JSON
-object that says how far it goes.
+The stream consists of pieces framed as in `clone`: a JSON object that describes the contents, then each file with an end
+marker, then a JSON object with the position reached.
 """
 
 from __future__ import annotations
@@ -29,18 +29,21 @@ _GTID: Final = re.compile(r"GTID of the last change '([^']*)'")
 
 
 class NotHere(FaunaError):
-    """This member cannot give it; another one may."""
+    """An error meaning that this member cannot supply the backup, though another one may."""
 
 
 def send(server: Server, since: str, has: str) -> Iterator[bytes]:
-    """since  the GTID that the backup ends with; "" for a copy of the whole server
-    has    what the primary had committed when it was asked for: this one has it, too, before it begins"""
+    """Return the backup stream.
+
+    since  the GTID at which the existing backup ends; "" for a copy of the whole server
+    has    the primary's position at the time of the request, which this member reaches before it starts
+    """
     if not server.process.running:
-        raise NotHere("its server does not run")
+        raise NotHere("its server is not running")
     if not server.sql.wait_for(position_of(has), _BEHIND_S_MAX):
         raise NotHere("it is too far behind")
     sent = _with_hands_free(server, _changes(server, since) if since else _copy(server))
-    return _begun(next(sent), sent)  # what is refused is an answer; later the line would only break off
+    return _begun(next(sent), sent)  # fail now, while the error can still be sent as a reply
 
 
 def _begun(first: bytes, rest: Iterator[bytes]) -> Iterator[bytes]:
@@ -49,9 +52,9 @@ def _begun(first: bytes, rest: Iterator[bytes]) -> Iterator[bytes]:
 
 
 def _with_hands_free(server: Server, sent: Iterator[bytes]) -> Iterator[bytes]:
-    """MariaDB lets one copy be taken at a time, and who joins waits for it."""
+    """Hold the copy lock while yielding `sent`. MariaDB allows one copy at a time, so a joining node waits."""
     if not server.process.copying.acquire(blocking=False):
-        raise NotHere("it is giving another copy")
+        raise NotHere("it is already sending another copy")
     try:
         yield from sent
     finally:
@@ -65,7 +68,7 @@ def _head(server: Server, files: list[str]) -> bytes:
 
 def _copy(server: Server) -> Iterator[bytes]:
     process = server.process
-    server.sql.run("FLUSH LOCAL BINARY LOGS")  # what is added later begins here
+    server.sql.run("FLUSH LOCAL BINARY LOGS")  # the next incremental backup begins here
     notes = process.place.directory / _NOTES
     shutil.rmtree(notes, ignore_errors=True)
     notes.mkdir(mode=0o700)
@@ -82,11 +85,11 @@ def _copy(server: Server) -> Iterator[bytes]:
 
 
 def _changes(server: Server, since: str) -> Iterator[bytes]:
-    """Files of the binlog that are finished: nothing is written to them any more."""
+    """Yield the closed binlog files, which are no longer written to."""
     sql, data = server.sql, server.process.place.data
     sql.run("FLUSH LOCAL BINARY LOGS")
     if server.writable:
-        sql.commit_pulse(_ACKNOWLEDGED_S_MAX)  # a replica has everything before it, too
+        sql.commit_pulse(_ACKNOWLEDGED_S_MAX)  # ensures that a replica has all earlier commits
     names = [str(row["Log_name"]) for row in sql.run("SHOW BINARY LOGS")]
     begins = [str(sql.run(f"SELECT BINLOG_GTID_POS('{name}', 4) AS gtid")[0]["gtid"] or "") for name in names]
     begins[0] = begins[0] or _began(data)
@@ -104,7 +107,7 @@ def _changes(server: Server, since: str) -> Iterator[bytes]:
 
 
 def _began(data: Path) -> str:
-    """A server that was copied has only what came after that."""
+    """Return the GTID at which this server was cloned, or "". Its binlog has only later changes."""
     try:
         return copied_position(data)
     except CopyFailed:

@@ -1,6 +1,6 @@
-"""A new copy of the primary's server: taken with `mariadb-backup`, sent through the door, put in the place of what was here.
+"""Cloning: a copy of the primary is taken with `mariadb-backup`, sent through the proxy and installed on this node.
 
-The line carries pieces, each behind its length in four bytes; an empty one says that the copy is whole.
+The stream consists of pieces, each preceded by a four-byte length. An empty piece marks the copy as complete.
 """
 
 from __future__ import annotations
@@ -22,22 +22,22 @@ _LENGTH: Final = struct.Struct("<I")
 _INFO: Final = ("mariadb_backup_binlog_info", "xtrabackup_binlog_info")
 WHOLE: Final = _LENGTH.pack(0)
 PIECE_BYTES_MAX: Final = 1 << 20
-# In a new server's directory: the position that its copy was taken at, until replication knows it.
+# A file in a cloned server's directory that holds the position of the copy until replication has it.
 POSITION_FILE: Final = "copied-position"
 
-# In a node's directory that was made from a backup, until it has made a group: no copy of another one is to take its place.
+# A marker in a directory restored from a backup. Until the node has bootstrapped a group, no clone may overwrite its data.
 RESTORED: Final = "restored"
 
 
 class CopyFailed(FaunaError):
-    """There is no whole copy; what was here before is gone."""
+    """An incomplete or unusable copy. The previous data is already gone."""
 
 
 def take(process: ServerProcess, admit: Callable[[], None]) -> Iterator[bytes]:
-    """Pieces of the running server, as the line carries them.  Writes go on meanwhile.
+    """Yield a copy of the running server as framed pieces, without blocking writes.
 
-    admit  makes the account by which the copy will follow.  It runs when no copy is taken: MariaDB's own tables of accounts are
-           not whole in a copy during which they were written.
+    `admit` creates the clone's replication account. It runs while no copy is in progress, because MariaDB's account tables
+    are inconsistent in a copy during which they were written.
     """
     with process.copying:
         admit()
@@ -45,7 +45,7 @@ def take(process: ServerProcess, admit: Callable[[], None]) -> Iterator[bytes]:
 
 
 def stream(process: ServerProcess, *options: str) -> Iterator[bytes]:
-    """options: more of mariadb-backup's own.  Whoever calls has `process.copying`."""
+    """Run mariadb-backup with extra `options` and yield its output. The caller holds `process.copying`."""
     data = process.run_as.seen(process.place.data)
     with (process.place.directory / "backup.log").open("ab") as log:
         backup = subprocess.Popen(
@@ -58,7 +58,7 @@ def stream(process: ServerProcess, *options: str) -> Iterator[bytes]:
             while piece := backup.stdout.read(_PIECE_BYTES):
                 yield packed(piece)
             if backup.wait():
-                raise CopyFailed("mariadb-backup has failed: backup.log in this node's directory says why")
+                raise CopyFailed("mariadb-backup failed: see backup.log in this node's directory")
             yield WHOLE
         finally:
             backup.kill()
@@ -70,16 +70,16 @@ def packed(piece: bytes) -> bytes:
 
 
 def pieces(line: IO[bytes]) -> Iterator[bytes]:
-    """What `take` has sent; CopyFailed when it ends too early."""
+    """Yield the pieces that `take` sent; raise CopyFailed if the stream ends early."""
     while True:
         head = line.read(_LENGTH.size)
         if len(head) < _LENGTH.size:
-            raise CopyFailed("the copy broke off: the node that it comes from says why in its backup.log")
+            raise CopyFailed("the copy broke off: see backup.log on the node that sent it")
         (length,) = _LENGTH.unpack(head)
         if not length:
             return
         if length > PIECE_BYTES_MAX:
-            raise CopyFailed("what comes is no copy of a server")
+            raise CopyFailed("the received data is not a copy of a server")
         piece = line.read(length)
         if len(piece) < length:
             raise CopyFailed("the copy broke off in the middle of a piece")
@@ -87,7 +87,7 @@ def pieces(line: IO[bytes]) -> Iterator[bytes]:
 
 
 def replace_with(process: ServerProcess, copy: Iterator[bytes]) -> None:
-    """The server here is ended and its files go; those of the copy take their place.  A crash meanwhile leaves no server."""
+    """Kill the server and replace its files with the copy. A crash in between leaves no server."""
     data = process.place.data
     process.kill()
     if data.exists():
@@ -111,13 +111,13 @@ def replace_with(process: ServerProcess, copy: Iterator[bytes]) -> None:
         prepare = process.run_as.command("mariadb-backup", "--no-defaults", "--prepare", f"--target-dir={seen}")
         if unpack.returncode or subprocess.run(prepare, cwd=data, stdout=log, stderr=log, check=False).returncode:
             said = (process.place.directory / "copy.log").read_text("utf-8", "replace")[-300:].strip()
-            raise CopyFailed(f"the copy cannot be made a server: {said}")
+            raise CopyFailed(f"the copy cannot be installed: {said}")
     (data / POSITION_FILE).write_text(copied_position(data))
     (data / "incomplete").unlink()
 
 
 def copied_position(data: Path) -> str:
-    """At which GTID the copy was taken that a server began with."""
+    """Return the GTID of the copy from which a server was created."""
     for name in _INFO:
         if (data / name).exists():
             words = (data / name).read_text().split()

@@ -1,4 +1,4 @@
-"""The process of one MariaDB server: made, started, ended.  What it says over SQL is `server_sql`'s."""
+"""The process of a MariaDB server: installation, start and stop. SQL commands to it are in `sql`."""
 
 from __future__ import annotations
 
@@ -18,11 +18,11 @@ from fauna.cluster.prerequisites import explained
 from fauna.cluster.proxy.server_login import USER
 from fauna.errors import StartError
 
-START_S_MAX: Final = 600.0  # a recovery after a crash reads the whole redo log
+START_S_MAX: Final = 600.0  # crash recovery reads the whole redo log
 _STOP_S_MAX: Final = 60.0
 _SOCKET: Final = "socket"
 _FIRST: Final = "first-start.sql"
-# Nobody but the agent comes in without a certificate: other accounts of a new server go.
+# Only the agent may log in without a certificate, so a new server's other accounts are dropped.
 _ACCOUNTS: Final = f"""SET sql_log_bin = 0;
 DELETE FROM mysql.global_priv WHERE User = '' OR User = 'root' AND Host <> 'localhost';
 FLUSH PRIVILEGES;
@@ -38,11 +38,11 @@ LOCK TABLES, EXECUTE, CREATE VIEW, SHOW VIEW, CREATE ROUTINE, ALTER ROUTINE, EVE
 
 @dataclass(frozen=True, slots=True)
 class Place:
-    """Where a server is.
+    """The location of a server.
 
-    directory    of its agent; the server's own is `mariadb` in it
-    host, port   for replicas
-    certificates with ca.pem, cert.pem and key.pem: replicas prove with them that they are of the cluster
+    directory     the agent's directory; the server's data is in its subdirectory `mariadb`
+    host, port    the address for replicas
+    certificates  the directory with ca.pem, cert.pem and key.pem, with which replicas authenticate
     """
 
     directory: Path
@@ -66,16 +66,16 @@ class Place:
 
 
 class ServerProcess:
-    """One thread starts it, and lives as long as it: the kernel ends the server with that thread."""
+    """A mariadbd process. The kernel kills it when the thread that started it ends."""
 
     def __init__(self, place: Place) -> None:
         self.place = place
         place.directory.mkdir(parents=True, exist_ok=True)
         self.run_as = RunAs.of(place.directory)
         self._process: subprocess.Popen[bytes] | None = None
-        self.copying = threading.Lock()  # MariaDB lets one copy be taken at a time
+        self.copying = threading.Lock()  # MariaDB allows one copy at a time
         self._log_start = 0
-        self._opened = -1, 0  # a descriptor of the server's directory, and which one that was
+        self._opened = -1, 0  # a descriptor of the server's directory, and its inode
 
     @property
     def is_installed(self) -> bool:
@@ -91,7 +91,7 @@ class ServerProcess:
 
     @property
     def socket(self) -> str:
-        """By a way that is short enough for a socket's name, however long the directory's is."""
+        """Return a path to the server's socket that fits the length limit, however long the directory's path is."""
         inode = self.place.data.stat().st_ino
         if self._opened[1] != inode:
             if self._opened[0] >= 0:
@@ -99,10 +99,10 @@ class ServerProcess:
             self._opened = os.open(self.place.data, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC), inode
         return f"/proc/self/fd/{self._opened[0]}/{_SOCKET}"
 
-    # ── its life ──
+    # ── life cycle ──
 
     def install(self) -> None:
-        """An empty server.  A crash in the middle leaves none."""
+        """Install an empty server. A crash in between leaves no server."""
         data = self.place.data
         data.mkdir(mode=0o700, exist_ok=True)
         (data / "incomplete").touch()
@@ -120,7 +120,7 @@ class ServerProcess:
         (data / "incomplete").unlink()
 
     def start(self, *, is_primary: bool) -> None:
-        """is_primary: it has led last and keeps all of its log; else what nobody has acknowledged is cut off after a crash."""
+        """Start the server. After a crash, the last primary keeps its whole log; others truncate unacknowledged commits."""
         if self.running:
             return
         self._end_former()
@@ -138,7 +138,7 @@ class ServerProcess:
         if own.exists():
             must_be_safe(own)
         first = data / _FIRST
-        files = place.directory / "files"  # the only ones that SQL can name
+        files = place.directory / "files"  # the only directory whose files SQL can access
         files.mkdir(mode=0o700, exist_ok=True)
         self.run_as.own(files)
         return [
@@ -151,7 +151,7 @@ class ServerProcess:
         ]  # fmt: skip
 
     def _tls(self) -> list[str]:
-        """Copies that the server's own user can read."""
+        """Copy the certificates to where the server's user can read them, and return the TLS options."""
         if self.place.certificates is None:
             return []
         copies = self.place.readable_certificates
@@ -164,7 +164,7 @@ class ServerProcess:
         return [f"--ssl-ca={seen}/ca.pem", f"--ssl-cert={seen}/cert.pem", f"--ssl-key={seen}/key.pem"]
 
     def _end_former(self) -> None:
-        """A server of ours that an agent has left behind, which the kernel was to end: it has our files open."""
+        """Kill a server that an earlier agent left running with the data files open."""
         try:
             pid = int((self.place.data / "pid").read_text())
             ours = Path(f"/proc/{pid}/cwd").samefile(self.place.data) and b"mariadbd" in Path(f"/proc/{pid}/cmdline").read_bytes()
@@ -176,18 +176,18 @@ class ServerProcess:
                 time.sleep(0.01)
 
     def started(self) -> None:
-        """It has answered: what the first start had to do is done."""
+        """Remove the first-start script, now that the server has responded."""
         (self.place.data / _FIRST).unlink(missing_ok=True)
 
     def kill(self) -> None:
-        """The only end for a primary in doubt: any other lets commits go through that no replica has."""
+        """Send SIGKILL. Any other way of stopping a primary lets commits succeed that no replica has."""
         if self._process is not None:
             with contextlib.suppress(ProcessLookupError):
                 self._process.kill()
             self._process.wait()
 
     def stop(self) -> None:
-        """For one that is no primary, or is one that no commit waits for."""
+        """Shut the server down cleanly. This is safe only if no commit is waiting for a replica."""
         if self._process is not None and self.running:
             self._process.terminate()
             try:
@@ -196,7 +196,7 @@ class ServerProcess:
                 self.kill()
 
     def errors(self) -> str:
-        """What it has complained of since its start."""
+        """Return the errors that the server has logged since it started."""
         with self.place.log.open("rb") as log:
             log.seek(self._log_start)
             found = [

@@ -1,7 +1,7 @@
-"""What a replica has received and not applied when it ended.
+"""Recovery of relay logs: the changes that a replica had received but not applied when it stopped.
 
-Other servers may have been told that it has these commits, and the start of any replication thread deletes them: so they are
-applied from the files first, with their GTIDs.
+The replica may have acknowledged these commits, and starting any replication thread deletes them. They are therefore applied
+from the files first, with their GTIDs.
 """
 
 from __future__ import annotations
@@ -18,12 +18,12 @@ from fauna.cluster.mariadb.sql import ServerFailed, ServerSql
 
 _INDEX: Final = "relay.index"
 _PACKET_BYTES_MAX: Final = 1 << 30
-# What mariadb-binlog says, as an error, of files that end before the position where it is to begin.
+# The error that mariadb-binlog reports for files that end before the start position.
 _NOTHING_NEW: Final = b"never reached expected GTID state"
 
 
 def apply_relay_logs(process: ServerProcess, sql: ServerSql) -> None:
-    """The server runs, and neither of its replication threads."""
+    """Apply the relay logs. The server must be running, with both replication threads stopped."""
     data = process.place.data
     if not sql.replication() or not (data / _INDEX).exists():
         return
@@ -36,7 +36,7 @@ def apply_relay_logs(process: ServerProcess, sql: ServerSql) -> None:
 
 
 def apply_logs(process: ServerProcess, position: str, files: Sequence[str], *options: str) -> None:
-    """Do what files of a log say, from that GTID on.  files: as the server's programs see them; options: mariadb-binlog's own."""
+    """Apply log files from a GTID on. `files` are paths as the server's programs see them; `options` go to mariadb-binlog."""
     start = [f"--start-position={position}"] if position else []
     read = subprocess.Popen(
         process.run_as.command("mariadb-binlog", "--no-defaults", *options, *start, *files), cwd=process.place.data,
@@ -51,5 +51,5 @@ def apply_logs(process: ServerProcess, position: str, files: Sequence[str], *opt
     trouble = read.stderr.read()
     if done.returncode or (read.wait() and _NOTHING_NEW not in trouble):
         raise ServerFailed(
-            f"what was received cannot be applied: {(trouble + done.stderr)[-400:].decode('utf-8', 'replace').strip()}"
+            f"the received changes cannot be applied: {(trouble + done.stderr)[-400:].decode('utf-8', 'replace').strip()}"
         )

@@ -1,9 +1,9 @@
-"""Whom a server's programs run as: its agent's user, or when that is root, one without rights.
+"""The system user that runs MariaDB's programs: the agent's user, or an unprivileged one if the agent runs as root.
 
-`setpriv` becomes that user first and then asks the kernel to end the program with its parent; the other way round the
-kernel forgets it.  Below a directory that is closed to others, as root's home is, the programs see the node's directory
-in another place, which only they have.  That is a directory of the system's: a mount on one made for it is gone as soon as
-somebody cleans that away, whoever has it mounted.
+`setpriv` switches user first and then sets the parent-death signal; in the other order the kernel clears the signal. If the
+node's directory is below one that other users cannot enter, such as root's home, the programs see it through a private bind
+mount. The mount point is a system directory, because a mount on a temporary directory disappears as soon as any process
+removes that directory.
 """
 
 from __future__ import annotations
@@ -28,9 +28,9 @@ PACKAGES: Final = {
     "setpriv": "util-linux", "unshare": "util-linux", "sh": "dash", "env": "coreutils",
     "etcd": "etcd-server", "java": "default-jre-headless",
 }  # fmt: skip
-# Nothing that a server needs is there, and one of them is on every system.
+# Mount points: they hold nothing that a server needs, and every system has at least one of them.
 _PLACES: Final = (Path("/media"), Path("/mnt"), Path("/srv"))
-# In a mount namespace of its own: what is mounted there goes with the program.
+# The mount is in a private namespace and disappears with the program.
 _ELSEWHERE: Final = ("--mount", "--propagation", "private", "sh", "-c", 'mount --bind "$0" "$1" && shift && exec "$@"')
 
 
@@ -40,7 +40,7 @@ def client_environment() -> dict[str, str]:
 
 
 def must_find(program: str) -> str:
-    """Where it is; StartError with what to install when it is not."""
+    """Return a program's path; raise StartError with the package to install if it is missing."""
     found = shutil.which(program, path=_PATH)
     if found is None:
         raise StartError(f"{program} is not installed", f"Debian and Ubuntu: apt install {PACKAGES[program]}")
@@ -48,7 +48,7 @@ def must_find(program: str) -> str:
 
 
 def must_find_all(programs: Iterable[str]) -> None:
-    """StartError with one line that installs all that is missing."""
+    """Raise StartError, with one command that installs them all, if any of the programs is missing."""
     missing = [program for program in programs if shutil.which(program, path=_PATH) is None]
     if missing:
         packages = " ".join(dict.fromkeys(PACKAGES[program] for program in missing))
@@ -58,10 +58,12 @@ def must_find_all(programs: Iterable[str]) -> None:
 
 @dataclass(frozen=True, slots=True)
 class RunAs:
-    """user       "" for our own
-    directory  of the node
-    place      where the programs see it
-    prefix     of a command line, which makes it run as that user
+    """The user and file system view with which a server's programs run.
+
+    user       the user's name; "" for the current user
+    directory  the node's directory
+    place      the path at which the programs see that directory
+    prefix     the command prefix that switches to the user
     """
 
     user: str
@@ -71,12 +73,12 @@ class RunAs:
 
     @classmethod
     def of(cls, directory: Path) -> RunAs:
-        """Who can work in a directory that is there."""
+        """Choose a user that can work in an existing directory."""
         if os.geteuid() != 0:
             return cls("", directory, directory, ())
         user = next((name for name in ("mysql", "nobody") if _exists(name)), None)
         if user is None:
-            raise StartError("there is no user to run MariaDB as", "root must not run it: make the user mysql")
+            raise StartError("there is no user to run MariaDB as", "MariaDB must not run as root: create the user mysql")
         entry = pwd.getpwnam(user)
         become: tuple[str, ...] = (must_find("setpriv"), f"--reuid={entry.pw_uid}", f"--regid={entry.pw_gid}", "--clear-groups")
         directory.chmod(directory.stat().st_mode | 0o011)
@@ -86,25 +88,25 @@ class RunAs:
         become = (must_find("unshare"), *_ELSEWHERE, str(directory), str(place), *become)
         if not _reaches(become, place):
             raise StartError(
-                f"the user {user}, who runs MariaDB, cannot reach {directory}",
-                "take another directory, or let others pass through those above it: chmod o+x",
+                f"the user {user}, which runs MariaDB, cannot reach {directory}",
+                "choose another directory, or make its parent directories searchable: chmod o+x",
             )
         return cls(user, directory, place, become)
 
     def seen(self, path: Path) -> str:
-        """A path below the node's directory as the programs have it."""
+        """Return a path under the node's directory as the programs see it."""
         return str(self.place / path.relative_to(self.directory))
 
     def command(self, program: str, *arguments: str) -> list[str]:
         return [*self.prefix, must_find(program), *arguments]
 
     def with_parent(self, program: str, *arguments: str) -> list[str]:
-        """Killed when the thread that starts it ends, or its process is killed."""
+        """Return a command line whose process is killed when the thread or process that starts it ends."""
         prefix = self.prefix or (must_find("setpriv"),)
         return [*prefix, "--pdeathsig", "KILL", must_find(program), *arguments]
 
     def own(self, path: Path) -> None:
-        """Give a file, or a directory with all in it, to that user."""
+        """Make the user the owner of a file or directory tree."""
         if self.user:
             entry = pwd.getpwnam(self.user)
             for each in (path, *(path.rglob("*") if path.is_dir() else ())):

@@ -1,4 +1,4 @@
-"""One MariaDB server in its agent's hands: its process and what is said to it, as steps that are done or fail."""
+"""A MariaDB server as its agent controls it: operations on its process and over SQL that either complete or fail."""
 
 from __future__ import annotations
 
@@ -19,17 +19,17 @@ from fauna.cluster.prerequisites import explained
 from fauna.cluster.topology import host_and_port
 from fauna.errors import FaunaError, StartError
 
-# Below it a server does not stand: its binlog would soon wait for room, and all commits with it.
+# With less free space a server does not request the lease: its binlog, and so every commit, would soon block.
 ROOM_BYTES_MIN: Final = 64 << 20
 SHUT_S_MAX: Final = 0.5
 PULSE_S: Final = 1.0
 COMMIT_S_MAX: Final = 3.0
 UNHEARD_S: Final = 1.0
-_UNREACHABLE_POSITION: Final = 1236  # the primary's log does not have what this server has last
+_UNREACHABLE_POSITION: Final = 1236  # the primary's binlog lacks this server's last transaction
 
 
 class Server:
-    """hands  whoever changes how it runs has them: the agent's loop, and what other agents ask for"""
+    """A managed MariaDB server. The agent's loop and peer requests hold the lock `hands` to change how it runs."""
 
     def __init__(self, place: Place) -> None:
         self.process = ServerProcess(place)
@@ -39,12 +39,12 @@ class Server:
         self.failed = False
         self._was_full = False
         self._tried_s = self._committed_s = 0.0
-        self._heard = 0, 0.0  # how many commits were acknowledged, and when that was last so or none waited
+        self._heard = 0, 0.0  # the count of acknowledged commits, and when it last rose or no commit was waiting
 
-    # ── its life ──
+    # ── life cycle ──
 
     def start(self, *, is_primary: bool) -> None:
-        """It answers on return, read-only, and has applied whatever it had received before."""
+        """Start the server. On return it responds, is read-only and has applied its relay logs."""
         with self.hands:
             self.writable = False
             must_not_go_back(self.process)
@@ -52,7 +52,7 @@ class Server:
             try:
                 self._wait_until_it_is_whole()
             except FaunaError:
-                # Running, it would be told to follow somebody, which deletes what it has received and not applied.
+                # If it kept running it would be told to replicate, which deletes the unapplied relay logs.
                 self.process.kill()
                 self.failed = True
                 raise
@@ -79,7 +79,7 @@ class Server:
             file.unlink()
 
     def shut(self) -> None:
-        """Nobody writes here any more, half a second from now.  It waits for nobody's hands."""
+        """Stop all writes within half a second, without waiting for the lock `hands`."""
         if self.writable and self.process.running:
             too_late = threading.Timer(SHUT_S_MAX, self.process.kill)
             too_late.start()
@@ -89,19 +89,19 @@ class Server:
         self.writable = False
 
     def allow_writes(self) -> None:
-        self.writable = True  # before it is so: whoever shuts it meanwhile is to know
+        self.writable = True  # set first, so that a concurrent `shut` sees it
         self._committed_s = time.monotonic()
         try:
             self.sql.allow_writes()
         finally:
-            self.writable = True  # and after: shut in between, it has to be shut again
+            self.writable = True  # set again: after a concurrent `shut` it must be shut once more
 
-    # ── how it is ──
+    # ── status ──
 
     def look(self, names: dict[tuple[str, int], str]) -> decide.Server:
-        """names: of the members, by their server's address."""
+        """Return the server's state. `names` maps server addresses to member names."""
         if self.process.running and not self.process.is_installed:
-            self.process.kill()  # somebody has deleted its files: it could go on only until it opens one
+            self.process.kill()  # its files were deleted, so it would fail on the next one that it opens
         room = self.has_room()
         if not self.process.running:
             installed = self.process.is_installed
@@ -113,7 +113,7 @@ class Server:
             able = room and (not self.writable or self._can_commit(listeners))
         except ServerFailed:
             if room and self._was_full:
-                self.process.kill()  # MariaDB waits a whole minute before it looks for room again
+                self.process.kill()  # MariaDB waits a full minute before it checks for free space again
             self._was_full = not room
             return decide.Server(able=False, writable=self.writable, failed=self.failed)
         self._was_full = not room
@@ -125,7 +125,7 @@ class Server:
         )  # fmt: skip
 
     def _can_commit(self, listeners: int) -> bool:
-        """Tried once a second: a server whose disk hangs still answers.  Without a replica a commit waits, and should."""
+        """Try a commit once a second, since a server with a hung disk still responds. Without a replica, commits rightly wait."""
         now_s = time.monotonic()
         if listeners and now_s > self._tried_s + PULSE_S and not self.sql.acknowledgements().waiting:
             self._tried_s = now_s
@@ -137,7 +137,7 @@ class Server:
         return True
 
     def _listeners(self) -> int:
-        """Replicas that acknowledge: one that stands still has a connection all the same, and commits wait for it."""
+        """Count the acknowledging replicas. A frozen replica stays connected but does not count."""
         now = self.sql.acknowledgements()
         if not now.waiting or now.heard != self._heard[0]:
             self._heard = now.heard, time.monotonic()
@@ -147,7 +147,7 @@ class Server:
         return self.free_bytes() > ROOM_BYTES_MIN
 
     def free_bytes(self) -> int:
-        """On its disk; 0 when its files are gone."""
+        """Return the free space on the server's disk, or 0 if its files are gone."""
         try:
             disk = os.statvfs(self.process.place.data)
         except OSError:
@@ -155,14 +155,14 @@ class Server:
         return disk.f_bavail * disk.f_frsize
 
     def lag_ms(self) -> int | None:
-        """Behind its primary; None when it follows nobody, or nobody knows."""
+        """Return the replication lag, or None if the server is not replicating or the lag is unknown."""
         behind = self.sql.replication().get("Seconds_Behind_Master")
         return None if behind is None else int(behind) * 1000
 
-    # ── whom it follows ──
+    # ── replication ──
 
     def follow(self, address: str, user: str) -> None:
-        """Does nothing when it does so already."""
+        """Replicate from `address`, unless the server already does."""
         there = host_and_port(address)
         with self.hands:
             place = self.process.place
@@ -171,7 +171,7 @@ class Server:
             if _followed(status, {there: address}) is not None and not status["Last_IO_Errno"]:
                 return
             if status:
-                self.sql.stop_receiving()  # what it has received would be deleted
+                self.sql.stop_receiving()  # otherwise the received changes would be deleted
             self.failed = False
             self.sql.follow(*there, user, certificates)
 

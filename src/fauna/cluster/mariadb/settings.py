@@ -1,7 +1,7 @@
-"""The settings of a group's MariaDB server: ours, and which of the operator's own are refused.
+"""The MariaDB settings that FaunaDB enforces, and the operator settings that it refuses.
 
-Ours are what keeps acknowledged commits; they come last on the command line, so they are in force whatever a file says.  One
-that says otherwise is refused by name all the same: nobody should believe in a setting that does not count.
+The enforced settings protect acknowledged commits. They come last on the command line, so they override any file. A
+conflicting setting is still refused by name, so that the operator does not rely on a setting that has no effect.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from fauna.errors import StartError
 
 FILE_NAME: Final = "mariadb.cnf"
 
-# Their values are asked of the running server, too.
+# These values are also verified on the running server.
 SAFE: Final[Mapping[str, str]] = {
     "gtid_strict_mode": "ON",
     "log_slave_updates": "ON",
@@ -29,16 +29,16 @@ SAFE: Final[Mapping[str, str]] = {
     "innodb_doublewrite": "ON",
     "rpl_semi_sync_master_wait_point": "AFTER_SYNC",
     "rpl_semi_sync_master_wait_no_slave": "ON",
-    "rpl_semi_sync_master_timeout": "4000000000",  # beyond any outage: no commit is ever one server's alone
+    "rpl_semi_sync_master_timeout": "4000000000",  # longer than any outage, so that replication never turns asynchronous
     "rpl_semi_sync_slave_kill_conn_timeout": "1",
     "slave_ddl_exec_mode": "STRICT",
     "slave_exec_mode": "STRICT",
     "relay_log_purge": "ON",
 }
-_NETWORK: Final = "the agent gives it, and is the server's only door"
-_ROLE: Final = "the agent decides who leads and who follows"
+_NETWORK: Final = "the agent sets it, because all access goes through the agent's proxy"
+_ROLE: Final = "the agent decides which server is primary and which are replicas"
 _HOLES: Final = "replicas would lack rows that the primary has acknowledged"
-# name -> why an operator cannot have it.  Those of SAFE can be set to our value only.
+# Setting name -> the reason why it is refused. A setting in SAFE is accepted only with the enforced value.
 REFUSED: Final[Mapping[str, str]] = {
     **dict.fromkeys(("port", "socket", "bind_address", "skip_networking", "datadir", "pid_file", "user", "extra_port"), _NETWORK),
     **dict.fromkeys(("read_only", "server_id", "init_rpl_role", "skip_slave_start", "gtid_domain_id", "log_bin", "relay_log",
@@ -49,10 +49,10 @@ REFUSED: Final[Mapping[str, str]] = {
                      "slave_skip_errors", "sql_log_bin"), _HOLES),
     "binlog_storage_engine": "no replica would acknowledge commits",
     "skip_grant_tables": "anybody could read and write everything",
-    "innodb_force_recovery": "it goes on with a damaged file; a copy of another member is whole",
+    "innodb_force_recovery": "the server would run with damaged files; clone another member instead",
     "innodb_read_only": _ROLE,
-    "enforce_storage_engine": "every table is InnoDB: others survive no crash",
-    "default_storage_engine": "every table is InnoDB: others survive no crash",
+    "enforce_storage_engine": "every table is InnoDB, because other engines are not crash-safe",
+    "default_storage_engine": "every table is InnoDB, because other engines are not crash-safe",
 }  # fmt: skip
 _OPTION: Final = re.compile(r"\s*([\w-]+)\s*(?:=\s*(.*?)\s*)?$")
 _SECTIONS: Final = {"mysqld", "mariadb", "mariadbd", "server", "galera"}
@@ -60,14 +60,14 @@ _SAME: Final = {"1": "ON", "TRUE": "ON", "YES": "ON", "0": "OFF", "FALSE": "OFF"
 
 
 def must_be_safe(file: Path) -> None:
-    """StartError names the first setting in the operator's file that would endanger data, and says why."""
+    """Raise StartError, with the reason, for the first setting in the operator's file that would endanger data."""
     section = ""
     for number, line in enumerate(file.read_text("utf-8", "replace").splitlines(), 1):
         line = line.split("#", 1)[0].strip()
         if line.startswith("["):
             section = line.strip("[]").lower()
         elif line.startswith("!"):
-            raise StartError(f"{file}, line {number}: {line.split()[0]} is refused", "settings stand in this file alone")
+            raise StartError(f"{file}, line {number}: {line.split()[0]} is refused", "put all settings in this file")
         elif line and not line.startswith(";") and re.sub(r"-[\d.]+$", "", section) in _SECTIONS:
             _must_be_safe(line, f"{file}, line {number}")
 
@@ -75,14 +75,14 @@ def must_be_safe(file: Path) -> None:
 def _must_be_safe(line: str, where: str) -> None:
     option = _OPTION.match(line)
     if option is None:
-        raise StartError(f"{where}: '{line[:60]}' is no setting")
+        raise StartError(f"{where}: '{line[:60]}' is not a valid setting")
     name, value = option[1].replace("-", "_").lower(), (option[2] or "ON").strip("\"'").upper()
     for prefix in ("loose_", "maximum_"):
         name = name.removeprefix(prefix)
     for prefix in ("skip_", "disable_", "enable_"):
         if name not in REFUSED and name.startswith(prefix):
             name, value = name.removeprefix(prefix), "ON" if prefix == "enable_" else "OFF"
-    # MariaDB takes a beginning of a name for the whole, so such a one is what it begins.
+    # MariaDB accepts a prefix of an option's name, so prefixes are checked too.
     for known, why in REFUSED.items():
         if known == name or len(name) > 5 and known.startswith(name):
             raise StartError(f"{where}: the setting {known} is refused: {why}", "remove that line")
@@ -98,13 +98,13 @@ def _plain(value: str) -> str:
 
 
 def differences(variables: Mapping[str, str]) -> list[str]:
-    """Which safe settings a running server does not have."""
+    """Describe the enforced settings that have another value on a running server."""
     return [f"{name}={variables[name]}, not {safe}" for name, safe in SAFE.items()
             if name in variables and _plain(variables[name].upper()) != _plain(safe)]  # fmt: skip
 
 
 def options(*, acknowledges: bool) -> list[str]:
-    """As mariadbd's command line has them."""
+    """Return the enforced settings as mariadbd command-line options."""
     return [
         *(f"--{name.replace('_', '-')}={value}" for name, value in SAFE.items()),
         "--log-bin=binlog", "--relay-log=relay", "--relay-log-recovery=ON", "--skip-slave-start", "--slave-net-timeout=10",

@@ -1,8 +1,8 @@
-"""What the agent says to its server: over the Unix socket, as root, each time on a connection of its own.
+"""The agent's SQL commands to its server. Each call opens its own connection, as root, over the Unix socket.
 
-Replication here is MariaDB's own, with GTIDs of one domain.  Two rules come from failures: received changes are applied before
-any replication thread starts, since that start deletes them, and nothing but SIGKILL ends a primary whose commits may be
-waiting.
+Replication is MariaDB's own, with GTIDs in one domain. Two rules prevent data loss. Received changes are applied before any
+replication thread starts, because starting one deletes them. A primary whose commits may be waiting is stopped only with
+SIGKILL.
 """
 
 from __future__ import annotations
@@ -20,24 +20,26 @@ from fauna.cluster.tls import CA, CERTIFICATE, KEY
 from fauna.errors import FaunaError
 
 ANSWER_S_MAX: Final = 2.0
-THREADS_S_MAX: Final = 30.0  # replication threads end when what they are doing is done
+THREADS_S_MAX: Final = 30.0  # replication threads finish their current work before they stop
 APPLY_S_MAX: Final = 600.0
 _STEP_S: Final = 0.02
 _FILES: Final = {"CA": CA, "CERT": CERTIFICATE, "KEY": KEY}
 
 
 class ServerFailed(FaunaError):
-    """The server did not do what its agent told it."""
+    """The failure of a command that the agent sent to its server."""
 
 
 class InDoubt(ServerFailed):
-    """A commit may or may not stay: nothing but SIGKILL ends this server without a decision of its own."""
+    """A commit with an unknown outcome. Only SIGKILL stops the server without letting it decide the outcome."""
 
 
 class Acknowledgements(NamedTuple):
-    """listeners  replicas that are connected and would acknowledge a commit
-    waiting    commits that wait for it
-    heard      how many have been
+    """The counters of semi-synchronous replication.
+
+    listeners  connected replicas that would acknowledge a commit
+    waiting    commits that are waiting for an acknowledgement
+    heard      commits that have been acknowledged
     """
 
     listeners: int
@@ -51,7 +53,7 @@ class ServerSql:
 
     @contextlib.contextmanager
     def connected(self, answer_s_max: float = ANSWER_S_MAX) -> Iterator[Any]:
-        """A cursor whose rows are dictionaries; whatever goes wrong is `ServerFailed`."""
+        """Yield a cursor that returns rows as dictionaries. Any failure is raised as `ServerFailed`."""
         try:
             connection = pymysql.connect(
                 unix_socket=self._socket(), user="root", autocommit=True, connect_timeout=ANSWER_S_MAX, ssl_disabled=True,
@@ -60,10 +62,10 @@ class ServerSql:
             with contextlib.closing(connection), connection.cursor() as cursor:
                 yield cursor
         except (pymysql.Error, OSError) as problem:
-            raise ServerFailed(f"the server says: {problem}") from None
+            raise ServerFailed(f"MariaDB error: {problem}") from None
 
     def run(self, *statements: str, answer_s_max: float = ANSWER_S_MAX) -> list[dict[str, Any]]:
-        """All of them on one connection; the rows of the last."""
+        """Run the statements on one connection and return the rows of the last."""
         with self.connected(answer_s_max) as cursor:
             for statement in statements:
                 cursor.execute(statement)
@@ -76,22 +78,22 @@ class ServerSql:
             return False
         return True
 
-    # ── how it is ──
+    # ── status ──
 
     def replication(self) -> dict[str, Any]:
-        """SHOW SLAVE STATUS; empty for a server that follows nobody."""
+        """Return the row of SHOW SLAVE STATUS, which is empty for a server that is not a replica."""
         rows = self.run("SHOW SLAVE STATUS")
         return rows[0] if rows else {}
 
     def positions(self) -> tuple[str, str]:
-        """What it has logged itself, and what it has applied of others."""
+        """Return the GTID positions of the server's binlog and of the changes that it has applied as a replica."""
         row = self.run("SELECT @@gtid_binlog_pos AS logged, @@gtid_slave_pos AS applied")[0]
         return row["logged"], row["applied"]
 
     # ── as a replica ──
 
     def stop_receiving(self) -> int:
-        """From here on it acknowledges nothing; everything received is applied on return.  Its position then."""
+        """Stop receiving and acknowledging, wait until all received changes are applied, and return the position."""
         self.run(
             "STOP SLAVE IO_THREAD", answer_s_max=THREADS_S_MAX
         )  # never STOP SLAVE: the next start would delete what is not applied
@@ -101,15 +103,15 @@ class ServerSql:
         while (applied := position_of(*self.positions())) < received:
             if self.replication()["Slave_SQL_Running"] != "Yes":
                 raise ServerFailed(
-                    "it has received changes that it cannot apply: " + str(self.replication()["Last_SQL_Error"])[:300]
+                    "the server cannot apply the changes that it received: " + str(self.replication()["Last_SQL_Error"])[:300]
                 )
             if time.monotonic() > end_s:
-                raise ServerFailed(f"it has not applied what it has received in {APPLY_S_MAX:.0f} s")
+                raise ServerFailed(f"the server did not apply the received changes within {APPLY_S_MAX:.0f} s")
             time.sleep(_STEP_S)
         return applied
 
     def follow(self, host: str, port: int, user: str, certificates: str) -> None:
-        """Receive what another server commits, from where this one is.  All that it has received before is applied."""
+        """Replicate from another server, starting at the current position. All changes received earlier must be applied."""
         logged, applied = self.positions()
         source = {"HOST": f"'{host}'", "PORT": port, "USER": f"'{user}'", "PASSWORD": "''", "CONNECT_RETRY": 1,
                   "HEARTBEAT_PERIOD": 1, "USE_GTID": "slave_pos"}  # fmt: skip
@@ -128,7 +130,7 @@ class ServerSql:
         )
 
     def wait_for(self, position: int, wait_s: float) -> bool:
-        """Whether it has everything up to there in time."""
+        """Wait until the server reaches `position`; return whether it did so in time."""
         end_s = time.monotonic() + wait_s
         while position_of(*self.positions()) < position:
             status = self.replication()
@@ -140,13 +142,13 @@ class ServerSql:
     # ── as a primary ──
 
     def detach(self) -> None:
-        """It follows nobody any more.  All that it has received is applied."""
+        """Stop being a replica. All received changes must be applied."""
         self.run("STOP SLAVE", "RESET SLAVE ALL", answer_s_max=THREADS_S_MAX)
 
     def begin_epoch(self, epoch: int, node: str, wait_s: float) -> None:
-        """Commit a row of its own that a replica acknowledges: that one has everything before it, too.
+        """Commit the epoch's first row. The replica that acknowledges it has all earlier commits too.
 
-        InDoubt when nobody has acknowledged it in time.
+        Raise InDoubt if no replica acknowledges it in time.
         """
         self.run("SET GLOBAL rpl_semi_sync_master_enabled = ON")
         row = f"INSERT INTO fauna_cluster.epochs VALUES ({epoch}, '{node}')"
@@ -156,7 +158,7 @@ class ServerSql:
             raise InDoubt(str(problem)) from None
 
     def commit_pulse(self, wait_s: float) -> None:
-        """A commit of its own, which a replica has acknowledged on return."""
+        """Commit a heartbeat row and wait until a replica has acknowledged it."""
         self.run(f"REPLACE INTO fauna_cluster.pulse VALUES (1, {time.time_ns()})", answer_s_max=wait_s)
 
     def acknowledgements(self) -> Acknowledgements:
@@ -168,7 +170,7 @@ class ServerSql:
         self.run("SET GLOBAL read_only = OFF")
 
     def refuse_writes(self, wait_s: float) -> bool:
-        """Whether it has returned in time: it waits for commits, which wait for a replica."""
+        """Set read_only and return whether that finished in time. It waits for commits, which wait for a replica."""
         try:
             self.run("SET GLOBAL read_only = ON", answer_s_max=wait_s)
         except ServerFailed:

@@ -1,4 +1,4 @@
-"""Which MariaDB a server's files are of: a newer one changes its own tables first, an older one must not touch them."""
+"""The MariaDB version of a server's files. A newer server upgrades its system tables; an older one must not open them."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from fauna.errors import StartError
 
 _FILE: Final = "mariadb-release"
 _NUMBERS: Final = re.compile(r"(\d+)\.(\d+)\.\d+")
-# In the files of a copy mariadb-backup says whose they are.
+# The files in which mariadb-backup records the version of a copy.
 _COPIED: Final = ("mariadb_backup_info", "xtrabackup_info")
 _COPIED_FROM: Final = re.compile(r"^server_version = (.*)$", re.MULTILINE)
 
@@ -22,7 +22,7 @@ Release = tuple[int, int]
 
 
 def must_not_go_back(process: ServerProcess) -> None:
-    """StartError when the program that is installed is older than who has written the files: they would not be what they were."""
+    """Raise StartError if the installed MariaDB is older than the one that wrote the files."""
     known = _known(process.place.data)
     if known is None:
         return
@@ -30,13 +30,13 @@ def must_not_go_back(process: ServerProcess) -> None:
     now = release_of(subprocess.run(asked, capture_output=True, text=True, check=False).stdout)
     if now is not None and now < known:
         raise StartError(
-            f"the files in {process.place.data} are of MariaDB {_shown(known)}, and {_shown(now)} is installed",
-            "it cannot read them: install the newer one again",
+            f"the files in {process.place.data} were written by MariaDB {_shown(known)}, but {_shown(now)} is installed",
+            "an older version cannot read them: reinstall the newer one",
         )
 
 
 def bring_up_to_date(process: ServerProcess, sql: ServerSql) -> None:
-    """The server runs.  What changes stays out of the binlog: each member does this for itself."""
+    """Run mariadb-upgrade on the running server if needed. Each member does so itself, so the changes skip the binlog."""
     version = str(sql.run("SELECT VERSION() AS version")[0]["version"])
     known, now = _known(process.place.data), release_of(version)
     if known is not None and known != now:
@@ -50,7 +50,7 @@ def bring_up_to_date(process: ServerProcess, sql: ServerSql) -> None:
 
 
 def _known(data: Path) -> Release | None:
-    """None for a server that has not run yet."""
+    """Return the version that wrote the files, or None for a server that has never run."""
     if (data / _FILE).exists():
         return release_of((data / _FILE).read_text())
     for name in _COPIED:

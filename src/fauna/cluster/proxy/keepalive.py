@@ -1,4 +1,4 @@
-"""A line to a machine that is gone says nothing, and looks like one where nobody has anything to say."""
+"""TCP keepalive, which tells a dead peer from an idle one."""
 
 from __future__ import annotations
 
@@ -7,11 +7,11 @@ from typing import Final
 
 from fauna.operating_system import set_tcp_options
 
-# Of a query node's machine: its transactions are rolled back then.  Of a primary's: whoever waits for an answer is told.
+# After this time, a dead query node's transactions are rolled back, and clients waiting for a dead primary get an error.
 _KEEPALIVE_TIMEOUT_MS: Final = 5000
 
 
 def enable_keepalive(connection: socket.socket) -> None:
-    """The kernel asks a silent line whether somebody is there, and ends it when nobody has answered for five seconds."""
+    """Make the kernel probe an idle connection and close it after five seconds without a response."""
     connection.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
     set_tcp_options(connection, TCP_KEEPIDLE=2, TCP_KEEPINTVL=1, TCP_KEEPCNT=3, TCP_USER_TIMEOUT=_KEEPALIVE_TIMEOUT_MS)

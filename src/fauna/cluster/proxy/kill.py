@@ -1,7 +1,7 @@
-"""KILL through the door.
+"""The proxy's handling of KILL.
 
-MariaDB's own ends the wait of a commit for its replica, and the client is told OK for what one server alone has.  So a
-commit that waits is left alone, and whatever else is killed has its answer only when a later commit is acknowledged.
+MariaDB's own KILL ends a commit's wait for a replica, and the client gets OK for a commit that only one server has. A waiting
+commit is therefore not killed, and the result of any other killed statement is withheld until a later commit is acknowledged.
 """
 
 from __future__ import annotations
@@ -17,13 +17,13 @@ _ACKNOWLEDGED_S_MAX: Final = 10.0
 
 
 def killed_by(text: bytes) -> tuple[int, bool] | None:
-    """Of a statement that is a KILL: the connection, and whether that is to end, too."""
+    """Parse a KILL statement into the connection id and whether to close that connection. Return None for other statements."""
     found = _KILL.fullmatch(text)
     return (int(found[2]), not (found[1] or b"").upper().startswith(b"QUERY")) if found is not None else None
 
 
 def end_statement(sql: ServerSql, connection: int) -> None:
-    """End what runs there; on return its answer can be believed.  ServerFailed: it cannot."""
+    """Kill the connection's statement. On return its result can be trusted; otherwise ServerFailed is raised."""
     rows = sql.run(f"SELECT STATE FROM information_schema.PROCESSLIST WHERE ID = {connection}")
     if rows and rows[0]["STATE"] != _WAITING:
         sql.run(f"KILL QUERY {connection}")

@@ -1,7 +1,7 @@
-"""The only way to a server: query nodes come in here, and other agents ask.
+"""The proxy's listener: the only route to the MariaDB server, for query nodes and other agents.
 
-Both show a certificate of the cluster and send one line of JSON.  A query node's is answered by one line, and from then on the
-connection is that to the server, behind its login.  An agent's is a question (`ask`), whose answer ends the connection.
+Both present a certificate of the cluster and send one line of JSON. A query node gets one line in reply and is then connected
+to the server, already logged in. An agent's line is a request (`ask`), and the reply ends the connection.
 """
 
 from __future__ import annotations
@@ -30,12 +30,12 @@ Reply = dict[str, Any]
 
 
 class Proxy:
-    """Lives on one event loop.
+    """The proxy of a data node. It runs on one event loop.
 
-    ask     what an agent's question is answered; called in a thread
-    copy    the server as pieces, for a new member or a backup; called in a thread
-    kill    ends what runs on a connection of the server; called in a thread
-    socket  of the server
+    ask     handles an agent's request; called in a thread
+    copy    streams the server's files for a new member or a backup; called in a thread
+    kill    kills the statement on a server connection; called in a thread
+    socket  returns the path of the server's socket
     """
 
     def __init__(
@@ -63,17 +63,17 @@ class Proxy:
 
     @property
     def quiet(self) -> bool:
-        """No command that was handed on waits for its answer."""
+        """Return whether no forwarded command is waiting for its result."""
         return all(client.answered for client in list(self.sessions))
 
     def dismiss_sessions(self) -> None:
-        """Of those who wait for no answer."""
+        """Close the sessions that are not waiting for a result."""
         for client in list(self.sessions):
             if client.answered:
                 client.dismiss()
 
     def end_sessions(self) -> None:
-        """At once: whoever waits for an answer gets none."""
+        """Abort all sessions at once; pending results are lost."""
         for client in list(self.sessions):
             client.end()
 
@@ -84,10 +84,10 @@ class Proxy:
 
 
 class ProxyConnection(asyncio.Protocol):
-    """One who has come to the door; with `inner` a query node's connection to the server.
+    """A connection to the proxy. With `inner` set, it is a query node's backend connection.
 
-    answered  the server has begun to answer its last command: what comes next begins another one, or is a file that it wants
-    over      the server's side has ended in good order
+    answered  the server has begun to answer the last command, so the next data is a new command or a requested file
+    over      the server's side was closed cleanly
     """
 
     def __init__(self, proxy: Proxy) -> None:
@@ -121,7 +121,7 @@ class ProxyConnection(asyncio.Protocol):
             return
         self._line += data
         if self._greeting is not None or len(self._line) > _LINE_BYTES_MAX:
-            self.transport.abort()  # it did not wait for its answer, or has none to wait for
+            self.transport.abort()  # the peer sent more before the reply, or its line is too long
         elif b"\n" in data:
             self._too_late.cancel()
             self._greeting = asyncio.get_running_loop().create_task(self._greet())
@@ -141,7 +141,7 @@ class ProxyConnection(asyncio.Protocol):
         except FaunaError as problem:
             answer = {"error": [1105, "HY000", str(problem)]}
         except (ValueError, TypeError, KeyError, AttributeError) as problem:
-            answer = {"error": [1043, "08S01", f"that is no greeting for this door: {problem!r}"]}
+            answer = {"error": [1043, "08S01", f"invalid greeting for a data node's proxy: {problem!r}"]}
         if self.transport.is_closing():
             return
         self.transport.write(json.dumps(answer).encode() + b"\n")
@@ -151,7 +151,7 @@ class ProxyConnection(asyncio.Protocol):
             self.inner.transport.resume_reading()
 
     async def _kill(self, connection: int, ends: bool) -> None:
-        """Nothing is handed on of its answer until that can be believed."""
+        """Kill a statement, withholding its result until the result can be trusted."""
         session = next((client for client in self._proxy.sessions if client.connection == connection), None)
         if session is None or session.inner is None:
             self.transport.write(_error(error("NO_SUCH_THREAD", connection)))
@@ -170,7 +170,7 @@ class ProxyConnection(asyncio.Protocol):
         self.transport.write(_OK)
 
     async def _send_copy(self, hello: Reply) -> None:
-        """Pieces as fast as they are taken; the last one is missing when something went wrong."""
+        """Send a copy as fast as the peer reads it. After a failure, the final piece is missing."""
         loop, threads = asyncio.get_running_loop(), self._proxy.threads
         copy = await loop.run_in_executor(threads, self._proxy.copy, hello)
         self.transport.write(b"{}\n")
@@ -201,7 +201,7 @@ class ProxyConnection(asyncio.Protocol):
                 "role": "primary" if fence_state.is_primary else "replica"}  # fmt: skip
 
     def _refuse(self, data: bytes) -> None:
-        """What begins a command was not done, and that is told; what goes on with one is lost with it."""
+        """Answer a new command with NOT_DONE. Data that continues a command is lost with that command."""
         if self.answered and data[3:4] == b"\0":
             self.transport.write(_NOT_DONE)
             if self.over:
@@ -213,14 +213,14 @@ class ProxyConnection(asyncio.Protocol):
             self.transport.abort()
 
     def end(self) -> None:
-        """At once: an answer that has not come is lost."""
+        """Abort the connection at once; a pending result is lost."""
         self._proxy.sessions.discard(self)
         self.transport.abort()
         if self.inner is not None:
             self.inner.transport.abort()
 
     def dismiss(self) -> None:
-        """It waits for no answer, but may have sent a command just now: it is told that this was not done."""
+        """Close an idle session. A command that it has just sent is answered with NOT_DONE."""
         assert self.inner is not None
         self._proxy.sessions.discard(self)
         self.over = True
@@ -252,10 +252,10 @@ class Inner(asyncio.Protocol):
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self.transport = cast(asyncio.Transport, transport)
-        self.transport.pause_reading()  # until the guest has been told that it is in
+        self.transport.pause_reading()  # until the query node has received the greeting's reply
 
     def data_received(self, data: bytes) -> None:
-        if self._fence_state.open:  # answers too: one that has waited may say what is no longer so
+        if self._fence_state.open:  # results are fenced too: a delayed one may be stale
             self._guest.answered = True
             self._guest.transport.write(data)
         else:
@@ -273,11 +273,11 @@ class Inner(asyncio.Protocol):
 
 
 def _error(problem: SqlError) -> bytes:
-    """As the server's answer to a command."""
+    """Encode an error as the MySQL packet that answers a command."""
     payload = b"\xff" + problem.errno.to_bytes(2, "little") + b"#" + problem.sqlstate.encode() + problem.message.encode()
     return len(payload).to_bytes(3, "little") + b"\1" + payload
 
 
-_NOT_DONE: Final = _error(SqlError(NOT_DONE, "HY000", "another node is about to lead: this was not done here"))
+_NOT_DONE: Final = _error(SqlError(NOT_DONE, "HY000", "another node is about to become primary: the command was not executed"))
 _OK: Final = b"\x07\0\0\1\0\0\0\2\0\0\0"
 _MAY_KILL: Final = b"Kk \t\r\n"

@@ -1,6 +1,6 @@
-"""TLS between the nodes of a cluster, on an event loop: records are made here, from memory, and the socket has bytes alone.
+"""TLS between cluster nodes on an event loop, with records built in memory buffers.
 
-A short packet costs a third of what it does with the loop's own TLS: no exception is raised for each that is read.
+A short packet costs a third of what it does with asyncio's TLS, because no exception is raised for each read.
 """
 
 from __future__ import annotations
@@ -15,11 +15,11 @@ from fauna import native
 
 _HANDSHAKE_S_MAX: Final = 10.0
 _RECORD_BYTES_MAX: Final = 16 * 1024
-_UNSENT_BYTES_MAX: Final = 512 * 1024  # beyond, `inner` is to pause
+_UNSENT_BYTES_MAX: Final = 512 * 1024  # above this, `inner` is told to pause
 
 
 async def connect(inner: asyncio.Protocol, host: str, port: int, tls: ssl.SSLContext | None) -> None:
-    """Returns when `inner` has its transport.  OSError, of which ssl.SSLError is one, when there is no way there."""
+    """Connect `inner` and return once it has its transport. Raise OSError (including ssl.SSLError) on failure."""
     loop = asyncio.get_running_loop()
     if tls is None:
         await loop.create_connection(lambda: inner, host, port)
@@ -35,23 +35,23 @@ async def connect(inner: asyncio.Protocol, host: str, port: int, tls: ssl.SSLCon
 
 
 def accepted(inner: asyncio.Protocol, tls: ssl.SSLContext) -> asyncio.Protocol:
-    """For somebody who has come to a listening socket."""
+    """Return the protocol for an accepted connection."""
     return TlsConnection(inner, tls.wrap_bio, None)
 
 
 def beneath(transport: Any) -> asyncio.Transport:
-    """The transport whose bytes are the socket's, of one that `connect` has given."""
+    """Return the raw socket transport under a transport from `connect`."""
     return cast(asyncio.Transport, transport._socket if isinstance(transport, TlsConnection) else transport)
 
 
 class TlsConnection(asyncio.Protocol):
-    """The socket's protocol, and the transport of `inner`, which begins once both sides know each other.
+    """A TLS layer that is the socket's protocol and the transport of `inner`, which starts after the handshake.
 
     records  see `native.with_records`
     """
 
     def __init__(self, inner: asyncio.Protocol, wrap: Any, ready: asyncio.Future[None] | None) -> None:
-        """wrap: `SSLContext.wrap_bio`; ready: of who connects, told when `inner` has begun."""
+        """Set up the layer. `wrap` is `SSLContext.wrap_bio`; on the client side, `ready` completes when `inner` has started."""
         self._inner = inner
         self._ready = ready
         self._in = ssl.MemoryBIO()
@@ -85,7 +85,7 @@ class TlsConnection(asyncio.Protocol):
             plain = tls.read(_RECORD_BYTES_MAX)
             if incoming.pending or tls.pending():
                 plain = self._rest(plain)
-        except ssl.SSLWantReadError:  # a part of a record, or one of TLS itself
+        except ssl.SSLWantReadError:  # a partial record, or a TLS control record
             return
         except ssl.SSLError as problem:
             self._fail(problem)
@@ -96,7 +96,7 @@ class TlsConnection(asyncio.Protocol):
             self.close()
 
     def _rest(self, first: bytes) -> bytes:
-        """What several records have."""
+        """Return `first` followed by the plaintext of the remaining buffered records."""
         pieces = [first]
         with contextlib.suppress(ssl.SSLWantReadError):
             while pieces[-1] and (self._in.pending or self._tls.pending()):
@@ -104,7 +104,7 @@ class TlsConnection(asyncio.Protocol):
         return b"".join(pieces)
 
     def _shake_hands(self) -> bool:
-        """Whether that is done."""
+        """Advance the handshake and return whether it is complete."""
         try:
             self._tls.do_handshake()
         except ssl.SSLWantReadError:
@@ -123,7 +123,7 @@ class TlsConnection(asyncio.Protocol):
         return True
 
     def _fail(self, problem: Exception) -> None:
-        """What came is no TLS, or nobody of this cluster: the other side is told, if it can be."""
+        """Close after invalid TLS data or a foreign certificate, sending an alert if possible."""
         self._problem = problem
         self._send()
         self._open = False
@@ -138,7 +138,7 @@ class TlsConnection(asyncio.Protocol):
         if self._begun:
             self._inner.connection_lost(problem)
         elif self._ready is not None and not self._ready.done():
-            self._ready.set_exception(problem or ConnectionResetError("it has hung up"))
+            self._ready.set_exception(problem or ConnectionResetError("the peer closed the connection"))
 
     def pause_writing(self) -> None:
         if self._begun:
@@ -164,12 +164,12 @@ class TlsConnection(asyncio.Protocol):
             self._socket.write(self._out.read())
 
     def close(self) -> None:
-        """When everything is sent, and the last is that this is the end."""
+        """Close after sending the buffered data and a TLS close notification."""
         if not self._open:
             return
         self._open = False
         if self._begun:
-            with contextlib.suppress(ssl.SSLError):  # it wants the other side's own end, which nobody waits for
+            with contextlib.suppress(ssl.SSLError):  # do not wait for the peer's close notification
                 self._tls.unwrap()
             self._send()
         if self._socket is not None:
