@@ -25,7 +25,7 @@ _PIECE_BYTES: Final = 1 << 20
 
 @dataclass(frozen=True, slots=True)
 class StoredBlock:
-    """header: as it is encoded.  changes: gives the encoded changes each time it is called, until the next block is read."""
+    """A block read from a backup file. Each call of `changes` yields its encoded changes, until the next block is read."""
 
     encoded: bytes
     header: Header
@@ -34,17 +34,17 @@ class StoredBlock:
 
 @contextmanager
 def opened(directory: Path, element: Element, database: str, key: Key | None) -> Iterator[FileReader]:
-    """A file of a backup, which is the one that the manifest names."""
+    """Open a backup file and check that its header matches the manifest."""
     with FileReader(directory / element.file, key) as reader:
         found = tuple(reader.header.get(name) for name in ("database", "kind", "shard", "first", "last"))
         expected = (database, element.kind, element.shard, element.first, element.last)
         if found != expected:
-            raise Damaged(f"'{reader.path}' is another file: it is {_named(found)}, {_named(expected)} was expected")
+            raise Damaged(f"'{reader.path}' is the wrong file: it is {_named(found)}, {_named(expected)} was expected")
         yield reader
 
 
 def check_whole(reader: FileReader, element: Element) -> None:
-    """Once all chunks have been read: it is, byte by byte, what was written."""
+    """Check a fully read file's size and SHA-256 against the manifest."""
     if reader.size != element.size or reader.sha256 != element.sha256:
         raise Damaged(
             f"'{reader.path}' has {reader.size:,} bytes with SHA-256 {reader.sha256}, {element.size:,} bytes with "
@@ -59,7 +59,7 @@ def _named(found: tuple[object, ...]) -> str:
 
 
 def stored_blocks(reader: FileReader) -> Iterator[StoredBlock]:
-    """The blocks of a file, in order.  Damaged, naming it, when they cannot be read."""
+    """Yield a file's blocks in order; raise Damaged, with the file's name, if they cannot be read."""
     stream = _Stream(reader.chunks())
     height = 0
     with temporary_file() as spool:
@@ -96,7 +96,7 @@ def _changes(stream: _Stream, count: int, spool: IO[bytes]) -> Callable[[], Iter
 
 
 def _spooled(spool: IO[bytes]) -> Iterator[bytes]:
-    """Each has a place of its own in the file: two may be read in turn."""
+    """Yield the spooled changes. Each iterator has its own file offset, so two can be interleaved."""
     stream = _Stream(_pieces(spool))
     while not stream.at_end:
         yield stream.item()
@@ -114,7 +114,7 @@ def _pieces(spool: IO[bytes]) -> Iterator[bytes]:
 
 
 class _Stream:
-    """Items out of chunks whose bounds mean nothing."""
+    """A reader of length-prefixed items that may span chunk boundaries."""
 
     def __init__(self, chunks: Iterator[bytes]) -> None:
         self._chunks = chunks
@@ -126,7 +126,7 @@ class _Stream:
         return self._at >= len(self._data) and not self._more(1)
 
     def item(self) -> bytes:
-        """The next `bytes`.  Malformed when there is none."""
+        """Return the next item; raise Malformed if there is none."""
         if len(self._data) - self._at < _VARINT_BYTES:
             self._more(_VARINT_BYTES)
         length, at = read_varint(self._data, self._at)
@@ -134,14 +134,14 @@ class _Stream:
         end = at + length
         if end > len(self._data):
             if not self._more(length):
-                raise Malformed(f"{length} bytes are announced, {len(self._data) - self._at} are there")
+                raise Malformed(f"{length} bytes were expected, but only {len(self._data) - self._at} remain")
             end = self._at + length
         found = self._data[self._at : end]
         self._at = end
         return found
 
     def _more(self, wanted: int) -> bool:
-        """Have so many bytes in hand; False: there are not so many."""
+        """Buffer `wanted` bytes; return False if the stream has fewer."""
         parts = [self._data[self._at :]]
         size = len(parts[0])
         while size < wanted:

@@ -1,12 +1,13 @@
-"""A backup file: a header, then chunks, each compressed and, if asked, encrypted.
+"""The backup file format: a header, then chunks, each compressed and optionally encrypted.
 
     8 bytes  "FAUNABK1"
     4 bytes  length of the header, big-endian; the header, JSON
     chunks   1 byte: 1 for the last, else 0;  4 bytes: length, big-endian;  that many bytes
 
-A chunk holds a Zstandard frame of at most `CHUNK_BYTES` of content; encrypted, its AES-256-GCM with the key of the file, the
-nonce 12 bytes: the chunk's number, and as associated data: SHA-256 of all before the first chunk, number (8 bytes), last or not
-(1 byte).  So no chunk can be altered, moved, left out or taken from another file, nor the end be cut off.
+A chunk holds a Zstandard frame with at most `CHUNK_BYTES` of content. Encryption is AES-256-GCM with the file's key. The
+12-byte nonce is the chunk's number. The associated data is the SHA-256 of everything before the first chunk, the number (8
+bytes) and the last-chunk flag (1 byte). A chunk that is altered, moved, omitted or taken from another file is therefore
+detected, and so is truncation.
 """
 
 from __future__ import annotations
@@ -42,7 +43,7 @@ _PLACE: Final = struct.Struct(">QB")
 
 
 class FileWriter:
-    """Writes one file under a temporary name; `finish` gives it its own."""
+    """A writer of one backup file, which has a temporary name until `finish`."""
 
     def __init__(self, path: Path, header: dict[str, Any], key: Key | None) -> None:
         self._path = path
@@ -70,7 +71,7 @@ class FileWriter:
             del self._waiting[:CHUNK_BYTES]
 
     def finish(self) -> str:
-        """On disk under its name, after `sync_directory`; its SHA-256."""
+        """Sync and rename the file, and return its SHA-256. The name is durable after `sync_directory`."""
         self._chunk(bytes(self._waiting), last=True)
         self._file.flush()
         sync_file(self._file.fileno())
@@ -79,7 +80,7 @@ class FileWriter:
         return self._hash.hexdigest()
 
     def abandon(self) -> None:
-        """Idempotent."""
+        """Close and delete the temporary file. Idempotent."""
         self._file.close()
         self._temporary.unlink(missing_ok=True)
 
@@ -98,7 +99,7 @@ class FileWriter:
 
 
 class FileReader:
-    """Reads one file from its beginning to its end.  Damaged, naming it, when it is not whole."""
+    """A sequential reader of one backup file. It raises Damaged, with the file's name, if the file is corrupt."""
 
     def __init__(self, path: Path, key: Key | None) -> None:
         self.path = path
@@ -115,10 +116,10 @@ class FileReader:
             self._cipher: AESGCM | None = None
             if "salt" in self.header:
                 if key is None:
-                    raise Damaged(f"'{path}' is encrypted, and its backup is not")
+                    raise Damaged(f"'{path}' is encrypted, but its backup is not")
                 self._cipher = key.cipher(bytes.fromhex(str(self.header["salt"])))
             elif key is not None:
-                raise Damaged(f"'{path}' is not encrypted, and its backup is")
+                raise Damaged(f"'{path}' is not encrypted, but its backup is")
         except BaseException:
             self._file.close()
             raise
@@ -131,11 +132,11 @@ class FileReader:
 
     @property
     def sha256(self) -> str:
-        """Of what has been read so far."""
+        """Return the SHA-256 of the bytes read so far."""
         return self._hash.hexdigest()
 
     def chunks(self) -> Iterator[bytes]:
-        """The contents, in order."""
+        """Yield the content of each chunk, in order."""
         unpacker = ZstdUnpacker()
         number, last = 0, 0
         while not last:
@@ -151,15 +152,15 @@ class FileReader:
             try:
                 yield unpacker.unpack(stored, CHUNK_BYTES)
             except CannotUnpack as failed:
-                raise Damaged(f"'{self.path}': chunk {number} cannot be unpacked: {failed}") from None
+                raise Damaged(f"'{self.path}': chunk {number} cannot be decompressed: {failed}") from None
             number += 1
         if self._file.read(1):
-            raise Damaged(f"'{self.path}' goes on after its last chunk, at byte {self.size}")
+            raise Damaged(f"'{self.path}' has extra data after its last chunk, at byte {self.size}")
 
     def _read_header(self) -> dict[str, Any]:
         magic = self._take(len(MAGIC))
         if magic != MAGIC:
-            raise Damaged(f"'{self.path}' is no file of a backup: it begins with {magic!r}, {MAGIC!r} was expected")
+            raise Damaged(f"'{self.path}' is not a backup file: it begins with {magic!r}, {MAGIC!r} was expected")
         packed = self._take(_LENGTH.size)
         (length,) = _LENGTH.unpack(packed)
         if length > _HEADER_MAX:
@@ -173,7 +174,7 @@ class FileReader:
         except (ValueError, TypeError):
             header = None
         if not isinstance(header, dict):
-            raise Damaged(f"'{self.path}' is damaged: its header is not what it was")
+            raise Damaged(f"'{self.path}' is damaged: its header is invalid")
         return header
 
     def _take(self, length: int) -> bytes:

@@ -1,11 +1,11 @@
-"""Taking a backup: copies of the shards' files the first time, then only blocks.
+"""Online backup: copies of the shard files on the first run, and only blocks after that.
 
-    1  copy each shard's file, as a reader sees it, one after another; clients go on
-    2  take an instant: whatever was committed up to it is visible and on disk
-    3  write each shard's blocks from where the backup has ended so far up to that instant
+    1  copy a snapshot of each shard's file, one after another, while clients keep working
+    2  choose an instant up to which every commit is visible and durable
+    3  write each shard's blocks from the end of the backup up to that instant
     4  write the manifest
 
-The block files of a shard follow one another without a gap from its first copy on, so that each moment since can be had.
+A shard's block files follow its first copy without a gap, so any later time can be restored.
 """
 
 from __future__ import annotations
@@ -44,12 +44,12 @@ from fauna.shard.sqlite.settings import EngineSettings
 from fauna.shard.sqlite_files import connect
 
 COPY_PREFIX: Final = "backup-copy-"
-"""Of the copies that are made in the data directory, one at a time."""
+"""The name prefix of the temporary copies, which are made in the data directory one at a time."""
 _BLOCKS_PER_STEP: Final = 256
 
 
 class Shard(Protocol):
-    """What is read of a shard."""
+    """The attributes of a shard that a backup reads."""
 
     number: int
     path: Path
@@ -60,7 +60,11 @@ class Shard(Protocol):
 
 @dataclass(frozen=True, slots=True)
 class OpenDatabase:
-    """The open database.  instant: a time of now and the shards then, see `txn.history`; row_keys: those of encrypted values."""
+    """The instance to back up.
+
+    instant   returns a current time and the shards at that time; see `txn.history`
+    row_keys  the keys of encrypted values
+    """
 
     database: str
     directory: Path
@@ -72,9 +76,12 @@ class OpenDatabase:
 def take(
     source: OpenDatabase, target: Path, secret: Secret | None = None, *, full: bool = False, watcher: Watcher = unwatched
 ) -> Taken:
-    """Add to the backup in directory `target`, which is made when it is missing: copies of the files the first time, or when
-    `full`, and in any case the blocks since the last time.  What it has added is in the backup on return; on any error
-    nothing is.  BackupError when the directory cannot be used, is another database's, or its secret is another one."""
+    """Add to the backup in `target`, creating the directory if needed.
+
+    A run adds copies of the shard files the first time or if `full`, and always the blocks since the last run. After an
+    error, nothing has been added. Raise BackupError if the directory is unusable, belongs to another database or has another
+    secret.
+    """
     _must_be_apart(target, source.directory)
     with locked(target):
         if manifests.exists(target):
@@ -99,27 +106,28 @@ def _read(source: OpenDatabase, target: Path, secret: Secret | None) -> tuple[Ma
         if own is None or isinstance(problem, Damaged):
             raise
         raise BackupError(
-            f"{problem}. Without a key of its own a backup has that of the data directory, which this one was not begun with: "
-            "give it a new directory"
+            f"{problem}. A backup without its own key uses the data directory's key, but this one was started with "
+            "another: "
+            "use a new directory"
         ) from None
 
 
 def _secret_of(data: Path) -> Secret | None:
-    """An encrypted database's backups are encrypted too: with the same key, when they have none of their own."""
+    """Return the data directory's key, if any. It encrypts the backups that have no key of their own."""
     key = keyring.key_of(data / LOCK)
     return Secret(key.given) if key is not None else None
 
 
 def _must_be_apart(target: Path, data: Path) -> None:
     if target.resolve().is_relative_to(data.resolve()):
-        raise BackupError(f"'{target}' is in the data directory: a backup belongs elsewhere, best on another disk")
+        raise BackupError(f"'{target}' is in the data directory: put the backup elsewhere, preferably on another disk")
 
 
 def _must_be_free(target: Path) -> None:
     ours = {LOCK, manifests.NAME}
     others = sorted(each.name for each in target.iterdir() if each.name not in ours and not _is_ours(each.name))
     if others:
-        raise BackupError(f"'{target}' holds '{others[0]}' and is no backup: an empty or a new directory was expected")
+        raise BackupError(f"'{target}' contains '{others[0]}' and is not a backup: use an empty or a new directory")
 
 
 def _is_ours(name: str) -> bool:
@@ -127,7 +135,7 @@ def _is_ours(name: str) -> bool:
 
 
 def remove_copies(data: Path) -> None:
-    """What a process that was killed has left in a data directory."""
+    """Remove the temporary copies that a killed process left in a data directory."""
     for each in data.glob(f"{COPY_PREFIX}*"):
         remove_image(each)
 
@@ -154,7 +162,7 @@ class _Taking:
             at_us, shards = self._source.instant()
             for shard in shards:
                 self._write_blocks(shard, at_us)
-            self._write_keys()  # after the blocks, which hold what they are for
+            self._write_keys()  # after the blocks, so that their values' keys are included
             sync_directory(self._target)
             taken = Taken(self._number, at_us, len(shards), tuple(self._elements))
             grown = Manifest(self._manifest.database, self._manifest.encryption, (*self._manifest.taken, taken))
@@ -173,7 +181,7 @@ class _Taking:
         return self._target / f"full-{self._number}"
 
     def _remove_unfinished(self) -> None:
-        """What a process that was killed has left under the number that is ours now."""
+        """Remove the files that a killed process left under this run's number."""
         remove_copies(self._source.directory)
         shutil.rmtree(self._copies(), ignore_errors=True)
         for each in (*self._target.glob(f"blocks-{self._number}-*"), self._target / row_keys.file_name(self._number)):
@@ -198,7 +206,7 @@ class _Taking:
             return
         known = [each.last for each in self._manifest.elements(KEYS, 0)]
         first, last = max(known, default=0) + 1, keys.change
-        if last >= first or not known:  # the first has the salt, if nothing else
+        if last >= first or not known:  # the first file holds the salt even if there are no keys
             path = self._target / row_keys.file_name(self._number)
             self._elements.append(row_keys.write_keys(keys, path, self._writer(path, KEYS, 0, first, last), first, last))
         row_keys.write_list(keys, self._source.database, self._target)
@@ -207,7 +215,7 @@ class _Taking:
     # -- copies
 
     def _is_pruned(self, shard: Shard) -> bool:
-        """Whether retention has taken changes out of blocks that the backup does not have yet: only a copy has their effect."""
+        """Return whether retention has pruned blocks that the backup lacks, so that a full copy is needed."""
         handle = open_connection(shard.path, lambda connection: None, self._settings, writer=False)
         try:
             rows = handle.execute("SELECT coalesce(max(height), 0) FROM fauna_pruned").fetchall()
@@ -225,7 +233,7 @@ class _Taking:
         sync_directory(self._target)
 
     def _copy_file(self, shard: Shard) -> None:
-        """A copy of the file beside it, then packed into the backup: what is on the target's disk is encrypted from the start."""
+        """Copy the file within the data directory, then compress it into the backup, so that no plaintext reaches the target."""
         try:
             must_have_room(shard.path, self._source.directory)
         except OSError as missing:
@@ -239,7 +247,7 @@ class _Taking:
                 head = reader.head()
                 if head is None or not isinstance(first, int):
                     remove_image(copy)
-                    return  # no block yet: all that it has comes with the blocks
+                    return  # no block yet: the block files will hold all its data
                 encoded, last = reader.header(first), reader.header(head.height)
                 assert encoded is not None and last is not None
                 begins = decode_header(encoded)
@@ -272,7 +280,7 @@ class _Taking:
             while data := file.read(CHUNK_BYTES):
                 writer.write(data)
                 done += len(data)
-                self._watcher(Step(f"packing shard {shard}", done, size))
+                self._watcher(Step(f"compressing shard {shard}", done, size))
         return done
 
     # -- blocks
@@ -295,7 +303,7 @@ class _Taking:
             handle.close()
 
     def _ends(self, shard: int) -> tuple[int, str]:
-        """Where this shard's next block file begins, and the hash before it."""
+        """Return where the shard's next block file begins, and the preceding hash."""
         earlier = list(self._manifest.elements(BLOCKS, shard))
         ends = [(each.last, each.head) for each in (*earlier[-1:], *list(self._manifest.elements(FULL, shard))[:1])]
         if not ends:
@@ -304,7 +312,7 @@ class _Taking:
         return height + 1, head
 
     def _must_go_on(self, reader: BlockReader, shard: int, height: int, head: str) -> None:
-        """The database has the block that the backup ends with."""
+        """Check that the database contains the block at which the backup ends."""
         if not height:
             return
         found = reader.header(height)
@@ -313,7 +321,7 @@ class _Taking:
             raise BackupError(
                 f"the backup ends with block {height} of shard {shard} with the hash {head}; the database has "
                 + (f"another block {height}" if found is not None else f"{now.height if now is not None else 0} blocks")
-                + ": it was restored to an earlier time since. Give this history a directory of its own"
+                + ": it has since been restored to an earlier time. Use a new backup directory"
             )
 
     def _write_range(self, reader: BlockReader, shard: int, first: int, last: int, previous: str) -> None:
@@ -350,7 +358,7 @@ class _Taking:
 
 
 def told(taken: Taken) -> str:
-    """What was added, in words."""
+    """Describe what a run added."""
     size = sum(element.size for element in taken.elements)
     blocks = sum(element.last - element.first + 1 for element in taken.elements if element.kind == BLOCKS)
     copies = "a full copy and " if taken.kind == FULL else ""

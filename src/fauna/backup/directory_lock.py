@@ -1,4 +1,4 @@
-"""A backup's directory, which one process at a time adds to."""
+"""The lock that lets only one process at a time write to a backup directory."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ LOCK: Final = "LOCK"
 
 @contextmanager
 def locked(target: Path) -> Iterator[None]:
-    """It is made when it is missing."""
+    """Lock the directory, creating it if needed."""
     try:
         target.mkdir(mode=0o700, parents=True, exist_ok=True)
         descriptor = os.open(target / LOCK, os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)

@@ -1,4 +1,4 @@
-"""What can be wrong with a backup."""
+"""Backup errors."""
 
 from __future__ import annotations
 
@@ -6,12 +6,12 @@ from fauna.errors import FaunaError
 
 
 class BackupError(FaunaError):
-    """It cannot be done as asked.  The text says why, and what was expected; nothing has been changed."""
+    """A refused or failed backup operation. The message says why and what was expected; nothing has been changed."""
 
 
 class Damaged(BackupError):
-    """A file of a backup is not what it was when it was written.  The text names it."""
+    """A backup file that differs from what was written. The message names the file."""
 
 
 class Stopped(BackupError):
-    """Somebody has asked that it go no further."""
+    """A cancellation requested by the user."""

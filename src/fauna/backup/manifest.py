@@ -1,4 +1,4 @@
-"""`manifest.json`: what a backup directory holds.  It is replaced as a whole, after the files that it names are on disk."""
+"""The backup manifest (`manifest.json`). It is replaced as a whole, after the files that it lists are durable."""
 
 from __future__ import annotations
 
@@ -31,13 +31,13 @@ T = TypeVar("T")
 class Element:
     """A file of a backup.
 
-    kind      `FULL`: a copy of a shard's file, with all blocks that are in it; `BLOCKS`: blocks alone; `KEYS`: keys of encrypted
-              values
-    first, last          heights of the first and last block; of keys, their numbers
-    first_us, last_us    their times
-    previous, head       the hash before the first block, and the hash of the last
-    size, sha256         of the file
-    content              bytes before compression
+    kind               `FULL`: a copy of a shard's file, including its blocks; `BLOCKS`: blocks only; `KEYS`: keys of
+                       encrypted values
+    first, last        the heights of the first and last block; for keys, their numbers
+    first_us, last_us  the times of these blocks
+    previous, head     the hash before the first block, and the hash of the last
+    size, sha256       the size and hash of the stored file
+    content            the size in bytes before compression
     """
 
     file: str
@@ -56,7 +56,7 @@ class Element:
 
 @dataclass(frozen=True, slots=True)
 class Taken:
-    """What one run has added.  at_us: the instant; every shard can be had as it was then.  shards: how many there were."""
+    """A backup run. Every shard can be restored as of `at_us`; `shards` is their number at that time."""
 
     number: int
     at_us: int
@@ -70,14 +70,14 @@ class Taken:
 
 @dataclass(frozen=True, slots=True)
 class Manifest:
-    """database: its name in the chain.  taken: oldest first; one at least."""
+    """A backup: the database's name in the chain, and at least one run (`taken`), oldest first."""
 
     database: str
     encryption: Encryption | None
     taken: tuple[Taken, ...]
 
     def elements(self, kind: str, shard: int) -> Iterator[Element]:
-        """Oldest first."""
+        """Yield a shard's files of one kind, oldest first."""
         for taken in self.taken:
             for element in taken.elements:
                 if element.kind == kind and element.shard == shard:
@@ -93,13 +93,15 @@ class Manifest:
 
     @property
     def oldest_us(self) -> int:
-        """The earliest time that can be asked for: when the first shard's first block was sealed; where retention has removed
-        blocks, when the first copy was made."""
+        """Return the earliest time that can be restored.
+
+        That is the time of the first shard's first block or, if retention has removed blocks, that of the first copy.
+        """
         first = next(self.elements(FULL, 0)).first_us
         return max([first, *[each.last_us for each in self.taken[0].elements if each.kind == FULL and each.first > 1]])
 
     def head(self, shard: int) -> tuple[int, str]:
-        """Height and hash of a shard's latest block here; 0 when there is none."""
+        """Return the height and hash of a shard's latest block in the backup; the height is 0 if there is none."""
         ends = [(element.last, element.head) for kind in (FULL, BLOCKS) for element in self.elements(kind, shard)]
         return max(ends, default=(0, ""))
 
@@ -116,7 +118,10 @@ def exists(directory: Path) -> bool:
 
 
 def read(directory: Path, secret: Secret | None) -> tuple[Manifest, Key | None]:
-    """BackupError when there is no backup, its format is not known, or the secret is wrong; Damaged when it was altered."""
+    """Read the manifest and derive its key.
+
+    Raise BackupError for a missing backup, an unknown format or a wrong secret, and Damaged if the manifest was altered.
+    """
     found, encryption, key = read_sealed(directory, secret)
     if "cluster" in found:
         raise BackupError(f"'{directory}' is a backup of a cluster, not of a data directory")
@@ -124,14 +129,14 @@ def read(directory: Path, secret: Secret | None) -> tuple[Manifest, Key | None]:
 
 
 def read_sealed(directory: Path, secret: Secret | None) -> tuple[dict[str, Any], Encryption | None, Key | None]:
-    """What the manifest says, as JSON has it: whole and unaltered, whatever it is about."""
+    """Read and authenticate a manifest of any kind, and return its JSON content, encryption and key."""
     path = directory / NAME
     try:
         if path.stat().st_size > _SIZE_MAX:
             raise Damaged(f"'{path}' has more than {_SIZE_MAX:,} bytes")
         encoded = path.read_bytes()
     except (FileNotFoundError, NotADirectoryError):
-        what = "does not exist" if not directory.exists() else f"is no backup: it has no {NAME}"
+        what = "does not exist" if not directory.exists() else f"is not a backup: it has no {NAME}"
         raise BackupError(f"'{directory}' {what}") from None
     except OSError as failed:
         raise BackupError(f"cannot read '{path}': {failed.strerror}") from None
@@ -139,7 +144,7 @@ def read_sealed(directory: Path, secret: Secret | None) -> tuple[dict[str, Any],
         found = json.loads(encoded)
         number = found["format"]
     except (ValueError, TypeError, KeyError):
-        raise Damaged(f"'{path}' is damaged: it is not what this program writes") from None
+        raise Damaged(f"'{path}' is damaged: it is not a valid manifest") from None
     if number != FORMAT:
         raise BackupError(f"'{path}' has format {number}, this version knows format {FORMAT}")
     key: Key | None = None
@@ -159,11 +164,11 @@ def read_sealed(directory: Path, secret: Secret | None) -> tuple[dict[str, Any],
 
 
 def parsed(directory: Path, parse: Callable[[], T]) -> T:
-    """Damaged when `parse` misses something."""
+    """Return `parse()`; raise Damaged if a field is missing or invalid."""
     try:
         return parse()
     except (KeyError, TypeError, ValueError, AttributeError):
-        raise Damaged(f"'{directory / NAME}' is damaged: something is missing in it") from None
+        raise Damaged(f"'{directory / NAME}' is damaged: a field is missing or invalid") from None
 
 
 def _parsed(found: dict[str, Any], encryption: Encryption | None) -> Manifest:
@@ -187,7 +192,7 @@ def _parsed(found: dict[str, Any], encryption: Encryption | None) -> Manifest:
 
 
 def begin(database: str, secret: Secret | None) -> tuple[Manifest, Key | None]:
-    """Of a new backup, which has nothing yet."""
+    """Return the empty manifest and the key of a new backup."""
     if secret is None:
         return Manifest(database, None, ()), None
     encryption, key = new_key(secret)
@@ -195,7 +200,7 @@ def begin(database: str, secret: Secret | None) -> tuple[Manifest, Key | None]:
 
 
 def write(directory: Path, manifest: Manifest, key: Key | None) -> None:
-    """Replace the manifest; on disk on return."""
+    """Replace the manifest durably."""
     found: dict[str, Any] = {
         "format": FORMAT,
         "database": manifest.database,
@@ -212,7 +217,7 @@ def write(directory: Path, manifest: Manifest, key: Key | None) -> None:
 
 
 def write_sealed(directory: Path, found: dict[str, Any], key: Key | None) -> None:
-    """Replace the manifest, with a digest of it; on disk on return."""
+    """Replace the manifest durably, adding its checksum."""
     found["check"] = _check(found, key).decode()
     path = directory / NAME
     temporary = path.with_name(NAME + TEMPORARY)

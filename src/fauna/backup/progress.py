@@ -1,4 +1,4 @@
-"""How far something long is, for whoever shows it."""
+"""Progress reports for long operations."""
 
 from __future__ import annotations
 
@@ -11,8 +11,11 @@ from fauna.backup.errors import Stopped
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """what    in words, of what is being done
-    done, total   in `unit`; total 0: nobody knows"""
+    """A progress report.
+
+    what         a description of the current step
+    done, total  amounts in `unit`; `total` is 0 if unknown
+    """
 
     what: str
     done: int
@@ -21,17 +24,17 @@ class Step:
 
 
 class Watcher(Protocol):
-    """Is told of each step, often; may raise `Stopped`."""
+    """A callback that receives frequent progress reports and may raise `Stopped`."""
 
     def __call__(self, step: Step) -> None: ...
 
 
 def unwatched(step: Step) -> None:
-    """Nobody looks."""
+    """Ignore a progress report."""
 
 
 def stopping(watcher: Watcher, asked: Callable[[], bool]) -> Watcher:
-    """The same watcher, which stops when that is asked."""
+    """Wrap a watcher so that it raises `Stopped` once `asked()` is true."""
 
     def look(step: Step) -> None:
         if asked():

@@ -1,10 +1,9 @@
-"""Writing the files of a data directory anew: with a first key, with another one, or with none.  No server has it open.
+"""Offline key rotation: rewriting a data directory's files to add, change or remove its encryption key.
 
-Whoever is killed, or meets a full disk, leaves a directory that opens: with the key before as long as not all is written, with
-the new one from then on.  Nothing is derived from the key before: who knows it, and has an old copy of `encryption.json`, reads
-nothing new.
+After a crash or a full disk the directory still opens: with the old key until all files are written, and with the new key
+from then on. Nothing is derived from the old key, so it cannot decrypt new data even with an old copy of `encryption.json`.
 
-All files are there twice until the end.  What was written before without a key is deleted, and not wiped from the disk.
+Every file exists twice until the end. Unencrypted files are deleted, but not wiped from the disk.
 """
 
 from __future__ import annotations
@@ -31,17 +30,18 @@ from fauna.shard.sqlite_files import connect
 from fauna.verification.files import register
 
 Told = Callable[[float, str], None]
-"""How far it is, from 0 to 1, and what is being written; it may raise."""
+"""A callback that receives the progress, from 0 to 1, and the name of what is being written. It may raise."""
 _LEFT_BY_OTHERS: Final = ("backup-copy-*", "follower-copy-*", "*.copying", "*.image", "*.new")
 _ROOM_BYTES: Final = 64 << 20
 
 
 def rekey(data: Path, now: KeySource, new: KeySource, told: Told) -> int:
-    """Have the directory encrypted with `new`, or with nothing; it is with `now`.  How many files were written.
+    """Change the directory's key from `now` to `new`, which may be none, and return the number of files written.
 
-    StartError when it cannot be opened, has no room, or the disk fails: it is as it was."""
+    Raise StartError, leaving the directory unchanged, if it cannot be opened, lacks space or the disk fails.
+    """
     if not (data / "shard-0.db").exists() and not rekeyed.is_cut_short(data):
-        raise StartError(f"'{data}' is no data directory: it has no shard-0.db")
+        raise StartError(f"'{data}' is not a data directory: it has no shard-0.db")
     keyring.must_be_apart(data, new)
     given = new.read() if new else b""
     directory = open_directory(data, now)
@@ -50,7 +50,7 @@ def rekey(data: Path, now: KeySource, new: KeySource, told: Told) -> int:
         _must_have_room(data)
         return _write_all(data, given, told)
     except apsw.Error as failed:
-        raise StartError(f"a file cannot be written anew: {failed}", "the directory is as it was") from None
+        raise StartError(f"a file cannot be rewritten: {failed}", "the directory is as it was") from None
     except OSError as failed:
         raise StartError(f"cannot write to '{data}': {failed.strerror}", "the directory is as it was") from None
     finally:
@@ -60,7 +60,7 @@ def rekey(data: Path, now: KeySource, new: KeySource, told: Told) -> int:
 
 
 def _remove_left(data: Path) -> None:
-    """Copies that a process that was killed has made: no server has the directory open."""
+    """Remove the copies that a killed process left. No server has the directory open."""
     for pattern in _LEFT_BY_OTHERS:
         for path in data.glob(pattern):
             path.unlink(missing_ok=True)
@@ -71,7 +71,8 @@ def _must_have_room(data: Path) -> None:
     free = shutil.disk_usage(data).free
     if free < needed:
         raise StartError(
-            f"'{data}' has {free >> 20:,} MiB free, {needed >> 20:,} MiB are needed", "all files are there twice until the end"
+            f"'{data}' has {free >> 20:,} MiB free, {needed >> 20:,} MiB are needed",
+            "every file exists twice until the key change is complete",
         )
 
 
@@ -114,7 +115,7 @@ def _write_database(path: Path, new: Path, told: Callable[[int, int], None]) -> 
         connection.execute("PRAGMA temp_store = FILE")
         rewrite_file(connection, new, told)
     with closing(connect(new)) as connection:
-        connection.execute("PRAGMA journal_mode = WAL")  # as before, so that who reads it first keeps nobody from writing
+        connection.execute("PRAGMA journal_mode = WAL")  # as before, so that the first reader does not block writers
     descriptor = os.open(new, os.O_RDWR | os.O_CLOEXEC)
     try:
         os.fchmod(descriptor, path.stat().st_mode & 0o777)

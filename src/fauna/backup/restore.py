@@ -1,8 +1,8 @@
-"""Restoring: from a backup to a data directory, as all shards were at one instant.
+"""Point-in-time restore of a backup into a data directory, with all shards at one instant.
 
-For each shard the newest copy of its file that is not later than the instant is unpacked, and the blocks after it are applied up
-to the instant; with no such copy, all blocks are applied to an empty file.  Everything happens in `NEWDIR.partial`, which
-gets its name in the end.
+For each shard, the newest copy that is not later than the instant is extracted, and later blocks are applied up to the
+instant. Without such a copy, all blocks are applied to an empty file. The work is done in `NEWDIR.partial`, which is renamed
+at the end.
 """
 
 from __future__ import annotations
@@ -44,26 +44,26 @@ from fauna.ticket import done_ticket
 
 PARTIAL: Final = ".partial"
 MARK: Final = "RESTORING"
-"""In a directory that a restore has made and may remove."""
+"""The marker file in a directory that a restore created and may remove."""
 _SYNC_EVERY: Final = 512
 _OLD_BLOCKS: Final = "old-blocks.db"
 
 
 @dataclass(frozen=True, slots=True)
 class Latest:
-    """As of the backup's last instant."""
+    """A restore target: the backup's last instant."""
 
 
 @dataclass(frozen=True, slots=True)
 class AtTime:
-    """As of a time, in microseconds since 1970 UTC."""
+    """A restore target: a time in microseconds since 1970 UTC."""
 
     time_us: int
 
 
 @dataclass(frozen=True, slots=True)
 class AtBlock:
-    """As of when this block was sealed, which is the last of its shard."""
+    """A restore target: the time at which this block was sealed, so that it is its shard's last."""
 
     shard: int
     height: int
@@ -75,11 +75,13 @@ LATEST: Final = Latest()
 
 @dataclass(frozen=True, slots=True)
 class Restored:
-    """time_us     the instant
-    heights     of each shard's latest block
-    changes     row changes that were applied
-    prepared    transactions that were prepared when a file was copied, and are not in what was restored
-    shredded    the list of destroyed keys that was applied; None: there is none
+    """The result of a restore.
+
+    time_us   the restored instant
+    heights   the height of each shard's latest block
+    changes   the number of row changes applied
+    prepared  transactions that were prepared when a file was copied, and were not restored
+    shredded  the list of destroyed keys that was applied, or None
     """
 
     time_us: int
@@ -93,11 +95,14 @@ def restore(
     source: Path, target: Settings, finish: Callable[[Path], None], secret: Secret | None = None, *,
     until: Until = LATEST, shredded: Path | None = None, watcher: Watcher = unwatched,
 ) -> Restored:  # fmt: skip
-    """Make a data directory from the backup in `source`.
+    """Create a data directory from the backup in `source`.
 
-    target: which, and its key; finish: is called with the directory, complete, before it gets its name; shredded: a list of
-    destroyed keys beside the backup's own.
-    BackupError, or what `finish` raises: the directory is what it was.  Damaged: a file of the backup is not what it was."""
+    target    the directory and its key
+    finish    called with the complete directory before it is renamed
+    shredded  a list of destroyed keys to apply in addition to the backup's own
+
+    After BackupError or an error from `finish`, the target is unchanged. Damaged means that a backup file is corrupt.
+    """
     data = Path(os.path.abspath(target.data))
     manifest, key = manifests.read(source, secret)
     _must_be_free(data)
@@ -125,7 +130,7 @@ def restore(
         sync_directory(data)
         sync_directory(data.parent)
     except OSError as failed:
-        raise BackupError(f"'{unfinished}' is complete, and cannot be called '{data}': {failed.strerror}") from None
+        raise BackupError(f"'{unfinished}' is complete, but cannot be renamed to '{data}': {failed.strerror}") from None
     return restored
 
 
@@ -133,17 +138,17 @@ def _must_be_free(data: Path) -> None:
     try:
         there = sorted(data.iterdir()) if data.exists() or data.is_symlink() else []
     except OSError as failed:
-        raise BackupError(f"'{data}' cannot be made: {failed.strerror}") from None
+        raise BackupError(f"'{data}' cannot be created: {failed.strerror}") from None
     if there:
-        raise BackupError(f"'{data}' is not empty: a directory that does not exist was expected")
+        raise BackupError(f"'{data}' is not empty: restore into a new directory")
 
 
 def _clear(unfinished: Path) -> None:
-    """Remove what a restore that was killed has left; whatever else is there stays."""
+    """Remove the directory that a killed restore left, and refuse to remove anything else."""
     if not unfinished.exists():
         return
     if (unfinished / MARK).exists():
-        directory = DataDirectory(unfinished)  # it must not be going on in another process
+        directory = DataDirectory(unfinished)  # fails if another process is restoring there
         directory.close()
         shutil.rmtree(unfinished)
     elif [each for each in unfinished.iterdir() if each.name != "LOCK"]:
@@ -155,7 +160,7 @@ def _check_time(manifest: Manifest, until: Until) -> None:
         case AtTime(time_us):
             if not manifest.oldest_us <= time_us <= manifest.newest_us:
                 raise BackupError(
-                    f"the backup has what was from {shown_utc(manifest.oldest_us)} to {shown_utc(manifest.newest_us)}: "
+                    f"the backup covers {shown_utc(manifest.oldest_us)} to {shown_utc(manifest.newest_us)}: "
                     f"{shown_utc(time_us)} is not in it"
                 )
         case AtBlock(shard, height):
@@ -192,7 +197,7 @@ class _Restoring:
         return Restored(time_us, tuple(heights[:shards]), self._changes, self._prepared)
 
     def _shards(self) -> int:
-        """How many the catalog of that time knows."""
+        """Return the number of shards in the restored catalog."""
         connection = connect(self._directory.shard_file(0))
         try:
             meta: list[Any] = connection.execute(store.LOAD_META).fetchall()
@@ -222,7 +227,7 @@ class _Restoring:
     # -- a shard
 
     def _shard(self, number: int, time_us: int) -> int:
-        """The height of its latest block; 0: it had none."""
+        """Restore a shard and return the height of its latest block, or 0 if it had none."""
         path = self._directory.shard_file(number)
         copies = [each for each in self._manifest.elements(FULL, number) if each.last_us <= time_us]
         if copies:
@@ -255,7 +260,7 @@ class _Restoring:
             check_whole(reader, element)
 
     def _apply(self, shard: SqliteShard, time_us: int) -> None:
-        """Blocks from one file after another, until one is later."""
+        """Apply blocks from successive files, up to `time_us`."""
         replay = Replay(shard)
         newest = self._manifest.head(shard.number)[0]
         while shard.height < newest:
@@ -278,20 +283,20 @@ class _Restoring:
             ticket = replay.apply(encoded, changes)
             self._changes += header.changes
             if header.height % _SYNC_EVERY == 0:
-                ticket.wait()  # what waits to be synced does not grow
+                ticket.wait()  # bounds the amount of unsynced data
                 self._watcher(Step(f"applying blocks to shard {shard.number}", header.height - begins, newest - begins, "blocks"))
         ticket.wait()
         self._watcher(Step(f"applying blocks to shard {shard.number}", shard.height - begins, newest - begins, "blocks"))
 
-    # -- where blocks are
+    # -- locating blocks
 
     def _source_of(self, shard: int, height: int) -> Element | None:
-        """A file that has this block: one of blocks, else a copy, whose blocks are in it."""
+        """Return a file that contains the block: a block file if possible, otherwise a copy."""
         elements = (*self._manifest.elements(BLOCKS, shard), *self._manifest.elements(FULL, shard))
         return next((each for each in elements if each.first <= height <= each.last), None)
 
     def _blocks(self, element: Element, first: int) -> Iterator[tuple[bytes, Callable[[], Iterable[bytes]]]]:
-        """Encoded headers with their changes, from height `first` to the end of the file."""
+        """Yield encoded headers with their changes, from height `first` to the end of the file."""
         if element.kind == BLOCKS:
             with opened(self._source, element, self._manifest.database, self._key) as stored:
                 for each in stored_blocks(stored):

@@ -1,9 +1,9 @@
-"""The keys of ENCRYPTED values in a backup: wrapped, as the server has them, and the list of those that were destroyed.
+"""The keys of ENCRYPTED values in a backup, wrapped as on the server, and the list of destroyed keys.
 
-    row-keys-N.fbk      what was written since the backup before: see `access.secrets.key_lines`
-    shredded-keys.json  the list, which is applied to whatever is restored
+    row-keys-N.fbk      the keys written since the previous run; see `access.secrets.key_lines`
+    shredded-keys.json  the list of destroyed keys, which is applied to every restore
 
-Keys are in no block: they are those of the newest backup whatever time is restored, but for the destroyed ones.
+Keys are not in blocks. A restore to any time gets the keys of the newest run, except the destroyed ones.
 """
 
 from __future__ import annotations
@@ -27,12 +27,12 @@ PREFIX: Final = "row-keys-"
 
 
 def file_name(number: int) -> str:
-    """Of the backup's so-manieth part."""
+    """Return the name of the key file of run `number`."""
     return f"{PREFIX}{number}{SUFFIX}"
 
 
 def write_keys(keys: RowKeys, path: Path, writer: FileWriter, first: int, last: int) -> Element:
-    """The keys whose change is from `first` to `last`."""
+    """Write the keys whose change numbers are from `first` to `last`."""
     content = 0
     try:
         for line in key_lines.lines(keys, first - 1, last):
@@ -47,7 +47,7 @@ def write_keys(keys: RowKeys, path: Path, writer: FileWriter, first: int, last: 
 
 
 def write_list(keys: RowKeys, database: str, directory: Path) -> None:
-    """The list of destroyed keys as of now."""
+    """Write the current list of destroyed keys."""
     as_of_us = time.time_ns() // 1000
     ShreddedKeys(database, as_of_us, tuple(keys.shredded())).write(directory)
 
@@ -56,8 +56,11 @@ def write_list(keys: RowKeys, database: str, directory: Path) -> None:
 
 
 def restore_keys(source: Path, manifest: Manifest, key: Key | None, data: Path, given: Path | None) -> ShreddedKeys | None:
-    """Put the backup's keys into data directory `data`, but for the destroyed ones: those of the list in the backup, and of the
-    one in file or directory `given`.  The list that was applied; None: the backup has no keys.  BackupError."""
+    """Put the backup's keys into the data directory `data`, except the destroyed ones.
+
+    Destroyed keys are those in the backup's list and in the file or directory `given`. Return the list that was applied, or
+    None if the backup has no keys. Failures raise BackupError.
+    """
     elements = list(manifest.elements(KEYS, 0))
     lists = [_read(given, manifest.database)] if given is not None else []
     if not elements:
@@ -81,7 +84,7 @@ def restore_keys(source: Path, manifest: Manifest, key: Key | None, data: Path, 
 
 
 def check_keys(source: Path, element: Element, manifest: Manifest, key: Key | None) -> None:
-    """Damaged when a file of keys is not what was written."""
+    """Raise Damaged if a key file differs from what was written."""
     for _ in _lines(source, element, manifest.database, key):
         pass
 

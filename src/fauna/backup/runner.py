@@ -1,6 +1,6 @@
-"""Backups that a server takes: those that it is asked for, and those that it takes by itself.  One at a time.
+"""The server's backup runner, which takes requested and scheduled backups one at a time.
 
-Threads: one for each backup that is asked for, and one that archives, if that is set.
+Each requested backup has its own thread, and archiving has one if it is configured.
 """
 
 from __future__ import annotations
@@ -30,11 +30,11 @@ NONE: Final = "none"
 
 @dataclass(frozen=True, slots=True)
 class Progress:
-    """How far the latest backup is.
+    """The progress of the latest backup.
 
-    what, done, total, unit   of the step that it is at
-    number, at, files, blocks, bytes   of what it has added, once it is done
-    problem                   why it has failed
+    what, done, total, unit            the current step
+    number, at, files, blocks, bytes   what the backup added, once it is done
+    problem                            the reason for a failure
     """
 
     state: str = NONE
@@ -53,7 +53,7 @@ class Progress:
 
 
 def secret_of(passphrase_file: str, key_file: str, default_passphrase: str = "", default_key_file: str = "") -> Secret | None:
-    """What to encrypt with: what is named, else the defaults, else nothing."""
+    """Return the secret to encrypt with: the named one, else the default, else None."""
     if passphrase_file and key_file:
         raise BackupError("a passphrase and a key file exclude each other: give one of them")
     if passphrase_file:
@@ -64,7 +64,7 @@ def secret_of(passphrase_file: str, key_file: str, default_passphrase: str = "",
 
 
 class _Told:
-    """How far one kind of backup is, for any thread."""
+    """The thread-safe progress of one kind of backup."""
 
     def __init__(self) -> None:
         self._progress = Progress()
@@ -93,7 +93,7 @@ class _Told:
 
 
 class Backups:
-    """source: the open database."""
+    """The backups of the instance `source`."""
 
     def __init__(self, source: OpenDatabase) -> None:
         self.source = source
@@ -107,9 +107,9 @@ class Backups:
         self._archiver: threading.Thread | None = None
 
     def start(self, target: Path, secret: Secret | None, *, full: bool) -> None:
-        """Begin a backup.  BackupError when one that was asked for is running, or the directory cannot be meant."""
+        """Start a backup; raise BackupError if a requested one is running or the path is invalid."""
         if not target.is_absolute():
-            raise BackupError(f"'{target}' is relative: a directory on the server's disk was expected, beginning with /")
+            raise BackupError(f"'{target}' is relative: give an absolute path on the server's disk, beginning with /")
         with self._lock:
             if self._asked is not None and self._asked.is_alive():
                 raise BackupError(f"a backup to '{self._told.now().target}' is running")
@@ -123,26 +123,26 @@ class Backups:
             self._asked.start()
 
     def stop(self) -> None:
-        """Have what was asked for go no further; the backup stays what it was."""
+        """Cancel the requested backup, leaving the directory unchanged."""
         self._stop.set()
 
     def progress(self) -> Progress:
-        """Of what was asked for last."""
+        """Return the progress of the latest requested backup."""
         return self._told.now()
 
     def archive_progress(self) -> Progress:
-        """Of what the server has taken by itself last."""
+        """Return the progress of the latest scheduled backup."""
         return self._archive_told.now()
 
     def archive(self, target: Path, interval_s: float, secret: Secret | None) -> None:
-        """From now on, add to a backup each so many seconds, when anything has been committed."""
+        """Start adding to a backup every `interval_s` seconds, if anything has been committed."""
         self._archiver = threading.Thread(
             target=self._archive, args=(target, interval_s, secret), name="fauna-archiver", daemon=True
         )
         self._archiver.start()
 
     def close(self) -> None:
-        """Stop, and wait for it.  Idempotent."""
+        """Stop all backups and wait for their threads. Idempotent."""
         self._closing.set()
         for thread in (self._asked, self._archiver):
             if thread is not None:
@@ -164,7 +164,7 @@ class Backups:
         except FaunaError as problem:
             told.end(FAILED, str(problem))
         except Exception as problem:  # noqa: BLE001
-            # A server does not end with a backup that cannot be taken.
+            # A failed backup must not stop the server.
             _LOG.exception("a backup failed")
             told.end(FAILED, f"internal error, {type(problem).__name__}: {problem}")
         else:
@@ -183,7 +183,7 @@ class Backups:
                     if found.state == DONE:
                         saved = heights
                     elif found.state == FAILED:
-                        _LOG.error("archiving failed, and is tried again in %g s: %s", interval_s, found.problem)
+                        _LOG.error("archiving failed and will be retried in %g s: %s", interval_s, found.problem)
             if self._closing.wait(interval_s):
                 return
 

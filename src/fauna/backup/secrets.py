@@ -1,9 +1,9 @@
-"""Keys: from a passphrase or a key file to the keys of the manifest and of each file.
+"""Key derivation for backups: from a passphrase or key file to the keys of the manifest and of each file.
 
-    master   Scrypt(passphrase, salt), or HKDF-SHA256(contents of the key file, salt); the salt is the manifest's
-    others   HKDF-SHA256(master, salt, info): info says what for, the salt is each file's own
+    master   Scrypt(passphrase, salt), or HKDF-SHA256(contents of the key file, salt), with the manifest's salt
+    others   HKDF-SHA256(master, salt, info), where info names the purpose and each file has its own salt
 
-The primitives are `cryptography`'s; docs/reference/backup-format.md describes the composition.
+The primitives come from `cryptography`; docs/reference/backup-format.md describes the composition.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ _CHECK: Final = b"fauna backup 1 key check"
 
 @dataclass(frozen=True, slots=True)
 class Secret:
-    """What its owner keeps.  from_file: the bytes of a key file; else a passphrase in UTF-8."""
+    """A backup's secret: the bytes of a key file if `from_file`, otherwise a passphrase in UTF-8."""
 
     value: bytes = field(repr=False)
     from_file: bool = False
@@ -56,7 +56,7 @@ def passphrase(text: str, source: str) -> Secret:
 
 
 def read_passphrase(path: Path) -> Secret:
-    """The first line of a file."""
+    """Read a passphrase from the first line of a file."""
     found = _read(path, _PASSPHRASE_FILE_MAX_BYTES)
     try:
         line = found.decode("utf-8").split("\n", 1)[0].rstrip("\r")
@@ -66,10 +66,10 @@ def read_passphrase(path: Path) -> Secret:
 
 
 def read_key(path: Path) -> Secret:
-    """All of a file: at least 32 bytes, which must be random."""
+    """Read a whole key file, which must hold at least 32 random bytes."""
     found = _read(path, _KEY_FILE_MAX_BYTES)
     if len(found) < _KEY_FILE_MIN_BYTES:
-        raise BackupError(f"key file '{path}' has {len(found)} bytes, {_KEY_FILE_MIN_BYTES} random ones at least were expected")
+        raise BackupError(f"key file '{path}' has {len(found)} bytes; it needs at least {_KEY_FILE_MIN_BYTES} random bytes")
     return Secret(found, from_file=True)
 
 
@@ -80,13 +80,13 @@ def _read(path: Path, most: int) -> bytes:
     except OSError as failed:
         raise BackupError(f"cannot read '{path}': {failed.strerror}") from None
     if len(found) > most:
-        raise BackupError(f"'{path}' has more than {most:,} bytes: it is no passphrase or key file")
+        raise BackupError(f"'{path}' has more than {most:,} bytes: it is not a passphrase or key file")
     return found
 
 
 @dataclass(frozen=True, slots=True)
 class Encryption:
-    """How the master key is made, as the manifest says it; check: what the right key gives."""
+    """The key derivation parameters in the manifest. `check` is the value that the correct key produces."""
 
     kdf: str
     salt: bytes
@@ -101,7 +101,7 @@ class Encryption:
 
     @staticmethod
     def of_json(found: Any) -> Encryption:
-        """BackupError when this version does not know it."""
+        """Parse the parameters; raise BackupError if this version does not support them."""
         try:
             kdf, cipher = found["kdf"], found["cipher"]
             if kdf not in ("scrypt", "hkdf-sha256") or cipher != "AES-256-GCM":
@@ -110,10 +110,10 @@ class Encryption:
             if kdf == "scrypt" and not (
                 n > 1 and n & (n - 1) == 0 and 0 < r and 128 * n * r <= _SCRYPT_BYTES_MAX and 0 < p <= _SCRYPT_P_MAX
             ):
-                raise BackupError(f"its parameters of scrypt are out of bounds: n={n}, r={r}, p={p}")
+                raise BackupError(f"its scrypt parameters are out of bounds: n={n}, r={r}, p={p}")
             return Encryption(kdf, bytes.fromhex(found["salt"]), bytes.fromhex(found["check"]), n, r, p)
         except (KeyError, TypeError, ValueError, AttributeError):
-            raise BackupError("what it says of its encryption is damaged") from None
+            raise BackupError("its encryption parameters are damaged") from None
 
 
 class Key:
@@ -123,11 +123,11 @@ class Key:
         self._master = master
 
     def cipher(self, salt: bytes) -> AESGCM:
-        """Of a file, by its salt."""
+        """Return the cipher for the file with this salt."""
         return AESGCM(self._derived(_FILE, salt))
 
     def authenticate(self, data: bytes) -> bytes:
-        """The HMAC-SHA256 of a manifest."""
+        """Return the HMAC-SHA256 of a manifest."""
         return hmac.digest(self._derived(_MANIFEST, b""), data, "sha256")
 
     @property
@@ -139,7 +139,7 @@ class Key:
 
 
 def new_key(secret: Secret) -> tuple[Encryption, Key]:
-    """For a new backup."""
+    """Derive the key of a new backup."""
     salt = os.urandom(SALT_BYTES)
     if secret.from_file:
         made = Encryption("hkdf-sha256", salt, b"")
@@ -150,7 +150,7 @@ def new_key(secret: Secret) -> tuple[Encryption, Key]:
 
 
 def open_key(encryption: Encryption, secret: Secret | None) -> Key:
-    """BackupError when the secret is missing, of the other kind, or wrong."""
+    """Derive a backup's key; raise BackupError if the secret is missing, of the other kind, or wrong."""
     wanted = "passphrase" if encryption.kdf == "scrypt" else "key file"
     if secret is None:
         raise BackupError(f"it is encrypted: its {wanted} is needed")

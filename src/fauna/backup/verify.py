@@ -1,4 +1,4 @@
-"""Verifying a backup: every file byte by byte, every block, and that they are one chain for each shard."""
+"""Backup verification: every byte of every file, every block, and the continuity of each shard's chain."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ _LOOK_EVERY: Final = 512
 
 @dataclass(slots=True)
 class Verified:
-    """What was found.  problems: empty when all is well; each names the file and what was expected."""
+    """The result of a verification. Each entry of `problems` names a file and what was expected."""
 
     files: int = 0
     bytes: int = 0
@@ -43,8 +43,10 @@ class Verified:
 def verify(
     source: Path, configure: Configure, secret: Secret | None = None, *, scratch: Path | None = None, watcher: Watcher = unwatched
 ) -> Verified:
-    """Read all of the backup in `source`.  configure: as for the engine's connections.  scratch: where copies are unpacked, one
-    at a time.  BackupError when it is no backup, or its secret is wrong."""
+    """Read the whole backup in `source`; raise BackupError if it is not a backup or the secret is wrong.
+
+    `configure` sets up the engine's connections. Copies are extracted into `scratch`, one at a time.
+    """
     found = Verified()
     try:
         manifest, key = manifests.read(source, secret)
@@ -61,7 +63,7 @@ def verify(
 
 
 class _Link:
-    """Follows a chain from block to block."""
+    """A cursor that checks a chain block by block."""
 
     def __init__(self, shard: int, height: int, hash_: bytes, time_us: int = 0) -> None:
         self.shard = shard
@@ -70,11 +72,11 @@ class _Link:
         self.time_us = time_us
 
     def follow(self, encoded: bytes) -> Header:
-        """Damaged, saying what was expected, when the block does not come next."""
+        """Advance to the next block; raise Damaged, saying what was expected, if it does not follow."""
         header = decode_header(encoded)
         name = f"shard {self.shard}, block {header.height}"
         if header.shard != self.shard:
-            raise Damaged(f"{name}: it is of shard {header.shard}")
+            raise Damaged(f"{name}: it belongs to shard {header.shard}")
         if header.height != self.height + 1:
             raise Damaged(f"{name}: block {self.height + 1} was expected")
         if header.previous != self.hash:
@@ -122,7 +124,7 @@ class _Verifying:
             self._watcher(Step("verifying", self._done, self._total))
 
     def keys(self) -> None:
-        """Those of encrypted values."""
+        """Check the key files of encrypted values."""
         for element in self._manifest.elements(KEYS, 0):
             self._found.files += 1
             try:
@@ -135,7 +137,7 @@ class _Verifying:
             self._found.problems.append(text)
 
     def _check_order(self, shard: int, blocks: list[Element], copies: list[Element]) -> None:
-        """From the first copy, or from block 1, each file begins where the one before ends."""
+        """Check that each file begins where the previous one ends, from the first copy or from block 1."""
         height, head = (0, genesis(self._manifest.database, shard).hex())
         if blocks and copies and blocks[0].first > 1 or not blocks:
             height, head = copies[0].last, copies[0].head

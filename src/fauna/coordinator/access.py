@@ -1,6 +1,7 @@
-"""How a coordinator lets in who asks: TLS, a user, and where their files are.
+"""Credentials for a coordinator: TLS files, a user and a password.
 
-It stands in the address, `USER:PASSWORD@` before the members and `?ca=FILE&cert=FILE&key=FILE&password-file=FILE` at the end.
+They are part of the address: `USER:PASSWORD@` before the members, and `?ca=FILE&cert=FILE&key=FILE&password-file=FILE` at the
+end.
 """
 
 from __future__ import annotations
@@ -19,15 +20,17 @@ LOGINS: Final = ("digest", "sasl")
 
 
 class BadAddress(FaunaError):
-    """It is not one of a coordinator's."""
+    """An invalid coordinator address."""
 
 
 @dataclass(frozen=True, slots=True)
 class Access:
-    """user   "" for none
-    ca     the authority of the servers' certificates; without it, and `cert`, there is no TLS
-    cert, key  that are shown to them
-    login  ZooKeeper's: `digest` or `sasl`
+    """The credentials for a coordinator.
+
+    user       the user name; "" for none
+    ca         the CA of the servers' certificates; without it and `cert`, TLS is off
+    cert, key  the client certificate and its key
+    login      ZooKeeper's authentication scheme: `digest` or `sasl`
     """
 
     user: str = ""
@@ -42,7 +45,7 @@ class Access:
         return bool(self.ca or self.cert)
 
     def context(self) -> ssl.SSLContext | None:
-        """StartError when a file cannot be used."""
+        """Return the TLS context, or None without TLS; raise StartError if a file cannot be used."""
         if not self.tls:
             return None
         self.must_be_there()
@@ -58,33 +61,35 @@ class Access:
     def must_be_there(self) -> None:
         missing = [file for file in (self.ca, self.cert, self.key) if file and not Path(file).is_file()]
         if missing:
-            raise StartError(f"the coordinator's address names a file that is not there: {', '.join(missing)}")
+            raise StartError(f"the coordinator's address names a file that does not exist: {', '.join(missing)}")
 
 
-FREE: Final = Access()  # anybody may
+FREE: Final = Access()  # no authentication
 
 
 def access_of(login: str, options: str) -> Access:
-    """login: `USER:PASSWORD`, percent-encoded, or ""; options: what stands behind `?`."""
+    """Parse credentials. `login` is a percent-encoded `USER:PASSWORD` or ""; `options` is the text after `?`."""
     found = dict(parse_qsl(options, keep_blank_values=True))
     unknown = sorted(found.keys() - set(OPTIONS))
     if unknown:
-        raise BadAddress(f"a coordinator's address has no option '{unknown[0]}'; there are {', '.join(OPTIONS)}")
+        raise BadAddress(f"a coordinator's address has no option '{unknown[0]}'; the options are {', '.join(OPTIONS)}")
     user, _, password = (unquote(part) for part in login.partition(":"))
     if "password-file" in found:
         password = _password_in(Path(found["password-file"]))
     if bool(user) != bool(password):
-        raise BadAddress("a coordinator's address has a user and a password (USER:PASSWORD@ or ?password-file=FILE), or neither")
+        raise BadAddress(
+            "a coordinator's address needs both a user and a password (USER:PASSWORD@ or ?password-file=FILE), or neither"
+        )
     if found.get("login", LOGINS[0]) not in LOGINS:
-        raise BadAddress(f"a coordinator's address has login={' or login='.join(LOGINS)}, not '{found['login']}'")
+        raise BadAddress(f"a coordinator's address takes login={' or login='.join(LOGINS)}, not '{found['login']}'")
     if "key" in found and "cert" not in found:
-        raise BadAddress("a coordinator's address with a key has its certificate, too: cert=FILE")
+        raise BadAddress("a coordinator's address with a key also needs its certificate: cert=FILE")
     ca, cert, key = (found.get(name, "") for name in TLS)
     return Access(user, password, ca, cert, key, found.get("login", LOGINS[0]))
 
 
 def _password_in(file: Path) -> str:
-    """Its first line."""
+    """Read a password from the first line of a file."""
     try:
         return file.read_text("utf-8").partition("\n")[0].rstrip("\r")
     except (OSError, UnicodeDecodeError) as problem:

@@ -1,6 +1,6 @@
-"""Where a cluster's coordinator is, in one line: `zookeeper://host:port,host:port/name` or `etcd://host:port,…/name`.
+"""Coordinator addresses: `zookeeper://host:port,host:port/name` or `etcd://host:port,…/name`.
 
-What it asks for is in `access`.
+Credentials are handled in `access`.
 """
 
 from __future__ import annotations
@@ -20,7 +20,12 @@ _PORTS: Final = {"zookeeper": 2181, "etcd": 2379}
 
 @dataclass(frozen=True, slots=True)
 class CoordinatorAddress:
-    """service: `zookeeper` or `etcd`; members: any of them will do; name: the cluster's, below which all it has is kept."""
+    """The address of a cluster's coordinator.
+
+    service  `zookeeper` or `etcd`
+    members  its servers, any of which can be used
+    name     the cluster's name, under which all its keys are stored
+    """
 
     service: str
     members: tuple[tuple[str, int], ...]
@@ -28,11 +33,11 @@ class CoordinatorAddress:
     access: Access = FREE
 
     def __str__(self) -> str:
-        """Without what only its owner knows."""
+        """Return the address without credentials."""
         return f"{self.service}://{','.join(f'{host}:{port}' for host, port in self.members)}/{self.name}"
 
     def open(self) -> Coordinator:
-        """Connect.  CoordinatorUnreachable when nobody answers, or only later, at the first call."""
+        """Connect. If no member answers, CoordinatorUnreachable is raised now or at the first call."""
         return _OPEN[self.service](self.members, self.name, self.access)
 
 
@@ -40,15 +45,16 @@ def coordinator_address(text: str) -> CoordinatorAddress:
     service, separator, rest = text.partition("://")
     if not separator or service not in _PORTS:
         raise BadAddress(
-            f"'{text}' is no coordinator's address: write zookeeper://host:port,host:port/name or etcd://host:port/name"
+            f"'{text}' is not a coordinator address: write zookeeper://host:port,host:port/name or etcd://host:port/name"
         )
     rest, _, options = rest.partition("?")
     login, _, rest = rest.rpartition("@")
-    access, shown = access_of(login, options), f"{service}://{rest}"  # a password is in no message
+    access, shown = access_of(login, options), f"{service}://{rest}"  # messages never show the password
     members, _, name = rest.partition("/")
     if not _NAME.fullmatch(name):
         raise BadAddress(
-            f"'{shown}' lacks the cluster's name: letters, digits, _ and - behind the last slash, as {service}://{members}/shop"
+            f"'{shown}' lacks the cluster's name: put letters, digits, _ or - after the last slash, as in "
+            f"{service}://{members}/shop"
         )
     found = tuple(_member(shown, member, _PORTS[service]) for member in members.split(","))
     return CoordinatorAddress(service, found, name, access)
@@ -61,7 +67,7 @@ def open_coordinator(text: str) -> Coordinator:
 def _member(text: str, member: str, port: int) -> tuple[str, int]:
     found = re.fullmatch(r"(\[[0-9a-fA-F:.]+\]|[^:\[\]@/ ]+)(?::(\d{1,5}))?", member)
     if not found or int(found[2] or port) > 65_535:
-        raise BadAddress(f"'{text}': '{member}' is no host:port")
+        raise BadAddress(f"'{text}': '{member}' is not a valid host:port")
     return found[1].strip("[]"), int(found[2] or port)
 
 
@@ -69,7 +75,7 @@ def _open_zookeeper(members: Sequence[tuple[str, int]], name: str, access: Acces
     try:
         from fauna.coordinator.zookeeper import ZooKeeperCoordinator
     except ModuleNotFoundError as missing:
-        problem = f"Python's module '{missing.name}' is not installed, which speaks to ZooKeeper"
+        problem = f"the Python module '{missing.name}' is not installed; it is needed to connect to ZooKeeper"
         raise StartError(problem, "pip install kazoo") from None
 
     return ZooKeeperCoordinator(members, name, access)

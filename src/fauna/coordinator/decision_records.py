@@ -1,4 +1,4 @@
-"""Decisions as ZooKeeper and etcd keep them: one short text each, written by a thread of the coordinator's."""
+"""Decision records in ZooKeeper and etcd: one short text each, written by a background thread."""
 
 from __future__ import annotations
 
@@ -11,8 +11,8 @@ from fauna.ticket import OneShot
 
 
 def decision_text(decision: Decision) -> bytes:
-    """As `commit 0 2`."""
-    assert not decision.writes, "these coordinators do not keep what is to be written"
+    """Encode a decision, for example as `commit 0 2`."""
+    assert not decision.writes, "these coordinators do not store a decision's writes"
     return " ".join([decision.verdict.value, *map(str, decision.participants)]).encode()
 
 
@@ -27,7 +27,7 @@ class WrittenDecision(OneShot):
     __slots__ = ("_standing", "_stands")
 
     def __init__(self, stands: Callable[[], Decision]) -> None:
-        """stands: writes the decision unless there is one, and returns the one that stands then."""
+        """Create the ticket. `stands` writes the decision unless one exists, and returns the one in effect."""
         super().__init__()
         self._stands = stands
         self._standing: Decision | None = None
@@ -49,7 +49,7 @@ class WrittenDecision(OneShot):
 
 
 def decided_by(writer: Executor, stands: Callable[[], Decision]) -> WrittenDecision:
-    """The ticket of a decision that a thread of `writer` writes."""
+    """Submit a decision to `writer` and return its ticket."""
     ticket = WrittenDecision(stands)
     try:
         writer.submit(ticket.write)

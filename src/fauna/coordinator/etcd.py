@@ -1,8 +1,8 @@
 """The coordinator on etcd 3.4 or later.
 
 /NAME/values/…      values; a version is the key's mod_revision
-/NAME/leases/…      who holds a lease: bound to a lease of etcd's, and gone with it
-/NAME/epochs/…      each lease's last epoch, which stays
+/NAME/leases/…      each lease's holder, attached to an etcd lease and deleted with it
+/NAME/epochs/…      each lease's last epoch, which persists
 /NAME/decisions/…   decision records
 """
 
@@ -25,15 +25,15 @@ from fauna.errors import FaunaError
 
 
 class EtcdCoordinator(Coordinator):
-    """A lease lasts whole seconds, and no less than 1.5 of etcd's election time-outs: never less than was asked for."""
+    """A coordinator on etcd. A lease is rounded up to whole seconds and to at least 1.5 election timeouts."""
 
     def __init__(self, members: Sequence[tuple[str, int]], name: str, access: Access = FREE) -> None:
-        """name: whose coordinator it is; several clusters may share an etcd."""
+        """Connect for the cluster `name`; several clusters can share one etcd."""
         self._gateway = EtcdGateway(members, access)
         self._root = f"/{name}/"
         self._watches = EtcdWatches(self._gateway, self._root, ("values/", "leases/"))
         self._held: dict[str, tuple[Lease, str]] = {}  # by name, with etcd's own lease
-        self._writer = ThreadPoolExecutor(1, "fauna-etcd")  # of decisions, in the order in which they were asked for
+        self._writer = ThreadPoolExecutor(1, "fauna-etcd")  # writes decisions in request order
 
     # ── values ──
 
@@ -64,9 +64,9 @@ class EtcdCoordinator(Coordinator):
             if self._write(compare, puts):
                 self._held[name] = lease, granted
                 if found:
-                    self._revoke(found["lease"])  # the holder's former one
+                    self._revoke(found["lease"])  # the same holder's previous lease
                 return lease
-            self._revoke(granted)  # somebody was quicker: see who
+            self._revoke(granted)  # another node won the race; read again
 
     def _renew_lease(self, lease: Lease, duration_s: float) -> bool:
         found = self._get(f"leases/{lease.name}")
@@ -78,7 +78,7 @@ class EtcdCoordinator(Coordinator):
         return "TTL" in answer and self._prolong(lease, found, duration_s)
 
     def _prolong(self, lease: Lease, found: Reply, duration_s: float) -> bool:
-        """Bind it to a longer lease of etcd's: theirs cannot grow."""
+        """Attach the key to a new, longer etcd lease, since an existing one cannot be lengthened."""
         key, granted = self._key(f"leases/{lease.name}"), self._grant(duration_s)
         if not self._write([_is_at(key, _revision(found))], [_put(key, _lease_value(lease), granted)]):
             self._revoke(granted)
@@ -105,7 +105,7 @@ class EtcdCoordinator(Coordinator):
         return str(self._gateway.ask("/v3/lease/grant", {"TTL": math.ceil(duration_s), "ID": 0})["ID"])
 
     def _revoke(self, granted: str) -> None:
-        with contextlib.suppress(EtcdRefused):  # it has run out
+        with contextlib.suppress(EtcdRefused):  # already expired
             self._gateway.ask("/v3/lease/revoke", {"ID": granted})
 
     # ── decisions ──
@@ -114,7 +114,7 @@ class EtcdCoordinator(Coordinator):
         return decided_by(self._writer, lambda: self._stands(gtrid, decision))
 
     def _stands(self, gtrid: str, decision: Decision) -> Decision:
-        """It may be asked again: whoever was first stands, and that may have been this same call."""
+        """Write the decision unless one exists, and return the one in effect. Safe to retry."""
         key = self._key(f"decisions/{gtrid}")
         body = {"compare": [_is_at(key, 0)], "success": [_put(key, decision_text(decision))],
                 "failure": [{"request_range": {"key": key}}]}  # fmt: skip
@@ -134,7 +134,7 @@ class EtcdCoordinator(Coordinator):
         self._watches.close()
         while self._held:
             _, granted = self._held.popitem()[1]
-            with contextlib.suppress(FaunaError):  # it runs out by itself
+            with contextlib.suppress(FaunaError):  # it will expire anyway
                 self._revoke(granted)
         self._gateway.close()
 
@@ -144,25 +144,25 @@ class EtcdCoordinator(Coordinator):
         return _text((self._root + name).encode())
 
     def _get(self, name: str) -> Reply:
-        """The key as all agree on it; empty when it is not there."""
+        """Read a key linearizably; the result is empty if the key does not exist."""
         found: list[Reply] = self._gateway.ask("/v3/kv/range", {"key": self._key(name)}).get("kvs", [])
         return found[0] if found else {}
 
     def _all(self, folder: str, prefix: str = "") -> list[tuple[str, Reply]]:
-        """By name, which begins with `prefix`."""
+        """Return the keys in `folder` that begin with `prefix`, ordered by name."""
         first = (self._root + folder + prefix).encode()
         answer = self._gateway.ask("/v3/kv/range", {"key": _text(first), "range_end": _text(end_of_prefix(first))})
         skipped = len((self._root + folder).encode())
         return [(b64decode(found["key"])[skipped:].decode(), found) for found in answer.get("kvs", [])]
 
     def _write(self, compare: list[Reply], puts: list[Reply]) -> int:
-        """The revision of the write; 0 when something was not as expected."""
+        """Write conditionally; return the new revision, or 0 if a comparison failed."""
         answer = self._gateway.tell("/v3/kv/txn", {"compare": compare, "success": puts})
         return int(answer["header"]["revision"]) if answer.get("succeeded") else 0
 
 
 def end_of_prefix(prefix: bytes) -> bytes:
-    """The first key after all that begin so; ours end in ASCII or UTF-8, never in 0xff."""
+    """Return the first key after all those with this prefix. Prefixes are UTF-8, so they never end in 0xff."""
     return prefix[:-1] + bytes([prefix[-1] + 1])
 
 
@@ -175,12 +175,12 @@ def _value(found: Reply) -> bytes:
 
 
 def _revision(found: Reply) -> int:
-    """Of its last write; 0 when it is not there."""
+    """Return the revision of a key's last write, or 0 if it does not exist."""
     return int(found.get("mod_revision", 0))
 
 
 def _is_at(key: str, revision: int) -> Reply:
-    """revision: 0 for a key that is not there."""
+    """Return a comparison with a key's revision; 0 means that the key does not exist."""
     return {"key": key, "target": "MOD", "mod_revision": revision, "result": "EQUAL"}
 
 

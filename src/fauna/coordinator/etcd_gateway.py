@@ -1,6 +1,6 @@
-"""Calls to etcd's JSON gateway, at whichever member answers.
+"""A client for etcd's JSON gateway, which uses whichever member answers.
 
-The gateway is part of every etcd from 3.4 on: https://etcd.io/docs/v3.5/dev-guide/api_grpc_gateway/
+Every etcd from 3.4 on has the gateway: https://etcd.io/docs/v3.5/dev-guide/api_grpc_gateway/
 """
 
 from __future__ import annotations
@@ -21,19 +21,19 @@ from fauna.operating_system import readable
 # A member that is stopped, or cut off from the others, does not answer.
 _TRY_S: Final = 1.5
 _PATIENCE_S: Final = 6.0
-_PAUSE_S: Final = 0.05  # before the members are asked once more; all have refused
+_PAUSE_S: Final = 0.05  # before another round, after all members have refused
 _IDLE_MAX: Final = 8
-# gRPC's codes that say: try elsewhere, or later.
+# The gRPC status codes that mean: retry later or on another member.
 _UNAVAILABLE: Final = (1, 2, 4, 10, 14)
 _NO_SPACE: Final = 8
 _UNAUTHENTICATED: Final = 16
-_UNAUTHORIZED: Final = 401  # the same, as HTTP has it
+_UNAUTHORIZED: Final = 401  # the HTTP equivalent
 
 Reply = dict[str, Any]
 
 
 class EtcdGateway:
-    """Any thread may call."""
+    """A thread-safe pool of connections to etcd's members."""
 
     def __init__(self, members: Sequence[tuple[str, int]], access: Access) -> None:
         self._access = access
@@ -46,7 +46,7 @@ class EtcdGateway:
         self._closed = False
 
     def ask(self, path: str, body: Reply) -> Reply:
-        """A call that may be made more than once.  CoordinatorUnreachable when nobody has answered it in time."""
+        """Make a call that is safe to retry; raise CoordinatorUnreachable if no member answers in time."""
         ends_s = time.monotonic() + _PATIENCE_S
         problem = "no member answers"
         while time.monotonic() < ends_s:
@@ -61,7 +61,7 @@ class EtcdGateway:
         raise CoordinatorUnreachable(f"etcd at {self} cannot be reached: {problem}")
 
     def tell(self, path: str, body: Reply) -> Reply:
-        """A call that must not be made twice.  OutcomeUnknown when it was sent and nobody knows what became of it."""
+        """Make a call that must not be repeated; raise OutcomeUnknown if it was sent but not answered."""
         problem = ""
         for _ in self._members:
             self._check()
@@ -80,7 +80,7 @@ class EtcdGateway:
         raise CoordinatorUnreachable(f"etcd at {self} cannot be reached: {problem}")
 
     def stream(self, path: str, body: Reply, idle_s: float) -> Iterator[Reply]:
-        """Messages as they come, from the next member each time; it ends when none has come for `idle_s`."""
+        """Yield a stream's messages until none arrives for `idle_s`. Each call uses the next member."""
         self._check()
         connection: HTTPConnection | None = None
         try:
@@ -107,7 +107,7 @@ class EtcdGateway:
         return self._exchange(*self._connected(timeout_s), path, body, timeout_s)
 
     def _connected(self, timeout_s: float) -> tuple[int, HTTPConnection]:
-        """A connection to the preferred member, and its number: an idle one that the member has not closed, or a new one."""
+        """Return the preferred member's number and a connection to it, reusing an idle one that is still open."""
         member = self._preferred % len(self._members)
         while self._idle:
             with contextlib.suppress(IndexError):  # another thread has taken it
@@ -125,7 +125,7 @@ class EtcdGateway:
         return member, connection
 
     def _exchange(self, member: int, connection: HTTPConnection, path: str, body: Reply, timeout_s: float) -> Reply:
-        """Once more with a new token when the old one has run out: nothing was done then."""
+        """Send a request, and repeat it with a new token if the old one has expired, in which case it had no effect."""
         if self._access.user and not self._token:
             self._log_in(timeout_s)
         try:
@@ -164,7 +164,7 @@ class EtcdGateway:
             raise CoordinatorClosed("the coordinator is closed")
 
     def close(self) -> None:
-        """Streams end as well.  Idempotent."""
+        """Close all connections and streams. Idempotent."""
         self._closed = True
         for connection in tuple(self._streams):
             with contextlib.suppress(OSError, AttributeError):  # it has just ended by itself
@@ -177,14 +177,14 @@ class EtcdGateway:
 
 
 class _Unavailable(Exception):
-    """The member has no majority, or is just starting."""
+    """An error from a member that has no quorum or is still starting."""
 
 
 class EtcdRefused(CoordinatorRefused):
-    """etcd understood, and says no.  code: gRPC's."""
+    """A request that etcd understood and refused. `code` is the gRPC status code."""
 
     def __init__(self, code: int, message: str) -> None:
-        super().__init__(f"etcd refuses it: {message}")
+        super().__init__(f"etcd refused the request: {message}")
         self.code = code
 
     @property
@@ -196,7 +196,7 @@ def _answer(status: int, text: bytes) -> Reply:
     try:
         found: Reply = json.loads(text)
     except ValueError:
-        if 400 <= status < 500:  # no etcd, or its door: a certificate is not as it should be
+        if 400 <= status < 500:  # not etcd, or its gateway rejected a certificate
             raise EtcdRefused(0, text[:300].decode("utf-8", "replace").strip()) from None
         raise _Unavailable(f"HTTP {status}") from None
     if status == 200 and "error" not in found:

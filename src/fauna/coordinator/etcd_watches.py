@@ -1,4 +1,4 @@
-"""One stream of etcd's changes for all watches of a coordinator.  It goes on where it was, at another member if need be."""
+"""Watches on etcd, all served by one change stream that resumes where it stopped, on another member if necessary."""
 
 from __future__ import annotations
 
@@ -14,18 +14,18 @@ from fauna.coordinator.watchers import Watchers
 
 _LOG = logging.getLogger(__name__)
 
-# A member that is cut off from the others sends nothing, like one where nothing happens: so another is asked now and then.
+# A partitioned member is as silent as an idle one, so the stream moves to another member after this time.
 _IDLE_S: Final = 3.0
 
 
 class EtcdWatches:
     def __init__(self, gateway: EtcdGateway, root: str, folders: tuple[str, ...]) -> None:
-        """folders: below `root`; what comes after one in a key is the name that is watched."""
+        """Watch `folders` under `root`. The rest of a key after its folder is the watched name."""
         self._gateway = gateway
         self._root = root.encode()
         self._folders = tuple((root + folder).encode() for folder in folders)
         self._watchers = Watchers()
-        self._revision = 0  # of the next change that has not been told
+        self._revision = 0  # the revision of the next change to report
         self._starting = threading.Lock()
         self._thread: threading.Thread | None = None
         self._closed = threading.Event()
@@ -56,8 +56,8 @@ class EtcdWatches:
 
     def _take(self, result: Reply) -> None:
         if "compact_revision" in result:
-            # We were away for so long that the changes are gone: anything may have changed.
-            _LOG.info("etcd has compacted what this watch has not seen; everybody looks anew")
+            # The missed changes have been compacted, so anything may have changed.
+            _LOG.info("etcd has compacted changes that this watch has not seen; notifying all watchers")
             self._revision = int(result["compact_revision"])
             self._watchers.tell_all()
         if events := result.get("events"):
@@ -69,5 +69,5 @@ class EtcdWatches:
         return {key[len(folder) :].decode() for key in keys for folder in self._folders if key.startswith(folder)}
 
     def close(self) -> None:
-        """Ends with the gateway's streams."""
+        """Stop watching once the gateway closes its streams."""
         self._closed.set()

@@ -1,4 +1,4 @@
-"""The coordinator of a node that is alone: the file `coordinator.db` in its data directory, which it has for itself."""
+"""The coordinator of a standalone server: the file `coordinator.db` in its data directory, used by no other process."""
 
 from __future__ import annotations
 
@@ -21,23 +21,23 @@ _SPACE_BYTES_MIN: Final = 64 << 20
 
 
 class LocalCoordinator(Coordinator):
-    """Epochs are on disk; who holds a lease is not, because all holders are in this process and end with it."""
+    """A coordinator in a local file. Epochs are stored; lease holders are not, since they all end with this process."""
 
     def __init__(
         self, directory: Path, *, clock: Clock | None = None, sync: Callable[[int], None] = sync_data, threads: bool = True
     ) -> None:
-        """threads: False: decisions are written by who waits for one, or by `write_decisions`."""
+        """Open the file. Without `threads`, decisions are written by a thread that waits for one, or by `write_decisions`."""
         self._clock = clock or SystemClock()
         self._directory = directory
         self._file = LocalFile(directory / FILE_NAME, sync)
         self._decisions = LocalDecisions(self._file, threads=threads)
-        self._lock = threading.Lock()  # of what follows
-        self._leases: dict[str, tuple[Lease, float]] = {}  # with the time at which it ends
+        self._lock = threading.Lock()  # guards the fields below
+        self._leases: dict[str, tuple[Lease, float]] = {}  # each lease with its expiry time
         self._watchers = Watchers()
 
     @staticmethod
     def is_there(directory: Path) -> bool:
-        """Whether there has been one in this directory.  A full disk leaves an empty file of one that could not be made."""
+        """Return whether the directory has a coordinator file. An empty file, left by a full disk, does not count."""
         files = (directory / FILE_NAME, directory / f"{FILE_NAME}-wal")
         return any(file.exists() and file.stat().st_size for file in files)
 
@@ -106,7 +106,7 @@ class LocalCoordinator(Coordinator):
     # ── decisions ──
 
     def keeps_writes(self) -> bool:
-        """Not on a disk that is nearly full: whatever is decided must find room on its shards."""
+        """Return False if the disk is nearly full, because the shards must have room for every decided write."""
         disk = os.statvfs(self._directory)
         return disk.f_bavail * disk.f_frsize >= _SPACE_BYTES_MIN
 
@@ -117,7 +117,7 @@ class LocalCoordinator(Coordinator):
         return self._decisions.all()
 
     def write_decisions(self) -> None:
-        """Every decision that was asked for is on disk on return, or has failed."""
+        """Write all pending decisions; on return each is durable or has failed."""
         self._decisions.write_waiting()
 
     def forget(self, gtrid: str) -> None:

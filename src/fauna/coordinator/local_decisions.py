@@ -1,7 +1,7 @@
-"""Decision records with group commit: all that wait are written in one transaction with one sync.
+"""Decision records with group commit: all pending decisions are written in one transaction with one sync.
 
-A thread that waits for its ticket writes for everybody, if nobody is at it; for a ticket that is waited for by callback (the
-event loop), a thread of ours does.
+A thread that waits for its ticket writes the whole batch, unless another thread is writing. For tickets awaited by callback
+(from the event loop), a background thread writes it.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from fauna.coordinator.protocol import CoordinatorClosed, Decision
 from fauna.errors import FaunaError
 from fauna.ticket import SharedWork
 
-# Forgotten records wait for the next decision to be removed with it, but not more than these.
+# Forgotten records are deleted together with the next decision, or as soon as there are this many.
 FORGOTTEN_MAX: Final = 1000
 
 _FIND: Final = "SELECT verdict, participants FROM decisions WHERE gtrid = ?"
@@ -42,7 +42,7 @@ class LocalDecisionTicket(SharedWork):
 
 class LocalDecisions:
     def __init__(self, file: LocalFile, *, threads: bool = True) -> None:
-        """threads: False: nobody writes but who waits or calls `write_waiting`."""
+        """Set up the writer. Without `threads`, only waiting threads and `write_waiting` write."""
         self._file = file
         self._turn = threading.Lock()  # one batch at a time
         self._lists = threading.Lock()
@@ -82,7 +82,7 @@ class LocalDecisions:
         self._wanted.set()
 
     def write_waiting(self) -> None:
-        """Every decision that was asked for before this call is on disk on return, or its ticket has failed."""
+        """Write all pending decisions; on return each is durable or its ticket has failed."""
         with self._turn:
             with self._lists:
                 batch, self._waiting = self._waiting, []
@@ -101,7 +101,7 @@ class LocalDecisions:
         for ticket in batch:
             script.append(local_rows.decided(ticket.gtrid, ticket.decision))
         try:
-            # Nobody waits for what is only forgotten.
+            # A batch of deletions alone needs no sync.
             written = self._file.write(script, durable=bool(batch))[len(forgotten) :]
             for ticket, is_new in zip(batch, written, strict=True):
                 ticket.stands(ticket.decision if is_new else self._standing(ticket.gtrid))
@@ -110,7 +110,7 @@ class LocalDecisions:
         return None
 
     def _standing(self, gtrid: str) -> Decision:
-        """What was decided before.  Nobody forgets it meanwhile: that is for who has the turn."""
+        """Return the decision recorded earlier. It cannot be deleted meanwhile, because the caller holds `_turn`."""
         with self._file.locked() as connection:
             found = local_rows.decision(*select(connection, _FIND, (gtrid,))[0])
         assert found is not None, "the file was checked when it was opened"
@@ -123,7 +123,7 @@ class LocalDecisions:
             self.write_waiting()
 
     def close(self) -> None:
-        """What waits is written."""
+        """Write the pending decisions and close."""
         with self._lists:
             self._closed = True
         self.wake()

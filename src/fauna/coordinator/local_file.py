@@ -26,9 +26,9 @@ Statement = tuple[str, tuple[Stored, ...]]
 
 
 class LocalFile:
-    """Whatever is read under the lock is durable: a writer keeps the lock until its sync is done.
+    """The coordinator's SQLite file. Anything read under the lock is durable, since a writer holds it until its sync ends.
 
-    After a failure that leaves open what is on disk, nothing is read or written any more until the file is opened again.
+    After a failure that leaves the disk's contents uncertain, all reads and writes are refused until the file is reopened.
     """
 
     def __init__(self, path: Path, sync: Callable[[int], None] = sync_data) -> None:
@@ -51,7 +51,7 @@ class LocalFile:
 
     @contextmanager
     def transaction(self) -> Iterator[apsw.Connection]:
-        """All or nothing; on disk at the end.  A failure before the COMMIT, or a full disk, is nothing for certain."""
+        """Run an atomic, durable transaction. A failure before COMMIT, or a full disk, certainly writes nothing."""
         with self.locked() as connection:
             try:
                 connection.execute("BEGIN IMMEDIATE")
@@ -63,7 +63,7 @@ class LocalFile:
             self._sync_now()
 
     def write(self, script: Sequence[Statement], *, durable: bool = True) -> list[bool]:
-        """Run statements in one `transaction`; of each, whether it has changed anything."""
+        """Run statements in one transaction, and return for each whether it changed anything."""
         with self._lock:
             self._check()
             connection = self._connection
@@ -86,7 +86,7 @@ class LocalFile:
             self._connection.execute(sql, params)
 
     def _undo(self, connection: apsw.Connection, failed: BaseException) -> None:
-        """Raises what a client is told of SQLite's errors."""
+        """Roll back, and translate a SQLite error into the error for the client."""
         if connection.in_transaction:
             connection.execute("ROLLBACK")
         if isinstance(failed, apsw.Error):
@@ -98,7 +98,7 @@ class LocalFile:
         except apsw.FullError:
             raise
         except apsw.Error as raised:
-            # The log may hold the whole transaction already, for whoever opens it next.
+            # The WAL may already hold the whole transaction, which the next open would recover.
             self._failed = str(raised)
             raise self._unknown() from None
 
@@ -121,7 +121,7 @@ class LocalFile:
         return OutcomeUnknown(errno, sqlstate, template.format(f"{self._failed}; {advice}"))
 
     def close(self) -> None:
-        """Idempotent."""
+        """Close the file. Idempotent."""
         with self._lock:
             if not self._closed:
                 self._closed = True
@@ -146,7 +146,7 @@ def _open(path: Path, sync: Callable[[int], None]) -> tuple[apsw.Connection, int
         raise _cannot_open(path, raised) from None
     try:
         _prepare_file(connection, path)
-        # Held open for good: SQLite keeps the same file until its last connection closes.
+        # The descriptor stays open: SQLite uses the same WAL file until its last connection closes.
         wal = os.open(f"{path}-wal", os.O_RDWR | os.O_CLOEXEC)
     except (apsw.Error, UnicodeDecodeError) as raised:
         connection.close(True)
@@ -155,13 +155,13 @@ def _open(path: Path, sync: Callable[[int], None]) -> tuple[apsw.Connection, int
         connection.close(True)
         raise
     try:
-        # A process that was killed may have left a record in the log that is not on disk.  It is acted upon from now on.
+        # A killed process may have left an unsynced record in the WAL. It must be durable before it is acted on.
         sync(wal)
         sync_directory(path.parent)
     except OSError as failed:
         connection.close(True)
         os.close(wal)
-        raise StartError(f"cannot sync '{path}': {failed.strerror}", "see to the disk") from None
+        raise StartError(f"cannot sync '{path}': {failed.strerror}", "check the disk") from None
     return connection, wal
 
 
@@ -176,12 +176,12 @@ def _prepare_file(connection: apsw.Connection, path: Path) -> None:
                 connection.execute(statement)
         connection.execute("INSERT INTO coordinator_meta VALUES ('format', ?) ON CONFLICT DO NOTHING", (local_rows.FORMAT,))
         _check_format(connection, path)
-        if not os.path.exists(f"{path}-wal"):  # there must be a log to sync
+        if not os.path.exists(f"{path}-wal"):  # there must be a WAL file to sync
             connection.execute("REPLACE INTO coordinator_meta SELECT key, value FROM coordinator_meta")
     for table, what in local_rows.problems(connection):
         raise StartError(
-            f"'{path}' was changed by somebody else: {table}: {what}",
-            "`faunadb verify` says more; restore the data directory from a backup",
+            f"'{path}' was modified outside FaunaDB: {table}: {what}",
+            "run `faunadb verify` for details; restore the data directory from a backup",
         )
 
 

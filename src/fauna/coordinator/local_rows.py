@@ -1,7 +1,7 @@
-"""The rows of the local coordinator's file.  No block seals them, so each has a digest of its table's name and its values.
+"""The rows of the local coordinator's file. No block seals them, so each has a checksum of its table name and values.
 
-A byte that has changed in one is noticed by it, and whoever edits a row without knowing of it.  Who makes the digest anew is
-found only where what the row says contradicts the shards: see verification.
+The checksum detects corruption and naive edits. An edit that recomputes it is detected only where the row contradicts the
+shards; see verification.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ LEASES: Final = "leases"
 DECISIONS: Final = "decisions"
 META: Final = "coordinator_meta"
 FORMAT: Final = 2
-"""2: rows have a digest."""
+"""The file format. Format 2 added the row checksums."""
 FORGET: Final = "DELETE FROM decisions WHERE gtrid = ?"
 _DECIDE: Final = "INSERT OR IGNORE INTO decisions VALUES (?, ?, ?, ?)"
 TABLES: Final = {
@@ -35,42 +35,42 @@ TABLES: Final = {
 
 
 def put(connection: apsw.Connection, table: str, *values: Stored) -> None:
-    """Write a row, whose first value names it."""
+    """Write a row, whose first value is its key."""
     marks = ", ".join("?" * (len(values) + 1))
     connection.execute(f"REPLACE INTO {table} VALUES ({marks})", (*values, _digest(table, values)))
 
 
 def decided(gtrid: str, decision: Decision) -> tuple[str, tuple[Stored, ...]]:
-    """What writes the decision, unless there is one on that transaction."""
+    """Return the statement that records the decision unless the transaction already has one."""
     row = gtrid, decision.verdict.value, participants_text(decision)
     return _DECIDE, (*row, _digest(DECISIONS, row))
 
 
 def problems(connection: apsw.Connection) -> Iterator[tuple[str, str]]:
-    """The table, and what is wrong with one of its rows."""
+    """Yield the table name and a description for each invalid row."""
     for table in (ENTRIES, LEASES, DECISIONS):
         for row in _rows(connection, table):
             *values, digest = row
             if digest != _digest(table, tuple(values)):
-                yield table, f"the row {values[0]!r} is not as it was written: its digest does not fit"
+                yield table, f"the row {values[0]!r} is not as it was written: its checksum does not match"
             elif table == DECISIONS and decision(*values[1:]) is None:
                 yield table, f"the decision on {values[0]!r} cannot be read"
 
 
 def decisions(connection: apsw.Connection) -> dict[str, Decision]:
-    """By gtrid, those that can be read."""
+    """Return the readable decisions by gtrid."""
     found = {row[0]: decision(*row[1:3]) for row in _rows(connection, DECISIONS)}
     return {str(gtrid): each for gtrid, each in found.items() if each is not None}
 
 
 def participants_text(decided: Decision) -> str:
-    """As they are stored: `0 2`, and in a second line what is to be written there."""
+    """Encode the participants as `0 2`, with the decision's writes, if any, on a second line."""
     shards = " ".join(map(str, decided.participants))
     return f"{shards}\n{decided.writes}" if decided.writes else shards
 
 
 def decision(verdict: str, participants: str) -> Decision | None:
-    """From how it is stored; None: it is none."""
+    """Decode a stored decision; return None if it is invalid."""
     try:
         shards, _, writes = participants.partition("\n")
         return Decision(Verdict(verdict), tuple(map(int, shards.split())), writes)
@@ -79,7 +79,7 @@ def decision(verdict: str, participants: str) -> Decision | None:
 
 
 def renew(connection: apsw.Connection, table: str) -> None:
-    """Make a table of format 1, without digests, one of this format."""
+    """Upgrade a table from format 1 by adding the checksums."""
     rows = _rows(connection, table)
     connection.execute(f"DROP TABLE {table}")
     connection.execute(TABLES[table])

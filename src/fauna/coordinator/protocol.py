@@ -1,10 +1,10 @@
 """The coordinator's interface.
 
-Public methods hold the policy (bounds, checks); the abstract ones with an underscore do the reading and writing.  What is asked
-for is what ZooKeeper and etcd can do: create unless it exists, write if the version is the one I saw, tell me when it changes,
-something that ends when its holder does.
+Public methods hold the policy (bounds and checks); the abstract methods with an underscore read and write. The interface
+needs only what both ZooKeeper and etcd offer: create if absent, compare-and-set, watches, and keys that expire with their
+holder.
 
-Any thread may call.  Methods that write return when it is durable, except `decide`, which returns a ticket, and `forget`.
+All methods are thread-safe. Writes are durable on return, except for `decide`, which returns a ticket, and `forget`.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from typing import Final, Protocol
 from fauna.errors import FaunaError, SqlError
 from fauna.sqltypes import Ticket
 
-# ZooKeeper's nodes hold 1 MiB at most, with some room for its own.
+# A ZooKeeper node holds at most 1 MiB, including some overhead.
 VALUE_BYTES_MAX: Final = 1_000_000
 NAME_BYTES_MAX: Final = 255
 GTRID_BYTES_MAX: Final = 511
@@ -33,8 +33,11 @@ class Verdict(Enum):
 
 @dataclass(frozen=True, slots=True)
 class Decision:
-    """participants: the shards that have to be heard before the record may be forgotten.
-    writes: what the transaction does on each of them, where nothing else on disk says so: a text that only its writer reads."""
+    """The recorded outcome of a cross-shard transaction.
+
+    participants  the shards that must finish before the record may be forgotten
+    writes        the transaction's changes on each of them, if they are stored nowhere else; opaque to the coordinator
+    """
 
     verdict: Verdict
     participants: tuple[int, ...]
@@ -43,7 +46,7 @@ class Decision:
 
 @dataclass(frozen=True, slots=True)
 class Versioned:
-    """version: 1 or more; what it counts is the implementation's, but it only goes up."""
+    """A value with its version, which is at least 1, only increases and is otherwise implementation-defined."""
 
     value: bytes
     version: int
@@ -51,9 +54,9 @@ class Versioned:
 
 @dataclass(frozen=True, slots=True)
 class Lease:
-    """epoch: higher than that of every earlier lease of `name`.
+    """A lease, whose `epoch` is higher than that of every earlier lease of `name`.
 
-    Whoever acts under a lease shows its epoch, and is refused by those who have seen a higher one.
+    The holder presents the epoch as a fencing token, and peers that have seen a higher one refuse it.
     """
 
     name: str
@@ -62,43 +65,43 @@ class Lease:
 
 
 class OutcomeUnknown(SqlError):
-    """The record may have been written or not.  Any other error means that it was not."""
+    """An error after which the record may or may not have been written. Any other error means that it was not."""
 
 
 class CoordinatorClosed(FaunaError):
-    """It has been closed."""
+    """A call to a coordinator that has been closed."""
 
 
 class CoordinatorUnreachable(FaunaError):
-    """None of its members answers, or they have no majority.  What was asked for has not been done."""
+    """An error meaning that no member answers or there is no quorum. The request was not carried out."""
 
 
 class CoordinatorRefused(FaunaError):
-    """It answers, and does not let us: the user, the password or a certificate is not one of its own."""
+    """A refusal of the user, password or certificate by the coordinator."""
 
 
 class DecisionTicket(Ticket, Protocol):
-    """Done when a decision is durable."""
+    """A ticket that completes when a decision is durable."""
 
     @property
     def standing(self) -> Decision:
-        """The decision that stands: mine, or an earlier one.  Only once the ticket is done without an error."""
+        """Return the decision in effect, which may be an earlier one. Valid only after the ticket has succeeded."""
         ...
 
 
 class Coordinator(ABC):
     def keeps_writes(self) -> bool:
-        """Whether a decision may have `writes` now."""
+        """Return whether a decision may include `writes` now."""
         return False
 
-    # ── values: the topology, and whatever else is one small value under a name ──
+    # ── values: the topology and other small named values ──
 
     @abstractmethod
     def read(self, name: str) -> Versioned | None:
-        """The value as all agree on it, or None when there has been none."""
+        """Read a value linearizably; return None if it was never written."""
 
     def compare_and_set(self, name: str, expected: Versioned | None, value: bytes) -> Versioned | None:
-        """Write `value` if `expected` (None: nothing) is still there; None when it is not."""
+        """Write `value` if the current value is `expected` (None: absent). Return None if it is not."""
         _check_name(name)
         if len(value) > VALUE_BYTES_MAX:
             raise ValueError(f"the value of '{name}' has {len(value)} bytes, more than {VALUE_BYTES_MAX}")
@@ -109,18 +112,19 @@ class Coordinator(ABC):
 
     @abstractmethod
     def watch(self, name: str, changed: Callable[[], None]) -> Callable[[], None]:
-        """Call `changed` at least once after each change of the value, from any thread; it reads what is there then.
+        """Call `changed`, from any thread, at least once after each change of the value. The callback reads the new value.
 
-        Several changes may be told as one.  Returns what ends the watch.  That the lease of this name was taken, given up or ran
-        out is told as well where several processes share the coordinator.
+        Several changes may be reported as one. If several processes share the coordinator, acquisition, release and expiry of
+        the lease of this name are reported too. Return a function that cancels the watch.
         """
 
     # ── leases ──
 
     def acquire_lease(self, name: str, holder: str, duration_s: float) -> Lease | None:
-        """Make `holder` the only one, under a new epoch; None while somebody else is.
+        """Acquire the lease under a new epoch; return None while another holder has it.
 
-        The holder itself may acquire it again, say after a restart: the epoch goes up, and its former lease is over.
+        The current holder may acquire it again, for example after a restart. That raises the epoch and ends its previous
+        lease.
         """
         _check_name(name)
         _check_duration(duration_s)
@@ -130,9 +134,9 @@ class Coordinator(ABC):
     def _acquire_lease(self, name: str, holder: str, duration_s: float) -> Lease | None: ...
 
     def renew_lease(self, lease: Lease, duration_s: float) -> bool:
-        """Hold it for `duration_s` from now.  False when it is over: it must be acquired anew.
+        """Extend the lease to `duration_s` from now. Return False if it has ended and must be acquired again.
 
-        Its owner may believe in it for that long, counted from *before* this call: nobody else gets it earlier.
+        The holder may rely on it for that long, counted from *before* this call: no other holder gets it earlier.
         """
         _check_duration(duration_s)
         return self._renew_lease(lease, duration_s)
@@ -142,22 +146,22 @@ class Coordinator(ABC):
 
     @abstractmethod
     def release_lease(self, lease: Lease) -> None:
-        """Give it up; does nothing when it is over."""
+        """Release the lease, unless it has already ended."""
 
     @abstractmethod
     def lease(self, name: str) -> Lease | None:
-        """Who holds it now."""
+        """Return the lease of this name, if it is held."""
 
     @abstractmethod
     def leases(self, prefix: str) -> tuple[Lease, ...]:
-        """Those that are held now and have a name that begins so, by name."""
+        """Return the held leases whose names begin with `prefix`, ordered by name."""
 
     # ── decisions ──
 
     def decide(self, gtrid: str, decision: Decision) -> DecisionTicket:
-        """Record the decision unless there is one; the ticket says which stands.
+        """Record the decision unless one exists. The ticket reports the one in effect.
 
-        The ticket fails with `OutcomeUnknown` when nobody can tell what is on disk.
+        The ticket fails with `OutcomeUnknown` if it is uncertain whether the record was written.
         """
         _check_name(gtrid, GTRID_BYTES_MAX)
         return self._decide(gtrid, decision)
@@ -167,15 +171,15 @@ class Coordinator(ABC):
 
     @abstractmethod
     def decisions(self) -> Mapping[str, Decision]:
-        """All that are recorded and not forgotten; each is durable."""
+        """Return all recorded decisions that have not been forgotten. Each is durable."""
 
     @abstractmethod
     def forget(self, gtrid: str) -> None:
-        """Remove the record, soon.  A crash may bring it back, which does no harm: it is forgotten again."""
+        """Delete the record eventually. A crash may bring it back, in which case it is simply forgotten again."""
 
     @abstractmethod
     def close(self) -> None:
-        """Idempotent.  Leases end; what was decided stays."""
+        """Close the coordinator. Leases end and decisions persist. Idempotent."""
 
 
 def _check_name(name: str, bytes_max: int = NAME_BYTES_MAX) -> None:

@@ -1,4 +1,4 @@
-"""Who wants to know when something changes, by its name."""
+"""A registry of watch callbacks by name."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ class Watchers:
         self._watching: dict[str, list[Callable[[], None]]] = {}
 
     def add(self, name: str, changed: Callable[[], None]) -> Callable[[], None]:
-        """Returns what ends it."""
+        """Register a callback and return a function that removes it."""
         with self._lock:
             self._watching.setdefault(name, []).append(changed)
         return lambda: self._remove(name, changed)
@@ -35,7 +35,7 @@ class Watchers:
             try:
                 changed()
             except Exception:  # noqa: BLE001
-                # The change has happened; the others still want to know.
+                # The change has happened, and the other watchers must still be notified.
                 _LOG.exception("a watch of '%s' failed", name)
 
     def tell_all(self) -> None:

@@ -23,20 +23,24 @@ from fauna.coordinator.zookeeper_leases import ZooKeeperLeases
 from fauna.coordinator.zookeeper_session import ZooKeeperSession
 from fauna.coordinator.zookeeper_watches import ZooKeeperWatches
 
-# Of the session for everything but leases: after two thirds of it a silent server is left.
+# The timeout of the session for everything but leases. A silent server is abandoned after two thirds of it.
 _SESSION_S: Final = 4.0
 
 
 class ZooKeeperCoordinator(Coordinator):
-    """A lease ends up to a third later than was asked for, never earlier.  ZooKeeper's `maxSessionTimeout` must allow it."""
+    """A coordinator on ZooKeeper.
+
+    A lease expires up to a third later than requested, never earlier. ZooKeeper's `maxSessionTimeout` must allow its
+    duration.
+    """
 
     def __init__(self, members: Sequence[tuple[str, int]], name: str, access: Access = FREE) -> None:
-        """name: whose coordinator it is; several clusters may share a ZooKeeper."""
+        """Connect for the cluster `name`; several clusters can share one ZooKeeper."""
         self._root = f"/{name}"
         self._session = ZooKeeperSession(members, _SESSION_S, access)
         self._leases = ZooKeeperLeases(self._session, lambda timeout_s: ZooKeeperSession(members, timeout_s, access))
         self._watches = ZooKeeperWatches(self._session, self._watched)
-        self._writer = ThreadPoolExecutor(1, "fauna-zookeeper")  # of decisions, in the order in which they were asked for
+        self._writer = ThreadPoolExecutor(1, "fauna-zookeeper")  # writes decisions in request order
 
     def _path(self, folder: str, name: str) -> str:
         return f"{self._root}/{folder}/{quote(name, safe='').replace('.', '%2E')}"
@@ -50,7 +54,7 @@ class ZooKeeperCoordinator(Coordinator):
         path, client = self._path("values", name), self._session.client
 
         def latest() -> object:
-            client.sync_async(path)  # the server that we have may be behind
+            client.sync_async(path)  # the connected server may be behind
             return client.get_async(path)
 
         try:
@@ -98,7 +102,7 @@ class ZooKeeperCoordinator(Coordinator):
         return decided_by(self._writer, lambda: self._stands(gtrid, decision))
 
     def _stands(self, gtrid: str, decision: Decision) -> Decision:
-        """It may be asked again: whoever was first stands, and that may have been this same call."""
+        """Write the decision unless one exists, and return the one in effect. Safe to retry."""
         path, client = self._path("decisions", gtrid), self._session.client
         try:
             self._session.ask(lambda: client.create_async(path, decision_text(decision), makepath=True))

@@ -1,10 +1,10 @@
-"""Leases on ZooKeeper: each is a node that is bound to a session of its own.
+"""Leases on ZooKeeper: each is an ephemeral node with its own session.
 
-    …/leases/NAME          its version is the last epoch, and stays
-    …/leases/NAME/holder   `EPOCH HOLDER`: gone with the session
+    …/leases/NAME          persistent; its version is the last epoch
+    …/leases/NAME/holder   `EPOCH HOLDER`; deleted with the session
 
-kazoo keeps a session alive for as long as the process lives, whatever its owner does.  So a lease that is not renewed is ended
-here, and the session only ends it for a process that is stopped or dead.
+kazoo keeps a session alive as long as the process runs, even if the lease is not renewed. This module therefore expires such
+leases itself; the session expires only for a frozen or dead process.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from fauna.coordinator.protocol import Lease
 from fauna.coordinator.zookeeper_session import ZooKeeperSession
 from fauna.errors import FaunaError
 
-# A server tells the others of its clients' signs of life now and then.  If it dies just before, they count from the last time.
+# A server forwards its clients' heartbeats periodically. If it dies just before, the others count from the last report.
 _MARGIN: Final = 1.25
 _MARGIN_S: Final = 0.5
 
@@ -38,7 +38,7 @@ class ZooKeeperLeases:
     def __init__(self, main: ZooKeeperSession, open_session: Callable[[float], ZooKeeperSession]) -> None:
         self._main = main
         self._open_session = open_session
-        self._lock = threading.Lock()  # of what follows
+        self._lock = threading.Lock()  # guards the fields below
         self._held: dict[str, _Held] = {}
         self._changed = threading.Condition(self._lock)
         self._watchman: threading.Thread | None = None
@@ -57,7 +57,7 @@ class ZooKeeperLeases:
                 return lease
 
     def _take(self, path: str, lease: Lease, duration_s: float, *, replaces: bool, version: int) -> bool:
-        """In a session of its own, whose end takes back what nobody knows the outcome of.  False: somebody was quicker."""
+        """Take the lease in a new session, whose end undoes a write of unknown outcome. Return False if another node won."""
         begun_s = time.monotonic()
         session = self._open_session(duration_s * _MARGIN + _MARGIN_S)
         change = session.client.transaction()
@@ -87,7 +87,7 @@ class ZooKeeperLeases:
         if duration_s > held.duration_s:
             return self._take(path, lease, duration_s, replaces=True, version=lease.epoch)
         begun_s = time.monotonic()
-        # A write: servers answer reads without asking the others.
+        # Renew with a write, because servers answer reads without a quorum.
         change = held.session.client.transaction()
         change.check(path, lease.epoch)
         change.set_data(f"{path}/holder", _value(lease))
@@ -108,7 +108,7 @@ class ZooKeeperLeases:
         client = self._main.client
 
         def latest() -> object:
-            client.sync_async(path)  # the server that we have may be behind
+            client.sync_async(path)  # the connected server may be behind
             return client.get_async(f"{path}/holder")
 
         try:
@@ -117,7 +117,7 @@ class ZooKeeperLeases:
             return None
         return Lease(name, holder, int(epoch))
 
-    # ── leases that nobody renews ──
+    # ── expiry of unrenewed leases ──
 
     def _keep(self, name: str, held: _Held) -> None:
         with self._lock:
@@ -144,7 +144,7 @@ class ZooKeeperLeases:
                 self._close_soon(held.session)
 
     def _close_soon(self, session: ZooKeeperSession) -> None:
-        """It takes long where nobody answers."""
+        """Close a session in the background, since that is slow when no server answers."""
         threading.Thread(target=session.close, name="fauna-zookeeper-end", daemon=True).start()
 
     def close(self) -> None:

@@ -1,4 +1,4 @@
-"""One session at ZooKeeper, over kazoo: it looks for another server by itself, and says what became of a call."""
+"""A ZooKeeper session through kazoo, which reconnects by itself and reports the outcome of each call."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ from fauna.coordinator.protocol import CoordinatorClosed, CoordinatorRefused, Co
 from fauna.errors import CONDITIONS, StartError
 
 _PATIENCE_S: Final = 6.0
-# Of kazoo's own messages, whose warnings say again what the errors here do.
+# The logger for kazoo's own messages, whose warnings duplicate the errors raised here.
 _LOG: Final = logging.getLogger("fauna.kazoo")
 _LOG.setLevel(logging.ERROR)
 _REFUSED: Final = (NoAuthError, AuthFailedError)
@@ -33,18 +33,20 @@ _LOST: Final = (ConnectionLoss, SessionExpiredError, KazooTimeoutError)
 
 
 class ZooKeeperSession:
-    """client  for calls that `ask` and `tell` wait for"""
+    """A ZooKeeper session. `ask` and `tell` wait for asynchronous calls of `client`."""
 
     def __init__(self, members: Sequence[tuple[str, int]], timeout_s: float, access: Access) -> None:
-        """timeout_s: how long the session, and what is bound to it, outlives a silence."""
+        """Connect. The session and its ephemeral nodes expire after `timeout_s` of silence."""
         self._hosts = ",".join(f"[{host}]:{port}" if ":" in host else f"{host}:{port}" for host, port in members)
         retry = {"max_tries": -1, "delay": 0.05, "backoff": 2, "max_delay": 0.5}
         self.client = KazooClient(self._hosts, timeout_s, connection_retry=retry, logger=_LOG, **_options(access))
         self._live = self.client.start_async()
 
     def ask(self, call: Callable[[], Any]) -> Any:
-        """Wait for what an asynchronous call of the client's returns; it may be made more than once.  CoordinatorUnreachable when
-        nobody answers; what ZooKeeper refuses is kazoo's error."""
+        """Return the result of an asynchronous client call that is safe to retry.
+
+        Raise CoordinatorUnreachable if no server answers, and kazoo's error if ZooKeeper refuses the call.
+        """
         ends_s = time.monotonic() + _PATIENCE_S
         while True:
             self._wait_live(ends_s)
@@ -59,7 +61,7 @@ class ZooKeeperSession:
                     raise CoordinatorUnreachable(f"ZooKeeper at {self._hosts} does not answer: {_shown(problem)}") from None
 
     def tell(self, call: Callable[[], Any]) -> Any:
-        """The same of a call that must not be made twice.  OutcomeUnknown when nobody knows what became of it."""
+        """Return the result of a call that must not be repeated; raise OutcomeUnknown if it is not answered."""
         self._wait_live(time.monotonic() + _PATIENCE_S)
         try:
             return call().get(timeout=_PATIENCE_S)
@@ -79,27 +81,30 @@ class ZooKeeperSession:
 
     def _refused(self, problem: Exception) -> CoordinatorRefused:
         return CoordinatorRefused(
-            f"ZooKeeper at {self._hosts} refuses it ({type(problem).__name__}): the password is wrong, or what is there is "
-            "another user's"
+            f"ZooKeeper at {self._hosts} refused the request ({type(problem).__name__}): the password is wrong, or "
+            "the data belongs to "
+            "another user"
         )
 
     def close(self) -> None:
-        """What is bound to the session is gone on return, or when it runs out."""
+        """Close the session. Its ephemeral nodes are gone on return, or else when it expires."""
         try:
             self.client.stop()
             self.client.close()
         except KazooException as problem:
-            _LOG.info("a session did not end: %s", problem)
+            _LOG.info("cannot close a ZooKeeper session: %s", problem)
 
 
 def _options(access: Access) -> dict[str, Any]:
-    """As kazoo has them.  What a user has made is his alone."""
+    """Return kazoo's options for the credentials. Nodes that a user creates are accessible only to that user."""
     found: dict[str, Any] = {}
     if access.user:
         found["default_acl"] = CREATOR_ALL_ACL
     if access.user and access.login == "sasl":
         if find_spec("puresasl") is None:
-            raise StartError("Python's module 'puresasl' is not installed, which logs in at ZooKeeper", "pip install pure-sasl")
+            raise StartError(
+                "the Python module 'puresasl' is not installed; it is needed to log in to ZooKeeper", "pip install pure-sasl"
+            )
         found["sasl_options"] = {"mechanism": "DIGEST-MD5", "username": access.user, "password": access.password}
     elif access.user:
         found["auth_data"] = [("digest", f"{access.user}:{access.password}")]

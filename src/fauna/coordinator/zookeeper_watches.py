@@ -1,4 +1,6 @@
-"""Watches on ZooKeeper: its own fire once, and end with the connection.  These are set again, and tell of what was missed."""
+"""Persistent watches on ZooKeeper. Native watches fire once and end with the connection, so they are set again here, and
+missed changes are reported.
+"""
 
 from __future__ import annotations
 
@@ -14,13 +16,13 @@ from fauna.errors import FaunaError
 
 class ZooKeeperWatches:
     def __init__(self, session: ZooKeeperSession, paths_of: Callable[[str], tuple[str, ...]]) -> None:
-        """paths_of: the nodes that a watch on a name is about."""
+        """Set up the watches. `paths_of` returns the nodes to watch for a name."""
         self._session = session
         self._paths_of = paths_of
         self._watchers = Watchers()
-        self._told: dict[str, Callable[[Any], None]] = {}  # one for each name, so that ZooKeeper's do not pile up
+        self._told: dict[str, Callable[[Any], None]] = {}  # one per name, so that native watches do not pile up
         self._changed: queue.SimpleQueue[str | None] = queue.SimpleQueue()
-        self._away = False  # the connection was lost, and with it what was set
+        self._away = False  # the connection was lost, and its watches with it
         self._starting = threading.Lock()
         self._thread: threading.Thread | None = None
 
@@ -36,7 +38,7 @@ class ZooKeeperWatches:
         return end
 
     def _connection(self, state: str) -> None:
-        """Called by kazoo, which must not wait here."""
+        """Handle a change of connection state. kazoo calls this, so it must not block."""
         away, self._away = self._away, state != "CONNECTED"
         if away and not self._away:
             for name in tuple(self._told):
@@ -51,7 +53,7 @@ class ZooKeeperWatches:
             try:
                 self._set(name)
             except FaunaError:
-                continue  # without a connection: it is told again with the next
+                continue  # disconnected: the name is reported again after reconnecting
             self._watchers.tell([name])
 
     def close(self) -> None:

@@ -1,16 +1,17 @@
-"""Backups of a replica group, and new groups made from them.
+"""Backup and restore of a replica group.
 
-For      copying a member while clients write, adding what has been committed since, checking, restoring to a moment.
-Not for  blocks: what one process has in a data directory is `fauna.backup`'s, whose files and encryption are used here.
+This package copies a member while clients write, adds later commits, verifies, and restores to a point in time. It uses the
+file format and encryption of `fauna.backup`, which handles standalone servers and their blocks.
 
-    taking.py     who is asked for a copy, and how it becomes part of a backup; `cluster.mariadb.backup_sender` gives it
-    manifest.py   what the backup's manifest says
-    restoring.py  the directory of a new group's first node; checking.py: whether that would work
-    new_cluster.py  a whole cluster on this machine from it
+    create.py       chooses a member and adds its data to a backup; `cluster.mariadb.backup_sender` sends the data
+    manifest.py     the backup's manifest
+    restore.py      creates the directory of a new group's first node
+    verify.py       checks that a backup can be restored
+    new_cluster.py  creates a local cluster from a backup
 
 Invariants
-    - A backup has nothing that a failover could take back: it comes from a member that acknowledges commits, or from the
-      primary when a replica has acknowledged what is copied.
-    - A run that fails leaves the backup as it was.  Every file is named in the manifest, with its digest.
-    - What is restored is a new group: its members, epochs and GTIDs begin anew.
+    - A backup has nothing that a failover could lose: it comes from a voting replica, or from the primary after a replica has
+      acknowledged the copied data.
+    - A failed run leaves the backup unchanged. The manifest lists every file with its hash.
+    - A restore creates a new group, with new members, epochs and GTIDs.
 """

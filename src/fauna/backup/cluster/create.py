@@ -1,4 +1,4 @@
-"""Adding to a cluster's backup, from wherever `faunadb backup` runs: a replica gives it, or the primary when none can."""
+"""A cluster backup run, from wherever `faunadb backup` runs. The data comes from a replica, or else from the primary."""
 
 from __future__ import annotations
 
@@ -28,22 +28,22 @@ from fauna.errors import FaunaError
 
 _IDLE_S_MAX: Final = 60.0
 _STATUS_S_MAX: Final = 3.0
-# While another node takes over, those who are asked may end what they have begun.
+# A failover may interrupt a transfer, so the members are tried several times.
 _ROUNDS: Final = 4
 _PAUSE_S: Final = 3.0
 
 
 class ChangesGone(BackupError):
-    """All members have removed what was committed since the last run."""
+    """An error meaning that every member has purged the binlog since the last run."""
 
 
 class CannotWrite(BackupError):
-    """Nobody else's backup would help."""
+    """A failure to write the backup, which trying another member would not fix."""
 
 
 @contextlib.contextmanager
 def _here(path: Path) -> Iterator[None]:
-    """What fails is the backup's own disk, not the line."""
+    """Report an OSError as a failure of the backup's disk rather than of the connection."""
     try:
         yield
     except OSError as failed:
@@ -51,7 +51,7 @@ def _here(path: Path) -> Iterator[None]:
 
 
 class Given:
-    """What a member gives, from the first piece to the last."""
+    """The backup stream received from a member."""
 
     def __init__(self, node: str, line: IO[bytes]) -> None:
         self.node = node
@@ -61,19 +61,19 @@ class Given:
     def _told(self) -> dict[str, Any]:
         found = json.loads(next(iter(pieces(self._line)), b"null"))
         if not isinstance(found, dict):
-            raise BackupError(f"'{self.node}' does not say what it sends: its FaunaDB may be older")
+            raise BackupError(f"'{self.node}' sent no description of its backup: its FaunaDB may be older")
         return found
 
     def file(self) -> Iterator[bytes]:
         return pieces(self._line)
 
     def end(self) -> str:
-        """The GTID up to which it goes; every file has been read."""
+        """Return the GTID at which the stream ends. All files must have been read."""
         return str(self._told()["gtid"])
 
 
 class Backup:
-    """watcher  is told how much has come"""
+    """The writer of a cluster's backup directory. `watcher` receives progress reports."""
 
     def __init__(self, coordinator: Coordinator, peers: Peers, target: Path, watcher: Watcher) -> None:
         self._coordinator = coordinator
@@ -82,9 +82,10 @@ class Backup:
         self._watcher = watcher
 
     def take(self, secret: Secret | None, *, full: bool) -> Taken:
-        """Add a copy the first time, or when `full`, and what has been committed since the last run.
+        """Add a full copy on the first run or if `full`, and the commits since the last run.
 
-        BackupError when no member can give it, or the directory is something else's: the backup is as it was.
+        Raise BackupError, leaving the backup unchanged, if no member can supply the data or the directory holds something
+        else.
         """
         group = group_of(self._coordinator)
         with locked(self._target):
@@ -106,14 +107,14 @@ class Backup:
                     backup = self._run(backup, key, since)
                 except ChangesGone:
                     if not full:
-                        backup = self._run(backup, key, "")  # a copy has their effect
+                        backup = self._run(backup, key, "")  # a full copy includes the purged changes
             return backup.taken[-1]
 
     def _must_be_free(self) -> None:
         names = [each.name for each in self._target.iterdir()]
         others = [name for name in names if not name.startswith((LOCK, FULL, CHANGES, manifests.NAME))]
         if others:
-            raise BackupError(f"'{self._target}' holds '{min(others)}' and is no backup: a new directory was expected")
+            raise BackupError(f"'{self._target}' contains '{min(others)}' and is not a backup: use a new directory")
 
     def _run(self, backup: GroupBackup, key: Key | None, since: str) -> GroupBackup:
         number = backup.taken[-1].number + 1 if backup.taken else 1
@@ -124,7 +125,7 @@ class Backup:
             group, begun_us = group_of(self._coordinator), time.time_ns() // 1000
             givers = self._givers(group)
             if group.primary not in givers and again < _ROUNDS - 1:
-                problems[group.primary or "the primary"] = "does not answer, and nobody else leads"
+                problems[group.primary or "the primary"] = "does not answer, and no other node is primary"
                 continue
             for node in givers:
                 question = {"backup": since, "has": givers.get(group.primary or "", "")}
@@ -144,12 +145,12 @@ class Backup:
                 else:
                     return grown
             if problems and all(BEGINS_LATER in problem for problem in problems.values()):
-                raise ChangesGone(f"nobody has the binlog since {since} any more")
-        said = "; ".join(f"{node}: {problem}" for node, problem in problems.items()) or "none answers"
-        raise BackupError(f"no member gives a backup, and '{self._target}' is as it was ({said})")
+                raise ChangesGone(f"no member has the binlog since {since} any more")
+        said = "; ".join(f"{node}: {problem}" for node, problem in problems.items()) or "no member answers"
+        raise BackupError(f"no member could supply a backup, and '{self._target}' is unchanged ({said})")
 
     def _givers(self, group: Group) -> dict[str, str]:
-        """How far each is that answers; replicas that are least behind first, who leads last."""
+        """Return the positions of the responding voters: replicas in order of lag, then the primary."""
         addresses = [(name, group.members[name].address) for name in sorted(group.voters)]
         answers = self._peers.ask_all(addresses, {"status": True}, _STATUS_S_MAX)
         found = {name: answer for name, answer in answers.items() if isinstance(answer, dict) and answer["lag_ms"] is not None}
@@ -191,7 +192,7 @@ class Backup:
         return File(f"{path.parent.name}/{path.name}", writer.size, digest, size)
 
     def _take_back(self, number: int) -> None:
-        """What this run, or one that was killed, has left under the number."""
+        """Remove the files that this run, or a killed one, left under `number`."""
         for kind in (FULL, CHANGES):
             directory = self._target / f"{kind}-{number}"
             with contextlib.suppress(OSError):

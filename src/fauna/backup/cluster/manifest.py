@@ -1,4 +1,4 @@
-"""`manifest.json` of a cluster's backup: which runs there were, and what each has added."""
+"""The manifest of a cluster backup (`manifest.json`): its runs, and the files that each added."""
 
 from __future__ import annotations
 
@@ -18,9 +18,12 @@ CHANGES: Final = "changes"
 
 @dataclass(frozen=True, slots=True)
 class File:
-    """file          below the backup's directory
-    size, sha256  of the file
-    content       bytes before compression"""
+    """A file in a cluster backup.
+
+    file          the path within the backup's directory
+    size, sha256  the size and hash of the stored file
+    content       the size in bytes before compression
+    """
 
     file: str
     size: int
@@ -30,12 +33,12 @@ class File:
 
 @dataclass(frozen=True, slots=True)
 class Taken:
-    """One run.
+    """A backup run.
 
-    kind         `FULL`: a copy of a server; `CHANGES`: files of a binlog, which may begin with what is known
-    at_us        of a copy: nothing later is in it; of changes: everything that was committed before
-    node, epoch  where it comes from, and who led then: its number
-    since, gtid  it has what was committed after the first, up to the second
+    kind         `FULL` for a copy of a server; `CHANGES` for binlog files, which may overlap the previous run
+    at_us        a copy contains nothing later; changes contain every earlier commit
+    node, epoch  the source node, and the group's epoch at the time
+    since, gtid  the run contains the commits after `since`, up to `gtid`
     """
 
     number: int
@@ -52,14 +55,18 @@ class Taken:
 
 @dataclass(frozen=True, slots=True)
 class GroupBackup:
-    """cluster  its id.  taken: oldest first, a `FULL` one to begin with"""
+    """A cluster backup: the cluster's id, and its runs (`taken`), oldest first and starting with a `FULL` one."""
 
     cluster: str
     encryption: Encryption | None
     taken: tuple[Taken, ...]
 
     def until(self, at_us: int | None) -> Sequence[Taken]:
-        """The newest copy that is not later, and what was committed from then on; nothing where that is not known.  None: all."""
+        """Return the runs needed to restore `at_us` (None: the latest state), or none if the backup does not cover that
+        time.
+
+        They are the newest copy that is not later, and the changes after it.
+        """
         copies = [taken for taken in self.taken if taken.kind == FULL and (at_us is None or taken.at_us <= at_us)]
         if not copies:
             return ()
@@ -74,7 +81,7 @@ class GroupBackup:
 
 
 def is_of_cluster(directory: Path) -> bool:
-    """Whether it looks like one; what is wrong with it is told by who reads it."""
+    """Return whether the directory looks like a cluster backup, without validating it."""
     try:
         return "cluster" in json.loads((directory / NAME).read_bytes())
     except (OSError, ValueError, TypeError):
@@ -89,7 +96,7 @@ def begin(cluster: str, secret: Secret | None) -> tuple[GroupBackup, Key | None]
 
 
 def read(directory: Path, secret: Secret | None) -> tuple[GroupBackup, Key | None]:
-    """As `fauna.backup.manifest.read`."""
+    """Read the manifest and derive its key, as `fauna.backup.manifest.read` does."""
     found, encryption, key = read_sealed(directory, secret)
     return parsed(directory, lambda: GroupBackup(str(found["cluster"]), encryption, _taken(found["taken"]))), key
 

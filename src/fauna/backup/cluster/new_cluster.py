@@ -1,4 +1,4 @@
-"""A local cluster that begins with what a backup has: its first node alone makes the group, the others copy that one."""
+"""Creation of a local cluster from a backup: the first node bootstraps the group, and the others clone it."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ _MADE_S_MAX: Final = 120.0
 
 
 def fill(cluster: LocalCluster, source: Path, secret: Secret | None, watcher: Watcher) -> None:
-    """A cluster of one node that was made just now, and has not run; without its data it goes again."""
+    """Restore into a new one-node cluster that has never run. If that fails, remove the cluster."""
     try:
         restore(source, cluster.directory / "node1" / "data", secret, None, watcher)
     except BaseException:
@@ -31,7 +31,7 @@ def fill(cluster: LocalCluster, source: Path, secret: Secret | None, watcher: Wa
 
 
 def let_others_join(cluster: LocalCluster, nodes: int) -> LocalCluster:
-    """Start it, and have as many nodes as that in the end."""
+    """Start the cluster and add data nodes until it has `nodes`."""
     start_supervisor(cluster.directory, "")
     ends_s = time.monotonic() + _MADE_S_MAX
     coordinator = opened(cluster, ends_s)

@@ -1,4 +1,4 @@
-"""The directory of a new group's first data node, made from a backup."""
+"""Restore of a cluster backup into the directory of a new group's first data node."""
 
 from __future__ import annotations
 
@@ -30,17 +30,17 @@ _BINLOGS: Final = "binlogs"
 
 
 def restore(source: Path, directory: Path, secret: Secret | None, at_us: int | None, watcher: Watcher) -> Taken:
-    """Make `directory`, which must not exist or be empty; returns the last run that was used.
+    """Restore into `directory`, which must be absent or empty, and return the last run that was used.
 
-    at_us  as everything was then, to the second; None: all that the backup has
-    BackupError when it cannot be; Damaged names a file that is not what it was.
+    `at_us` is the time to restore, to the second; None restores everything.
+    Raise BackupError if that is impossible, or Damaged with the name of an altered file.
     """
     backup, key = read(source, secret)
     runs = backup.until(at_us)
     if not runs:
-        raise BackupError(f"'{source}' does not have that moment: {_moments(backup)}")
+        raise BackupError(f"'{source}' does not cover that time: {_moments(backup)}")
     if directory.exists() and any(directory.iterdir()):
-        raise BackupError(f"'{directory}' is not empty: a new directory was expected")
+        raise BackupError(f"'{directory}' is not empty: use a new directory")
     partial = directory.with_name(directory.name + PARTIAL)
     shutil.rmtree(partial, ignore_errors=True)
     partial.mkdir(mode=0o700, parents=True)
@@ -68,7 +68,7 @@ def restore(source: Path, directory: Path, secret: Secret | None, at_us: int | N
 
 def _moments(backup: GroupBackup) -> str:
     first = next(iter(backup.taken))
-    return f"it has those from {shown_utc(first.at_us)} to {shown_utc(backup.taken[-1].at_us)}"
+    return f"it covers {shown_utc(first.at_us)} to {shown_utc(backup.taken[-1].at_us)}"
 
 
 def _must_have_room(directory: Path, runs: Sequence[Taken]) -> None:
@@ -78,7 +78,7 @@ def _must_have_room(directory: Path, runs: Sequence[Taken]) -> None:
 
 
 def content(source: Path, file: File, key: Key | None, watcher: Watcher) -> Iterator[bytes]:
-    """Of one file of a backup; Damaged when it is not the one that the manifest names."""
+    """Yield a backup file's content; raise Damaged if it does not match the manifest."""
     done = 0
     with FileReader(source / file.file, key) as reader:
         for chunk in reader.chunks():
@@ -86,19 +86,19 @@ def content(source: Path, file: File, key: Key | None, watcher: Watcher) -> Iter
             done += len(chunk)
             watcher(Step(f"reading {file.file}", done, file.content))
         if (reader.size, reader.sha256) != (file.size, file.sha256):
-            raise Damaged(f"'{source / file.file}' is not the file that was written: its digest is another one")
+            raise Damaged(f"'{source / file.file}' is not the file that was written: its size or SHA-256 differs")
 
 
 def _must_be_whole(server: Server) -> None:
-    """Accounts and procedures: these tables are not InnoDB's, which recovers by itself."""
+    """Check the tables of accounts and routines. They are not InnoDB, so they do not recover by themselves."""
     tables = ", ".join(f"mysql.{name}" for name in ("global_priv", "proc", "event", "db", "tables_priv", "procs_priv"))
     for row in server.sql.run(f"CHECK TABLE {tables}", answer_s_max=60.0):
         if row["Msg_type"] == "error":
-            raise Damaged(f"the copy's table {row['Table']} is not whole: {row['Msg_text']}; take another one with --full")
+            raise Damaged(f"the copy's table {row['Table']} is damaged: {row['Msg_text']}; take another backup with --full")
 
 
 def _apply(server: Server, source: Path, run: Taken, key: Key | None, at_us: int | None, watcher: Watcher) -> None:
-    """What a run of `CHANGES` has, from where the server is."""
+    """Apply a `CHANGES` run, starting at the server's current position."""
     process = server.process
     directory = process.place.directory / _BINLOGS
     directory.mkdir(mode=0o700)
@@ -117,12 +117,12 @@ def _apply(server: Server, source: Path, run: Taken, key: Key | None, at_us: int
 
 
 def _next_second(at_us: int) -> str:
-    """Binlogs know whole seconds; what was committed in the last one is in it."""
+    """Return the stop time for mariadb-binlog. Binlogs have whole seconds, so the last second is included."""
     return datetime.fromtimestamp(at_us // 1_000_000 + 1, UTC).strftime("%Y-%m-%d %H:%M:%S")
 
 
 def _forget_group(server: Server) -> None:
-    """Members, epochs and GTIDs: those of the new group begin at 1."""
+    """Remove the old group's members, epochs and GTIDs; the new group counts from 1."""
     sql = server.sql
     users = [row["User"] for row in sql.run("SELECT User FROM mysql.user WHERE User LIKE 'replica\\_%'")]
     sql.run(

@@ -1,4 +1,4 @@
-"""Whether a cluster's backup is whole, and, if asked, whether a server comes of it."""
+"""Verification of a cluster backup, optionally with a trial restore."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from fauna.backup.secrets import Secret
 
 
 def problems(source: Path, secret: Secret | None, scratch: Path | None, watcher: Watcher) -> list[str]:
-    """scratch: where to restore it, too, for as long as that takes."""
+    """Return the problems found. If `scratch` is given, also restore the backup there temporarily."""
     backup, key = read(source, secret)
     found = []
     for taken in backup.taken:
