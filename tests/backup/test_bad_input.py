@@ -111,7 +111,7 @@ def test_files_that_are_cut_off_altered_or_missing(backup: Path, sealed: Path, t
 def test_files_of_two_databases(backup: Path, databases: Path, tmp_path: Path, name: str) -> None:
     shutil.copy(databases / "backup-other" / name, backup / name)
     problems = verify(backup, configure).problems
-    assert len(problems) == 1 and name in problems[0] and "another file" in problems[0]
+    assert len(problems) == 1 and name in problems[0] and "the wrong file" in problems[0]
     assert name in refused(backup, tmp_path / "restored", "was expected")
 
 
@@ -121,7 +121,7 @@ def test_files_that_changed_places(backup: Path, tmp_path: Path) -> None:
     shutil.copy(first, second)
     shutil.copy(tmp_path / "kept", first)
     assert len(verify(backup, configure).problems) == 2
-    refused(backup, tmp_path / "restored", "another file")
+    refused(backup, tmp_path / "restored", "the wrong file")
 
 
 def test_a_shard_or_an_element_that_the_manifest_lacks(backup: Path, tmp_path: Path) -> None:
@@ -159,7 +159,7 @@ def test_a_manifest_that_is_not_what_was_written(backup: Path, sealed: Path, tmp
         assert message in refused(backup, tmp_path / "restored", ".")
     path.write_bytes(kept)
     rewritten(backup, lambda found: found.update(taken=[{"number": 1}]))
-    refused(backup, tmp_path / "restored", "something is missing in it")
+    refused(backup, tmp_path / "restored", "a field is missing or invalid")
     # Whoever has not the secret cannot make one up for an encrypted backup either.
     rewritten(sealed, lambda found: None)
     refused(sealed, tmp_path / "restored", "has been altered", secret=KEY)
@@ -184,8 +184,8 @@ def test_moments_that_are_not_in_it(databases: Path, tmp_path: Path) -> None:
     manifest, _ = manifests.read(databases / "backup", None)
     newest = manifest.head(1)[0]
     for until, message in (
-        (AtTime(manifest.oldest_us - 1), "the backup has what was from .* to .* is not in it"),
-        (AtTime(manifest.newest_us + 1), "the backup has what was from .* to .* is not in it"),
+        (AtTime(manifest.oldest_us - 1), "the backup covers .* to .* is not in it"),
+        (AtTime(manifest.newest_us + 1), "the backup covers .* to .* is not in it"),
         (AtBlock(2, 1), "the shards 0 to 1, not shard 2"),
         (AtBlock(1, newest + 1), f"the blocks 1 to {newest} of shard 1, not block {newest + 1}"),
         (AtBlock(1, 0), f"the blocks 1 to {newest} of shard 1, not block 0"),
@@ -206,7 +206,7 @@ def test_directories(databases: Path, tmp_path: Path) -> None:
     refused(source, full, "is not empty")
     refused(tmp_path / "none", tmp_path / "restored", "does not exist")
     refused(databases / "data", tmp_path / "restored", "is no backup: it has no manifest.json")
-    refused(tmp_path / "mine", tmp_path / "restored", "is no backup")
+    refused(tmp_path / "mine", tmp_path / "restored", "is not a backup")
     other = tmp_path / "restored.partial"
     other.mkdir()
     (other / "mine").touch()
@@ -216,7 +216,7 @@ def test_directories(databases: Path, tmp_path: Path) -> None:
         taken = node.backups.source
         with pytest.raises(BackupError, match="is a backup of database"):
             take(taken, databases / "backup-other")
-        with pytest.raises(BackupError, match="is no backup: an empty or a new directory was expected"):
+        with pytest.raises(BackupError, match="is not a backup: use an empty or a new directory"):
             take(taken, other)
         with pytest.raises(BackupError, match="is in the data directory"):
             take(taken, databases / "data" / "backup")
@@ -232,7 +232,7 @@ def test_another_history(databases: Path, tmp_path: Path) -> None:
     manifest, _ = manifests.read(source, None)
     restored(source, data, AtBlock(0, manifest.head(0)[0] - 3))
     before = (source / "manifest.json").read_bytes()
-    with opened(data) as node, pytest.raises(BackupError, match="restored to an earlier time since"):
+    with opened(data) as node, pytest.raises(BackupError, match="has since been restored to an earlier time"):
         take(node.backups.source, source)
     with opened(data) as node:
         for number in range(5):
@@ -250,7 +250,7 @@ def test_a_database_without_a_chain(tmp_path: Path) -> None:
             take(node.backups.source, tmp_path / "backup")
     finally:
         node.close()
-    refused(tmp_path / "backup", tmp_path / "restored", "is no backup")
+    refused(tmp_path / "backup", tmp_path / "restored", "is not a backup")
 
 
 @pytest.mark.parametrize(

@@ -153,7 +153,7 @@ def test_secrets_in_files(tmp_path: Path) -> None:
         (b"\n", secrets.read_passphrase, "is empty"),
         (b"\xff\n", secrets.read_passphrase, "not text"),
         (b"x" * 31, secrets.read_key, "31 bytes"),
-        (b"x" * 5000, secrets.read_key, "no passphrase or key file"),
+        (b"x" * 5000, secrets.read_key, "not a passphrase or key file"),
     ):
         path.write_bytes(content)
         with pytest.raises(BackupError, match=message):

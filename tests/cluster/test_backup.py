@@ -131,7 +131,7 @@ def test_it_has_all_that_was_acknowledged_and_any_moment_since(bank: Bank, tmp_p
         assert audit(nodes) >= after
     with restored(bank, tmp_path / "b", moment_us) as nodes:
         assert before <= audit(nodes) < after
-    with pytest.raises(BackupError, match="does not have that moment: it has those from"):
+    with pytest.raises(BackupError, match="does not cover that time: it covers"):
         restore(tmp_path / "b", tmp_path / "new", SECRET, first.at_us - 1, unwatched)
 
 
@@ -216,5 +216,5 @@ def test_where_it_cannot_be_taken_nothing_changes(bank: Bank, tmp_path: Path) ->
     assert stored is not None
     (tmp_path / "photos").mkdir()
     (tmp_path / "photos" / "cat").touch()
-    with pytest.raises(BackupError, match="holds 'cat'"):
+    with pytest.raises(BackupError, match="contains 'cat'"):
         take(bank.nodes, tmp_path / "photos")

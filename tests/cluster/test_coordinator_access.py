@@ -211,7 +211,7 @@ def test_zookeeper_lets_in_by_certificate_and_keeps_what_is_a_users_for_him(zook
     for address in (f"shop:guessed@127.0.0.1:{plain}/shop", f"127.0.0.1:{plain}/shop"):
         with (
             closing(open_coordinator(f"zookeeper://{address}")) as coordinator,
-            pytest.raises(CoordinatorRefused, match="another user's"),
+            pytest.raises(CoordinatorRefused, match="belongs to another user"),
         ):
             coordinator.read("group/0")
     with closing(open_coordinator(f"zookeeper://shop@127.0.0.1:{secure}/shop{options(tls, 'stranger')}")) as coordinator:
@@ -237,9 +237,9 @@ def test_zookeeper_lets_in_by_sasl(zookeeper: tuple[int, int], tls: Path) -> Non
         ("etcd://a@h/shop", "a user and a password"),
         ("etcd://:secret@h/shop", "a user and a password"),
         ("etcd://a:secret@h/", "'etcd://h/' lacks the cluster's name"),
-        ("etcd://a:secret@h:x/shop", "'etcd://h:x/shop': 'h:x' is no host:port"),
+        ("etcd://a:secret@h:x/shop", "'etcd://h:x/shop': 'h:x' is not a valid host:port"),
         ("zookeeper://a:secret@h/shop?login=kerberos", "login=digest or login=sasl, not 'kerberos'"),
-        ("etcd://h/shop?key=x", "with a key has its certificate"),
+        ("etcd://h/shop?key=x", "with a key also needs its certificate"),
     ],
 )
 def test_mistakes_are_named_without_the_password(address: str, problem: str) -> None:
@@ -252,7 +252,7 @@ def test_missing_files_are_named(tmp_path: Path) -> None:
     with pytest.raises(StartError, match="password cannot be read: .*nothing"):
         coordinator_address(f"etcd://a@h/shop?password-file={tmp_path}/nothing")
     for service in ("etcd", "zookeeper"):
-        with pytest.raises(StartError, match="names a file that is not there: .*/ca.pem"):
+        with pytest.raises(StartError, match="names a file that does not exist: .*/ca.pem"):
             open_coordinator(f"{service}://h/shop?ca={tmp_path}/ca.pem")
     shown = coordinator_address("etcd://a:secret@h:1/shop")
     assert (str(shown), "secret" in repr(shown)) == ("etcd://h:1/shop", False)

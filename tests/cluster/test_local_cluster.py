@@ -72,13 +72,13 @@ def test_it_outlives_its_primary(cluster: LocalCluster) -> None:
 
 def test_its_nodes_come_and_go(cluster: LocalCluster) -> None:
     leads = cluster.primary()
-    assert "let another node do that first" in cluster.run("remove-node", leads, succeeds=False)
+    assert "switch to another node first" in cluster.run("remove-node", leads, succeeds=False)
     other = next(name for name, node in cluster.nodes().items() if node["role"] == "replica")
     assert f"{other} leads" in cluster.run("switchover", other)
     assert cluster.primary() == other
     added = cluster.run("add-node").split()[0]
     assert cluster.nodes()[added]["role"] == "replica"
-    assert "leave out --dead" in cluster.run("remove-node", leads, "--dead", succeeds=False)
+    assert "omit --dead" in cluster.run("remove-node", leads, "--dead", succeeds=False)
     cluster.run("remove-node", leads)
     assert leads not in cluster.nodes()
     written(cluster, 4)
@@ -107,7 +107,7 @@ def test_each_node_is_replaced_while_clients_write(cluster: LocalCluster) -> Non
     with cluster.connect() as connection, connection.cursor() as cursor:
         cursor.execute("SELECT id FROM shop.orders WHERE id >= 1000 ORDER BY id")
         assert {each for (each,) in cursor.fetchall()} >= set(written_ids)
-    assert "is no member" in cluster.run("upgrade", "node99", succeeds=False)
+    assert "is not a member" in cluster.run("upgrade", "node99", succeeds=False)
 
 
 def test_one_that_stands_still_is_seen_and_goes_on(cluster: LocalCluster) -> None:
@@ -133,7 +133,7 @@ def test_it_is_kept_from_another_machine_too(cluster: LocalCluster) -> None:
         name: node["role"] for name, node in here.items() if node["kind"] == "data"
     }
     replica = next(name for name, node in nodes.items() if node["role"] == "replica")
-    assert "end its agent first" in cluster.run("remove-node", replica, *there, succeeds=False)
+    assert "stop its agent first" in cluster.run("remove-node", replica, *there, succeeds=False)
     assert f"{replica} leads" in cluster.run("switchover", replica, *there)
     assert "failover is already enabled" in cluster.run("resume", *there)
     assert "wrong" not in cluster.run("check", *there)
@@ -150,14 +150,14 @@ def test_who_does_not_belong_to_it_is_refused(cluster: LocalCluster, tmp_path: P
 
     (tmp_path / "data").mkdir()
     (tmp_path / "data" / "node.json").write_text('{"name": "node1", "cluster": "sold"}')
-    assert "is of cluster sold, and the coordinator has cluster" in refused("--name", "node1")
+    assert "belongs to cluster sold, but the coordinator has cluster" in refused("--name", "node1")
     assert "is the directory of node 'node1', not of 'node9'" in refused("--name", "node9")
     (tmp_path / "data" / "mariadb.cnf").write_text("[mariadb]\nsync_binlog=0\n")
     assert "sync_binlog=0 is refused" in refused("--name", "node1")
     stranger = tmp_path / "certificates"
     LocalCluster(stranger).run("certificates", "node1")
     told = cluster.run("status", "--json", *there[:2], "--certificates", str(stranger / "node1"))
-    assert "it has a certificate of another cluster than ours" in told
+    assert "it has a certificate of another cluster" in told
 
 
 def refusal(cluster: LocalCluster) -> str:
@@ -196,12 +196,12 @@ def test_it_goes_on_after_down(cluster: LocalCluster) -> None:
 
 
 def test_mistakes_are_named(cluster: LocalCluster, tmp_path: Path) -> None:
-    assert "there is no 'node99' here; there are" in cluster.run("kill", "node99", succeeds=False)
+    assert "the cluster has no node 'node99'; its nodes are" in cluster.run("kill", "node99", succeeds=False)
     elsewhere = LocalCluster(tmp_path / "elsewhere")
     assert "there is no cluster in" in elsewhere.run("status", succeeds=False)
     assert "one shard" in elsewhere.run("up", "--shards", "2", succeeds=False)
     assert "1 to 9 data nodes" in elsewhere.run("up", "--nodes", "0", succeeds=False)
     assert "needs a replica" in elsewhere.run("up", "--nodes", "1", succeeds=False)
     (tmp_path / "photo").touch()
-    assert "neither empty nor a cluster's" in LocalCluster(tmp_path).run("up", succeeds=False)
+    assert "is not empty and does not contain a cluster" in LocalCluster(tmp_path).run("up", succeeds=False)
     assert os.listdir(tmp_path) == ["photo"]

@@ -142,7 +142,7 @@ def test_a_newer_mariadb_changes_its_own_tables_and_an_older_one_touches_nothing
     nodes.stop(name)
     (data / "mariadb-release").write_text("99.1.2-MariaDB")
     nodes.start(name)
-    until(lambda: "are of MariaDB 99.1, and " in caplog.text, what="refused")
+    until(lambda: "written by MariaDB 99.1, but " in caplog.text, what="refused")
     assert (data / "mariadb-release").read_text() == "99.1.2-MariaDB"
     (data / "mariadb-release").write_text(installed)
     until(lambda: _all_equal(nodes), what="it follows")

@@ -213,7 +213,7 @@ def test_the_command_tells_of_everything_and_leaves(loaded: Server) -> None:
 @pytest.mark.parametrize(
     ("options", "message"),
     [
-        (["--from", "yesterday"], "expected is a position that an event had"),
+        (["--from", "yesterday"], "give the position of an event"),
         (["--from", "2999-01-01"], "that is in the future"),
         (["--from", "17.3"], "no transaction of this database was committed then"),
         (["--from", "0:99999999"], "shard 0 has the blocks 1 to"),

@@ -316,7 +316,7 @@ def test_a_copy_that_is_not_what_was_sealed(source: Server, where: str, tmp_path
             with pytest.raises(RuntimeError):
                 follower.wait_ready()
             words = follower.last_words()
-            assert "is not what was sealed there" in words and "Traceback" not in words
+            assert "does not match its chain" in words and "Traceback" not in words
             assert "1" in words if where == "row" else f"block {height}" in words
         assert not list(data.glob("shard-*"))
 
@@ -441,7 +441,7 @@ def test_who_cannot_be_followed(
         words = capsys.readouterr().err
         assert text in words and words.count("\n") <= 2, words
 
-    told("is no FaunaDB", of=mariadb_server)
+    told("is not FaunaDB", of=mariadb_server)
     told("Access denied", uri=f"mysql://root:wrong@127.0.0.1:{source.port}")
     told("Can't connect", uri="mysql://root:x@127.0.0.1:1")
     told("must begin with mysql://", uri="http://root:x@127.0.0.1:1")
@@ -449,7 +449,7 @@ def test_who_cannot_be_followed(
     with faunadb.start("--chain", "off") as without:
         told("keeps no chain", of=without)
     assert not data.exists()
-    told("holds a database that follows nobody", data=_other_database(tmp_path))
+    told("holds a database that is not a follower", data=_other_database(tmp_path))
     with faunadb.follow(source, data=data) as follower:
         caught_up(source, follower)
         follower.stop()
@@ -462,9 +462,9 @@ def test_who_cannot_be_followed(
             caught_up(source, follower)
             follower.stop()
             fork.query("INSERT INTO test.t VALUES (2)")
-            told("its history is another one", of=fork)
+            told("its history is different", of=fork)
             fork.query("INSERT INTO test.t VALUES (3)")
-            told("its history is another one", of=fork)
+            told("its history is different", of=fork)
         follower.restart()
         must_be_equal(source, follower)
 

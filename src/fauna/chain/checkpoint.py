@@ -1,17 +1,17 @@
-"""Checkpoints: signed heads of all chains of a database, which an outsider keeps to notice later that one was rewritten.
+"""Checkpoints: the signed heads of a database's chains, which an outside party keeps to detect later rewriting.
 
-What is signed (docs/reference/chain-format.md, "Checkpoints"), with the terms of `encoding`:
+The signed bytes (docs/reference/chain-format.md, "Checkpoints"), in the terms of `encoding`:
 
-    "fauna checkpoint 1", a zero byte     so that this signature can be taken for no other
+    "fauna checkpoint 1", a zero byte     domain separation from other signatures
     text     database
     varint   time
     varint   number of shards, and for each, in ascending order:
         varint     shard
         varint     height
-        32 bytes   head: the hash of the block of that height; of height 0 the chain's genesis
+        32 bytes   head: the hash of the block at that height; at height 0, the chain's genesis
         32 bytes   root: the Merkle root over blocks 1 to height, RFC 9162 §2.1.1; the block hashes are the leaf hashes
 
-Signatures are Ed25519 (RFC 8032).  They say who made a checkpoint; that a chain is the same as before is what the hashes say.
+Signatures are Ed25519 (RFC 8032). They identify who made a checkpoint; the hashes show that a chain is unchanged.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ VERSION: Final = 1
 CONTEXT: Final = b"fauna checkpoint 1\x00"
 SHARDS_MAX: Final = 1024
 CHECKPOINT_MAX: Final = 1 << 20
-"""Characters of a checkpoint: 1024 shards need about 200,000."""
+"""The maximum length of a checkpoint in characters. 1024 shards need about 200,000."""
 PUBLIC_KEY_BYTES: Final = 32
 SIGNATURE_BYTES: Final = 64
 
@@ -43,15 +43,15 @@ PublicKey = bytes | str
 
 
 class CheckpointError(ProofError):
-    """A checkpoint, or a key for checkpoints, that is not what it should be."""
+    """An invalid checkpoint or checkpoint key."""
 
 
 @dataclass(frozen=True, slots=True)
 class ShardHead:
-    """How far the chain of one shard was.
+    """The head of one shard's chain.
 
-    height  its number of blocks
-    head    the hash of the last one; the chain's genesis when there is none
+    height  the number of blocks
+    head    the hash of the last block, or the chain's genesis if there is none
     root    the Merkle root over all block hashes
     """
 
@@ -63,12 +63,13 @@ class ShardHead:
 
 @dataclass(frozen=True, slots=True)
 class Checkpoint:
-    """The heads of all chains at one time, signed.
+    """The signed heads of all chains at one time.
 
-    database    its name, hexadecimal digits
-    made_us     microseconds since 1970 UTC, by the clock of the machine that made it
-    shards      in ascending order.  They are read one after the other: a transaction over several may be on some of them only
-    public_key  32 bytes; signature: 64 bytes
+    database    the database's name, in hexadecimal digits
+    made_us     microseconds since 1970 UTC, by the signing machine's clock
+    shards      the heads in ascending order; they are read in turn, so a cross-shard transaction may be in only some
+    public_key  32 bytes
+    signature   64 bytes
     """
 
     database: str
@@ -82,7 +83,7 @@ class Checkpoint:
         return key_id(self.public_key)
 
     def head_of(self, shard: int) -> ShardHead:
-        """CheckpointError when the checkpoint does not have that shard."""
+        """Return a shard's head; raise CheckpointError if the checkpoint does not have that shard."""
         for each in self.shards:
             if each.shard == shard:
                 return each
@@ -92,21 +93,21 @@ class Checkpoint:
         return signed_bytes(self.database, self.made_us, self.shards)
 
     def verify(self, public_key: PublicKey | None = None) -> None:
-        """CheckpointError unless the signature is right and, when `public_key` is given, by that key.
+        """Raise CheckpointError unless the signature is valid and, if `public_key` is given, made with that key.
 
-        public_key  32 bytes, or as text: 64 hexadecimal digits, or PEM
+        public_key  32 bytes, or text with 64 hexadecimal digits or PEM
         """
         if public_key is not None:
             wanted = read_public_key(public_key)
             if wanted != self.public_key:
                 raise CheckpointError(
                     f"the checkpoint is signed by key {self.key_id}, not by the trusted key {key_id(wanted)}",
-                    "whoever made it is not who you trust",
+                    "it was not made with the key that you trust",
                 )
         try:
             Ed25519PublicKey.from_public_bytes(self.public_key).verify(self.signature, self.signed_bytes())
         except (InvalidSignature, ValueError):
-            raise CheckpointError("the checkpoint's signature does not fit what it says", "it has been changed") from None
+            raise CheckpointError("the checkpoint's signature does not match its content", "it has been changed") from None
 
     def as_json(self) -> dict[str, Any]:
         return {
@@ -124,12 +125,12 @@ class Checkpoint:
         }
 
     def to_text(self) -> str:
-        """The document, on one line."""
+        """Return the checkpoint as one line of JSON."""
         return write_document(self.as_json())
 
 
 def signed_bytes(database: str, made_us: int, shards: Iterable[ShardHead]) -> bytes:
-    """What the signature is over, as the head of this file says."""
+    """Return the bytes that are signed, as described in the module docstring."""
     heads = sorted(shards, key=lambda each: each.shard)
     parts = [CONTEXT, text(database), varint(made_us), varint(len(heads))]
     for each in heads:
@@ -138,12 +139,12 @@ def signed_bytes(database: str, made_us: int, shards: Iterable[ShardHead]) -> by
 
 
 def key_id(public_key: bytes) -> str:
-    """A short name for a key: the first 8 bytes of its SHA-256, in hexadecimal."""
+    """Return a key's short name: the first 8 bytes of its SHA-256, in hexadecimal."""
     return sha256(public_key).hexdigest()[:16]
 
 
 def read_public_key(given: PublicKey) -> bytes:
-    """The 32 bytes of a public key that is given as such, as hexadecimal digits, or as PEM.  ProofError for others."""
+    """Return the 32 bytes of a public key given as bytes, hexadecimal digits or PEM; otherwise raise ProofError."""
     if isinstance(given, str):
         word = given.strip()
         if word.startswith("-----BEGIN"):
@@ -165,7 +166,7 @@ def _from_pem(pem: str) -> bytes:
 
 
 def head_of(database: str, source: ChainSource) -> ShardHead:
-    """How far a chain is now."""
+    """Return the current head of a chain."""
     height = source.height()
     if not height:
         return ShardHead(source.shard, 0, genesis(database, source.shard), EMPTY_ROOT)
@@ -180,7 +181,7 @@ def sign(database: str, made_us: int, shards: Iterable[ShardHead], key: Ed25519P
 
 
 def parse(given: Given) -> Checkpoint:
-    """A checkpoint from its fields, from JSON text or from a file; not verified yet.  CheckpointError when it is none."""
+    """Parse a checkpoint from a dict, JSON text or a file, without verifying it. Raise CheckpointError if it is invalid."""
     try:
         return _parse(read_document("a checkpoint", given, CHECKPOINT_MAX))
     except CheckpointError:

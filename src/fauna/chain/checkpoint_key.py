@@ -1,4 +1,4 @@
-"""The key that signs checkpoints: made at first use, kept in the data directory, never overwritten."""
+"""The checkpoint signing key, which is generated on first use, stored in the data directory and never overwritten."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ _OTHERS: Final = stat.S_IRWXG | stat.S_IRWXO
 
 
 def load_or_make(directory: Path) -> Ed25519PrivateKey:
-    """The key of the database in `directory`.  CheckpointError when the file is damaged, or open to other users."""
+    """Return the database's key; raise CheckpointError if the file is damaged or accessible to other users."""
     path = directory / KEY_FILE
     try:
         if not os.path.lexists(path):
@@ -36,7 +36,7 @@ def load_or_make(directory: Path) -> Ed25519PrivateKey:
 
 
 def public_pem(public_key: bytes) -> str:
-    """A public key of 32 bytes in PEM form."""
+    """Return a 32-byte public key in PEM form."""
     return (
         Ed25519PublicKey.from_public_bytes(public_key)
         .public_bytes(serialization.Encoding.PEM, serialization.PublicFormat.SubjectPublicKeyInfo)
@@ -45,7 +45,7 @@ def public_pem(public_key: bytes) -> str:
 
 
 def _load(path: Path) -> Ed25519PrivateKey:
-    # What is checked is what is read: one descriptor, and no link to elsewhere.
+    # Check and read through one descriptor, without following links, so that the file cannot be swapped.
     descriptor = os.open(path, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK | os.O_CLOEXEC)
     with os.fdopen(descriptor, "rb") as file:
         status = os.fstat(descriptor)
@@ -54,7 +54,8 @@ def _load(path: Path) -> Ed25519PrivateKey:
         if status.st_mode & _OTHERS:
             raise CheckpointError(
                 f"the key for checkpoints '{path}' is open to other users (mode {stat.S_IMODE(status.st_mode):04o})",
-                "chmod 600; if somebody may have read it, move it away: a new one is made, whose public key has to be handed out",
+                "chmod 600; if others may have read it, move it away: a new key is then generated, and you must "
+                "distribute its public key",
             )
         data = file.read(_KEY_MAX)
     try:
@@ -64,13 +65,13 @@ def _load(path: Path) -> Ed25519PrivateKey:
     if not isinstance(key, Ed25519PrivateKey):
         raise CheckpointError(
             f"the key for checkpoints '{path}' is damaged: it is not an Ed25519 private key in PEM form",
-            "put it back from a backup, or move it away: a new one is made, whose public key has to be handed out",
+            "restore it from a backup, or move it away: a new key is then generated, and you must distribute its public key",
         )
     return key
 
 
 def _make(path: Path) -> None:
-    """Write a new key with mode 0600 from the first byte, and give it its name only when it is whole and no other is there."""
+    """Write a new key with mode 0600, and give it its final name only when it is complete and no key exists."""
     key = pem(Ed25519PrivateKey.generate(), path)
     temporary = path.with_name(f"{path.name}.{os.urandom(8).hex()}")
     descriptor = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, 0o600)
@@ -80,9 +81,9 @@ def _make(path: Path) -> None:
             file.flush()
             sync_file(file.fileno())
         try:
-            os.link(temporary, path)  # unlike a rename, it fails when there is a key
+            os.link(temporary, path)  # unlike a rename, this fails if a key exists
         except FileExistsError:
-            return  # somebody else's was first, and is the one
+            return  # a concurrent caller's key came first and is used
     finally:
         temporary.unlink(missing_ok=True)
     sync_directory(path.parent)

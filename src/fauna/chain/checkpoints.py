@@ -1,7 +1,7 @@
-"""The checkpoints of a database: made, and the latest ones kept in the data directory as lines of JSON.
+"""Creation of a database's checkpoints, the latest of which are stored in the data directory as JSON lines.
 
-What is kept here is a convenience (which checkpoint a proof is for, what has been exported); who wants to notice that a chain was
-rewritten keeps checkpoints elsewhere: `witness`.
+The stored copies are only a convenience: they show which checkpoint a proof is for and what has been exported. To detect a
+rewritten chain, checkpoints must be kept elsewhere; see `witness`.
 """
 
 from __future__ import annotations
@@ -25,15 +25,15 @@ from fauna.clock import Clock, SystemClock
 FILE: Final = "checkpoints.jsonl"
 KEPT_MAX: Final = 1000
 HEADS_MAX: Final = 20_000
-"""Of shards, in all checkpoints that are kept: with more than 20 shards fewer than `KEPT_MAX` are."""
+"""The limit on shard heads in all stored checkpoints. With more than 20 shards, fewer than `KEPT_MAX` checkpoints fit."""
 
 
 class Checkpoints:
-    """Safe to use from any thread.
+    """The thread-safe store of a database's checkpoints.
 
     directory   the data directory
-    database    its name
-    sources     the chains of all shards; [] when this database has none
+    database    the database's name
+    sources     returns the chains of all shards; [] if the database has none
     """
 
     def __init__(
@@ -49,14 +49,15 @@ class Checkpoints:
         self._lines = 0
 
     def public_key(self) -> bytes:
-        """The 32 bytes by which others know our checkpoints; the key is made when there is none."""
+        """Return the 32-byte public key that verifies the checkpoints, generating the key if there is none."""
         with self._lock:
             return self._must_have_key().public_key().public_bytes_raw()
 
     def make(self) -> Checkpoint:
-        """Sign the heads of all chains as they are now, and keep that, on disk when it returns.
+        """Sign the current heads of all chains and store the checkpoint durably.
 
-        CheckpointError without chains, or when the key cannot be used."""
+        Raise CheckpointError if there is no chain or the key cannot be used.
+        """
         sources = self.sources()
         if not sources:
             raise CheckpointError("there is no chain to make a checkpoint of")
@@ -70,12 +71,12 @@ class Checkpoints:
         return made
 
     def kept(self) -> Sequence[Checkpoint]:
-        """The latest ones, oldest first; at most `KEPT_MAX`, and `HEADS_MAX` shards in them."""
+        """Return the latest checkpoints, oldest first: at most `KEPT_MAX`, with at most `HEADS_MAX` shard heads in total."""
         with self._lock:
             return tuple(self._must_have_kept())
 
     def covering(self, shard: int, height: int) -> Checkpoint | None:
-        """The latest one that has the block."""
+        """Return the latest checkpoint that includes the block."""
         with self._lock:
             for each in reversed(self._must_have_kept()):
                 if any(head.shard == shard and head.height >= height for head in each.shards):
@@ -96,13 +97,13 @@ class Checkpoints:
         return self._kept
 
     def _now(self, kept: deque[Checkpoint]) -> int:
-        """The time, and later than that of the one before: they are told apart, and ordered, by it."""
+        """Return the current time, forced to be after the previous checkpoint's, since times identify and order checkpoints."""
         return max(self._clock.utc_us(), kept[-1].made_us + 1 if kept else 0)
 
     def _keep(self, made: Checkpoint, kept: deque[Checkpoint]) -> None:
         path = self._directory / FILE
         most = _kept_max(made)
-        if self._lines >= 2 * most:  # time to write it anew, without those that nobody asks for any more
+        if self._lines >= 2 * most:  # rewrite the file without the old checkpoints
             latest = [*kept, made][-most:]
             replace_file(path, "".join([f"{each.to_text()}\n" for each in latest]).encode("ascii"), mode=0o600)
             self._lines = len(latest)
@@ -112,8 +113,7 @@ class Checkpoints:
         _add(kept, made)
 
     def _read(self) -> deque[Checkpoint]:
-        """What the file has.  A line that a crash has cut, or that somebody has changed, is passed over: it is no checkpoint of
-        ours, and none that counts is kept here alone."""
+        """Read the stored checkpoints, skipping truncated or altered lines. No checkpoint that matters is stored only here."""
         kept: deque[Checkpoint] = deque()
         self._lines = 0
         path = self._directory / FILE

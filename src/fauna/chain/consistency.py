@@ -1,4 +1,4 @@
-"""Consistency: that the chains of a later checkpoint begin with those of an earlier one, so that nothing was rewritten."""
+"""Consistency proofs: that the chains of a later checkpoint extend those of an earlier one, so nothing was rewritten."""
 
 from __future__ import annotations
 
@@ -32,12 +32,12 @@ class Consistency:
         }
 
     def to_text(self) -> str:
-        """The document, on one line."""
+        """Return the proof as one line of JSON."""
         return write_document(self.as_json())
 
 
 def make(earlier: Checkpoint, later: Checkpoint, sources: Sequence[ChainSource]) -> Consistency:
-    """ProofError when the chains, as they are now, do not begin with what the earlier checkpoint has seen."""
+    """Build a consistency proof; raise ProofError if the current chains do not extend the earlier checkpoint."""
     _check_pair(earlier, later)
     by_shard = {source.shard: source for source in sources}
     paths: dict[int, tuple[bytes, ...]] = {}
@@ -52,12 +52,12 @@ def make(earlier: Checkpoint, later: Checkpoint, sources: Sequence[ChainSource])
 
 
 def continues(head: ShardHead, source: ChainSource) -> bool:
-    """Whether the chain, as it is now, begins with what the head has seen."""
+    """Return whether the current chain extends `head`."""
     return head.height <= source.height() and root_at(head.height, subtrees(source, head.height)) == head.root
 
 
 def must_continue(head: ShardHead, source: ChainSource) -> None:
-    """ProofError unless the chain, as it is now, begins with what the head has seen."""
+    """Raise ProofError unless the current chain extends `head`."""
     height = source.height()
     if height < head.height:
         raise ProofError(
@@ -69,18 +69,18 @@ def must_continue(head: ShardHead, source: ChainSource) -> None:
 
 
 def must_be_of(checkpoint: Checkpoint, database: str) -> None:
-    """ProofError when it is a checkpoint of another database."""
+    """Raise ProofError if the checkpoint belongs to another database."""
     if checkpoint.database != database:
         raise ProofError(f"the checkpoint is of database {checkpoint.database!r}, this one is {database!r}")
 
 
 def verify_consistency(consistency: Given, checkpoint: Given, public_key: PublicKey | None = None) -> Checkpoint:
-    """Check that the chains of the checkpoint in `consistency` begin with those of `checkpoint`; the later one is the result.
+    """Check that the checkpoint in `consistency` extends `checkpoint`, and return the later checkpoint.
 
     consistency, checkpoint   each a dict, JSON text that begins with "{", or the name of a file
-    public_key                whose checkpoints are trusted; without it the later one must be signed by the key of the earlier one
+    public_key                the trusted key; without it, both checkpoints must be signed with the same key
 
-    ProofError says what does not fit.  Needs no server and no network.
+    A mismatch raises ProofError. No server or network is needed.
     """
     earlier = parse_checkpoint(checkpoint)
     earlier.verify(public_key)
@@ -90,7 +90,7 @@ def verify_consistency(consistency: Given, checkpoint: Given, public_key: Public
 
 
 def check(consistency: Consistency, earlier: Checkpoint) -> Checkpoint:
-    """As `verify_consistency`, with checkpoints whose signatures have been verified."""
+    """Do the checks of `verify_consistency` on checkpoints whose signatures have been verified."""
     later = consistency.later
     _check_pair(earlier, later)
     if set(consistency.paths) != {each.shard for each in earlier.shards}:
@@ -109,7 +109,7 @@ def check(consistency: Consistency, earlier: Checkpoint) -> Checkpoint:
 
 
 def parse(given: Given) -> Consistency:
-    """From its fields, from JSON text or from a file.  ProofError when it is none; whether it holds is not looked at."""
+    """Parse a consistency proof from a dict, JSON text or a file, without verifying it. Raise ProofError if it is invalid."""
     fields = Fields("a proof of consistency", read_document("a proof of consistency", given))
     fields.kind(TYPE, VERSION)
     later = fields.take("checkpoint")

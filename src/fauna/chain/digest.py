@@ -1,4 +1,4 @@
-"""A text with its SHA-256 before it: for what is stored and in no block, so that a byte that has changed in it is noticed."""
+"""Text prefixed with its SHA-256, to detect corruption of stored data that no block covers."""
 
 from __future__ import annotations
 
@@ -13,8 +13,8 @@ def with_digest(text: str) -> str:
 
 
 def without_digest(stored: str) -> str:
-    """The text; ValueError when it is not the one that was given to `with_digest`."""
+    """Return the text that was passed to `with_digest`; raise ValueError if it has changed."""
     text = stored[_HEX:]
     if sha256(text.encode("utf-8", "surrogatepass")).hexdigest() != stored[:_HEX]:
-        raise ValueError("its digest does not fit")
+        raise ValueError("its checksum does not match")
     return text

@@ -1,8 +1,7 @@
-"""Checkpoints and proofs as JSON documents: read strictly, so that there is one meaning of each, or an error that says why not.
+"""Strict parsing of checkpoints and proofs as JSON documents, so that each has exactly one meaning or a clear error.
 
-A document is an object with `type` and `version`.  Numbers are numbers, hashes and bytes are hexadecimal digits in lower case.
-A field that is unknown, missing, twice there or of another kind is an error: what no signature and no hash covers must not be
-believed by anybody.
+A document is an object with `type` and `version`. Numbers are JSON numbers; hashes and bytes are lower-case hexadecimal. An
+unknown, missing, duplicate or mistyped field is an error, because data that no signature or hash covers must not be trusted.
 """
 
 from __future__ import annotations
@@ -17,16 +16,16 @@ from fauna.chain.merkle import HASH_BYTES, PATH_MAX
 from fauna.errors import FaunaError
 
 DOCUMENT_MAX: Final = 1 << 30
-"""Characters of a document; a proof holds the whole of one change, two digits for a byte."""
+"""The maximum length of a document in characters. A proof holds one whole change, at two digits per byte."""
 NUMBER_MAX: Final = (1 << 63) - 1
 
 Given = Mapping[str, Any] | str | Path
 
 
 class ProofError(FaunaError):
-    """What was to be proved is not.
+    """A failed verification.
 
-    message  what does not fit, and what was expected
+    message  the mismatch, and what was expected
     hint     what to do, or ""
     """
 
@@ -37,7 +36,7 @@ class ProofError(FaunaError):
 
 
 class Fields:
-    """The fields of a JSON object, each taken once: `done` says when others are left.  `what` begins the errors."""
+    """A reader that consumes each field of a JSON object once. `done` rejects leftovers; `what` is the prefix of errors."""
 
     def __init__(self, what: str, found: Any) -> None:
         if not isinstance(found, Mapping):
@@ -52,7 +51,7 @@ class Fields:
             raise ProofError(f"{self.what} has no field {name!r}") from None
 
     def number(self, name: str) -> int:
-        """From 0 up to 2^63 - 1."""
+        """Take an integer from 0 to 2^63 - 1."""
         found = self.take(name)
         if not isinstance(found, int) or isinstance(found, bool) or not 0 <= found <= NUMBER_MAX:
             raise ProofError(f"{self.what}: {name!r} must be a whole number from 0 to {NUMBER_MAX}, not {_shown(found)}")
@@ -65,7 +64,7 @@ class Fields:
         return found
 
     def hexadecimal(self, name: str, size: int | None = None) -> bytes:
-        """size: how many bytes it must have."""
+        """Take a hexadecimal field, of exactly `size` bytes if that is given."""
         return from_hex(f"{self.what}: {name!r}", self.take(name), size)
 
     def items(self, name: str, count_max: int) -> Sequence[Any]:
@@ -75,7 +74,7 @@ class Fields:
         return found
 
     def path(self, name: str) -> tuple[bytes, ...]:
-        """A Merkle path: a list of hashes."""
+        """Take a Merkle path, which is a list of hashes."""
         return tuple([from_hex(f"{self.what}: {name!r}", each, HASH_BYTES) for each in self.items(name, PATH_MAX)])
 
     def kind(self, kind: str, version: int) -> None:
@@ -89,11 +88,11 @@ class Fields:
 
     def done(self) -> None:
         if self._left:
-            raise ProofError(f"{self.what} has an unknown field {next(iter(self._left))!r}", "nothing would check what it says")
+            raise ProofError(f"{self.what} has an unknown field {next(iter(self._left))!r}", "no signature or hash covers it")
 
 
 def from_hex(what: str, found: Any, size: int | None = None) -> bytes:
-    """The bytes that hexadecimal digits in lower case stand for."""
+    """Decode lower-case hexadecimal digits."""
     expected = f"{size * 2} hexadecimal digits" if size is not None else "hexadecimal digits, two for each byte"
     try:
         data = bytes.fromhex(found)
@@ -105,7 +104,7 @@ def from_hex(what: str, found: Any, size: int | None = None) -> bytes:
 
 
 def read_document(what: str, given: Given, size_max: int = DOCUMENT_MAX) -> Any:
-    """The JSON value of a document that is given as its fields, as text that begins with '{', or as the name of a file."""
+    """Return the JSON value of a document given as a dict, as text that begins with '{', or as the name of a file."""
     if isinstance(given, Mapping):
         return given
     if isinstance(given, str) and given.lstrip()[:1] == "{":
@@ -123,7 +122,7 @@ def read_document(what: str, given: Given, size_max: int = DOCUMENT_MAX) -> Any:
 
 
 def write_document(fields: Mapping[str, Any]) -> str:
-    """One line of JSON."""
+    """Return the fields as one line of JSON."""
     return json.dumps(fields, ensure_ascii=True, separators=(", ", ": "))
 
 
@@ -145,12 +144,12 @@ def _read_file(what: str, path: str | Path, size_max: int) -> str:
 def _object(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
     found = dict(pairs)
     if len(found) != len(pairs):
-        raise ValueError("a field is there twice")
+        raise ValueError("a field occurs twice")
     return found
 
 
 def _no_constant(name: str) -> Any:
-    raise ValueError(f"{name} is not a number of JSON")
+    raise ValueError(f"{name} is not a JSON number")
 
 
 def _kind(found: Any) -> str:

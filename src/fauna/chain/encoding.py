@@ -1,5 +1,6 @@
-"""The canonical encoding, version 1: values, row changes and block headers as bytes.  docs/reference/chain-format.md is its
-page, with test vectors; `tests/unit/chain/test_format_page.py` holds both to the same bytes.
+"""The canonical encoding, version 1: values, row changes and block headers as bytes.
+
+docs/reference/chain-format.md specifies it with test vectors, which `tests/unit/chain/test_format_page.py` checks.
 
     varint      unsigned LEB128;  zigzag: a signed number n as varint (n << 1) ^ (n >> 63)
     bytes       varint length, then the bytes;  text: the same, in UTF-8
@@ -9,12 +10,12 @@ page, with test vectors; `tests/unit/chain/test_format_page.py` holds both to th
                 1 INSERT   zigzag key, row after
                 2 UPDATE   zigzag key, row before, row after
                 3 DELETE   zigzag key, row before
-                4 REWRITE  zigzag key, row after: the row as a change of definitions left it
-                5 RESET    nothing: the table has no rows now
-                6 SCHEMA   text: a statement of the engine's that makes, changes or drops what holds rows; table: the engine
-    payload     of a block: for each change, bytes
+                4 REWRITE  zigzag key, row after: the row as a DDL statement left it
+                5 RESET    nothing: the table is now empty
+                6 SCHEMA   text: the engine's statement that creates, alters or drops row storage; table: the engine
+    payload     a block's changes, each as bytes
 
-There is one encoding of each change, so there is one hash.
+Each change has exactly one encoding, and so one hash.
 """
 
 from __future__ import annotations
@@ -36,7 +37,7 @@ REWRITE: Final = 4
 RESET: Final = 5
 SCHEMA: Final = 6
 PRUNED: Final = 7
-"""Only stored, in the place of a change that retention has removed: text table, the 32 bytes of the change's leaf hash."""
+"""The stored placeholder for a change that retention has removed: text table, then the change's 32-byte leaf hash."""
 KINDS: Final = ("", "INSERT", "UPDATE", "DELETE", "REWRITE", "RESET", "SCHEMA", "PRUNED")
 
 _BYTE: Final = [bytes([i]) for i in range(256)]
@@ -47,7 +48,7 @@ _VARINT_BITS_MAX: Final = 64
 
 
 class Malformed(FaunaError):
-    """Bytes that are not what they should be.  The text says what and where."""
+    """Invalid encoded data. The message says what is wrong and where."""
 
 
 # ── writing ──
@@ -74,7 +75,7 @@ def text(value: str) -> bytes:
 
 
 def encode_row(values: Sequence[Stored]) -> bytes:
-    """A row: its values, in the order of its table's stored columns."""
+    """Encode a row's values, in the order of its table's stored columns."""
     parts: list[bytes] = [varint(len(values))]
     for value in values:
         if value is None:
@@ -85,8 +86,10 @@ def encode_row(values: Sequence[Stored]) -> bytes:
 
 
 def encode_rows(before: Sequence[Stored], after: Sequence[object], unchanged: object) -> tuple[bytes, bytes]:
-    """A row before and after an UPDATE: both as `encode_row` gives them.  unchanged: stands in `after` for a value that is as it
-    was, so that it is encoded once."""
+    """Encode a row before and after an UPDATE, as `encode_row` does.
+
+    The sentinel `unchanged` marks the values in `after` that did not change, so that they are encoded only once.
+    """
     old: list[bytes] = [varint(len(before))]
     new: list[bytes] = [varint(len(after))]
     for i in range(len(before)):
@@ -127,7 +130,7 @@ def _add_value(parts: list[bytes], value: int | float | str | bytes) -> None:
 
 
 def encode_change(kind: int, table: bytes, key: int, before: bytes, after: bytes) -> bytes:
-    """kind: of a row.  table: as `text` encodes it.  before, after: as `encode_row` gives them, empty where the kind has none."""
+    """Encode a row change. `table` comes from `text`; `before` and `after` come from `encode_row`, or are empty if unused."""
     return b"".join((_BYTE[kind], table, zigzag(key), before, after))
 
 
@@ -147,7 +150,7 @@ def encode_pruned(table: bytes, leaf: bytes) -> bytes:
 
 
 def read_varint(data: bytes, at: int) -> tuple[int, int]:
-    """The number at `at`, and where the next thing begins.  Malformed when there is none, or one longer than it must be."""
+    """Return the number at `at` and the offset after it. Raise Malformed if it is missing or not minimally encoded."""
     try:
         byte = data[at]
         if byte < 128:
@@ -192,7 +195,7 @@ def read_text(data: bytes, at: int) -> tuple[str, int]:
 
 
 def value_end(data: bytes, at: int) -> int:
-    """Where the value that begins at `at` ends."""
+    """Return the end offset of the value that begins at `at`."""
     tag = data[at]
     at += 1
     if tag == 3 or tag == 4:
@@ -206,7 +209,7 @@ def value_end(data: bytes, at: int) -> int:
 
 
 def skip_row(data: bytes, at: int) -> int:
-    """Where the row that begins at `at` ends."""
+    """Return the end offset of the row that begins at `at`."""
     count, at = read_varint(data, at)
     size = len(data)
     for _ in range(count):
@@ -231,7 +234,7 @@ def skip_row(data: bytes, at: int) -> int:
 
 
 def decode_row(data: bytes, at: int = 0) -> tuple[tuple[Stored, ...], int]:
-    """The values of the row that begins at `at`, and where it ends."""
+    """Return the values of the row that begins at `at`, and its end offset."""
     count, at = read_varint(data, at)
     values: list[Stored] = []
     for _ in range(count):
@@ -264,13 +267,13 @@ def decode_row(data: bytes, at: int = 0) -> tuple[tuple[Stored, ...], int]:
 
 @dataclass(frozen=True, slots=True)
 class Change:
-    """One change of a block.
+    """A decoded change of a block.
 
-    table      the engine's name of it; of SCHEMA the engine
-    key        the number that names the row in its table; 0 where rows are named by their values alone
-    before, after   encoded rows; empty where the kind has none
-    statement  of SCHEMA
-    leaf       of PRUNED: the hash that is left
+    table          the table's physical name; for SCHEMA, the engine's name
+    key            the row id; 0 where rows are identified only by their values
+    before, after  the encoded rows; empty if the kind has none
+    statement      the statement of a SCHEMA change
+    leaf           the remaining hash of a PRUNED change
     """
 
     kind: int
@@ -291,7 +294,7 @@ class Change:
 
 
 def decode_change(data: bytes) -> Change:
-    """Malformed when it is not exactly one change."""
+    """Decode a change; raise Malformed unless `data` is exactly one change."""
     if not data:
         raise Malformed("a change has no bytes")
     kind = data[0]
@@ -322,7 +325,7 @@ def decode_change(data: bytes) -> Change:
 
 
 def split_payload(payload: bytes) -> Iterator[bytes]:
-    """The encoded changes of a payload, in order.  The last, which may be large, is not kept here, nor is the payload then."""
+    """Yield a payload's encoded changes in order. The last may be large, so no reference to it or the payload is retained."""
     at, size = 0, len(payload)
     while at < size:
         change, at = read_bytes(payload, at)
@@ -338,18 +341,18 @@ def split_payload(payload: bytes) -> Iterator[bytes]:
 
 
 class Header(NamedTuple):
-    """What a block says of its commit.
+    """A block header, which describes one commit.
 
-    shard, height   which chain, and which block of it; the first has height 1
-    previous        the hash of the block before; of the first: `genesis`
+    shard, height   the chain and the block's position in it, starting at 1
+    previous        the hash of the previous block; `genesis` for the first
     root            the Merkle root over the changes
-    changes         how many there are
-    time_us         the commit's time by the hybrid logical clock: microseconds since 1970 UTC, higher with each commit
-    gtrid           the transaction's name when it is on several shards or a client has named it; else ""
-    shards          the shards that it has changed, when they are several
-    user            who committed: user@host, or "" for the server itself
-    epoch           of the shard's primary
-    schema          the height of the latest block, up to this one, that changed definitions: of the engine, or of the catalog
+    changes         the number of changes
+    time_us         the commit time on the hybrid logical clock, in microseconds since 1970 UTC; increases with each commit
+    gtrid           the transaction's name if it spans shards or the client named it; otherwise ""
+    shards          the shards that it changed, if there are several
+    user            the committing account as user@host, or "" for the server itself
+    epoch           the epoch of the shard's primary
+    schema          the height of the latest block, up to this one, that changed the engine's or the catalog's definitions
     """
 
     shard: int
@@ -366,12 +369,15 @@ class Header(NamedTuple):
 
     @property
     def transaction(self) -> str:
-        """The name by which the transaction is spoken of: its gtrid, or shard and height."""
+        """Return the transaction's display name: its gtrid, or else shard and height."""
         return self.gtrid or f"{self.shard}:{self.height}"
 
     def encode(self) -> bytes:
-        """version byte, varint shard, varint height, 32 bytes previous, 32 bytes root, varint changes, varint time, text gtrid,
-        varint number of shards and each as varint, text user, varint epoch, varint schema."""
+        """Encode the header.
+
+        The layout is: version byte, varint shard, varint height, 32 bytes previous, 32 bytes root, varint changes, varint
+        time, text gtrid, varint number of shards and each as varint, text user, varint epoch, varint schema.
+        """
         parts = [
             _BYTE[VERSION], varint(self.shard), varint(self.height), self.previous, self.root, varint(self.changes),
             varint(self.time_us), text(self.gtrid), varint(len(self.shards)),
@@ -385,7 +391,7 @@ class Header(NamedTuple):
 
 
 def decode_header(data: bytes) -> Header:
-    """Malformed when it is not exactly one header of a version that is known."""
+    """Decode a header; raise Malformed unless `data` is exactly one header of a known version."""
     if not data:
         raise Malformed("a header has no bytes")
     if data[0] != VERSION:
@@ -412,10 +418,10 @@ def decode_header(data: bytes) -> Header:
 
 
 def block_hash(header: bytes) -> bytes:
-    """Of an encoded header; it is also the block's leaf hash in the Merkle tree over a chain (RFC 9162 §2.1)."""
+    """Return the hash of an encoded header, which is also the block's leaf hash in the chain's tree (RFC 9162 §2.1)."""
     return sha256(b"\x00" + header).digest()
 
 
 def genesis(database: str, shard: int) -> bytes:
-    """What the first block of a chain has as the hash before it: chains of two databases have nothing in common."""
+    """Return the `previous` hash of a chain's first block. It differs for each database and shard."""
     return sha256(b"\x00fauna chain 1\x00" + text(database) + varint(shard)).digest()

@@ -1,4 +1,4 @@
-"""Files that are whole after a crash: replaced at once, or longer by a line."""
+"""Crash-safe file updates: atomic replacement and appending a line."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from fauna.operating_system import sync_file
 
 
 def replace_file(path: Path, data: bytes, *, mode: int = 0o644) -> None:
-    """The file as it was, or with `data`; on disk when this returns."""
+    """Replace a file's content atomically and durably."""
     temporary = path.with_name(f"{path.name}.{os.urandom(8).hex()}")
     descriptor = os.open(temporary, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_CLOEXEC, mode)
     try:
@@ -26,7 +26,7 @@ def replace_file(path: Path, data: bytes, *, mode: int = 0o644) -> None:
 
 
 def append_line(path: Path, line: bytes, *, mode: int = 0o644) -> None:
-    """Add a line; on disk when this returns.  What a crash has left of an earlier line stays a line of its own."""
+    """Append a line durably. A partial line left by a crash stays on a line of its own."""
     new = not os.path.exists(path)
     descriptor = os.open(path, os.O_RDWR | os.O_CREAT | os.O_APPEND | os.O_CLOEXEC, mode)
     try:

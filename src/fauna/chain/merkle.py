@@ -1,13 +1,13 @@
-"""Merkle trees as in RFC 9162 §2.1 (SHA-256): leaves are hashed with a 0x00 before them, nodes with a 0x01.
+"""Merkle trees as in RFC 9162 §2.1 (SHA-256): leaves are hashed with the prefix 0x00, inner nodes with 0x01.
 
-A proof is made from the hashes of complete subtrees, which never change once they are complete:
+A proof is built from the hashes of complete subtrees, which never change:
 
-    subtree(level, index)    the root over the leaves index * 2^level up to (index + 1) * 2^level, that one excluded
+    subtree(level, index)    the root over the leaves from index * 2^level up to, but excluding, (index + 1) * 2^level
 
-A store keeps those of `SUBTREE_LEVEL` and above; `grouped` computes the lower ones from the leaf hashes of one group, so a
-proof reads at most two groups of 256 leaf hashes and a few dozen stored ones, however long the chain.
+A store keeps the subtrees at `SUBTREE_LEVEL` and above; `grouped` computes lower ones from one group of leaf hashes. A proof
+therefore reads at most two groups of 256 leaf hashes and a few dozen stored hashes, however long the chain is.
 
-Leaves are counted from 0 here, as in the RFC; blocks from 1.
+Leaves are counted from 0, as in the RFC; blocks are counted from 1.
 """
 
 from __future__ import annotations
@@ -20,10 +20,10 @@ EMPTY_ROOT: Final = sha256(b"").digest()
 """The root of a tree without leaves."""
 HASH_BYTES: Final = 32
 SUBTREE_LEVEL: Final = 8
-"""From this level on the hashes of complete subtrees are stored: one for each 256 leaves, and half as many above."""
+"""The lowest level whose complete subtrees are stored: one hash per 256 leaves, and half as many on each level above."""
 GROUP: Final = 1 << SUBTREE_LEVEL
 PATH_MAX: Final = 64
-"""No path is longer: heights are numbers of 63 bits, and a consistency proof has one hash more than the tree has levels."""
+"""The maximum path length: heights have 63 bits, and a consistency proof has one more hash than the tree has levels."""
 _GROUPS_KEPT: Final = 2
 
 Subtree = Callable[[int, int], bytes]
@@ -38,9 +38,10 @@ def node_hash(left: bytes, right: bytes) -> bytes:
 
 
 class Frontier:
-    """The right edge of a growing tree: enough to know its root after each leaf, in space that grows with its height.
+    """The right edge of a growing tree, which gives its root after each leaf in logarithmic space.
 
-    peaks: the roots of the complete subtrees, largest first: one for each 1 in `size`."""
+    peaks  the roots of the complete subtrees, largest first: one for each 1 bit in `size`
+    """
 
     __slots__ = ("peaks", "size")
 
@@ -50,7 +51,7 @@ class Frontier:
 
     @classmethod
     def of(cls, size: int, subtree: Subtree) -> Frontier:
-        """That of a tree which has `size` leaves already."""
+        """Return the frontier of an existing tree with `size` leaves."""
         frontier = cls()
         frontier.size = size
         for level in reversed(range(size.bit_length())):
@@ -59,7 +60,7 @@ class Frontier:
         return frontier
 
     def add(self, leaf: bytes) -> None:
-        """leaf: the hash of the next leaf, as `leaf_hash` gives it."""
+        """Append a leaf, given as its `leaf_hash`."""
         size = self.size
         self.size = size + 1
         while size & 1:
@@ -68,7 +69,7 @@ class Frontier:
         self.peaks.append(leaf)
 
     def grow(self, leaf: bytes, lowest: int = SUBTREE_LEVEL) -> list[tuple[int, int, bytes]]:
-        """As `add`; returns the subtrees that the leaf has completed, from level `lowest` on: level, index, hash."""
+        """Append a leaf and return (level, index, hash) for each subtree that it completes, from level `lowest` up."""
         size, level = self.size, 0
         self.size = size + 1
         found: list[tuple[int, int, bytes]] = []
@@ -93,7 +94,7 @@ class Frontier:
 
 
 def root_of(leaves: Sequence[bytes]) -> bytes:
-    """The root over leaf hashes."""
+    """Return the root over leaf hashes."""
     if len(leaves) == 1:
         return leaves[0]
     frontier = Frontier()
@@ -102,11 +103,11 @@ def root_of(leaves: Sequence[bytes]) -> bytes:
     return frontier.root()
 
 
-# ── where hashes come from ──
+# ── sources of subtree hashes ──
 
 
 def in_memory(leaves: Sequence[bytes]) -> Subtree:
-    """The subtrees over leaf hashes that are all at hand, each computed when it is asked for."""
+    """Return a `Subtree` function that computes hashes on demand from leaf hashes in memory."""
 
     def subtree(level: int, index: int) -> bytes:
         return leaves[index] if level == 0 else root_of(leaves[index << level : index + 1 << level])
@@ -115,12 +116,12 @@ def in_memory(leaves: Sequence[bytes]) -> Subtree:
 
 
 def grouped(size: int, leaves: Callable[[int, int], Sequence[bytes]], stored: Subtree) -> Subtree:
-    """The subtrees of a tree with `size` leaves whose higher ones are stored.
+    """Return a `Subtree` function for a tree with `size` leaves whose higher subtrees are stored.
 
-    leaves   (first, end) -> the hashes of the leaves from `first` up to `end`, that one excluded
-    stored   asked for levels from `SUBTREE_LEVEL` on
+    leaves   (first, end) -> the hashes of the leaves from `first` up to, but excluding, `end`
+    stored   called for levels from `SUBTREE_LEVEL` up
 
-    Made for one proof: it keeps the groups of leaf hashes that it has read last.
+    The function is meant for one proof: it caches the groups of leaf hashes that it read last.
     """
     groups: dict[int, list[Sequence[bytes]]] = {}
 
@@ -150,7 +151,7 @@ def grouped(size: int, leaves: Callable[[int, int], Sequence[bytes]], stored: Su
 
 
 def root_at(size: int, subtree: Subtree) -> bytes:
-    """The root over the first `size` leaves: MTH(D_size), RFC 9162 §2.1.1."""
+    """Return the root over the first `size` leaves: MTH(D_size), RFC 9162 §2.1.1."""
     return Frontier.of(size, subtree).root()
 
 
@@ -158,7 +159,7 @@ def root_at(size: int, subtree: Subtree) -> bytes:
 
 
 def inclusion_path(index: int, size: int, subtree: Subtree) -> list[bytes]:
-    """PATH(index, D_size), RFC 9162 §2.1.3.1: that the leaf is in the tree over the first `size` leaves."""
+    """Return the inclusion proof of a leaf among the first `size`: PATH(index, D_size), RFC 9162 §2.1.3.1."""
     if not 0 <= index < size:
         raise ValueError(f"there is no leaf {index} in a tree of {size}")
     path: list[bytes] = []
@@ -176,9 +177,9 @@ def inclusion_path(index: int, size: int, subtree: Subtree) -> list[bytes]:
 
 
 def consistency_path(first: int, second: int, subtree: Subtree) -> list[bytes]:
-    """PROOF(first, D_second), RFC 9162 §2.1.4.1: that the tree of `second` leaves begins with that of `first`.
+    """Return the proof that the tree of `second` leaves extends that of `first`: PROOF(first, D_second), RFC 9162 §2.1.4.1.
 
-    Empty for trees of one size, and for an empty first tree, with which every tree begins.
+    The proof is empty if the sizes are equal or the first tree is empty.
     """
     if not 0 <= first <= second:
         raise ValueError(f"a tree of {second} cannot begin with one of {first}")
@@ -201,12 +202,12 @@ def consistency_path(first: int, second: int, subtree: Subtree) -> list[bytes]:
 
 
 def _left(size: int) -> int:
-    """How many of `size` leaves are in the left subtree: the largest power of two that is smaller."""
+    """Return the number of leaves in the left subtree: the largest power of two below `size`."""
     return 1 << (size - 1).bit_length() - 1
 
 
 def _range_root(start: int, size: int, subtree: Subtree) -> bytes:
-    """The root over leaves of which the first is where a subtree of at least `size` begins."""
+    """Return the root over a range of leaves whose start is aligned to a subtree of at least `size` leaves."""
     level = size.bit_length() - 1
     if size == 1 << level:
         return subtree(level, start >> level)
@@ -218,7 +219,7 @@ def _range_root(start: int, size: int, subtree: Subtree) -> bytes:
 
 
 def includes(leaf: bytes, index: int, size: int, path: Sequence[bytes], root: bytes) -> bool:
-    """Whether `path` proves that the leaf with this hash is number `index` of the `size` under `root`: RFC 9162 §2.1.3.2."""
+    """Return whether `path` proves that `leaf` is number `index` of `size` leaves under `root`: RFC 9162 §2.1.3.2."""
     if not 0 <= index < size or any(len(each) != HASH_BYTES for each in path):
         return False
     number, last, found = index, size - 1, leaf
@@ -238,9 +239,9 @@ def includes(leaf: bytes, index: int, size: int, path: Sequence[bytes], root: by
 
 
 def is_consistent(first: int, second: int, path: Sequence[bytes], first_root: bytes, second_root: bytes) -> bool:
-    """Whether `path` proves that the tree of `second` leaves begins with that of `first`: RFC 9162 §2.1.4.2.
+    """Return whether `path` proves that the tree of `second` leaves extends that of `first`: RFC 9162 §2.1.4.2.
 
-    The RFC leaves out two cases in which there is nothing to prove: one size, and nothing before.
+    Two trivial cases that the RFC omits are handled too: equal sizes, and an empty first tree.
     """
     if not 0 <= first <= second or any(len(each) != HASH_BYTES for each in path):
         return False

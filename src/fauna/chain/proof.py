@@ -1,9 +1,9 @@
-"""Proofs: that a block, and a change in it, are in the chains that a checkpoint stands for.  Checked without a server.
+"""Inclusion proofs: that a block, and a change in it, are covered by a checkpoint. They are verified without a server.
 
     change  ── RFC 9162 inclusion ──>  root in the block's header  ── block hash ── inclusion ──>  root in the checkpoint
 
-A proof is for one size of the tree: that of the checkpoint it was made for.  From an earlier checkpoint to a later one leads
-`consistency`.
+A proof is valid for one tree size, that of the checkpoint it was made for. `consistency` links an earlier checkpoint to a
+later one.
 
     proof = fauna.verify_proof("proof.json", "checkpoint.json", public_key="…")
     proof.header.time_us, proof.change.table, proof.change.after
@@ -28,7 +28,7 @@ VERSION: Final = 1
 
 @dataclass(frozen=True, slots=True)
 class ChangeProof:
-    """That a change is in a block: number `index` of its changes, from 0."""
+    """A proof that a change is number `index` of its block, counted from 0."""
 
     index: int
     data: bytes
@@ -37,12 +37,12 @@ class ChangeProof:
 
 @dataclass(frozen=True, slots=True)
 class Proof:
-    """What leads from a block, and from one of its changes, to the root in a checkpoint.
+    """The Merkle paths from a block, and optionally one of its changes, to the root in a checkpoint.
 
-    header     the encoded header of the block
-    change     None: the proof is of the block alone
-    tree_size  the height that the checkpoint has for the shard
-    path       of the block's hash in the tree over so many
+    header     the block's encoded header
+    change     None for a proof of the block alone
+    tree_size  the shard's height in the checkpoint
+    path       the inclusion path of the block's hash in the tree of that size
     """
 
     database: str
@@ -70,19 +70,19 @@ class Proof:
         }  # fmt: skip
 
     def to_text(self) -> str:
-        """The document, on one line."""
+        """Return the proof as one line of JSON."""
         return write_document(self.as_json())
 
 
 @dataclass(frozen=True, slots=True)
 class ProvedChange:
-    """A change as it is in a block.
+    """A verified change, as it is recorded in its block.
 
-    table      the engine's name of the table; of SCHEMA the engine
-    op         INSERT, UPDATE, DELETE, REWRITE, RESET or SCHEMA
-    key        the number that names the row in its table; 0 where rows are named by their values alone
-    before, after   the row's stored values; None where the kind has none
-    statement  of SCHEMA
+    table          the table's physical name; for SCHEMA, the engine's name
+    op             INSERT, UPDATE, DELETE, REWRITE, RESET or SCHEMA
+    key            the row id; 0 where rows are identified only by their values
+    before, after  the row's stored values; None if the kind has none
+    statement      the statement of a SCHEMA change
     """
 
     index: int
@@ -96,12 +96,12 @@ class ProvedChange:
 
 @dataclass(frozen=True, slots=True)
 class VerifiedProof:
-    """What has been proved.
+    """The facts that a verified proof establishes.
 
-    block_hash  of the block, in the tree of the checkpoint
+    block_hash  the block's hash, which is in the checkpoint's tree
     header      the block's header: shard, height, time, transaction, user
-    change      None when the proof is of the block alone
-    checkpoint  of which chains; its `key_id` says who signed it
+    change      None for a proof of the block alone
+    checkpoint  the checkpoint; its `key_id` identifies the signer
     """
 
     database: str
@@ -115,14 +115,14 @@ class VerifiedProof:
 
 
 def change_leaf(change: bytes) -> bytes:
-    """The leaf hash of an encoded change in its block's tree; of a PRUNED one that which is left of the change."""
+    """Return an encoded change's leaf hash in its block's tree. A PRUNED change holds that of the original."""
     return decode_change(change).leaf if change[:1] == bytes([PRUNED]) else leaf_hash(change)
 
 
 def make(database: str, source: ChainSource, height: int, change: int | None, tree_size: int) -> Proof:
-    """The proof of a block, and of its change number `change`, in the tree over the first `tree_size` blocks.
+    """Build the proof of a block, and of its change number `change`, in the tree over the first `tree_size` blocks.
 
-    ProofError when there is no such block or change, or retention has removed it.
+    Raise ProofError if there is no such block or change, or retention has removed it.
     """
     if not 1 <= height <= tree_size:
         raise ProofError(f"shard {source.shard} has no block {height} among its first {tree_size}", "blocks count from 1")
@@ -150,7 +150,7 @@ def _change_proof(source: ChainSource, height: int, index: int) -> ChangeProof:
 
 
 def parse(given: Given) -> Proof:
-    """A proof from its fields, from JSON text or from a file.  ProofError when it is none; whether it holds is not looked at."""
+    """Parse a proof from a dict, JSON text or a file, without verifying it. Raise ProofError if it is invalid."""
     fields = Fields("a proof", read_document("a proof", given))
     fields.kind(TYPE, VERSION)
     proof = Proof(
@@ -176,13 +176,13 @@ def _parse_change(found: Any) -> ChangeProof | None:
 
 
 def verify_proof(proof: Given, checkpoint: Given, public_key: PublicKey | None = None) -> VerifiedProof:
-    """Check a proof against a checkpoint; needs nothing else, no server and no network.
+    """Verify a proof against a checkpoint. No server or network is needed.
 
     proof, checkpoint   each a dict, JSON text that begins with "{", or the name of a file
-    public_key          whose checkpoints are trusted: 32 bytes, 64 hexadecimal digits, or PEM.  Without it the checkpoint must be
-                        one that has been kept where nobody could change it, for it vouches for itself
+    public_key          the trusted key: 32 bytes, 64 hexadecimal digits, or PEM. Without it the checkpoint is self-signed, so
+                        it must have been kept where it could not be changed.
 
-    ProofError says what does not fit, and what was expected.
+    ProofError describes a mismatch and what was expected.
     """
     signed = parse_checkpoint(checkpoint)
     signed.verify(public_key)
@@ -190,7 +190,7 @@ def verify_proof(proof: Given, checkpoint: Given, public_key: PublicKey | None =
 
 
 def check(proof: Proof, checkpoint: Checkpoint) -> VerifiedProof:
-    """As `verify_proof`, with a checkpoint whose signature has been verified."""
+    """Do the checks of `verify_proof` with a checkpoint whose signature has been verified."""
     if proof.database != checkpoint.database:
         raise ProofError(f"the proof is of database {proof.database!r}, the checkpoint of {checkpoint.database!r}")
     head = checkpoint.head_of(proof.shard)
@@ -225,7 +225,7 @@ def _check_header(proof: Proof) -> Header:
 
 
 def _check_ends(proof: Proof, header: Header, found: bytes, head: ShardHead) -> None:
-    """The first block must be one of this database, the last one the head: both say more than the tree does."""
+    """Check what the tree does not: block 1 must follow this database's genesis, and the last block must be the head."""
     if proof.height == 1 and header.previous != genesis(proof.database, proof.shard):
         raise ProofError(f"block 1 of shard {proof.shard} does not begin a chain of database {proof.database!r}")
     if proof.height == head.height and found != head.head:

@@ -1,7 +1,7 @@
-"""Unpacking what somebody else has packed, in no more memory than the caller allows.
+"""Decompression of untrusted data within a memory limit.
 
-A few bytes can stand for gigabytes, and a Zstandard frame that names its size is unpacked whole by the library, whatever bound
-it is given.  So everything that comes from a file or a client is unpacked here.
+A few bytes can expand to gigabytes, and the Zstandard library ignores its limit for a frame that declares its size.
+Everything that comes from a file or a client is therefore decompressed here.
 """
 
 from __future__ import annotations
@@ -14,15 +14,15 @@ from fauna.errors import FaunaError
 
 
 class CannotUnpack(FaunaError):
-    """It is damaged.  The text says how."""
+    """Damaged compressed data. The message describes the damage."""
 
 
 class TooLarge(CannotUnpack):
-    """It would take more than it may."""
+    """Compressed data that would expand beyond the limit."""
 
 
 class ZstdUnpacker:
-    """Unpacks Zstandard frames, one after another; of each thread's own."""
+    """A reusable Zstandard decompressor. Each thread needs its own."""
 
     __slots__ = ("_decompressor",)
 
@@ -30,18 +30,18 @@ class ZstdUnpacker:
         self._decompressor = zstandard.ZstdDecompressor()
 
     def unpack(self, data: bytes, bytes_max: int) -> bytes:
-        """The content of a frame; TooLarge when it has more than `bytes_max`."""
+        """Return a frame's content; raise TooLarge if it exceeds `bytes_max`."""
         try:
             size = zstandard.frame_content_size(data)
             if size > bytes_max:
-                raise TooLarge(f"it has {size:,} bytes, of at most {bytes_max:,}")
+                raise TooLarge(f"it has {size:,} bytes, but the limit is {bytes_max:,}")
             found: bytes = self._decompressor.decompress(data, max_output_size=bytes_max)
         except zstandard.ZstdError as problem:
             raise CannotUnpack(str(problem)) from None
         return found
 
     def start(self, data: bytes, size: int) -> bytes:
-        """The first `size` bytes of a frame's content, or all when it has fewer."""
+        """Return up to the first `size` bytes of a frame's content."""
         try:
             with self._decompressor.stream_reader(data) as reader:
                 found: bytes = reader.read(size)
@@ -51,7 +51,7 @@ class ZstdUnpacker:
 
 
 def unpack_zlib(data: bytes, bytes_max: int) -> bytes:
-    """The content of a zlib stream; TooLarge when it has more than `bytes_max`."""
+    """Return a zlib stream's content; raise TooLarge if it exceeds `bytes_max`."""
     unpacker = zlib.decompressobj()
     try:
         found = unpacker.decompress(data, bytes_max + 1)

@@ -1,11 +1,11 @@
-"""Checkpoints on a schedule, to where nobody who can change the database can change them: a directory, a file, or a server.
+"""Scheduled export of checkpoints to a witness: a directory, file or server that the database's operators cannot change.
 
-    target                      what becomes of a checkpoint
-    /mnt/witness/               a file of its own, checkpoint-20261101T120000.123456Z.json, whole or not there
-    /mnt/witness/shop.jsonl     a line of that file
-    https://host/path           the body of a POST; any answer 2xx is success, redirects are not followed
+    target                      how a checkpoint is exported
+    /mnt/witness/               as its own file, checkpoint-20261101T120000.123456Z.json, written atomically
+    /mnt/witness/shop.jsonl     as a line of that file
+    https://host/path           as the body of a POST; any 2xx response is success, and redirects are not followed
 
-What fails is tried again, later each time; then the next checkpoint is due.  `state()` shows how the last one went.
+A failed export is retried with increasing delays before the next checkpoint is made. `state()` reports the latest outcome.
 """
 
 from __future__ import annotations
@@ -30,31 +30,31 @@ from fauna.settings import problem_of_target
 log = logging.getLogger("fauna.witness")
 
 ATTEMPTS_MAX: Final = 8
-"""For one checkpoint, the first attempt included."""
+"""The number of attempts to export one checkpoint, including the first."""
 RETRY_FIRST_S: Final = 1.0
 RETRY_MAX_S: Final = 60.0
 OUTCOMES_MAX: Final = 1000
 TIMEOUT_S: Final = 20.0
-"""For each step of a request: connecting, sending, the answer."""
+"""The timeout for each step of a request: connecting, sending and reading the response."""
 CLOSE_WAIT_S: Final = 5.0
 ANSWER_MAX: Final = 64 * 1024
-"""Bytes of an answer that are read."""
+"""The maximum number of response bytes that are read."""
 
 
 class WitnessError(FaunaError):
-    """A checkpoint was not exported, or cannot be to such a target.  The text says why."""
+    """A failed export or an invalid target. The message gives the reason."""
 
 
 @dataclass(frozen=True, slots=True)
 class WitnessState:
-    """How exporting goes.
+    """The status of checkpoint export.
 
-    target       as the settings name it
-    made_us      the time of the checkpoint that was exported, or tried, last; 0 before the first
-    exported_us  the time of the latest checkpoint that has arrived; 0 before the first
-    exported     how many have arrived since the start
-    attempts     at the last one
-    problem      why the last attempt failed; "" when it did not
+    target       the target as configured
+    made_us      the time of the checkpoint that was last exported or attempted; 0 before the first
+    exported_us  the time of the latest checkpoint that was delivered; 0 before the first
+    exported     the number delivered since startup
+    attempts     the number of attempts for the last checkpoint
+    problem      the reason why the last attempt failed; "" if it succeeded
     """
 
     target: str
@@ -69,9 +69,9 @@ Export = Callable[[Checkpoint], None]
 
 
 def exporter(target: str, ca_file: str = "") -> Export:
-    """What brings a checkpoint to `target`; WitnessError when there can be no such target.
+    """Return a function that exports a checkpoint to `target`; raise WitnessError if the target is invalid.
 
-    ca_file  PEM; the certificate authority of an https target, instead of the system's
+    ca_file  a PEM file with the certificate authority of an https target, used instead of the system's
     """
     parts = _url(target)
     if parts is None:
@@ -82,12 +82,12 @@ def exporter(target: str, ca_file: str = "") -> Export:
 
 
 def check_target(target: str) -> None:
-    """WitnessError when checkpoints cannot be exported to such a target.  Nothing is opened."""
+    """Raise WitnessError if the target is invalid. Nothing is opened."""
     _url(target)
 
 
 def _url(target: str) -> SplitResult | None:
-    """The parts of a target that is a URL; None of a path."""
+    """Return the parts of a URL target, or None for a path."""
     problem = problem_of_target(target)
     if problem:
         raise WitnessError(problem)
@@ -122,14 +122,14 @@ def _to_path(target: str) -> Export:
 
 
 def file_name(checkpoint: Checkpoint) -> str:
-    """What a checkpoint is called in a directory; in the order of their times when sorted by name."""
+    """Return a checkpoint's file name. The names sort in time order."""
     seconds, microseconds = divmod(checkpoint.made_us, 1_000_000)
     moment = datetime.datetime.fromtimestamp(seconds, datetime.UTC)
     return f"checkpoint-{moment:%Y%m%dT%H%M%S}.{microseconds:06}Z.json"
 
 
 class _Post:
-    """A POST to a URL."""
+    """An exporter that sends a POST request to a URL."""
 
     def __init__(self, parts: SplitResult, tls: ssl.SSLContext | None) -> None:
         self._parts = parts
@@ -158,16 +158,16 @@ class _Post:
 
 
 def retry_delay_s(attempts: int) -> float:
-    """How long to wait after so many failed attempts: 1, 2, 4 … seconds, a minute at most."""
+    """Return the delay after `attempts` failures: 1, 2, 4 … seconds, up to a minute."""
     return min(RETRY_MAX_S, RETRY_FIRST_S * 2.0 ** min(attempts - 1, 16))
 
 
 class Witness:
-    """A thread that makes a checkpoint at the start and then every `interval_s`, and exports it.
+    """A thread that makes and exports a checkpoint at startup and then every `interval_s`.
 
-    make    a new checkpoint; a FaunaError counts as a failed attempt
-    export  as `exporter` gives it
-    wait    waits so many seconds, less when the thread is to end: then True.  Tests put a clock of theirs here
+    make    returns a new checkpoint; a FaunaError counts as a failed attempt
+    export  the function that `exporter` returned
+    wait    sleeps for the given seconds, or returns True early if the thread must stop; tests supply their own clock here
     """
 
     def __init__(
@@ -200,22 +200,22 @@ class Witness:
         return self._state
 
     def outcomes(self) -> dict[int, str]:
-        """What became of the latest checkpoints, by their time: why the last attempt failed, or ""."""
+        """Return the outcomes of the latest checkpoints by time: the last attempt's error, or ""."""
         return dict(self._outcomes)
 
     def wait_exported(self, timeout_s: float) -> bool:
-        """Until a checkpoint has arrived since the start; False when the time ran out first."""
+        """Wait until a checkpoint has been delivered since startup; return False on timeout."""
         return self._arrived.wait(timeout_s)
 
     def close(self) -> None:
-        """End the thread; a request that is on its way is waited for, for a few seconds.  Idempotent."""
+        """Stop the thread, waiting a few seconds for a request in progress. Idempotent."""
         self._stopping.set()
         if self._thread is not None:
-            self._thread.join(CLOSE_WAIT_S)  # then it is left behind: it ends with its request, and has nothing else to do
+            self._thread.join(CLOSE_WAIT_S)  # after that, the thread is left to end with its request
             self._thread = None
 
     def run(self) -> None:
-        """What the thread does."""
+        """Run the thread's loop."""
         while not self._stopping.is_set():
             due = self._clock.monotonic_s() + self._interval_s
             self.export_one()
@@ -223,7 +223,7 @@ class Witness:
                 return
 
     def export_one(self) -> bool:
-        """Make a checkpoint and export it, with all attempts; False when the last of them has failed, or the thread is to end."""
+        """Make and export a checkpoint with retries. Return False if every attempt failed or the thread must stop."""
         made: Checkpoint | None = None
         for attempt in range(1, ATTEMPTS_MAX + 1):
             try:
@@ -260,4 +260,4 @@ class Witness:
         latest = {**self._outcomes, made.made_us: problem}
         while len(latest) > OUTCOMES_MAX:
             del latest[next(iter(latest))]
-        self._outcomes = latest  # others read the one or the other
+        self._outcomes = latest  # replaced atomically for readers in other threads

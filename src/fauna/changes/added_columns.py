@@ -1,6 +1,6 @@
-"""ALTER TABLE … ADD COLUMN in a stream: the table's rows are told anew, as they are with the column.
+"""Row events for ALTER TABLE … ADD COLUMN: the table's rows are emitted again with the new column.
 
-The chain has the definition alone.  The rows are those versions that begin with it.
+The chain has only the DDL statement. The rows come from the row versions that begin at its time.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ _ROW_ID: Final = "_rowid"
 
 
 def with_rows(past: Past, time_us: int, changes: Iterable[bytes]) -> Iterator[bytes]:
-    """The changes of a block of that time which defines something, and at their end the rows that have more columns by it."""
+    """Yield the changes of a DDL block at `time_us`, followed by the rows to which it added columns."""
     added: dict[str, None] = {}
     for encoded in changes:
         yield encoded

@@ -1,9 +1,8 @@
-"""The chains as rows, for the tables fauna.blocks, fauna.changes and fauna.transactions: virtual tables of SQLite.
+"""SQLite virtual tables over the chains: fauna.blocks, fauna.changes and fauna.transactions.
 
-Rows are made as they are asked for, in the order of the commits (`changes`, `transactions`) or of shard and height (`blocks`).
-Bounds of WHERE on shard, height and time say where reading begins and ends; with LIMIT it ends early; a transaction is found by
-its gtrid.  What else a query asks for (another order, a count, a condition on the rows' values) SQLite does with them, reading
-all that is within the bounds.
+Rows are produced on demand, in commit order (`changes`, `transactions`) or by shard and height (`blocks`). WHERE conditions
+on shard, height and time bound the scan, LIMIT ends it early, and a transaction can be looked up by gtrid. SQLite does
+everything else (other orders, counts, conditions on values) by reading all rows within the bounds.
 """
 
 from __future__ import annotations
@@ -38,7 +37,7 @@ _OPS: Final = {
     apsw.SQLITE_INDEX_CONSTRAINT_LE: "<=",
     apsw.SQLITE_INDEX_CONSTRAINT_LT: "<",
 }
-_PLACE: Final = re.compile(r"(\d{1,9}):(\d{1,18})", re.ASCII)  # a transaction that has no name is called by shard and height
+_PLACE: Final = re.compile(r"(\d{1,9}):(\d{1,18})", re.ASCII)  # an unnamed transaction is identified as shard:height
 _BOUNDED: Final = ("shard", "height", "block", "time")
 _COST: Final = 1e9
 _AT_ONCE: Final = 256
@@ -46,7 +45,7 @@ _AT_ONCE: Final = 256
 
 @dataclass(frozen=True, slots=True)
 class Bounds:
-    """What may be asked for; each end included.  gtrid: None: of any name."""
+    """The inclusive bounds of a scan. A `gtrid` of None matches any transaction."""
 
     shard: tuple[int, int] = (0, _LARGEST)
     height: tuple[int, int] = (1, _LARGEST)
@@ -55,7 +54,7 @@ class Bounds:
 
 
 def register(connection: apsw.Connection, source: Source) -> None:
-    """Have the tables on a connection, as chain_blocks(until) and so on.  until: a time that is settled."""
+    """Register the tables on a connection, as chain_blocks(until) and so on. `until` must be a settled time."""
     for name, rows in _ROWS.items():
         module: Any = _Module(name, rows, source)
         connection.create_module(
@@ -64,7 +63,7 @@ def register(connection: apsw.Connection, source: Source) -> None:
 
 
 def module_name(table: str) -> str:
-    """What `fauna.<table>` is called in SQLite."""
+    """Return the SQLite name of `fauna.<table>`."""
     return f"chain_{table}"
 
 
@@ -79,7 +78,7 @@ class _Chains:
         self.readers = [shard.chain.open() for shard in source.shards()]
 
     def headers(self, bounds: Bounds, first_us: int, last_us: int) -> Iterator[Iterator[tuple[Header, bytes]]]:
-        """For each shard the headers within the bounds, in order, with their encoding."""
+        """Yield for each shard its headers within the bounds, in order and with their encoding."""
         for number, reader in enumerate(self.readers):
             if bounds.shard[0] <= number <= bounds.shard[1]:
                 first = max(bounds.height[0], reader.height_at(first_us - 1) + 1)
@@ -106,7 +105,7 @@ def _blocks(chains: _Chains, bounds: Bounds, until_us: int) -> Iterator[Row]:
 
 
 def _grouped(chains: _Chains, bounds: Bounds, until_us: int) -> Iterator[list[Header]]:
-    """The headers of each transaction that has one within the bounds."""
+    """Yield the headers of each transaction that has a block within the bounds."""
     streams = chains.headers(bounds, bounds.time_us[0], min(bounds.time_us[1], until_us))
     group: list[Header] = []
     for header, _ in heapq.merge(*streams, key=lambda each: (each[0].time_us, each[0].shard)):
@@ -130,7 +129,7 @@ def _transactions(chains: _Chains, bounds: Bounds, until_us: int) -> Iterator[Ro
 
 
 def _times_of(chains: _Chains, gtrid: str, within_us: tuple[int, int]) -> list[tuple[int, int]]:
-    """The times at which transactions of this name were committed; as in MySQL, a name is equal with spaces after it."""
+    """Return the commit times of the transactions with this name. As in MySQL, trailing spaces are ignored."""
     gtrid = gtrid.rstrip(" ")
     found = {decode_header(header).time_us for reader in chains.readers for header in reader.headers_of(gtrid)}
     place = _PLACE.fullmatch(gtrid)
@@ -140,7 +139,7 @@ def _times_of(chains: _Chains, gtrid: str, within_us: tuple[int, int]) -> list[t
 
 
 def _changes(chains: _Chains, bounds: Bounds, until_us: int) -> Iterator[Row]:
-    """As a change stream tells them, from the first transaction within the bounds to the last."""
+    """Yield the change stream's events from the first transaction within the bounds to the last."""
     first_us, last_us = _LARGEST, 0
     for number, reader in enumerate(chains.readers):
         if bounds.shard[0] <= number <= bounds.shard[1]:
@@ -193,7 +192,7 @@ _ROWS: Final[dict[str, Callable[[_Chains, Bounds, int], Iterator[Row]]]] = {
 
 
 class _Module:
-    """apsw calls these by their names."""
+    """A virtual table module. apsw requires these method names."""
 
     def __init__(self, name: str, rows: Callable[[_Chains, Bounds, int], Iterator[Row]], source: Source) -> None:
         self._names = tuple([column.name for column in COLUMNS[name]])
@@ -214,7 +213,7 @@ class _Table:
         self._source = source
 
     def BestIndexObject(self, index: apsw.IndexInfo) -> bool:  # noqa: N802
-        """Which conditions narrow down what is read; SQLite looks at them again."""
+        """Choose the conditions that bound the scan. SQLite checks them again."""
         plan: list[str] = []
         for place in range(index.nConstraint):
             condition = self._condition(index, place) if index.get_aConstraint_usable(place) else ""
@@ -227,12 +226,12 @@ class _Table:
         return True
 
     def _condition(self, index: apsw.IndexInfo, place: int) -> str:
-        """The name and the operator of a condition that narrows down; "" for another."""
+        """Return the column name and operator of a condition that bounds the scan, or "" for any other."""
         column, op = index.get_aConstraint_iColumn(place), index.get_aConstraint_op(place)
         name = "until" if column == len(self._names) else self._names[column] if column >= 0 else ""
         if name == "until" and op == _EQUAL:
             return "until="
-        if name == "gtrid" and op == _EQUAL:  # under another collation more names may be equal than an index finds
+        if name == "gtrid" and op == _EQUAL:  # another collation may match names that the index does not find
             return "gtrid=" if index.get_aConstraint_collation(place) == GTRID_COLLATION else ""
         return f"{name}{_OPS[op]}" if name in _BOUNDED and op in _OPS else ""
 
@@ -307,7 +306,7 @@ class _Cursor:
 
 def _narrowed(limits: tuple[int, int], op: str, bound: float) -> tuple[int, int]:
     low, high = limits
-    whole = int(bound)  # towards zero; SQLite looks at the condition again
+    whole = int(bound)  # rounds towards zero; SQLite checks the condition again
     if op in ("=", ">=", ">"):
         low = max(low, whole)
     if op in ("=", "<=", "<"):
@@ -316,7 +315,7 @@ def _narrowed(limits: tuple[int, int], op: str, bound: float) -> tuple[int, int]
 
 
 def _time_us(value: Any) -> int | None:
-    """A DATETIME(6) as the chain counts time; None for what is none: it bounds nothing."""
+    """Convert a DATETIME(6) to the chain's time. Return None, meaning no bound, for an invalid value."""
     try:
         since = datetime.fromisoformat(str(value)).replace(tzinfo=UTC) - _EPOCH
     except ValueError:

@@ -1,4 +1,4 @@
-"""An event: Debezium's envelope, as JSON.
+"""Change events as JSON, in Debezium's envelope.
 
 https://debezium.io/documentation/reference/stable/connectors/mysql.html#mysql-events
 """
@@ -21,7 +21,7 @@ CREATE: Final = "c"
 UPDATE: Final = "u"
 DELETE: Final = "d"
 READ: Final = "r"
-"""The row is there as it is told: it was made anew by a change of definitions, or copied into a new table."""
+"""The op of a row that was rewritten by DDL or copied into a new table."""
 TRUNCATE: Final = "t"
 DDL: Final = "ddl"
 
@@ -30,7 +30,7 @@ Values = Mapping[str, Any]
 
 @dataclass(frozen=True, slots=True)
 class ChangeEvent:
-    """position: opening a stream there gives what comes after this event.  json: the event."""
+    """A change event as `json`. A stream opened at `position` continues after this event."""
 
     position: str
     json: str
@@ -38,7 +38,7 @@ class ChangeEvent:
 
 @dataclass(frozen=True, slots=True)
 class TableChange:
-    """What DDL has done to a table.  before: None: it is new; after: None: it is gone."""
+    """The effect of DDL on a table. `before` is None for a new table, and `after` is None for a dropped one."""
 
     before: Table | None
     after: Table | None
@@ -51,14 +51,14 @@ class TableChange:
 
 
 class Origin(NamedTuple):
-    """Where an event comes from.
+    """The origin of an event.
 
-    database      its name
-    position      opening a stream there gives what comes after the event
-    header        of the block that the change is in
-    transaction   its name
-    number        the event's in its transaction
-    of_table      its number among those of its table in its transaction
+    database      the database's name
+    position      a stream opened here continues after the event
+    header        the header of the block that contains the change
+    transaction   the transaction's name
+    number        the event's number within its transaction
+    of_table      its number among that transaction's events for the same table
     """
 
     database: str
@@ -102,7 +102,7 @@ def _common(origin: Origin, op: str, table: Table) -> dict[str, Any]:
 
 
 def _ddl(changes: Sequence[TableChange]) -> str | None:
-    """Statements that do the same, when they are known: an ALTER TABLE is told by its outcome alone."""
+    """Return equivalent DDL statements, if they are known. An ALTER TABLE is described only by its result."""
     statements = []
     for change in changes:
         before, after = change.before, change.after

@@ -1,8 +1,8 @@
-"""Stored values as JSON: nothing is lost, and what MySQL prints is what is seen.
+"""Lossless conversion of stored values to JSON, in the form that MySQL prints.
 
-integers, YEAR, BIT      number (all 64 bits of them)
-DECIMAL                  text, with all its digits
-FLOAT, DOUBLE            number: the fewest digits that give the value back
+integers, YEAR, BIT      number (all 64 bits)
+DECIMAL                  text, with all digits
+FLOAT, DOUBLE            number: the fewest digits that round-trip
 DATE, TIME, DATETIME     text, as MySQL prints it
 TIMESTAMP                the same, in UTC
 CHAR, VARCHAR, …TEXT, JSON, ENUM, SET     text
@@ -21,11 +21,11 @@ from fauna.sqltypes import BYTES, INTEGERS, Kind, SqlType, from_unsigned
 
 Convert = Callable[[Any], Any]
 _SINGLE: Final = struct.Struct("f")
-_SINGLE_DIGITS: Final = range(6, 10)  # nine always give a FLOAT back
+_SINGLE_DIGITS: Final = range(6, 10)  # nine digits always round-trip a FLOAT
 
 
 def to_json(sql_type: SqlType) -> Convert:
-    """What makes of a stored value, not NULL, one that `json` prints."""
+    """Return a function that converts a non-NULL stored value into one that `json` can serialize."""
     kind = sql_type.kind
     if kind in BYTES:
         return lambda value: base64.b64encode(value).decode("ascii")
@@ -43,7 +43,7 @@ def _same(value: Any) -> Any:
 
 
 def shortest_single(value: float) -> float:
-    """The number with the fewest digits that is this FLOAT."""
+    """Return the number with the fewest digits that round-trips to this FLOAT."""
     packed = _SINGLE.pack(value)
     for digits in _SINGLE_DIGITS:
         short = float(f"{value:.{digits}g}")

@@ -1,7 +1,7 @@
-"""Rows that a transaction has removed in one place and put in another: one change for each primary key.
+"""Netting: combining a transaction's removal and insertion of the same primary key into one change.
 
-A row that goes to another shard, a REPLACE, a primary key that changes hands: in blocks these are removals and additions, in no
-order that a consumer could apply.  Here they are brought together by primary key, in a temporary file.
+A row that moves to another shard, a REPLACE, or a primary key that passes to another row appears in blocks as removals and
+insertions, in an order that a consumer could not apply. They are combined by primary key in a temporary file.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ _CREATE: Final = (
 _FIND: Final = "SELECT id, before, after FROM net WHERE name = ?1 AND key = ?2"
 _ADD: Final = "INSERT INTO net (name, key, part, before, after) VALUES (?1, ?2, ?3, ?4, ?5)"
 _PUT: Final = "UPDATE net SET part = ?2, before = ?3, after = ?4 WHERE id = ?1"
-# What goes before what comes: a consumer whose keys are equal by other rules never has two rows with one.
+# Removals come before insertions, so that a consumer with other rules of key equality never sees a duplicate key.
 _ALL: Final = (
     "SELECT name, part, before, after FROM net WHERE before IS NOT NULL OR after IS NOT NULL "
     "ORDER BY after IS NOT NULL, before IS NULL, id"
@@ -29,7 +29,7 @@ _ALL: Final = (
 
 @dataclass(frozen=True, slots=True)
 class Net:
-    """One row of a table: what it was and is, encoded; part: of the transaction, where that is from."""
+    """The net change of one row: its encoded values before and after, and the `part` of the transaction that it came from."""
 
     table: str
     part: int
@@ -38,7 +38,7 @@ class Net:
 
 
 class Netting:
-    """Of one transaction."""
+    """The net changes of one transaction."""
 
     def __init__(self) -> None:
         self._connection = connect_to_scratch()
@@ -49,21 +49,21 @@ class Netting:
         self._run("BEGIN")
 
     def add(self, table: str, key: bytes, part: int, before: bytes | None, after: bytes | None) -> None:
-        """The row with that primary key was `before` and is `after`, as far as this change knows."""
+        """Record one change of the row with this primary key."""
         found: list[Any] = self._run(_FIND, (table, key)).fetchall()
         if not found:
             self._run(_ADD, (table, key, part, before, after))
             return
         number, first, last = found[0]
-        if last == before:  # one after another
+        if last == before:  # consecutive changes of one row
             self._run(_PUT, (number, part, first, after))
         elif after is not None:
             self._run(_PUT, (number, part, first if first is not None else before, after))
-        else:  # two rows had this key, one before and one after; the one that is gone comes last
+        else:  # two rows had this key, and the removal of the old one comes last
             self._run(_PUT, (number, part, first if first is not None else before, last))
 
     def rows(self) -> Iterator[Net]:
-        """All of them: first what is gone, then what has changed, then what is new."""
+        """Yield the net changes: deletions first, then updates, then insertions."""
         found: Any
         for found in self._run(_ALL):
             yield Net(*found)

@@ -1,7 +1,6 @@
-"""A place in the stream, as text: '<time in µs>.<n>', behind event n of the transaction of that time.
+"""Stream positions: '<time in µs>.<n>' is the place after event n of the transaction with that time.
 
-'<time>.0' is before that transaction, so that all that was committed earlier is behind it.  For users it is one word, which they
-keep and give back.
+'<time>.0' is before that transaction and after all earlier ones. Users treat a position as an opaque token.
 """
 
 from __future__ import annotations
@@ -16,7 +15,7 @@ from fauna.errors import error
 NOW: Final = "now"
 START: Final = "start"
 EXPECTED: Final = (
-    "expected is a position that an event had, a block as shard:height, a time as '2026-11-01 12:00:00' (UTC unless it says "
+    "give the position of an event, a block as shard:height, a time as '2026-11-01 12:00:00' (UTC unless it says "
     "otherwise), 'start' or 'now'"
 )
 _POSITION: Final = re.compile(r"(\d{1,18})\.(\d{1,18})", re.ASCII)
@@ -43,8 +42,7 @@ BEGINNING: Final = Position()
 
 
 def parse(text: str) -> Position | BlockName | None:
-    """What somebody has asked to begin at: a position, before the transaction of a block, or None: now.  Error 1236 for what is
-    neither."""
+    """Parse a starting point: a position, a block to start before, or None for now. Raise error 1236 for anything else."""
     word = text.strip()
     if word.lower() == NOW:
         return None

@@ -1,11 +1,11 @@
-"""Reading the shards' chains as one stream, in the order of the commits.
+"""The change stream reader, which merges the shards' chains in commit order.
 
-    settle    up to now: no commit of that time or before is still to come, and all are durable
-    merge     the earliest next block of all shards; the parts of one transaction have one time, and come together
-    tell      its events, as many as are asked for; the rest at the next call
+    settle    wait until all commits up to now are durable, and no more with such a time can follow
+    merge     take the earliest next block of all shards; the blocks of one transaction share a time and come together
+    emit      return its events, as many as requested, and the rest on the next call
 
-A reader's own connections see what is committed when they look.  None has a transaction open between two statements, so that a
-reader that is slow, or has gone to sleep, is nobody's concern.
+A reader has its own connections, which see the latest commits. They hold no transaction between statements, so a slow or idle
+reader blocks nothing.
 """
 
 from __future__ import annotations
@@ -39,10 +39,10 @@ from fauna.txn.history import Past
 
 _DEFINITIONS_MAX: Final = 8
 _LOOKED_AT_MAX: Final = 10_000
-"""Changes that one call of `fetch` looks at, given out or not."""
+"""The maximum number of changes that one call of `fetch` examines, whether or not it returns them."""
 _BLOCKS_MAX: Final = 2_000
 _BYTES_MAX: Final = 4 << 20
-"""How large a batch is when it is given out before it is full."""
+"""The size at which a batch is returned even if it has fewer events than requested."""
 
 
 EventFilter = Callable[[Told], Told | None]
@@ -53,7 +53,7 @@ def _all(told: Told) -> Told | None:
 
 
 class Shard(Protocol):
-    """What is read of a shard."""
+    """The attributes of a shard that a stream reads."""
 
     @property
     def time_us(self) -> int: ...
@@ -65,7 +65,7 @@ class Shard(Protocol):
 
 
 class ChangeSource:
-    """Where change streams of a node come from.  Any thread may open one."""
+    """The thread-safe factory of an instance's change streams."""
 
     def __init__(
         self,
@@ -77,7 +77,7 @@ class ChangeSource:
         columns: StoredColumns,
         name: str,
     ) -> None:
-        """name: of the database, which events carry."""
+        """Set up the source. `name` is the database name that events carry."""
         self.shards = shards
         self.past = past
         self.clock = clock
@@ -91,20 +91,21 @@ class ChangeSource:
     def open(
         self, position: str | None = None, tables: Sequence[str] = (), *, whole: bool = True, visible: EventFilter = _all
     ) -> ChangeReader:
-        """A reader of what comes after `position`, or from now on; of the `tables` ('database.table'), or of all.
+        """Open a reader of the events after `position` (default: now) for `tables` ('database.table'; default: all).
 
-        Besides a position, a block (shard:height, that one included), a time, 'start' and 'now' are understood.  Error 1236 for
-        what is none of these, lies in the future or is not of this database; 1146 for a table that there is not.
+        `position` may also be a block (shard:height, inclusive), a time, 'start' or 'now'. Raise error 1236 if it is none of
+        these, is in the future or belongs to another database, and 1146 for an unknown table.
 
-        What retention has removed is left out from 'start', and otherwise, unless `whole` is False, error 1236 when it is met:
-        whoever goes on from somewhere would not know that something is missing.
+        From 'start', or if `whole` is False, changes that retention has removed are skipped. Otherwise reaching one raises
+        error 1236, because a resuming consumer would not know that it had missed something.
 
-        visible: what the reader may see of an event"""
+        `visible` filters what the reader may see of an event.
+        """
         with _told_as_errors():
             return ChangeReader(self, position, tables, whole=whole, visible=visible)
 
     def definitions(self, chains: Sequence[Blocks], heights: Sequence[int]) -> TableDefinitions:
-        """The definitions once each shard has the blocks up to its height."""
+        """Return the table definitions as of the given height on each shard."""
         latest = tuple([
             chain.must_get_header(height).schema if height else 0 for chain, height in zip(chains, heights, strict=True)
         ])  # fmt: skip
@@ -121,7 +122,7 @@ class ChangeSource:
         return found
 
     def has_table(self, schema: str, name: str) -> bool:
-        """Whether there is a table of that name now."""
+        """Return whether a table of that name exists now."""
         return isinstance(self._catalog().relation(schema, name), Table)
 
     def close(self) -> None:
@@ -130,25 +131,25 @@ class ChangeSource:
 
 @contextmanager
 def _told_as_errors() -> Iterator[None]:
-    """That blocks cannot be read, as the client is to be told."""
+    """Translate an unreadable block into an error for the client."""
     try:
         yield
     except Malformed as damaged:
-        raise error("UNKNOWN_ERROR", f"the chain cannot be read: {damaged}; faunadb verify says more") from None
+        raise error("UNKNOWN_ERROR", f"the chain cannot be read: {damaged}; run faunadb verify for details") from None
 
 
 class _Chain:
-    """One shard's blocks, and which is next."""
+    """A cursor over one shard's blocks."""
 
     def __init__(self, number: int, shard: Shard) -> None:
         self.number = number
         self.shard = shard
         self.blocks = shard.chain.open()
-        self.height = 0  # of the block before the next one
+        self.height = 0  # the height of the last block taken
         self._next: Header | None = None
 
     def place(self, time_us: int) -> None:
-        """Before the first block of that time or later."""
+        """Move to just before the first block at or after `time_us`."""
         self.height = self.blocks.height_at(time_us - 1)
         self._next = None
 
@@ -159,7 +160,7 @@ class _Chain:
         return self._next
 
     def take(self) -> Part:
-        """The next block."""
+        """Return the next block and advance."""
         header = self.next()
         assert header is not None
         self.height, self._next = header.height, None
@@ -171,7 +172,7 @@ class _Chain:
 
 
 class ChangeReader:
-    """One place in the stream, moving forward.  For one thread at a time."""
+    """A forward cursor in the change stream, for one thread at a time."""
 
     def __init__(
         self, source: ChangeSource, begin: str | None, tables: Sequence[str], *, whole: bool = True, visible: EventFilter = _all
@@ -208,7 +209,7 @@ class ChangeReader:
             return Position(self._settled_us + 1)
         if isinstance(found, BlockName):
             return Position(self._block_time(found, begin or ""))
-        # A position behind everything so far is one microsecond ahead of it.
+        # The position after all existing events is one microsecond later than the last of them.
         if not self._source.clock.has_come(found.time_us - 1):
             now = shown(self._source.clock.now_us())
             raise error("WRONG_POSITION", begin, f"that is in the future, {shown(found.time_us)}: it is {now} UTC")
@@ -233,7 +234,7 @@ class ChangeReader:
     def _named(self, table: str) -> tuple[str, str]:
         schema, dot, name = table.partition(".")
         if not (schema and dot and name):
-            raise error("WRONG_TABLE_NAME", f"{table}, expected is database.table")
+            raise error("WRONG_TABLE_NAME", f"{table}, expected database.table")
         if not self._source.has_table(schema, name) and (schema, name) not in self._definitions.entries:
             raise error("NO_SUCH_TABLE", schema, name)
         return schema, name
@@ -242,13 +243,14 @@ class ChangeReader:
 
     @property
     def position(self) -> str:
-        """How far it has come, also past what was filtered out: opening there gives what `fetch` has yet to give."""
+        """Return the current position, which includes filtered events. A stream opened there continues where this one is."""
         return str(self._at)
 
     def fetch(self, limit: int) -> Sequence[ChangeEvent]:
-        """The next events, in order and durable: at most `limit`, fewer when they are large.
+        """Return the next durable events in order: at most `limit`, and fewer if they are large.
 
-        It does bounded work: none may come back although there are more, when `wait` returns at once."""
+        The work per call is bounded, so the result may be empty although more events exist. `wait` then returns at once.
+        """
         with _told_as_errors():
             return self._fetch(limit)
 
@@ -270,7 +272,7 @@ class ChangeReader:
                 continue
             looked_at += 1
             if self._telling_us == self._begun.time_us and told.number <= self._begun.event:
-                continue  # it has been given out
+                continue  # already delivered before this position
             self._at = Position(self._telling_us, told.number)
             if not self._is_wanted(told):
                 continue
@@ -287,7 +289,7 @@ class ChangeReader:
         return events
 
     def _is_wanted(self, told: Told) -> bool:
-        """The audit trail is for who names it."""
+        """Return whether the event's table is selected. The audit trail is included only if it is named."""
         if not self._tables:
             return told.table.schema != fauna_schema.SCHEMA
         if not told.ddl:
@@ -298,7 +300,7 @@ class ChangeReader:
         )  # fmt: skip
 
     def _next_transaction(self) -> bool:
-        """Begin to tell the earliest transaction that is next; False when there is none yet."""
+        """Start emitting the earliest remaining transaction; return False if there is none yet."""
         earliest = self._earliest()
         if earliest is None and self._is_news():
             self._settle()
@@ -325,7 +327,7 @@ class ChangeReader:
         return True
 
     def _earliest(self) -> int | None:
-        """The time of the next transaction, if that can be given out."""
+        """Return the time of the next transaction, if it is settled."""
         times = [
             header.time_us for chain in self._chains
             if (header := chain.next()) is not None and header.time_us <= self._settled_us
@@ -336,7 +338,7 @@ class ChangeReader:
         return any(shard.time_us > self._settled_us for shard in self._source.shards())
 
     def _settle(self) -> None:
-        """Have all commits up to now, durable."""
+        """Wait until all commits up to now are visible and durable."""
         now = self._source.past.now_us()
         self._source.past.settle(now)
         if len(self._source.shards()) > len(self._chains):
@@ -347,7 +349,7 @@ class ChangeReader:
         self._settled_us = now
 
     def _open_chains(self) -> None:
-        """Of shards that have been added, too: what they had before they became part of the database are copies."""
+        """Open the chains of all shards, including new ones, whose blocks from before they joined hold only copies."""
         added = False
         for number, shard in enumerate(self._source.shards()):
             if number >= len(self._chains):
@@ -367,7 +369,7 @@ class ChangeReader:
 
     @property
     def is_behind(self) -> bool:
-        """Whether there may be something that `fetch` has not looked at."""
+        """Return whether there may be changes that `fetch` has not examined."""
         return self._has_more or self._is_news()
 
     def wait(self, timeout_s: float) -> bool:
@@ -382,15 +384,17 @@ class ChangeReader:
         return self.is_behind
 
     def news(self, deadline_s: float) -> TimedWait:
-        """A ticket that is done once there may be something that `fetch` has not looked at, or at that time, by time.monotonic().
-        Complete it when nobody waits any more."""
+        """Return a ticket that completes once there may be unread changes, or at `deadline_s` (`time.monotonic`).
+
+        The caller completes the ticket when it stops waiting.
+        """
         ticket = self._source.growth.news(deadline_s)
         if self._is_news():
             ticket.complete()
         return ticket
 
     def close(self) -> None:
-        """Let go of everything."""
+        """Close the reader's connections."""
         self._telling = None
         chains, self._chains = self._chains, []
         for chain in chains:

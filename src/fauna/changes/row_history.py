@@ -1,7 +1,7 @@
-"""The versions of one row, found by its primary key: what it was, from when to when, and which transaction made it so.
+"""The history of one row by primary key: its values, their periods and the transactions that wrote them.
 
-A table that ALTER makes anew has another number and another layout, and its columns keep theirs: versions are found in all of
-them, and shown in the columns that the table has had.
+A table that ALTER rebuilds gets a new id and layout, but its columns keep their numbers. Versions are collected from all
+layouts and shown in all columns that the table has had.
 """
 
 from __future__ import annotations
@@ -36,9 +36,13 @@ Key = Sequence[tuple[SqlType, Stored]]
 
 @dataclass(frozen=True, slots=True)
 class Secrets:
-    """reveal  what a secret column of a row, given by physical names, holds for whoever asks; it is one if it is one now
-    find    what a DETERMINISTIC column of that secret name holds for a value
-    today   the latest definition of a table, whatever its name is now; it may refuse who asks"""
+    """Callbacks for secret columns.
+
+    reveal  returns a secret column's value for the caller, from a row keyed by physical names; secrecy follows today's
+            definition
+    find    returns the stored form of a value in the DETERMINISTIC column with that secret name
+    today   returns a table's latest definition, even if renamed; it may refuse the caller
+    """
 
     reveal: Callable[[Table, Column, Mapping[str, Stored]], Stored] = lambda table, column, row: None
     find: Callable[[Stored, str], Stored] = lambda value, name: value
@@ -50,8 +54,12 @@ _UNKNOWN: Final = Secrets()
 
 @dataclass(frozen=True, slots=True)
 class Version:
-    """row_end_us: None while it is current.  op: INSERT, UPDATE, ALTER (a change of definitions made the row anew), or DELETE,
-    whose values are the key alone.  table, stored: the row in the table of then, by physical names; None of a DELETE."""
+    """A version of a row.
+
+    row_end_us     None while the version is current
+    op             INSERT, UPDATE, ALTER (DDL rewrote the row), or DELETE, whose values are only the key
+    table, stored  the table at that time and the row by physical names; None for a DELETE
+    """
 
     op: str
     row_start_us: int
@@ -65,7 +73,7 @@ class Version:
 
 @dataclass(frozen=True, slots=True)
 class RowHistory:
-    """columns: names and types of the values; versions: newest first."""
+    """A row's history: the names and types of its `columns`, and its `versions`, newest first."""
 
     columns: tuple[tuple[str, SqlType], ...]
     versions: Sequence[Version]
@@ -80,7 +88,7 @@ class _Definition:
 
 @dataclass(frozen=True, slots=True)
 class _Found:
-    """A version as it is stored.  values: by column number; table, stored: see `Version`."""
+    """A stored version. `values` is keyed by column number; for `table` and `stored`, see `Version`."""
 
     row_start: int
     row_end: int
@@ -93,8 +101,11 @@ class _Found:
 def row_history(
     shards: Sequence[ChainedShard], past: Past, schema: str, name: str, key: Key, secrets: Secrets = _UNKNOWN
 ) -> RowHistory:
-    """Error 1146 for a table that there never was, 1105 for a key that does not fit the primary key, 1032 for a row that there
-    never was.  It may take long."""
+    """Return a row's history, which may take long.
+
+    Raise error 1146 if the table never existed, 1105 if the key does not match the primary key, and 1032 if the row never
+    existed.
+    """
     past.catch_up(past.now_us())
     definitions = _definitions(shards[SINGLE_SHARD], schema, name)
     latest = next(each.table for each in reversed(definitions) if (each.table.schema, each.table.name) == (schema, name))
@@ -115,8 +126,7 @@ def row_history(
 
 
 def _definitions(first: ChainedShard, schema: str, name: str) -> list[_Definition]:
-    """What the table has been, under this name and others; oldest first.  Of several that had the name one after another, the
-    last: each is a table of its own."""
+    """Return the table's definitions under all its names, oldest first. If several tables have had the name, use the last."""
     catalogs = first.past.catalogs
     named = catalogs.tables_named(schema, name)
     if not named:
@@ -149,7 +159,7 @@ def _table_at(definitions: Sequence[_Definition], number: int, time_us: int) -> 
 
 
 def _key_columns(table: Table, key: Key) -> list[Column]:
-    """The columns that the key's values are of; none: the number of the row itself."""
+    """Return the columns that the key's values belong to; none if the key is the row id."""
     primary = table.primary_key
     columns = [table.by_name[part.column.lower()] for part in primary.parts] if primary is not None else []
     if len(key) != max(1, len(columns)):
@@ -162,7 +172,7 @@ def _versions(
     shard: ChainedShard, layout: Layout, table: Table, latest: Table, names: Sequence[Column], key: Key, secrets: Secrets,
     secret_now: set[int],
 ) -> Iterator[_Found]:  # fmt: skip
-    """Those of one layout.  secret_now: the numbers of the columns that are secret today."""
+    """Yield the versions in one layout. `secret_now` has the numbers of the columns that are secret today."""
     by_number = {column.physical: column for column in table.columns}
     if not names:
         number = store_conversion(key[0][0], SqlType(Kind.BIGINT, 20), StoreLabel(latest.schema, latest.name, "_rowid"))
@@ -200,8 +210,7 @@ def _stored(source: SqlType, value: Stored, target: SqlType, table: Table, colum
 
 
 def _columns(latest: Table, definitions: Sequence[_Definition]) -> list[tuple[Column, SqlType]]:
-    """The columns that the table has and, after them, those that it has had.  One whose old values do not fit its type is
-    text."""
+    """Return the table's current columns, then its former ones. A column whose old values do not fit its type is text."""
     columns = {column.number: column for column in latest.declared_columns}
     types = {column.number: column.sql_type for column in latest.declared_columns}
     for each in reversed(definitions):
@@ -218,7 +227,7 @@ def _columns(latest: Table, definitions: Sequence[_Definition]) -> list[tuple[Co
 def _told(
     shards: Sequence[ChainedShard], found: list[_Found], columns: Sequence[tuple[Column, SqlType]], names: Sequence[Column]
 ) -> list[Version]:
-    """The versions as they follow one another, newest first."""
+    """Merge the stored versions into one sequence, newest first."""
     told: list[Version] = []
     headers = _headers(shards, found)
     ended_on = {each.row_end: each.shard for each in reversed(found)}
@@ -233,7 +242,7 @@ def _told(
         before = told[-1] if told else None
         follows = before is not None and before.row_end_us == each.row_start
         if before is not None and follows and before.values == values:
-            told[-1] = replace(before, row_end_us=end)  # it has only gone elsewhere
+            told[-1] = replace(before, row_end_us=end)  # the row only moved
             continue
         if before is not None and before.row_end_us is not None and not follows:
             told.append(deleted(before, each.row_start))

@@ -1,8 +1,8 @@
-"""What tables there are at a block, and in which order their columns are stored.
+"""The tables that exist at a given block, and the stored order of their columns.
 
-Both are read from the chains themselves: the catalog is rows on the first shard, and each shard's blocks have the statements
-that made its tables.  A header names the latest block that changed definitions, so that those blocks are found one from another,
-without looking at those between.
+Both come from the chains: the catalog is stored as rows on the first shard, and each shard's blocks have the statements that
+created its tables. Each header names the latest DDL block, so these blocks form a linked list and the others need not be
+read.
 """
 
 from __future__ import annotations
@@ -28,10 +28,10 @@ _TEXTS: Final = re.compile(r"'(?:[^']|'')*'")
 
 @dataclass(frozen=True)
 class TableDefinitions:
-    """Never changed; a block makes the next one.
+    """An immutable set of table definitions. Each DDL block produces a new one.
 
     entries   the tables, by database and name
-    layouts   the stored columns of a table on a shard, in order, by shard and engine's name
+    layouts   a table's stored columns in order, by shard and physical name
     """
 
     entries: Mapping[TableName, Table] = field(default_factory=dict)
@@ -39,22 +39,22 @@ class TableDefinitions:
 
     @cached_property
     def tables(self) -> Mapping[str, Table]:
-        """By the engine's name."""
+        """Return the tables by physical name."""
         return {table.physical: table for table in self.entries.values()}
 
 
 class StoredColumns(Protocol):
-    """Which columns of a table its rows hold.  Any thread may ask."""
+    """A thread-safe lookup of the columns that a table's rows store."""
 
     def of(self, statement: str, table: str) -> tuple[str, ...]:
-        """Those of the `table` that a CREATE TABLE of ours makes, in order."""
+        """Return, in order, the stored columns of the `table` that a generated CREATE TABLE creates."""
         ...
 
     def close(self) -> None: ...
 
 
 def defining(changes: Iterable[bytes]) -> list[Change]:
-    """Those of a block's changes that are about definitions, in order."""
+    """Return the changes of a block that affect definitions, in order."""
     return [
         change
         for change in map(decode_change, changes)
@@ -63,7 +63,7 @@ def defining(changes: Iterable[bytes]) -> list[Change]:
 
 
 def after(before: TableDefinitions, shard: int, changes: Sequence[Change], columns: StoredColumns) -> TableDefinitions:
-    """The definitions once these changes, of one block, have been made.  The catalog is the first shard's."""
+    """Return the definitions after one block's changes. The catalog comes from the first shard."""
     entries, stored = dict(before.entries), dict(before.layouts)
     _apply(entries, stored, shard, changes, columns)
     return TableDefinitions(entries, stored)
@@ -97,13 +97,13 @@ def _define(stored: dict[tuple[int, str], tuple[str, ...]], shard: int, statemen
         stored.pop((shard, name), None)
     else:
         added = _ADDED.match(statement)
-        # Only a generated column that is not stored is ever added as a generated one.
+        # An added generated column is always virtual, so it is not stored.
         if added is not None and " GENERATED ALWAYS AS " not in _TEXTS.sub("", statement):
             stored[shard, name] = (*stored[shard, name], added[1])
 
 
 def defining_heights(chain: Blocks, height: int) -> tuple[int, ...]:
-    """The blocks up to `height` that changed definitions, the latest first."""
+    """Return the heights of the DDL blocks up to `height`, latest first."""
     found: list[int] = []
     while height > 0:
         header = chain.must_get_header(height)
@@ -115,7 +115,7 @@ def defining_heights(chain: Blocks, height: int) -> tuple[int, ...]:
 
 
 def at(chains: Sequence[Blocks], heights: Sequence[int], columns: StoredColumns) -> TableDefinitions:
-    """The definitions once each shard has the blocks up to its height."""
+    """Return the definitions as of the given height on each shard."""
     places = []
     for shard, (chain, height) in enumerate(zip(chains, heights, strict=True)):
         places += [(chain.must_get_header(each).time_us, shard, each) for each in defining_heights(chain, height)]

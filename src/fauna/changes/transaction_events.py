@@ -1,13 +1,13 @@
 """The events of one transaction, from its blocks.
 
-They come in this order, and are numbered from 1:
+They are numbered from 1, in this order:
 
-    1  op ddl: what it has done to definitions, all in one event
-    2  op t: tables that are empty from here on, by TRUNCATE or because an ALTER makes their rows anew (which follow, with op r)
+    1  op ddl: all its changes to definitions, in one event
+    2  op t: tables emptied by TRUNCATE, or by an ALTER that rewrites their rows (which follow with op r)
     3  the rows of each shard's block
-    4  rows that were removed in one place and put in another, brought together by primary key
+    4  rows that were removed in one place and inserted in another, combined by primary key
 
-The same blocks always give the same events, so that a number is a place to go on from.
+The same blocks always give the same events, so a stream can resume at an event's number.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ from fauna.changes.table_definitions import TableDefinitions
 from fauna.sqltypes import DEFAULT_COLLATION, Kind, SqlType, Stored
 
 GONE: Final = "gone"
-"""In the place of the op of an event that cannot be told any more: retention has removed the change."""
+"""The op of an event whose change retention has removed."""
 _OPS: Final = {INSERT: events.CREATE, UPDATE: events.UPDATE, DELETE: events.DELETE, REWRITE: events.READ, PRUNED: GONE}
 _ROW_ID: Final = "_rowid"
 _CIPHERTEXT: Final = SqlType(Kind.BLOB, 65_535, collation="binary")
@@ -49,7 +49,7 @@ _TEXT: Final = SqlType(Kind.LONGTEXT, 4_294_967_295, collation=DEFAULT_COLLATION
 
 @dataclass(frozen=True, slots=True)
 class Part:
-    """A transaction's block on one shard.  changes: gives its encoded changes, each time it is called."""
+    """A transaction's block on one shard. Each call of `changes` yields its encoded changes."""
 
     header: Header
     changes: Callable[[], Iterable[bytes]]
@@ -57,8 +57,12 @@ class Part:
 
 @dataclass(frozen=True, slots=True)
 class Told:
-    """An event that is not written yet.  number: in its transaction; of_table: among those of its table; rows: decoded when asked
-    for, for most are filtered out or skipped."""
+    """An event that has not been serialized yet.
+
+    number    its number within the transaction
+    of_table  its number among the events of its table
+    rows      decoded on demand, because most events are filtered out or skipped
+    """
 
     op: str
     table: Table
@@ -73,7 +77,7 @@ class Told:
     after: bytes = b""
 
     def json(self, database: str, position: str) -> str | None:
-        """None: it says nothing, because the row looks as it did."""
+        """Return the event as JSON, or None if the visible row is unchanged."""
         if self.ddl:
             origin = events.Origin(database, position, self.header, self.transaction, self.number, of_table=1)
             return events.ddl_envelope(origin, self.ddl)
@@ -90,7 +94,11 @@ class Told:
 
 
 class TransactionEvents:
-    """before, after: the definitions around it; resets: what its blocks reset on the first shard."""
+    """The event generator for a transaction.
+
+    before, after  the definitions before and after it
+    resets         the tables that its blocks reset on the first shard
+    """
 
     def __init__(self, parts: Sequence[Part], before: TableDefinitions, after: TableDefinitions, resets: frozenset[str]) -> None:
         self._parts = parts
@@ -98,10 +106,10 @@ class TransactionEvents:
         self._after = after
         self._resets = resets
         self._shapes: dict[tuple[int, str], _Shape | None] = {}
-        self._rebuilt: set[str] = set()  # tables whose rows this transaction has made anew
+        self._rebuilt: set[str] = set()  # tables whose rows this transaction rewrote
 
     def told(self) -> Iterator[Told]:
-        """Its events, in order."""
+        """Yield the transaction's events in order."""
         of_table: dict[str, int] = {}
         name = self._parts[0].header.transaction
         number = 0
@@ -152,7 +160,7 @@ class TransactionEvents:
     # -- rows
 
     def _rows(self, part: Part) -> Iterator[tuple[Change, Table, _Shape]]:
-        """The changes of rows that users know of."""
+        """Yield the row changes of user tables."""
         shard = part.header.shard
         for encoded in part.changes():
             change = decode_change(encoded)
@@ -167,7 +175,7 @@ class TransactionEvents:
         return Told(op, table, header, shape=shape, row_id=change.key, before=change.before, after=change.after)
 
     def _shape(self, shard: int, name: str) -> _Shape | None:
-        """None: the table is none of a user's, it is gone when the transaction ends, or another shard tells of it."""
+        """Return a table's row decoder; None if the table is internal, is dropped by the end, or is reported by another shard."""
         place = shard, name
         if place not in self._shapes:
             table = self._after.tables.get(name)
@@ -178,13 +186,13 @@ class TransactionEvents:
         return self._shapes[place]
 
     def _netted(self) -> set[str]:
-        """The tables of which the same key may have been removed in one place and put in another."""
+        """Return the tables in which the same key may have been removed in one place and inserted in another."""
         removed: set[str] = set()
         added: set[str] = set()
         for part in self._parts:
             for change, table, shape in self._rows(part):
                 if len(self._parts) == 1 and shape.is_keyed_by_row_id:
-                    continue  # the engine has brought them together
+                    continue  # the engine has already combined them
                 name = table.physical
                 kind = change.kind
                 if kind == PRUNED:
@@ -224,7 +232,7 @@ def _net(netting: Netting, part: int, change: Change, shape: _Shape) -> None:
 
 
 def _told(column: Column) -> Convert:
-    """What a stream has of a column's values: of a HASHED one nothing, for who reads it need not have the right to see hashes."""
+    """Return a column's converter. HASHED values are masked, since the reader may lack the privilege to see hashes."""
     if column.is_hashed:
         return lambda value: MASK
     if column.is_folded:  # it is in base64 already
@@ -237,7 +245,7 @@ def _mask(value: Stored) -> str:
 
 
 class _Shape:
-    """How the stored rows of a table on a shard are read."""
+    """A decoder for the stored rows of one table on one shard."""
 
     __slots__ = ("_columns", "_key", "_layout", "_row_id", "_width", "is_keyed_by_row_id", "table")
 
@@ -258,7 +266,7 @@ class _Shape:
         self.is_keyed_by_row_id = key is None or table.rowid_column is not None
 
     def masking(self, names: frozenset[str]) -> _Shape:
-        """Return this shape with a mask in the place of these columns' values."""
+        """Return a decoder that masks the values of these columns."""
         masked = _Shape(self.table, self._layout)
         masked._columns = [(name, at, _mask if name in names else convert) for name, at, convert in self._columns]
         return masked
@@ -270,7 +278,7 @@ class _Shape:
         return row
 
     def stored(self, encoded: bytes) -> dict[str, Stored]:
-        """By physical names."""
+        """Decode a row into a dictionary keyed by physical names."""
         return dict(zip(self._layout, self.row(encoded), strict=True))
 
     def values(self, encoded: bytes) -> dict[str, Any]:
@@ -278,12 +286,12 @@ class _Shape:
         return {name: None if (value := row[at]) is None else convert(value) for name, at, convert in self._columns}
 
     def key(self, values: Values | None, row_id: int) -> Mapping[str, Any]:
-        """What names the row: its primary key, or the number that the engine has given it."""
+        """Return the row's identity: its primary key, or else its row id."""
         assert values is not None
         return {name: values[name] for name, _ in self._key} if self._key else {_ROW_ID: row_id}
 
     def key_of(self, encoded: bytes, row_id: int = 0) -> bytes:
-        """The same as bytes, equal for the same key alone."""
+        """Return the row's identity as bytes that are equal only for equal keys."""
         if not self._key:
             return encode_row((row_id,))
         row = self.row(encoded)
@@ -295,9 +303,10 @@ class _Shape:
 
 
 def table_changes(before: TableDefinitions, after: TableDefinitions) -> tuple[list[TableChange], list[Table]]:
-    """What became of the tables, and which of them have lost all rows or get them anew.
+    """Return the changes to tables, and the tables that lost all rows or had them rewritten.
 
-    A table is the same as long as its number is; a new number under an old name is that table made anew."""
+    A table is identified by its id. A new id under an old name means that the table was rebuilt.
+    """
     gone = {table.id: table for table in before.entries.values()}
     new = {table.id: table for table in after.entries.values()}
     changes: list[TableChange] = []
@@ -318,7 +327,7 @@ def table_changes(before: TableDefinitions, after: TableDefinitions) -> tuple[li
 
 
 def _is_alike(one: Table, other: Table) -> bool:
-    """Whether the two differ only in how the engine knows them."""
+    """Return whether two tables differ only in their physical identifiers."""
 
     def plain(table: Table) -> Table:
         return replace(table, id=0, indexes=tuple([replace(index, physical="") for index in table.indexes]))

@@ -1,10 +1,10 @@
-"""Applying blocks to the shards of a follower, so that its state is always one that the source had, over all shards.
+"""The applier, which applies blocks so that a follower's shards together always show a state that the source had.
 
-    group   the blocks of one time: the parts of one transaction
-    batch   some groups, in order of time; others see all of a batch at once
+    group   the blocks with one time, which form one transaction
+    batch   several groups in time order, which become visible at once
 
-With several shards a batch goes to the inbox first.  A crash between the commits of two shards is mended by applying what is
-there again, before anybody reads.
+With several shards, a batch is first written to the inbox. After a crash between the commits of two shards, it is applied
+again from there before any client reads.
 """
 
 from __future__ import annotations
@@ -35,8 +35,12 @@ Group = list[Block]
 
 @dataclass(frozen=True, slots=True)
 class Applied:
-    """What has become visible.  time_us: of the last block; catalog: not None: it has changed; changed: tables of the first
-    shard, of which rows have."""
+    """A batch that has become visible.
+
+    time_us  the time of its last block
+    catalog  the new catalog, or None if it is unchanged
+    changed  the tables on the first shard whose rows changed
+    """
 
     time_us: int
     blocks: int
@@ -46,16 +50,17 @@ class Applied:
 
 
 class HalfApplied(FaunaError):
-    """Some shards have a batch and others have not, because one could not be written: nobody may read until that is mended."""
+    """A write failure that left a batch on only some shards. No client may read until that is repaired."""
 
 
 class Applier:
-    """One thread at a time.
+    """The applier of a follower's blocks, for one thread at a time.
 
-    shards     by number; it opens further ones as blocks come for them
-    gate       of the node, once there is one
-    published  called when others see a batch, with the gate in hand
-    stuck      called when a batch is on some shards alone; it returns when nobody reads any more"""
+    shards     the shards by number; more are opened as blocks arrive for them
+    gate       the instance's commit gate, once there is one
+    published  called under the gate when a batch becomes visible
+    stuck      called when a batch is on only some shards; returns once reads have stopped
+    """
 
     def __init__(
         self,
@@ -75,13 +80,13 @@ class Applier:
         self._replays: dict[int, Replay] = {}
 
     def shard(self, number: int) -> ChainedShard:
-        """Opened, and made, when it is not there yet."""
+        """Return a shard, opening or creating it if necessary."""
         while len(self.shards) <= number:
             self.shards.append(self._open_shard(len(self.shards)))
         return self.shards[number]
 
     def finish(self) -> None:
-        """After a start: apply what a crash may have left half applied.  DoesNotFit when that cannot be."""
+        """Apply, at startup, a batch that a crash may have left half applied. Raise DoesNotFit if that is impossible."""
         found = sorted(self._inbox.pending(), key=_time)
         left = [block for block in found if block.height > self.shard(block.shard).height]
         if left:
@@ -89,14 +94,13 @@ class Applier:
         self._inbox.clear()
 
     def apply(self, groups: Sequence[Group]) -> None:
-        """Apply a batch: visible and durable on return.  DoesNotFit: what was before the block in question has been applied, and
-        nothing else."""
+        """Apply a batch, visibly and durably. After DoesNotFit, exactly the blocks before the offending one are applied."""
         if len(self.shards) > 1 or any(block.shard for group in groups for block in group):
             self._inbox.put([block for group in groups for block in group])
         try:
             self._apply(groups)
         except DoesNotFit:
-            self._inbox.clear()  # the source is asked for it again, after the next start
+            self._inbox.clear()  # the batch is requested again after the next start
             raise
 
     def _apply(self, groups: Sequence[Group]) -> None:
@@ -150,9 +154,9 @@ class Applier:
             except FaunaError as problem:
                 _rollback(dict(enumerate(waiting[1:])))
                 if len(waiting) == len(applying):
-                    raise  # nobody has seen anything
-                _LOG.critical("blocks are applied on some shards alone: %s", problem)
-                self._stuck(problem)  # with the gate in hand: nobody reads half of it
+                    raise  # nothing has become visible
+                _LOG.critical("blocks were applied on only some shards: %s", problem)
+                self._stuck(problem)  # under the gate, so that no client reads half a batch
                 raise HalfApplied(str(problem)) from None
             self._published(applied)
 
@@ -167,7 +171,7 @@ def _time(block: Block) -> int:
 
 
 def batches(streams: Iterable[Iterator[Block]]) -> Iterator[list[Group]]:
-    """Blocks of several shards, each in its order, as batches."""
+    """Merge the ordered block streams of several shards into batches."""
     batch: list[Group] = []
     size = changes = 0
     for _, found in groupby(heapq.merge(*streams, key=_time), _time):

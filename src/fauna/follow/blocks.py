@@ -1,4 +1,4 @@
-"""A block on its way from the source to the follower's shards."""
+"""Blocks in transit from the source to the follower's shards."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ Parts = Callable[[int, int], Iterator[bytes]]
 
 @dataclass(frozen=True, slots=True)
 class Block:
-    """header: encoded; payload: with its codec byte, or IN_PARTS: then the inbox has it."""
+    """A received block. `header` is encoded; `payload` starts with its codec byte, or is IN_PARTS if the inbox holds it."""
 
     shard: int
     height: int
@@ -25,7 +25,7 @@ class Block:
 
     @classmethod
     def of(cls, header: bytes, payload: bytes) -> Block:
-        """Malformed when the header is none."""
+        """Build a block; raise Malformed if the header is invalid."""
         decoded: Header = decode_header(header)
         return cls(decoded.shard, decoded.height, decoded.time_us, decoded.changes, header, payload)
 
@@ -34,7 +34,7 @@ class Block:
         return self.payload == IN_PARTS
 
     def changes(self, parts: Parts) -> Iterator[bytes]:
-        """The encoded changes.  Malformed when they cannot be read.  parts: of a shard and height, as the inbox gives them."""
+        """Yield the encoded changes, or raise Malformed. `parts` reads a payload from the inbox by shard and height."""
         unpacker = ZstdUnpacker()
         if not self.is_in_parts:
             yield from split_payload(unpacked(self.payload, unpacker))

@@ -1,6 +1,6 @@
-"""A cut through the chains of all shards: the blocks up to one moment that no earlier commit can join any more.
+"""Consistent cuts through the chains of all shards: the blocks up to a time before which no more commits can appear.
 
-What is given to others is always such a cut.  It is durable, for nobody is to have what a crash could take from the source.
+The source serves only such cuts. A cut is durable, so a follower never has a commit that the source could lose in a crash.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from fauna.txn.history import Past
 
 @dataclass(frozen=True, slots=True)
 class Head:
-    """The latest block of a shard within a cut.  height 0: it has none, and hash is what the first one has before it."""
+    """The latest block of a shard within a cut. At height 0 there is none, and `hash` is the chain's genesis."""
 
     shard: int
     height: int
@@ -25,19 +25,19 @@ class Head:
 
 @dataclass(frozen=True, slots=True)
 class Cut:
-    """time_us: everything that was, or is yet to be, committed up to then is in it, and nothing else."""
+    """A consistent cut, which contains exactly the commits with times up to `time_us`."""
 
     time_us: int
     heads: tuple[Head, ...]
 
     @property
     def latest_us(self) -> int:
-        """Of the latest block."""
+        """Return the time of the latest block."""
         return max([head.time_us for head in self.heads], default=0)
 
 
 class Cuts:
-    """Any thread may ask; it may wait for a commit that is becoming visible, and for the disk."""
+    """A thread-safe source of cuts. A call may wait for a commit that is becoming visible, and for the disk."""
 
     def __init__(self, database: str, shards: Callable[[], Sequence[ChainedShard]], past: Past) -> None:
         self._database = database
@@ -45,10 +45,10 @@ class Cuts:
         self._past = past
 
     def now(self) -> Cut:
-        """The latest one.  Error 1180 when a shard does not know what is on disk."""
+        """Return the latest cut; raise error 1180 if a shard's durable state is unknown."""
         time_us = self._past.now_us()
         self._past.settle(time_us)
-        shards = tuple(self._shards())  # after the time: what is older may speak of a shard that was new then
+        shards = tuple(self._shards())  # read after the time, since earlier commits may involve a new shard
         for shard in shards:
             shard.sync_pending()
         return Cut(time_us, tuple([self._head(shard, time_us) for shard in shards]))

@@ -1,7 +1,7 @@
-"""Copies of the shards' files, as the source gives them to those that begin to follow it.
+"""Copies of the shard files, which the source serves to new followers.
 
-A copy is made in the data directory, has no name there any more once it is whole, and is gone when it has been read or the
-reader has gone: nothing is kept between two calls.  One at a time.
+A copy is made in the data directory and unlinked once complete, so it disappears when it has been read or the reader
+disconnects. Only one copy exists at a time.
 """
 
 from __future__ import annotations
@@ -27,11 +27,11 @@ _LEVEL: Final = 1
 
 
 class CannotCopy(FaunaError):
-    """The text says why."""
+    """A failure to copy a shard's file. The message gives the reason."""
 
 
 class Shard(Protocol):
-    """What is copied of a shard."""
+    """The attributes of a shard that a copy needs."""
 
     number: int
     path: Path
@@ -43,13 +43,16 @@ class FileCopies:
         self._busy = threading.Lock()
 
     def make(self, shard: Shard, told: Callable[[int, int], None]) -> FileCopy:
-        """A copy of the shard's file as it is now, which is to be closed.  CannotCopy: another one is not closed yet, there is no
-        room, or the disk fails.  told: called often meanwhile, with the bytes that are done and all of them; it may raise."""
+        """Return a current copy of the shard's file, which the caller must close.
+
+        Raise CannotCopy if another copy is open, space is lacking or the disk fails. `told` is called often with the bytes
+        done and the total, and may raise.
+        """
         if not self._busy.acquire(blocking=False):
             raise CannotCopy("another copy is being made or read: ask again when that is done")
         try:
             for left in self._directory.glob(f"{_PREFIX}*"):
-                left.unlink(missing_ok=True)  # by a process that was killed
+                left.unlink(missing_ok=True)  # left by a killed process
             return FileCopy(self._made(shard, told), self._busy.release)
         except (OSError, apsw.Error) as failed:
             self._busy.release()
@@ -69,7 +72,7 @@ class FileCopies:
 
 
 class FileCopy:
-    """A copied file, to be read once.  `close` may be called again."""
+    """A copied file that is read once. `close` is idempotent."""
 
     def __init__(self, file: IO[bytes], closed: Callable[[], None]) -> None:
         self._file = file
@@ -77,8 +80,7 @@ class FileCopy:
         self._lock = threading.Lock()
 
     def parts(self) -> Iterator[tuple[int, int, bytes, str]]:
-        """Number, size of the file, content packed with zstd and "" for each part; after the last one how many there were, the
-        size, b"" and the SHA-256 of the file."""
+        """Yield (number, file size, zstd-compressed content, "") for each part, then (part count, file size, b"", SHA-256)."""
         compressor = zstandard.ZstdCompressor(level=_LEVEL)
         digest, number, size = sha256(), 0, self._file.seek(0, os.SEEK_END)
         self._file.seek(0)

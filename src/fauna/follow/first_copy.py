@@ -1,6 +1,6 @@
-"""The first copy: the files of the source's shards, each checked as a whole; then blocks bring them all to one moment.
+"""A follower's initial copy: the source's shard files, each checked as a whole. Blocks then bring them to one moment.
 
-A file has its name in the directory only when it is whole.  What was cut short goes on with the files that are missing.
+A file gets its final name only when it is complete. An interrupted copy resumes with the missing files.
 """
 
 from __future__ import annotations
@@ -29,14 +29,15 @@ from fauna.verification.findings import CannotVerify
 from fauna.verification.verify import Request, verify
 
 _MADE_WITHIN_S: Final = 900.0
-"""How long the source may take for the copy of one shard's file, before it begins to send it."""
+"""The time that the source may take to copy one shard's file before it starts sending it."""
 _UNFINISHED: Final = ".copying"
 
 
 def fetch_files(address: Address, cut: Cut, directory: DataDirectory) -> None:
-    """Have a copy of each shard's file that is not there yet.
+    """Fetch each shard file that is missing.
 
-    StartError when the disk fails; exceptions of the client, and WrongSource, when the source does not answer as it should."""
+    Raise StartError if the disk fails, and the client's exceptions or WrongSource if the source does not respond properly.
+    """
     missing = [head.shard for head in sorted(cut.heads, key=lambda head: head.shard)
                if not directory.shard_file(head.shard).exists()]  # fmt: skip
     if not missing:
@@ -79,7 +80,7 @@ def _receive(source: Source, shard: int, file: IO[bytes], told: Callable[[int, i
         try:
             data = unpacker.unpack(content, PART_BYTES)
         except CannotUnpack as problem:
-            raise unexpected(f"part {part} of shard {shard}, which cannot be unpacked: {problem}") from None
+            raise unexpected(f"part {part} of shard {shard}, which cannot be decompressed: {problem}") from None
         digest.update(data)
         file.write(data)
         done += len(data)
@@ -88,9 +89,11 @@ def _receive(source: Source, shard: int, file: IO[bytes], told: Callable[[int, i
 
 
 def must_be_sealed(directory: DataDirectory, address: Address, now_us: int) -> None:
-    """All that was copied is what its chain says: StartError when it is not, and then the files are gone.  They are closed, at
-    one moment, and the directory is ours.  now_us: the source's time, whose clock may be ahead: its
-    retention goes by it."""
+    """Verify the copied files against their chains; on a mismatch, remove them and raise StartError.
+
+    The files must be closed and at one moment, and the directory locked. `now_us` is the source's time, which may be ahead of
+    the local clock and governs its retention.
+    """
     progress = Progress("follow")
     try:
         report = verify(
@@ -106,6 +109,6 @@ def must_be_sealed(directory: DataDirectory, address: Address, now_us: int) -> N
     for number in range(directory.shard_files()):
         directory.remove_shard_file(number)
     raise StartError(
-        f"what was copied from {shown(address)} is not what was sealed there, and has been removed: {problem}",
+        f"the copy from {shown(address)} does not match its chain and has been removed: {problem}",
         "verify the source: CALL fauna.verify()",
     )

@@ -1,8 +1,8 @@
-"""Following: a thread that asks the source for blocks and applies them, as long as the server runs.
+"""The follower thread, which requests blocks from the source and applies them while the server runs.
 
-connecting   the source does not answer; it is asked again, after a while that grows
-following    what there is has been applied, or is being applied
-stopped      a block does not fit, or the source has other chains: nothing is applied any more, and reads go on
+connecting   the source does not answer, and is retried with increasing delays
+following    the available blocks have been applied or are being applied
+stopped      a block does not match, or the source has other chains; nothing more is applied, but reads continue
 """
 
 from __future__ import annotations
@@ -37,14 +37,19 @@ _REPLICA_FATAL: Final = 1593
 
 
 class Follower:
-    """known_us      everything that the source has committed up to then is visible here
-    stop_serving  ends the server, when a batch can be applied on some shards alone"""
+    """The replication loop of a follower.
+
+    known_us      all of the source's commits up to this time are visible here
+    stop_serving  stops the server when a batch could be applied on only some shards
+    """
 
     def __init__(
         self, address: Address, database: str, instance: str, inbox: Inbox, secrets: ColumnSecrets,
         settled: Callable[[int], None],
     ) -> None:  # fmt: skip
-        """instance: of this process, which is not to follow itself.  settled: called when `known_us` has moved on."""
+        """Set up the loop. `instance` identifies this process, which must not follow itself; `settled` is called when
+        `known_us` advances.
+        """
         self._address = address
         self._database = database
         self._instance = instance
@@ -57,7 +62,7 @@ class Follower:
         self._lock = threading.Lock()
         self._thread = threading.Thread(target=self._run, name="fauna-follower", daemon=True)
         self._state = CONNECTING
-        self._heads: tuple[Cut, float] = (Cut(0, ()), 0.0)  # the source's, and when that was, on the monotonic clock
+        self._heads: tuple[Cut, float] = (Cut(0, ()), 0.0)  # the source's heads, and their time on the monotonic clock
         self._connection_error = (0, "")
         self._apply_error = (0, "")
         self.known_us = 0
@@ -70,7 +75,7 @@ class Follower:
 
     @property
     def shards(self) -> Sequence[ChainedShard]:
-        """Those that it writes; the node does not know the latest yet, perhaps."""
+        """Return the shards being written, including new ones that the instance may not know yet."""
         return self._applier.shards if self._applier is not None else ()
 
     @property
@@ -78,7 +83,7 @@ class Follower:
         return self._stopping
 
     def status(self) -> Status:
-        """Any thread may ask."""
+        """Return the current status. Thread-safe."""
         cut, since_s = self._heads
         theirs = {head.shard: head.height for head in cut.heads}
         shards = [
@@ -93,12 +98,12 @@ class Follower:
         )  # fmt: skip
 
     def applied(self, applied: Applied) -> None:
-        """A batch has become visible."""
+        """Record that a batch has become visible."""
         self.known_us = applied.time_us
         self._settled(applied.time_us)
 
     def close(self) -> None:
-        """Idempotent.  What is being applied is applied to its end."""
+        """Stop after the batch in progress. Idempotent."""
         self._stopping.set()
         with self._lock:
             if self._source is not None:
@@ -119,7 +124,7 @@ class Follower:
                 return
             except (Error, OSError) as problem:
                 self._lost(problem)
-                # Spread, so that the followers of one source do not come back all at once.
+                # Jitter keeps the followers of one source from reconnecting all at once.
                 self._stopping.wait(pause_s * random.uniform(0.5, 1.0))
                 pause_s = min(2 * pause_s, _PAUSE_MAX_S)
                 continue
@@ -132,7 +137,7 @@ class Follower:
             except (Error, OSError) as problem:
                 pause_s = _PAUSE_S
                 self._lost(problem)
-            except FaunaError as problem:  # a disk that is full, say: nothing of the batch has been applied
+            except FaunaError as problem:  # for example a full disk; none of the batch was applied
                 self._failed(problem)
                 self._stopping.wait(pause_s)
                 pause_s = min(2 * pause_s, _PAUSE_MAX_S)
@@ -159,7 +164,7 @@ class Follower:
     def _must_continue(self, source: Source, heads: Heads) -> None:
         assert self._applier is not None
         if heads.instance == self._instance:
-            raise WrongSource(f"{shown(self._address)} is this server itself: another one was expected")
+            raise WrongSource(f"{shown(self._address)} is this server itself: give the address of another server")
         must_continue(source, heads, self._database, known_heads(self._applier))
 
     def _follow(self, source: Source) -> None:
@@ -182,7 +187,7 @@ class Follower:
             heads = source.heads(heads.cut.latest_us)
 
     def _follow_keys(self, source: Source) -> None:
-        """Before the rows that are encrypted with them: the source had them before those were committed."""
+        """Fetch new row keys before the rows encrypted with them. The source had the keys before those rows were committed."""
         keys = self._secrets.keys
         after, shredded = (keys.change, keys.shredded_count()) if keys is not None else (-1, 0)
         lines, destroyed = source.row_keys(after, shredded)
@@ -200,17 +205,17 @@ class Follower:
         if self._stopping.is_set():
             return
         if self._state != CONNECTING or not self._connection_error[1]:
-            _LOG.warning("the source %s does not answer, it is asked again: %s", shown(self._address), problem)
+            _LOG.warning("the source %s does not answer; retrying: %s", shown(self._address), problem)
         self._state = CONNECTING
         self._connection_error = (_number(problem), str(problem))
 
     def _failed(self, problem: FaunaError) -> None:
         if not self._stopping.is_set():
-            _LOG.error("blocks could not be applied, it is tried again: %s", problem)
+            _LOG.error("blocks could not be applied; retrying: %s", problem)
             self._apply_error = (_number(problem), str(problem))
 
     def _stop(self, problem: FaunaError) -> None:
-        _LOG.error("following has stopped, what is here can still be read: %s", problem)
+        _LOG.error("following has stopped, but the existing data can still be read: %s", problem)
         if isinstance(problem, WrongSource):
             self._connection_error = (_number(problem), str(problem))
         else:
@@ -219,7 +224,7 @@ class Follower:
 
 
 def streams(source: Source, cut: Cut, applier: Applier, inbox: Inbox) -> list[Iterator[Block]]:
-    """Per shard, the blocks of the cut that are not here."""
+    """Return for each shard a stream of the cut's blocks that the follower lacks."""
     wanted = []
     for head in cut.heads:
         here = applier.shards[head.shard].height if head.shard < len(applier.shards) else 0
@@ -229,7 +234,7 @@ def streams(source: Source, cut: Cut, applier: Applier, inbox: Inbox) -> list[It
 
 
 def known_heads(applier: Applier) -> dict[int, tuple[int, bytes]]:
-    """Height and hash of the latest block here, by shard."""
+    """Return the height and hash of the follower's latest block, by shard."""
     found = {}
     for shard in applier.shards:
         with shard.chain.reading() as reader:
@@ -239,5 +244,5 @@ def known_heads(applier: Applier) -> dict[int, tuple[int, bytes]]:
 
 
 def _number(problem: Exception) -> int:
-    """As MySQL numbers it: 1593 is a fatal error of a replica."""
+    """Return the problem's MySQL error number; by default 1593, a fatal replica error."""
     return int(getattr(problem, "errno", 0) or _REPLICA_FATAL)

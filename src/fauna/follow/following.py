@@ -1,4 +1,4 @@
-"""Begin to follow: what an open database is told of the blocks that are applied to its shards."""
+"""The wiring between a follower and its instance, which is notified of the applied blocks."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def follow(
     auto_increments: AutoIncrement,
     secrets: ColumnSecrets,
 ) -> Follower:
-    """Apply what the server at `address` commits, from now on.  server_id: of this one, which is not to follow itself."""
+    """Start applying the commits of the server at `address`. `server_id` keeps this server from following itself."""
 
     def settled(time_us: int) -> None:
         storage.clock.observe(time_us)

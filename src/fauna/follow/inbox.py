@@ -1,12 +1,12 @@
-"""`follower.db` in a follower's data directory: whom it follows, and blocks that are not applied on all shards yet.
+"""A follower's inbox, `follower.db`: the identity of its source, and blocks not yet applied on all shards.
 
-    fauna_source(key, value)                       'database' -> the source's name of itself; 'address' -> where it was last;
-                                                   'copied' -> whether the first copy is complete
-    fauna_inbox(shard, height, header, payload)    what is being applied: after a crash it is applied to the end first, so that
-                                                   several shards are of one moment
-    fauna_inbox_parts(shard, height, part, payload)   payloads in parts
+    fauna_source(key, value)                       'database' -> the source's database name; 'address' -> its last address;
+                                                   'copied' -> whether the initial copy is complete
+    fauna_inbox(shard, height, header, payload)    the batch being applied, which is finished first after a crash so that
+                                                   all shards are at one moment
+    fauna_inbox_parts(shard, height, part, payload)   payloads stored in parts
 
-That the file is there makes a directory a follower's.
+The presence of this file marks a data directory as a follower's.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ def is_follower(directory: Path) -> bool:
 
 
 def followed(directory: Path) -> str:
-    """Where the source of a follower's directory was last."""
+    """Return the last known address of a follower directory's source."""
     inbox = Inbox(directory)
     try:
         return inbox.get("address")
@@ -48,7 +48,7 @@ def followed(directory: Path) -> str:
 
 
 class Inbox:
-    """One thread at a time.  What is put is durable on return."""
+    """The file `follower.db`, for one thread at a time. Writes are durable on return."""
 
     def __init__(self, directory: Path) -> None:
         self.path = directory / FILE
@@ -63,11 +63,11 @@ class Inbox:
         except apsw.Error as failed:
             raise StartError(
                 f"cannot use '{self.path}': {failed}",
-                "it says whom this directory follows: put it back, or follow into an empty directory",
+                "it records which server this directory follows: restore it, or follow into an empty directory",
             ) from None
 
     def get(self, key: str) -> str:
-        """ "" when it is not known."""
+        """Return a stored value, or an empty string if there is none."""
         for (value,) in self._connection.execute("SELECT value FROM fauna_source WHERE key = ?", (key,)):
             return str(value)
         return ""
@@ -80,7 +80,7 @@ class Inbox:
     # -- blocks
 
     def put(self, blocks: Sequence[Block]) -> None:
-        """These are being applied, in the place of those before."""
+        """Store the batch that is about to be applied, replacing the previous one."""
         with engine_transaction(self._connection):
             self._connection.execute("DELETE FROM fauna_inbox")
             self._connection.executemany(
@@ -88,12 +88,12 @@ class Inbox:
             )
 
     def pending(self) -> list[Block]:
-        """What was put last."""
+        """Return the batch that was stored last."""
         rows = self._connection.execute("SELECT header, payload FROM fauna_inbox").fetchall()
         return [Block.of(bytes(header), bytes(payload)) for header, payload in rows]  # type: ignore[arg-type]
 
     def clear(self) -> None:
-        """Everything has been applied, durably."""
+        """Empty the inbox, once all its blocks have been applied durably."""
         with engine_transaction(self._connection):
             self._connection.execute("DELETE FROM fauna_inbox")
             self._connection.execute("DELETE FROM fauna_inbox_parts")
@@ -107,7 +107,7 @@ class Inbox:
             yield bytes(payload)
 
     def drop_parts(self, shard: int, height: int) -> None:
-        """Of blocks up to `height`: they are applied."""
+        """Delete the parts of the applied blocks up to `height`."""
         self._connection.execute("DELETE FROM fauna_inbox_parts WHERE shard = ? AND height <= ?", (shard, height))
 
     def close(self) -> None:

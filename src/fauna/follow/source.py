@@ -1,6 +1,6 @@
-"""The source, as a follower sees it: a FaunaDB server that is asked over the MySQL protocol.
+"""A follower's client for its source, which is a FaunaDB server reached over the MySQL protocol.
 
-`WrongSource` is what asking again does not mend: the server is no FaunaDB, or it has other chains.
+`WrongSource` marks errors that a retry cannot fix: the server is not FaunaDB, or it has other chains.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from fauna.link.server_link import ServerLink
 
 _WAIT_MS: Final = 1_000
 SILENT_S: Final = 30.0
-_BUFFER_BYTES: Final = 32 << 20  # of all shards together
+_BUFFER_BYTES: Final = 32 << 20  # for all shards together
 _CHUNK_BYTES_MIN: Final = 64 << 10
 _CHUNK_BYTES_MAX: Final = 4 << 20
 _SERVER_LOST: Final = 2013
@@ -30,12 +30,12 @@ _NOT_SUPPORTED: Final = 1235
 
 
 class WrongSource(FaunaError):
-    """The server is not the source that is expected here.  The text says what was expected."""
+    """An error meaning that the server is not the expected source. The message says what was expected."""
 
 
 @dataclass(frozen=True, slots=True)
 class Heads:
-    """A cut through the source's chains.  database: the source's name of itself; instance: of its process."""
+    """A cut through the source's chains, with its `database` name and the `instance` id of its process."""
 
     database: str
     instance: str
@@ -47,12 +47,13 @@ def shown(address: Address) -> str:
 
 
 class Source:
-    """One connection.  One thread at a time, `abandon` excepted.
+    """A connection to the source, for one thread at a time except for `abandon`.
 
-    Raises the exceptions of `fauna.link.exceptions` when the source does not answer, and WrongSource."""
+    Methods raise WrongSource, or the exceptions of `fauna.link.exceptions` if the source does not answer.
+    """
 
     def __init__(self, address: Address, *, silent_s: float = SILENT_S) -> None:
-        """silent_s: how long nothing may come from the source before the connection is given up."""
+        """Connect. The connection is dropped after `silent_s` seconds without data from the source."""
         self._where = shown(address)
         self._link = ServerLink(replace(address, database=None, read_timeout=address.read_timeout or silent_s))
         try:
@@ -64,10 +65,10 @@ class Source:
     def _must_be_ours(self) -> None:
         for version, comment in self._link.run("SELECT VERSION(), @@version_comment").rows:
             if comment != "FaunaDB":
-                raise WrongSource(f"{self._where} is no FaunaDB, it is {comment} {version}: a FaunaDB server was expected")
+                raise WrongSource(f"{self._where} is not FaunaDB but {comment} {version}: only a FaunaDB server can be followed")
 
     def heads(self, after_us: int | None = None, wait_ms: int = _WAIT_MS) -> Heads:
-        """The latest blocks; with after_us once there is a later one, or after a while."""
+        """Return the source's heads. With `after_us`, wait up to `wait_ms` for a later block first."""
         arguments = "" if after_us is None else f"{after_us}, {wait_ms}"
         try:
             rows = list(self._link.run(f"CALL fauna.chain_heads({arguments})").rows)
@@ -75,7 +76,9 @@ class Source:
             if problem.errno == _NO_SUCH_PROCEDURE:
                 raise self._too_old() from None
             if problem.errno == _NOT_SUPPORTED:
-                raise WrongSource(f"{self._where} keeps no chain (chain=off): a source with a chain was expected") from None
+                raise WrongSource(
+                    f"{self._where} keeps no chain (chain=off): only a server with a chain can be followed"
+                ) from None
             raise
         if not rows:
             raise unexpected("no shards")
@@ -83,15 +86,16 @@ class Source:
         return Heads(str(rows[0][4]), str(rows[0][6]), Cut(int(rows[0][5]), heads))
 
     def hash_at(self, shard: int, height: int) -> bytes | None:
-        """Of a block; None: the source does not have so many."""
+        """Return a block's hash, or None if the source's chain is shorter."""
         for row in self._link.run(f"CALL fauna.blocks({shard}, {height}, 0, 0)", stream=False).rows:
             return block_hash(row[3]) if int(row[0]) == height else None
         return None
 
     def blocks(self, shard: int, first: int, last: int, shards: int, inbox: Inbox) -> Iterator[Block]:
-        """The blocks first to last of a shard, in order; large ones have their payload in the inbox by then.
+        """Yield a shard's blocks `first` to `last` in order. A large block's payload is stored in the inbox beforehand.
 
-        shards: how many are read from at the same time.  Malformed when what comes is no block."""
+        `shards` is the number of shards being read at once. Raise Malformed for invalid data.
+        """
         chunk_bytes = min(max(_BUFFER_BYTES // shards, _CHUNK_BYTES_MIN), _CHUNK_BYTES_MAX)
         while first <= last:
             chunk = self._chunk(shard, first, chunk_bytes, inbox)
@@ -120,18 +124,18 @@ class Source:
         return found
 
     def row_keys(self, after: int, shredded: int) -> tuple[list[str], list[tuple[bytes, int]]]:
-        """Keys of encrypted rows that were written after a change, and those that were destroyed, unless there are as many."""
+        """Return the row keys written since change `after`, and the destroyed keys unless their count is still `shredded`."""
         try:
             rows = list(self._link.run(f"CALL fauna.row_keys({after}, {shredded})").rows)
         except Error as problem:
             if problem.errno == _NO_SUCH_PROCEDURE:
-                return [], []  # it has no encrypted columns yet
+                return [], []  # that release has no encrypted columns
             raise
         lines = [str(line) for line, at_us in rows if at_us is None]
         return lines, [(bytes.fromhex(line), int(at_us)) for line, at_us in rows if at_us is not None]
 
     def file(self, shard: int) -> Iterator[tuple[int, int, bytes, str]]:
-        """A copy of the shard's file in parts, see `CALL fauna.shard_file`."""
+        """Yield a copy of the shard's file in parts; see `CALL fauna.shard_file`."""
         try:
             yield from self._link.run(f"CALL fauna.shard_file({shard})", stream=True).rows
         except Error as problem:
@@ -140,10 +144,10 @@ class Source:
             raise
 
     def _too_old(self) -> WrongSource:
-        return WrongSource(f"{self._where} is a FaunaDB that cannot be followed yet: a newer one was expected")
+        return WrongSource(f"{self._where} runs a FaunaDB that is too old to be followed: upgrade it")
 
     def abandon(self) -> None:
-        """End what is asked just now; any thread may."""
+        """Abort the current request. Thread-safe."""
         self._link.abandon()
 
     def close(self) -> None:
@@ -151,16 +155,15 @@ class Source:
 
 
 def unexpected(what: str) -> Exception:
-    """The source is not to be relied on just now: `what` has come from it."""
+    """Return a connection error for the unexpected reply `what`."""
     return OperationalError(_SERVER_LOST, f"the source has answered with {what}")
 
 
 def must_continue(source: Source, heads: Heads, database: str, known: dict[int, tuple[int, bytes]]) -> None:
-    """The source has the chains that are here: WrongSource when it has not.  known: height and hash of the latest block, by
-    shard."""
+    """Raise WrongSource unless the source's chains extend the follower's. `known` has each shard's latest height and hash."""
     if heads.database != database:
         raise WrongSource(
-            f"it is another database: its name of itself is {heads.database}, {database} was expected; nothing has been changed"
+            f"it is another database: its name is {heads.database}, {database} was expected; nothing has been changed"
         )
     theirs = {head.shard: head for head in heads.cut.heads}
     for shard, (height, expected) in known.items():
@@ -172,11 +175,11 @@ def must_continue(source: Source, heads: Heads, database: str, known: dict[int, 
         found = head.hash if head.height == height else source.hash_at(shard, height)
         if found is None:
             raise WrongSource(
-                f"shard {shard} has {head.height} blocks there and {height} here: its history is another one; "
+                f"shard {shard} has {head.height} blocks there and {height} here: its history is different; "
                 "nothing has been changed"
             )
         if found != expected:
             raise WrongSource(
                 f"shard {shard}, block {height}: its hash is {found.hex()}, {expected.hex()} was expected: "
-                "its history is another one; nothing has been changed"
+                "its history is different; nothing has been changed"
             )

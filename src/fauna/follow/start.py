@@ -1,8 +1,8 @@
-"""Beginning to follow: who the source is, and the first copy.
+"""Startup of a follower: identifying the source and making the initial copy.
 
-A directory is a follower's once the source has been found to be one, and not before.  The first copy is the files of the
-source's shards and the blocks that bring them to one moment, verified as a whole; when it is cut short, the next start goes on
-with it.
+A directory becomes a follower's only after the source has been validated. The initial copy consists of the source's shard
+files and the blocks that bring them to one moment, and is verified as a whole. If it is interrupted, the next start resumes
+it.
 """
 
 from __future__ import annotations
@@ -37,12 +37,14 @@ from fauna.shard.shard import locked
 _LOG: Final = logging.getLogger(__name__)
 _YES: Final = "yes"
 _ACCESS_DENIED: Final = frozenset({1044, 1045, 1251, 2026, 3159})
-"""Errors that asking again does not mend: the account, or how it wants to be asked."""
+"""Errors that a retry cannot fix, caused by the account or its connection requirements."""
 
 
 def begin(directory: DataDirectory, settings: Settings, address: Address) -> None:
-    """Have all of the source's shards, of one moment, in the directory.  StartError, with the directory as it was, when that
-    server cannot be followed into it."""
+    """Ensure that the directory has all of the source's shards at one moment.
+
+    Raise StartError, leaving the directory unchanged, if it cannot follow that server.
+    """
     if not settings.chain:
         raise StartError("a follower keeps a chain", "leave --chain out")
     _must_be_ours(directory.path)
@@ -56,7 +58,7 @@ def begin(directory: DataDirectory, settings: Settings, address: Address) -> Non
     except (WrongSource, DoesNotFit, Malformed) as problem:
         raise StartError(f"cannot follow {shown(address)}: {problem}") from None
     except Error as problem:
-        raise StartError(f"the first copy from {shown(address)} was cut short: {problem}", "start again: it goes on") from None
+        raise StartError(f"the first copy from {shown(address)} was cut short: {problem}", "start again to resume it") from None
     finally:
         if source is not None:
             with suppress(Error, OSError):
@@ -66,7 +68,7 @@ def begin(directory: DataDirectory, settings: Settings, address: Address) -> Non
 def _must_be_ours(path: Path) -> None:
     if not is_follower(path) and (path / "shard-0.db").exists():
         raise StartError(
-            f"'{path}' holds a database that follows nobody; it has not been changed",
+            f"'{path}' holds a database that is not a follower; it has not been changed",
             "give another --data: one that does not exist, or is empty",
         )
 
@@ -90,7 +92,7 @@ def _set_copied(path: Path) -> None:
 
 
 def _connect(address: Address, *, must_answer: bool) -> Source | None:
-    """None: it does not answer just now."""
+    """Connect to the source; return None if it does not answer now."""
     try:
         return Source(address)
     except WrongSource as problem:
@@ -99,12 +101,12 @@ def _connect(address: Address, *, must_answer: bool) -> Source | None:
         number = getattr(problem, "errno", 0)
         if must_answer or number in _ACCESS_DENIED:
             raise StartError(f"cannot follow {shown(address)}: {problem}") from None
-        _LOG.warning("the source %s does not answer, it is asked again: %s", shown(address), problem)
+        _LOG.warning("the source %s does not answer; retrying: %s", shown(address), problem)
         return None
 
 
 def prepare(directory: DataDirectory, settings: Settings, address: Address, source: Source | None, heads: Heads | None) -> None:
-    """Have all shards of one moment in the directory, which nobody reads yet: that of a copy, or of the last batch."""
+    """Bring all shards to one moment, that of the copy or of the last batch, before any client reads."""
     clock = HybridClock()
     new = not is_follower(directory.path)
     if new:
@@ -123,7 +125,7 @@ def prepare(directory: DataDirectory, settings: Settings, address: Address, sour
         first = inbox.get("copied") != _YES
         if first and heads is not None:
             fetch_files(address, heads.cut, directory)
-            heads = _asked(source).heads()  # which has what was copied, and is durable there
+            heads = _asked(source).heads()  # this cut includes the copies and is durable at the source
 
         def open_shard(number: int) -> ChainedShard:
             shard = opener(number)
@@ -160,7 +162,7 @@ def _must_have_chain(heads: Heads) -> None:
 
 
 def _complete(shard: ChainedShard) -> None:
-    """What is in no block, and a database that is promoted has to have."""
+    """Add the rows that no block contains but a promoted database needs."""
     branch = locked(shard)
     try:
         for sql, params in atomic_ddl.TABLES:
@@ -173,7 +175,7 @@ def _complete(shard: ChainedShard) -> None:
 
 
 def _catch_up(source: Source, cut: Cut, applier: Applier, inbox: Inbox, where: str) -> None:
-    """Apply all blocks up to the cut.  Nobody reads, so shards need not be of one moment on the way."""
+    """Apply all blocks up to the cut. No client reads yet, so the shards need not stay in step."""
     wanted = sum([head.height for head in cut.heads]) - sum([shard.height for shard in applier.shards])
     progress, blocks = Progress("follow"), 0
     for batch in batches(streams(source, cut, applier, inbox)):
@@ -184,15 +186,17 @@ def _catch_up(source: Source, cut: Cut, applier: Applier, inbox: Inbox, where: s
 
 
 def promote(settings: Settings) -> None:
-    """Make a follower's directory a database of its own, for good; nothing when it is one.  StartError when its copy is not
-    complete."""
+    """Permanently turn a follower's directory into an independent database, unless it is one already.
+
+    Raise StartError if its initial copy is incomplete.
+    """
     directory = settings.data
     if not is_follower(directory):
         return
     opened = open_directory(directory, settings.key)
     try:
         if not _is_copied(directory):
-            raise StartError(f"the first copy in '{directory}' is not complete", "faunadb follow goes on with it")
+            raise StartError(f"the first copy in '{directory}' is not complete", "run faunadb follow to resume it")
         prepare(opened, Settings(data=directory), Address(), None, None)
         remove_database(directory / FILE)
     finally:

@@ -1,4 +1,4 @@
-"""How a follower is, as SHOW SLAVE STATUS, SHOW STATUS and the table fauna.follower tell it."""
+"""A follower's status, for SHOW SLAVE STATUS, SHOW STATUS and the table fauna.follower."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ _IO_STATES: Final = {
 
 @dataclass(frozen=True, slots=True)
 class ShardStatus:
-    """time_us: of the latest block here; source_height: as far as is known."""
+    """The progress of one shard. `time_us` is that of its latest block; `source_height` is the last known value."""
 
     shard: int
     height: int
@@ -32,8 +32,12 @@ class ShardStatus:
 
 @dataclass(frozen=True, slots=True)
 class Status:
-    """settled_us: everything that the source has committed up to then is here; source_us: what time it is
-    at the source; connection_error, apply_error: number and text of what went wrong last, (0, "") when nothing is wrong now."""
+    """A follower's status.
+
+    settled_us                     all of the source's commits up to this time have been applied
+    source_us                      the current time at the source
+    connection_error, apply_error  the number and text of the last error; (0, "") if there is none now
+    """
 
     state: str
     address: Address
@@ -49,14 +53,14 @@ class Status:
 
     @property
     def seconds_behind(self) -> float | None:
-        """None: not known, because it does not follow just now."""
+        """Return the replication lag, or None if it is unknown because the server is not following now."""
         if self.state != FOLLOWING:
             return None
         return max(self.source_us - self.settled_us, 0) / 1_000_000 if self.blocks_behind else 0.0
 
 
 def variables(status: Status) -> list[tuple[str, str]]:
-    """For SHOW STATUS."""
+    """Return the variables for SHOW STATUS."""
     behind = status.seconds_behind
     return [
         ("Follower_blocks_behind", str(status.blocks_behind)),
@@ -70,7 +74,7 @@ def variables(status: Status) -> list[tuple[str, str]]:
 
 
 def replica(status: Status) -> Mapping[str, Stored]:
-    """For SHOW SLAVE STATUS: what means something here, by column."""
+    """Return the columns of SHOW SLAVE STATUS that apply to a follower."""
     (io_number, io_text), (sql_number, sql_text) = status.connection_error, status.apply_error
     behind = status.seconds_behind
     running = "No" if status.state == STOPPED else "Yes"
@@ -100,7 +104,7 @@ def replica(status: Status) -> Mapping[str, Stored]:
 
 
 def rows(status: Status) -> Iterable[Row]:
-    """The rows of fauna.follower."""
+    """Yield the rows of fauna.follower."""
     for each in status.shards:
         yield (
             each.shard, each.height, each.source_height, max(each.source_height - each.height, 0),

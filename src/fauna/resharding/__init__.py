@@ -1,19 +1,21 @@
-"""Resharding: hash slots, with the rows that are on them, go to other shards while clients read and write.
+"""Online resharding: moving hash slots and their rows to other shards while clients read and write.
 
-For      `goal`        pure: which slots are to be where, and what is left to do
-         `candidates`  which rows of a shard are on slots that are to leave it: read once, then kept up to date
-         `mover`       the thread that moves slots, a few at a time, each time in one transaction over shards
-         `new_shards`  the files of shards that are added
-Not for  deciding where a row belongs (catalog.slot_map, catalog.shard_slots), or what a client is told (session).
+    goal.py        the target slot map and the remaining moves, as pure functions
+    candidates.py  a shard's rows in departing slots, scanned once and then kept up to date
+    mover.py       the thread that moves slots in batches, each in one cross-shard transaction
+    new_shards.py  the files of added shards
+
+Row placement is decided in catalog.slot_map and catalog.shard_slots, and replies to clients in session.
 
 Invariants
-    - Where slots are and the rows on them change in one commit: after a crash both are as before or both as after.
-    - The goal is on disk (coordinator) before anything moves, and is forgotten when it is reached: a start goes on with it.
-    - What a move has locked it holds for one batch; it waits for nobody longer than LOCK_WAIT_S with anything locked.
-    - A statement that has looked for rows by an older map is planned anew; a transaction that would write by one ends with 1213.
+    - The slot map and the affected rows change in one commit, so a crash leaves both old or both new.
+    - The goal is stored in the coordinator before anything moves and deleted when it is reached. A restart resumes it.
+    - A move holds its locks for one batch, and never waits longer than LOCK_WAIT_S while holding any.
+    - A statement that looked for rows with an older map is planned again. A transaction that would write with one fails with
+      1213.
 
 Known limits
-    - The rows of one slot move together, however many they are.
-    - When the first is to be alone no longer, transactions that are open then end with 1213.
-    - Shards are added and filled, never taken away.
+    - The rows of one slot move together, however many there are.
+    - When a second shard is added, open transactions fail with 1213.
+    - Shards can be added and filled, but not removed.
 """

@@ -1,7 +1,7 @@
-"""The rows of one shard that are on slots which are to leave it: found by reading every table once, then by its changes.
+"""Candidate rows for a move: a shard's rows in departing slots, found by one scan of each table and then from its changes.
 
-There may be more than there are: a row that has gone, or has another slot now, is still named.  None is missing after `catch_up`
-with the shard's write lock in hand, but for what open transactions have written.
+The set may include rows that have been deleted or have changed slot. After `catch_up` under the shard's write lock, only the
+writes of open transactions are missing.
 """
 
 from __future__ import annotations
@@ -24,19 +24,19 @@ from fauna.sqltypes import Row
 
 _ROWS: Final = 500
 _SMALL_ROWS: Final = 2_000
-_REST_S: Final = 0.002  # after each so many rows, for the clients' sake: all of this is one interpreter
+_REST_S: Final = 0.002  # a pause after each chunk of rows, so that clients get the GIL
 
 
 class Candidates:
-    """rows_on: how many are known to be on each slot."""
+    """The candidate rows of one shard. `rows_on` has the known count for each slot."""
 
     def __init__(self, shard: Shard, leaving: Sequence[bool], rest: Callable[[float], bool]) -> None:
-        """leaving: whether a slot is to go elsewhere.  rest: waits so many seconds; True when everything is to stop."""
+        """Start tracking. `leaving` marks the departing slots; `rest` sleeps for the given seconds and returns True to stop."""
         self._shard = shard
         self._leaving = leaving
         self._rest = rest
         self._watch = shard.watch_changes()
-        self._tables: dict[str, RowsMove] = {}  # by physical name, as far as they have been read
+        self._tables: dict[str, RowsMove] = {}  # the tables scanned so far, by physical name
         self._numbers: dict[str, int] = {}
         self._found = connect_to_scratch()
         self._found.execute("PRAGMA temp.journal_mode = OFF")
@@ -51,17 +51,17 @@ class Candidates:
         self._found.close()
 
     def knows(self, catalog: Catalog) -> bool:
-        """Whether it has read all tables of the catalog."""
+        """Return whether all tables of the catalog have been scanned."""
         return all(self._has_read(move) for move in _moves(catalog))
 
     def read(self, catalog: Catalog) -> None:
-        """Read the tables that it does not know."""
+        """Scan the tables that have not been scanned yet."""
         for move in _moves(catalog):
             if not self._has_read(move) and self._read(move):
                 self._tables[move.table] = move
 
     def read_small(self, catalog: Catalog) -> bool:
-        """The same with the shard's write lock in hand, for which others wait: False when there is too much to read."""
+        """Scan the remaining tables under the shard's write lock; return False if they are too large for that."""
         for move in _moves(catalog):
             if not self._has_read(move):
                 rows = self._shard.autocommit_query(move.keys, (), inline=False)
@@ -80,7 +80,7 @@ class Candidates:
         return known is not None and known.keys == move.keys
 
     def _read(self, move: RowsMove) -> bool:
-        """False when it has not been read to its end."""
+        """Scan a table; return False if the scan did not finish."""
         try:
             rows = self._shard.autocommit_query(move.keys, (), inline=False)
         except NoSuchObject:
@@ -114,10 +114,10 @@ class Candidates:
                     (on[slot],) = next(self._found.execute("SELECT count(*) FROM found WHERE slot = ?", (slot,)))
 
     def catch_up(self) -> None:
-        """Add what has been committed since it was called last."""
+        """Add the rows committed since the last call."""
         news = self._watch.news()
         if news is None:
-            self._tables.clear()  # too much: read again
+            self._tables.clear()  # too many changes: scan again
             return
         for table, rowids in news.items():
             move = self._tables.get(table)
@@ -133,7 +133,7 @@ class Candidates:
                 del self._tables[table]
 
     def rows_of(self, catalog: Catalog, slots: Collection[int]) -> Iterator[tuple[Table, RowsMove, list[int]]]:
-        """The rowids on these slots, table by table, at most some hundreds at a time."""
+        """Yield the row ids in these slots, table by table and at most a few hundred at a time."""
         wanted = json.dumps(list(slots))
         sql = "SELECT rowid_ FROM found WHERE number = ? AND slot IN (SELECT value FROM json_each(?)) ORDER BY rowid_"
         for table in spread_tables(catalog):
@@ -144,7 +144,7 @@ class Candidates:
                     yield table, rows_move(COMPILER, table), chunk
 
     def forget(self, slots: Sequence[int]) -> None:
-        """They have moved."""
+        """Drop the candidates of slots that have moved."""
         self._found.execute("DELETE FROM found WHERE slot IN (SELECT value FROM json_each(?))", (json.dumps(list(slots)),))
         for slot in slots:
             self.rows_on[slot] = 0

@@ -1,4 +1,4 @@
-"""What a reshard is to come to: how many shards, and whose each slot is.  Pure.
+"""Resharding goals: the target number of shards and the owner of each slot, as pure functions.
 
 >>> goal = add(SlotMap.even(2), 2)
 >>> [len(goal.left(SlotMap.even(2).grown(4))[move]) for move in ((0, 2), (1, 3))]
@@ -20,14 +20,17 @@ _RANGE = re.compile(r"\s*(\d{1,6})(?:\s*-\s*(\d{1,6}))?\s*")
 
 @dataclass(frozen=True, slots=True)
 class Goal:
-    """what    in words, for whoever asks how far it is
-    target     the map to come to; its version means nothing"""
+    """The goal of a resharding.
+
+    what    a description for progress reports
+    target  the target slot map; its version is meaningless
+    """
 
     what: str
     target: SlotMap
 
     def left(self, now: SlotMap) -> dict[tuple[int, int], list[int]]:
-        """The slots that have still to move, in ascending order, by (from, to)."""
+        """Return the slots that still have to move, in ascending order, by (from, to)."""
         moves: dict[tuple[int, int], list[int]] = {}
         for slot, (here, there) in enumerate(zip(now.owners, self.target.owners, strict=True)):
             if here != there:
@@ -39,13 +42,13 @@ class Goal:
 
     @staticmethod
     def load(saved: bytes) -> Goal | None:
-        """None when there is none."""
+        """Decode a saved goal; return None if there is none."""
         found = json.loads(saved) if saved else None
         return Goal(found["what"], SlotMap.from_json(found["target"])) if found else None
 
 
 def add(now: SlotMap, count: int) -> Goal:
-    """`count` further shards, and as many slots on each as on any other; no slot moves but to a new shard."""
+    """Return the goal of adding `count` shards with an even share of slots. Slots move only to the new shards."""
     shards = now.shards + count
     if count < 1 or shards > SHARDS_MAX:
         raise error("UNKNOWN_ERROR", f"{count} shards cannot be added: there are {now.shards}, and at most {SHARDS_MAX}")
@@ -61,12 +64,12 @@ def add(now: SlotMap, count: int) -> Goal:
 
 
 def move(now: SlotMap, ranges: str, to: int) -> Goal:
-    """The slots of `ranges` ('0-99, 200') to the shard `to`."""
+    """Return the goal of moving the slots in `ranges` ('0-99, 200') to shard `to`."""
     return Goal(f"move slots {ranges} to shard {to}", now.moved(slots_of(ranges), to))
 
 
 def split(now: SlotMap, shard: int) -> Goal:
-    """One further shard, with the upper half of the slots of `shard`."""
+    """Return the goal of adding a shard with the upper half of the slots of `shard`."""
     now.must_have(shard)
     mine = [slot for slot, owner in enumerate(now.owners) if owner == shard]
     if len(mine) < 2:
@@ -75,7 +78,7 @@ def split(now: SlotMap, shard: int) -> Goal:
 
 
 def slots_of(ranges: str) -> Sequence[int]:
-    """The slots that a text such as '0-99, 200' names."""
+    """Parse slot ranges such as '0-99, 200'."""
     slots: set[int] = set()
     for part in ranges.split(","):
         found = _RANGE.fullmatch(part)
@@ -93,7 +96,7 @@ def _no_such_slots(part: str) -> SqlError:
 
 
 def batch(slots: Iterable[int], rows_on: Sequence[int], rows_max: int) -> list[int]:
-    """The first of `slots`, as many as have `rows_max` rows together, and one at least.  rows_on: of each slot."""
+    """Return the leading slots that have up to `rows_max` rows together, and at least one. `rows_on` has each slot's count."""
     chosen: list[int] = []
     rows = 0
     for slot in slots:

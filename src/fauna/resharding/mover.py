@@ -1,12 +1,12 @@
-"""The thread that brings the slots where the goal wants them, a few at a time.
+"""The resharding thread, which moves slots towards the goal in small batches.
 
-    1  lock the first shard (it has the catalog), the one that the slots leave and the one that they go to
-    2  find the rows on these slots, and lock them: whoever has written one is waited for, and the batch begun anew
-    3  insert them there, delete them here, write the new slot map: one transaction over shards
-    4  visible: first the new map, then the rows, with the commit gate in hand
-    5  rest for as long as that took, so that clients have at least half of the time; the next has as many rows as BATCH_S allows
+    1  lock the first shard (which has the catalog), the source shard and the target shard
+    2  find and lock the rows in these slots; if a transaction has written one, wait for it and restart the batch
+    3  insert the rows on the target, delete them on the source and write the new slot map, in one cross-shard transaction
+    4  under the commit gate, make the new map visible and then the rows
+    5  sleep for as long as that took, so that clients get at least half of the time; size the next batch by BATCH_S
 
-Whoever writes to these shards waits for a batch, some tens of milliseconds; nobody else does.
+Only writers to these shards wait for a batch, for some tens of milliseconds.
 """
 
 from __future__ import annotations
@@ -43,8 +43,8 @@ from fauna.txn.storage import Storage
 _LOG = logging.getLogger(__name__)
 NAME: Final = "resharding"
 BATCH_S: Final = 0.05
-"""How long a batch is to take: so long those wait who write to its shards."""
-_BATCH_ROWS: Final = 100  # the first has so many
+"""The target duration of a batch, which is how long writers to its shards wait."""
+_BATCH_ROWS: Final = 100  # the size of the first batch
 _BATCH_ROWS_MIN: Final = 16  # a commit alone may take longer than BATCH_S, and smaller batches do not shorten that
 _BATCH_ROWS_MAX: Final = 2_000
 LOCK_WAIT_S: Final = 0.2
@@ -57,14 +57,14 @@ _REST_MAX_S: Final = 1.0
 
 @dataclass(frozen=True, slots=True)
 class Progress:
-    """How far a reshard is.
+    """The progress of a resharding.
 
-    state      'none' so far, 'adding' shards, 'reading' which rows are to move, 'moving', 'waiting' for other transactions,
-               'failed' for now (it is tried again), 'stopped', 'done'
-    what       in words
-    slots_total, slots_moved, rows_moved   since it began, or since the server was started
-    seconds    since then, or that it took
-    problem    why it waits, or failed
+    state    'none' so far, 'adding' shards, 'reading' the rows to move, 'moving', 'waiting' for other transactions, 'failed'
+             (and to be retried), 'stopped' or 'done'
+    what     a description of the goal
+    slots_total, slots_moved, rows_moved   counts since the resharding began or the server started
+    seconds  the time elapsed since then, or the total duration
+    problem  the reason for waiting or failing
     """
 
     state: str = "none"
@@ -77,7 +77,7 @@ class Progress:
 
 
 class _Move(NamedTuple):
-    """What one batch moves."""
+    """The slots that one batch moves, and their source and target shards."""
 
     source: int
     target: int
@@ -85,36 +85,36 @@ class _Move(NamedTuple):
 
 
 class _Busy(Exception):
-    """Others have what the batch needs; it has been rolled back."""
+    """A lock conflict that rolled the batch back."""
 
 
 class _Redefined(Exception):
-    """Tables have been made, changed or dropped since the batch was chosen; it has been rolled back."""
+    """A DDL statement since the batch was chosen, which rolled the batch back."""
 
 
 class Mover:
-    """Of an open database, however many shards it has."""
+    """The resharding controller of an instance with any number of shards."""
 
     def __init__(self, storage: Storage) -> None:
         self._storage: Final = storage
-        self._lock = threading.Lock()  # of who starts and stops
+        self._lock = threading.Lock()  # serializes starting and stopping
         self._stopping = threading.Event()
         self._runner: threading.Thread | None = None
         self._state = Progress()
         self._started = 0.0
         self._finished = threading.Event()
 
-    # ── what others ask ──
+    # ── public interface ──
 
     def progress(self) -> Progress:
-        """How far it is."""
+        """Return the current progress."""
         state = self._state
         if self._runner is None:
             return state
         return replace(state, seconds=time.monotonic() - self._started)
 
     def start(self, make: Callable[[SlotMap], Goal]) -> None:
-        """Begin a reshard to the goal that `make` gives for the map as it is.  Error 1105 when one is going on."""
+        """Start resharding to the goal that `make` returns for the current map. Raise error 1105 if one is in progress."""
         with self._lock:
             saved = self._storage.coordinator().read(NAME)
             if self._runner is not None or saved is not None and Goal.load(saved.value) is not None:
@@ -124,11 +124,11 @@ class Mover:
             goal = make(self._storage.catalog.slots)
             may_have_shards(self._storage.catalog, goal.target.shards)
             if self._storage.coordinator().compare_and_set(NAME, saved, goal.dump()) is None:
-                raise error("UNKNOWN_ERROR", "Slots are being moved already, by somebody else")
+                raise error("UNKNOWN_ERROR", "Slots are being moved already, by another session")
             self._run_in_thread(goal)
 
     def resume(self) -> None:
-        """After a start: go on with what a former process has not finished."""
+        """Resume, at startup, a resharding that an earlier process did not finish."""
         with self._lock:
             saved = self._storage.coordinator().read(NAME)
             goal = Goal.load(saved.value) if saved is not None else None
@@ -136,7 +136,7 @@ class Mover:
                 self._run_in_thread(goal)
 
     def stop(self) -> None:
-        """Give the goal up, after the batch that is under way: slots stay where they are then."""
+        """Abandon the goal after the current batch. Slots stay where they are at that point."""
         with self._lock:
             self._end_thread()
             saved = self._storage.coordinator().read(NAME)
@@ -146,11 +146,11 @@ class Mover:
             self._state = replace(self._state, state="stopped", problem="")
 
     def wait(self, timeout_s: float | None = None) -> bool:
-        """Return when it is done or has been stopped; False when the time ran out first."""
+        """Wait until resharding has finished or been stopped; return False on timeout."""
         return self._runner is None or self._finished.wait(timeout_s)
 
     def close(self) -> None:
-        """Stop after the batch that is under way; the next start goes on."""
+        """Stop after the current batch. The next start resumes the goal."""
         with self._lock:
             self._end_thread()
 
@@ -179,7 +179,7 @@ class Mover:
                         self._done()
                         return
                 except Exception as problem:  # noqa: BLE001 (it is tried again, and shown)
-                    _LOG.exception("resharding failed; it is tried again")
+                    _LOG.exception("resharding failed and will be retried")
                     self._state = replace(self._state, state="failed", problem=str(problem)[:255])
                     self._stopping.wait(_FAILED_RETRY_S)
         finally:
@@ -193,7 +193,7 @@ class Mover:
         self._runner = None
 
     def _reach(self, goal: Goal) -> bool:
-        """False when it was stopped before."""
+        """Work towards the goal; return False if stopped before reaching it."""
         storage = self._storage
         if goal.target.shards > len(storage.shards):
             self._add_shards(goal.target.shards)
@@ -234,7 +234,7 @@ class Mover:
                 candidates.read(self._storage.catalog)
                 continue
             candidates.catch_up()
-            # What was in the way is tried alone, so that the rest is not held up by it.
+            # After a conflict one slot is tried alone, so that it does not hold up the rest.
             chosen = left[:1] if busy else goals.batch(left, candidates.rows_on, rows_max)
             try:
                 rows, took_s = self._batch(source, target, chosen, candidates)
@@ -263,8 +263,10 @@ class Mover:
     # ── one batch ──
 
     def _batch(self, source: int, target: int, slots: Sequence[int], candidates: Candidates) -> tuple[int, float]:
-        """Move these slots; returns how many rows were on them, and for how many seconds it has held up those who write.  Raises
-        _Busy and _Redefined."""
+        """Move these slots, and return their row count and the seconds for which writers were blocked.
+
+        Raise _Busy or _Redefined if the batch was rolled back.
+        """
         transaction = begin_move(self._storage, LOCK_WAIT_S)
         try:
             for shard in sorted({SINGLE_SHARD, source, target}):
@@ -274,14 +276,14 @@ class Mover:
                 rows = self._locked_batch(transaction, _Move(source, target, frozenset(slots)), candidates)
             return rows, time.monotonic() - begun
         except MustWait as waiting:
-            with suppress(FaunaError):  # it took too long, or would have taken for ever
+            with suppress(FaunaError):  # a timeout or a deadlock
                 waiting.ticket.wait()
             raise _Busy from None
         except SqlError as problem:
             if problem.errno in _LOCK_ERRORS:
                 raise _Busy from None
             raise
-        except NoSuchObject:  # a shard may show a definition of which the catalog does not tell yet
+        except NoSuchObject:  # a shard may show DDL that is not in the catalog yet
             raise _Redefined from None
         finally:
             transaction.rollback()
@@ -304,13 +306,13 @@ class Mover:
         return moved
 
     def _show(self, slots: SlotMap) -> Callable[[], None]:
-        """The catalog has this slot map from now on; with the commit gate in hand, like what it gives, which takes it back."""
+        """Install the new slot map and return a function that undoes that. Both run under the commit gate."""
         storage, before = self._storage, self._storage.catalog
         storage.move_slots(before.with_slots(slots))
         return lambda: storage.move_slots(before)
 
     def _none_is_prepared(self, catalog: Catalog, moving: _Move) -> None:
-        """A transaction that is past its vote, and not visible yet, may leave a row on these slots."""
+        """Check that no prepared transaction, which is not visible yet, may leave a row in these slots."""
         moves = {table.physical: rows_move(COMPILER, table) for table in spread_tables(catalog)}
         for table, row in self._storage.shards[moving.source].prepared.rows():
             move = moves.get(table)
@@ -337,7 +339,7 @@ def _move_rows(
         return 0
     asked = json.dumps([row[0] for row in rows])
     for key in keys:
-        # Whoever looks for the key on that shard finds it locked, or the row.
+        # A lookup of the key on that shard then finds either the lock or the row.
         columns = tuple([table.by_name[name].physical for name in key.columns])
         selected = here.query(COMPILER.row_statement(ReadRows(table, columns)), (asked,), (), inline=False)
         values = [each for each in selected if None not in each]

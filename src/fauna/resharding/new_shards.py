@@ -1,7 +1,7 @@
-"""The file of a shard that is added: the tables of the others, empty but for the copies that every shard has.
+"""Creation of a new shard's file, with the same tables as the others, all empty except the broadcast tables.
 
-It is made with the write lock of all shards in hand, and belongs to the database once the catalog says so: a file that a crash
-left before that is made anew.
+The file is built under the write locks of all shards, and belongs to the database once the catalog says so. A file that a
+crash left before that is recreated.
 """
 
 from __future__ import annotations
@@ -32,13 +32,15 @@ _SCHEMA: Final = (
 
 
 def copied_tables(catalog: Catalog) -> list[Table]:
-    """Those of which every shard has all rows."""
+    """Return the broadcast tables."""
     return [table for table in catalog.tables() if placement_of(table).kind == "BROADCAST"]
 
 
 def triggers_left_behind(before: Catalog, after: Catalog) -> list[str]:
-    """The triggers that keep foreign keys on the shard that has been alone, and are the query node's business then.  Error 1235
-    for a key that cannot be."""
+    """Return the triggers that enforce foreign keys on a single shard and are not used with several.
+
+    Raise error 1235 for a foreign key that is not supported with several shards.
+    """
     for table in after.tables():
         for key in table.foreign_keys:
             if any(table.by_name[name.lower()].generated for name in key.columns):
@@ -48,12 +50,12 @@ def triggers_left_behind(before: Catalog, after: Catalog) -> list[str]:
 
 
 def may_have_shards(catalog: Catalog, shards: int) -> None:
-    """Error 1235 when it cannot."""
+    """Raise error 1235 if the catalog cannot be used with this many shards."""
     triggers_left_behind(catalog, catalog.with_slots(catalog.slots.grown(shards)))
 
 
 def begin_move(storage: Storage, lock_wait_timeout_s: float) -> DistributedTransaction:
-    """A transaction for moving rows between shards."""
+    """Begin a transaction for moving rows between shards."""
     transaction = storage.begin(
         Isolation.READ_COMMITTED, read_only=False, lock_wait_timeout_s=lock_wait_timeout_s, watch=None
     )  # fmt: skip
@@ -62,8 +64,10 @@ def begin_move(storage: Storage, lock_wait_timeout_s: float) -> DistributedTrans
 
 
 def add_shards(storage: Storage, shards: int, lock_wait_timeout_s: float) -> None:
-    """Have so many; the new ones own no slots.  Error 1205 or 1213 when open transactions have written what they copy, or, as
-    long as there is one shard, anything."""
+    """Add shards, which own no slots, until there are `shards`.
+
+    Raise error 1205 or 1213 if open transactions have written a broadcast table or, with only one shard, any table.
+    """
     alone = len(storage.shards) == 1
     transaction = storage.begin(
         Isolation.READ_COMMITTED, read_only=False, lock_wait_timeout_s=lock_wait_timeout_s, watch=None, alone=alone
@@ -74,7 +78,7 @@ def add_shards(storage: Storage, shards: int, lock_wait_timeout_s: float) -> Non
             writers = [transaction.writer(number) for number in range(len(storage.shards))]
             for writer in writers:
                 lock_now(writer.branch)
-            before = storage.catalog  # nobody defines anything now
+            before = storage.catalog  # no DDL can run now
             written = [table.physical for table in (before.tables() if alone else copied_tables(before))]
             for writer in writers:
                 writer.execute_ddl((), written)
@@ -99,8 +103,10 @@ def add_shards(storage: Storage, shards: int, lock_wait_timeout_s: float) -> Non
 
 
 def fill(new: Shard, model: Shard, catalog: Catalog, without: Sequence[str]) -> None:
-    """Make `new`, which has the system tables alone, what `model` is: a shard of that catalog, on which nobody writes
-    meanwhile.  without: its triggers that are not wanted, as its temporary tables are not."""
+    """Give `new`, which has only the system tables, the schema and broadcast rows of `model`.
+
+    `model` must match the catalog and have no writers. Its temporary tables and the triggers in `without` are skipped.
+    """
     there = {str(row[0]) for row in _read(new, _SCHEMA)} | set(without)
     script: list[ScriptLine] = [(str(sql), ()) for name, sql in _read(model, _SCHEMA) if str(name) not in there]
     script = atomic_ddl.of_other_shards(script)

@@ -1,8 +1,8 @@
-"""Where commits and snapshots of a node with several shards meet: one at a time.
+"""The commit gate: a lock that orders cross-shard commits and snapshots.
 
-A commit becomes visible on shard after shard, a snapshot is taken of shard after shard; each does so with the gate in its hands,
-and so a snapshot has all of a commit or nothing of it, and what was committed before another commit if it has that.  It is
-held for moments: locks are taken, and rows written, before.
+A commit becomes visible shard by shard, and a snapshot is taken shard by shard. Both hold the gate meanwhile, so a snapshot
+has all of a commit or none of it, and has every commit earlier than one that it has. The gate is held only briefly: locks are
+taken and rows written beforehand.
 """
 
 from __future__ import annotations
@@ -19,12 +19,12 @@ class CommitGate:
         self._lock = threading.Lock()
 
     def commit(self) -> AbstractContextManager[object]:
-        """What is committed inside becomes visible as one."""
+        """Return a context in which commits become visible atomically."""
         return self._lock
 
     @contextmanager
     def snapshot(self, *, inline: bool) -> Iterator[None]:
-        """Snapshots that are taken inside are of one moment.  MustMove when `inline` and somebody has the gate."""
+        """Hold the gate so that snapshots taken inside are of one moment. Raise MustMove if `inline` and the gate is taken."""
         self._take(inline)
         try:
             yield
@@ -33,11 +33,11 @@ class CommitGate:
 
     @property
     def is_taken(self) -> bool:
-        """Whether a commit is becoming visible just now."""
+        """Return whether the gate is held, as it is while a commit becomes visible."""
         return self._lock.locked()
 
     def pass_through(self, *, inline: bool) -> None:
-        """Return when no commit is half visible: a statement that looks at one shard comes after what others have seen."""
+        """Wait until no commit is half visible, so that a single-shard statement sees whatever others have seen."""
         if self._lock.locked():
             self._take(inline)
             self._lock.release()

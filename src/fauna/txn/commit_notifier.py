@@ -1,4 +1,4 @@
-"""Waiting for further blocks: tickets that are done when something has been committed, or when their time is up."""
+"""Commit notification: tickets that complete at the next commit or at their deadline."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ _SWEEP_FROM: Final = 1024
 
 
 class CommitNotifier:
-    """Any thread may call."""
+    """A thread-safe notifier of commits."""
 
     def __init__(self, clock: Clock | None = None) -> None:
         self._clock: Final = clock if clock is not None else SystemClock()
@@ -27,7 +27,7 @@ class CommitNotifier:
         return self._clock.monotonic_s()
 
     def news(self, deadline_s: float) -> TimedWait:
-        """A ticket for what is committed from now on: ask for it first, then look, then wait."""
+        """Return a ticket for the next commit. To miss none, get the ticket first, then check for data, then wait."""
         ticket = TimedWait(deadline_s)
         with self._lock:
             if self._closed:
@@ -41,9 +41,9 @@ class CommitNotifier:
         return ticket
 
     def happened(self) -> None:
-        """Something has been committed."""
+        """Wake all waiters after a commit."""
         if not self._waiting:
-            return  # who asks from now on looks after that
+            return  # a later waiter checks for data itself and sees this commit
         with self._lock:
             waiting, self._waiting = self._waiting, []
         for ticket in waiting:
@@ -54,7 +54,7 @@ class CommitNotifier:
         return self._closed
 
     def close(self) -> None:
-        """Nobody waits any more.  Idempotent."""
+        """Release all current and future waiters. Idempotent."""
         with self._lock:
             self._closed = True
         self.happened()

@@ -1,14 +1,15 @@
-"""Commits of transactions that have written on several shards, and XA PREPARE: carries out what `two_phase.step` decides.
+"""The committer, which carries out the actions of `two_phase.step` for cross-shard commits and XA PREPARE.
 
-Small ones are recorded with their decision (`recorded_commits`) and come here to be shown; the others are prepared on their
-shards.  One thread does that for all transactions, so that no transaction's end depends on its client.  It is called back when a
-lock is free.  For syncs it waits itself, once there is nothing else to do: one of each log for all transactions that are on their
-way, of which each needs two, one after the other.  To be called back for every one of them cost more than the transaction.
+Small transactions are recorded with their decision (`recorded_commits`) and come here only to be made visible; the others are
+prepared on their shards. One thread serves all transactions, so that no transaction's end depends on its client. The thread
+is called back when a lock is free. It waits for syncs itself when it has nothing else to do, with one sync per log for all
+transactions in progress. Each transaction needs two syncs in sequence, and a callback for each would cost more than the
+transaction.
 
-Answers come when all shards show the transaction, in one moment of the `CommitGate`.
+The client is answered once all shards show the transaction, which happens atomically under the `CommitGate`.
 
-Known limits: a shard that can no longer be written (a failed sync) keeps what is decided until the next start; its commits are
-then answered with 1180.
+Known limits: a shard that can no longer be written (after a failed sync) keeps decided transactions until the next start, and
+its commits fail with 1180.
 """
 
 from __future__ import annotations
@@ -35,20 +36,21 @@ from fauna.txn.recorded_commits import RecordedCommit, RecordedCommits, written_
 from fauna.txn.xid import held_by_clients
 
 _LOG = logging.getLogger(__name__)
-_LAST_SYNC_S: Final = 1.0  # after the last transaction, until its record is forgotten
-_SHOWN_MAX: Final = 256  # records are kept until so many can be forgotten
+_LAST_SYNC_S: Final = 1.0  # the idle time after which the last records are forgotten
+_SHOWN_MAX: Final = 256  # records are forgotten in batches of this size
 Shown = Callable[[], Callable[[], None]]
 
 
 class _Committing:
-    """A transaction on its way.
+    """A transaction that is being committed.
 
-    shards    those on which it has written
-    branches  the one to be prepared on each
-    held      branches that only read, and keep their shard locked until the end
-    shown     called just before it becomes visible; what it gives is called when that could not be
-    at_us     its time, when a shard shows it already; else 0
-    timed     told of its time just before it becomes visible"""
+    shards    the shards that it has written
+    branches  the branch to prepare on each of them
+    held      read-only branches that keep their shard locked until the end
+    shown     called just before it becomes visible; returns a function that is called if that fails
+    at_us     its commit time if a shard already shows it, otherwise 0
+    timed     called with its commit time just before it becomes visible
+    """
 
     def __init__(
         self, step: two_phase.Step, branches: Mapping[int, Branch], prepared: Mapping[int, PreparedBranch] | None = None,
@@ -61,17 +63,17 @@ class _Committing:
         self.shown: Final = shown
         self.at_us: Final = at_us
         self.timed: Callable[[str, int], None] | None = None
-        self.ticket = OneShot()  # of what the client asked last
+        self.ticket = OneShot()  # for the client's latest request
         self.first = min(self.shards)  # the shard whose lock is taken first
         self.state, self.actions = step
 
     def prepare(self, gtrid: str, shard: int) -> Ticket:
-        """May raise MustWait."""
+        """Prepare the branch on a shard. May raise MustWait."""
         prepared = self._prepared[shard] = self.branches[shard].prepare(gtrid, self.shards)
         return prepared.ticket
 
     def undo(self, shard: int) -> Ticket:
-        """Roll back there, prepared or not.  May raise MustWait."""
+        """Roll back the branch on a shard, prepared or not. May raise MustWait."""
         prepared = self._prepared.get(shard)
         if prepared is not None:
             return prepared.undo()
@@ -79,12 +81,12 @@ class _Committing:
         return done_ticket()
 
     def prepared(self) -> dict[int, PreparedBranch]:
-        """What has become of the branches, once all are prepared."""
+        """Return the prepared branches by shard, once all are prepared."""
         return {shard: self._prepared[shard] for shard in self.shards}
 
 
 class HeldTransaction:
-    """A transaction that a client has prepared, or is preparing.  Either `commit` or `rollback`, once `prepared` is done."""
+    """An XA transaction that is prepared or being prepared. Once `prepared` is done, call either `commit` or `rollback`."""
 
     def __init__(self, committer: Committer, committing: _Committing) -> None:
         self._committer: Final = committer
@@ -93,35 +95,39 @@ class HeldTransaction:
 
     @property
     def is_held(self) -> bool:
-        """Whether it is still prepared; once a ticket of `commit` is done: although that was asked, and could not be."""
+        """Return whether the transaction is still prepared. After a `commit` ticket is done, True means that it failed."""
         return self._committing.state.phase is two_phase.Phase.HELD
 
     def commit(self) -> Ticket:
-        """On all shards, however long it takes; done when others see it and it is durable."""
+        """Commit on all shards, without a time limit. The ticket completes when the commit is visible and durable."""
         return self._committer.ask(self._committing, two_phase.CommitAsked())
 
     def rollback(self) -> Ticket:
-        """On all shards, durably."""
+        """Roll back durably on all shards."""
         return self._committer.ask(self._committing, two_phase.RollbackAsked())
 
 
 class Committer:
     def __init__(self, coordinator: Coordinator | None, gate: CommitGate, clock: HybridClock, *, threads: bool = True) -> None:
-        """coordinator: None where there is one shard alone, and so nothing to decide.  clock: the shards'.  threads: False:
-        nothing goes on but by `work`."""
+        """Set up the committer.
+
+        coordinator  None with a single shard, which needs no decisions
+        clock        the shards' clock
+        threads      if False, progress is made only by calling `work`
+        """
         self._maybe_coordinator = coordinator
         self._gate = gate
         self._clock = clock
-        # Bounded by the connections: each asks for one thing at a time.
+        # Bounded by the number of connections: each has one request at a time.
         self._work: SimpleQueue[Callable[[], None] | None] = SimpleQueue()
-        self._unsynced: list[tuple[Ticket, Callable[[], None]]] = []  # done by a sync, and what is to be done then
-        self._shown: deque[tuple[str, Sequence[Ticket]]] = deque()  # that are visible, and may not be on disk yet
-        self._locking = threading.Lock()  # held while one that is decided takes its locks
-        self._places: dict[int, list[tuple[PreparedBranch, Ticket]]] = {}  # by shard: who waits for its write lock
+        self._unsynced: list[tuple[Ticket, Callable[[], None]]] = []  # tickets awaiting a sync, with their continuations
+        self._shown: deque[tuple[str, Sequence[Ticket]]] = deque()  # visible commits that may not be durable yet
+        self._locking = threading.Lock()  # held while a decided transaction takes its locks
+        self._places: dict[int, list[tuple[PreparedBranch, Ticket]]] = {}  # the waiters for each shard's write lock
         self._by_record: RecordedCommits | None = None
         if coordinator is not None:
             self._by_record = RecordedCommits(coordinator, self._recorded_with, self._record_waiting)
-        self._start = os.urandom(8).hex()  # gtrids are never used twice, also not after a restart
+        self._start = os.urandom(8).hex()  # keeps gtrids unique across restarts
         self._count = 0
         self._count_lock = threading.Lock()
         self._runner: threading.Thread | None = None
@@ -130,8 +136,11 @@ class Committer:
             self._runner.start()
 
     def commit(self, branches: Mapping[int, Branch], held: Sequence[Branch] = (), shown: Shown | None = None) -> Ticket:
-        """Commit `branches` (by shard, two or more) on all shards or on none.  They are the committer's from now on.
-        shown: called just before they become visible, with the gate in hand; what it gives, when that could not be."""
+        """Commit `branches` (by shard, two or more) atomically. The committer owns them from now on.
+
+        `shown` is called under the gate just before they become visible, and the function that it returns is called if that
+        fails.
+        """
         gtrid = self._new_gtrid()
         if self._by_record is not None and shown is None and self._coordinator.keeps_writes():
             recorded = self._by_record.commit(gtrid, branches, held)
@@ -148,7 +157,7 @@ class Committer:
         self._work.put(self._by_record.record_waiting)
 
     def _recorded_with(self, commit: RecordedCommit, outcome: two_phase.Event) -> None:
-        """What is to be written was recorded with the decision, or was not."""
+        """Continue a commit after the attempt to record its writes with the decision."""
         assert self._by_record is not None
         committed = isinstance(outcome, two_phase.Decided)
         if not committed:
@@ -168,17 +177,17 @@ class Committer:
             self._count += 1
             return f"fauna-{self._start}-{self._count}"
 
-    # ── transactions that clients prepare ──
+    # ── XA transactions ──
 
     def prepare(self, gtrid: str, branches: Mapping[int, Branch]) -> HeldTransaction:
-        """Prepare `branches` (by shard, one or more), all or none.  They are the committer's from now on."""
+        """Prepare `branches` (by shard, one or more), all or none. The committer owns them from now on."""
         committing = _Committing(two_phase.begin(gtrid, branches, held=True), branches)
         held = HeldTransaction(self, committing)
         self._work.put(partial(self._carry_out, committing, committing.actions))
         return held
 
     def held(self, shards: Sequence[Shard]) -> dict[str, HeldTransaction]:
-        """After a start: what clients had prepared, by gtrid."""
+        """Return, at startup, the transactions that clients had prepared, by gtrid."""
         found = {}
         for gtrid in held_by_clients(self._decisions(), _prepared(shards)):
             prepared = _prepared_as(gtrid, shards)
@@ -190,12 +199,13 @@ class Committer:
         self._work.put(partial(self._happened, committing, event))
         return ticket
 
-    # ── after a start ──
+    # ── recovery ──
 
     def recover(self, shards: Sequence[Shard]) -> None:
-        """Finish what a crash left prepared, before anybody uses the shards; what clients hold stays as it is.
+        """Finish the transactions that a crash left prepared, except XA transactions, before the shards are used.
 
-        What must wait for a shard that one of those has to itself keeps its locks, and is finished when that one is."""
+        A transaction that needs a shard locked by an XA transaction keeps its locks and finishes after that one.
+        """
         self._do_again(shards)
         later: set[str] = set()
         while True:
@@ -222,14 +232,16 @@ class Committer:
                             shards[shard].prepared.rollback(gtrid)
                     case two_phase.Forget(gtrid):
                         self._coordinator.forget(gtrid)
-            # What some shards show already has its time, which is before all that are still to be given.
+            # A transaction that some shards already show has its time, which precedes all times still to be assigned.
             shown = {gtrid: self._shown_at(gtrid, shards) for gtrid in commits}
             for gtrid in sorted(commits, key=lambda gtrid: (not shown[gtrid], shown[gtrid], gtrid)):
                 self._finish(gtrid, commits[gtrid], shown[gtrid])
 
     def _do_again(self, shards: Sequence[Shard]) -> None:
-        """Commits that are in the record of their decision, and were lost on some shards.  Others may rest on those that have a
-        time, so they come in its order; the rest nobody has seen."""
+        """Redo recorded commits that some shards have lost.
+
+        Those that have a time are redone in time order, since others may depend on them. The rest were never visible.
+        """
         decisions = self._decisions()
         times: dict[str, int] = {}
         for decision in decisions.values():
@@ -248,14 +260,16 @@ class Committer:
             self._finish(gtrid, [shards[shard] for shard in lost[gtrid]], times[gtrid])
 
     def _shown_at(self, gtrid: str, shards: Sequence[Shard]) -> int:
-        """When a committed transaction became visible on some shard: it is the same on all; 0: on none yet."""
+        """Return the time at which a committed transaction became visible, which is the same on all shards; 0 if it has not."""
         decision = self._decisions().get(gtrid)
         writers = [shards[n] for n in (decision.participants if decision is not None else ())]
         return max([shard.sealed_at(gtrid) for shard in writers if gtrid not in shard.prepared.gtrids()], default=0)
 
     def _finish(self, gtrid: str, shards: Sequence[Shard], shown_us: int) -> None:
-        """Commit on these shards, at one time, or on none: who has a shard's write lock until its end goes first, and the others
-        are asked again in the next round."""
+        """Commit on all these shards with one time, or on none.
+
+        A transaction that holds a shard's write lock until its end goes first, and the others are retried in the next round.
+        """
         branches = [shard.prepared.branch(gtrid) for shard in shards]
         try:
             for branch in branches:
@@ -266,7 +280,7 @@ class Committer:
                 branch.pause()
             return
         at_us = shown_us or self._clock.next_us()
-        # A shard that had no space for it has gone on without it: there it is as late as it is.
+        # A shard that had no space for the commit has moved on without it, so there it gets a later time.
         tickets = [shard.prepared.commit(gtrid, at_us if at_us > shard.time_us else self._clock.next_us()) for shard in shards]
         for ticket in tickets:
             ticket.wait()
@@ -286,7 +300,7 @@ class Committer:
         return self._maybe_coordinator.decisions() if self._maybe_coordinator is not None else {}
 
     def close(self) -> None:
-        """Finish what is on its way as far as nobody has to be waited for, and stop.  Idempotent."""
+        """Finish the commits in progress that need not wait, and stop. Idempotent."""
         self._work.put(None)
         if self._runner is not None:
             self._runner.join()
@@ -304,7 +318,7 @@ class Committer:
                 continue
             if work is not None:
                 self._do(work)
-                work = None  # what it was about may be large, and the next may be long in coming
+                work = None  # drop the reference: it may hold much memory, and the next wait may be long
             elif self._unsynced:
                 self._sync()
                 self._work.put(None)
@@ -315,27 +329,27 @@ class Committer:
     def _sync(self) -> None:
         unsynced, self._unsynced = self._unsynced, []
         for ticket, _ in unsynced[1:]:
-            ticket.on_done(_nothing)  # its shard begins with it, at the same time as others: a disk takes several at once
+            ticket.on_done(_nothing)  # starts this shard's sync in parallel with the others
         for ticket, work in unsynced:
-            with suppress(FaunaError):  # `work` looks how it went
+            with suppress(FaunaError):  # `work` checks the outcome
                 ticket.wait()
             self._work.put(work)
 
     def _forget_shown(self) -> None:
-        """Put on disk what is visible, and forget that it was decided."""
+        """Sync the visible commits and forget their decision records."""
         for _ in range(len(self._shown)):
             gtrid, tickets = self._shown.popleft()
             try:
                 for ticket in tickets:
-                    ticket.wait()  # the first of a shard syncs for all
+                    ticket.wait()  # a shard's first sync covers all its commits
             except FaunaError:
-                continue  # the next start finds that it was decided
+                continue  # keep the record for recovery at the next start
             self._coordinator.forget(gtrid)
             if self._by_record is not None:
                 self._by_record.lasts(gtrid)
 
     def work(self) -> bool:
-        """Do the next thing that is to be done; False when nothing is."""
+        """Run the next queued task; return False if there is none."""
         if self._work.empty():
             return False
         work = self._work.get()
@@ -347,8 +361,8 @@ class Committer:
         try:
             work()
         except Exception:  # noqa: BLE001
-            # The others go on.
-            _LOG.exception("a commit of several shards stopped half-way; the next start finishes it")
+            # The other transactions must continue.
+            _LOG.exception("a cross-shard commit stopped half-way; the next start finishes it")
 
     def _happened(self, committing: _Committing, event: two_phase.Event) -> None:
         committing.state, actions = two_phase.step(committing.state, event)
@@ -369,7 +383,7 @@ class Committer:
                 case two_phase.Forget(gtrid):
                     self._coordinator.forget(gtrid)
                 case two_phase.Answer(_, _, reason):
-                    if not commits:  # else when it is visible
+                    if not commits:  # otherwise the answer is sent once it is visible
                         self._answer(committing, reason)
                 case two_phase.Commit():
                     pass  # all together, below
@@ -413,7 +427,7 @@ class Committer:
         try:
             ticket.check()
             stands = ticket.standing.verdict is Verdict.COMMIT
-            event = two_phase.Decided() if stands else two_phase.DecisionFailed(error("ERROR_DURING_COMMIT", "it was given up"))
+            event = two_phase.Decided() if stands else two_phase.DecisionFailed(error("ERROR_DURING_COMMIT", "it was aborted"))
         except OutcomeUnknown as problem:
             event = two_phase.DecisionUnknown(problem)
         except FaunaError as problem:
@@ -426,7 +440,7 @@ class Committer:
         except MustWait as waiting:
             self._when(waiting.ticket, partial(self._roll_back, committing, shard))
         except FaunaError as problem:
-            _LOG.exception("a transaction could not be rolled back; the next start does it")
+            _LOG.exception("a transaction could not be rolled back; the next start rolls it back")
             if not committing.state.answered:
                 self._answer(committing, _told(problem))
         else:
@@ -444,7 +458,7 @@ class Committer:
             self._happened(committing, two_phase.RolledBack(shard))
 
     def _make_visible(self, committing: _Committing) -> None:
-        """Take all locks, waiting for one at a time with none of the others in hand, then commit on all shards at once."""
+        """Take all write locks, holding none while waiting for one, and then commit on all shards at once."""
         branches = committing.prepared()
         with self._locking:
             try:
@@ -474,7 +488,7 @@ class Committer:
                 except FaunaError as problem:
                     failed = problem
                     if not tickets:
-                        break  # nobody has seen anything of it
+                        break  # nothing has become visible
             if not tickets and take_back is not None:
                 take_back()
         if failed is not None and not tickets:
@@ -482,7 +496,7 @@ class Committer:
                 branch.pause()
         if failed is not None:
             self._not_visible(committing, failed)
-        elif committing.state.answered:  # else when it is durable
+        elif committing.state.answered:  # otherwise the answer is sent once it is durable
             self._answer(committing, None)
         if committing.state.answered and self._runner is not None:
             if failed is None:
@@ -492,17 +506,20 @@ class Committer:
             self._when_durable(ticket, partial(self._committed, committing, shard, ticket))
 
     def _forget_later(self, gtrid: str, tickets: Sequence[Ticket]) -> None:
-        """Its record is forgotten with many others', once their shards have been synced."""
+        """Queue a decision record to be forgotten in a batch, after its shards have been synced."""
         self._shown.append((gtrid, tickets))
         count = len(self._shown)
         if count == 1:
-            self._work.put(_nothing)  # the thread is to look at the time
+            self._work.put(_nothing)  # wake the thread so that it starts its timer
         elif count == _SHOWN_MAX:
             self._work.put(self._forget_shown)
 
     def _lock_all(self, committing: _Committing) -> None:
-        """MustWait for one lock, with no other in hand by the time it begins to wait: whoever has that one, and wants one that
-        is given back a moment later, would seem to be in a deadlock with what must end, and get error 1213 for nothing."""
+        """Take all write locks, or raise MustWait for one after releasing the others.
+
+        If they were kept, the holder of that lock could appear to be deadlocked with this transaction, which must finish, and
+        would get a spurious error 1213.
+        """
         branches = committing.prepared()
         while True:
             first = committing.first
@@ -516,8 +533,11 @@ class Committer:
             committing.first = busy
 
     def _has(self, shard: int, branch: PreparedBranch) -> bool:
-        """Lock it, if that takes no wait.  Another decided one that has been given the lock, and has not gone on yet, hands it on
-        and asks again: of many that gave theirs back, each for want of another's, none would ever have all."""
+        """Take a shard's write lock if that needs no wait.
+
+        Another decided transaction that was granted the lock but has not resumed gives it up and queues again. Otherwise
+        several could livelock, each releasing its locks for lack of another's.
+        """
         while not branch.lock_if_free():
             places = self._places.get(shard, [])
             given = next((place for place in places if place[1].done()), None)
@@ -528,13 +548,13 @@ class Committer:
         return True
 
     def _leave_place(self, shard: int, branch: PreparedBranch) -> None:
-        """It goes on: nobody is to take the lock from it any more."""
+        """Mark the branch as resumed, so that its lock can no longer be taken away."""
         places = self._places.get(shard)
         if places:
             places[:] = [place for place in places if place[0] is not branch]
 
     def _not_visible(self, committing: _Committing, problem: FaunaError) -> None:
-        """A shard cannot do what is decided: it stays prepared there, with its rows locked, and nothing else held."""
+        """Report that a shard cannot apply a decided commit. The branch stays prepared there, holding only its row locks."""
         _LOG.error("a committed transaction is not visible on all shards: the next start finishes it", exc_info=problem)
         self._answer(committing, error("ERROR_DURING_COMMIT", str(_told(problem))))
 
@@ -544,7 +564,7 @@ class Committer:
         except FaunaError as problem:
             if not committing.state.answered:
                 self._answer(committing, _told(problem))
-            return  # it is prepared on disk, and decided: the next start finds it
+            return  # it is durably prepared and decided, so recovery finishes it
         self._happened(committing, two_phase.Committed(shard))
 
     def _answer(self, committing: _Committing, reason: SqlError | None) -> None:
@@ -556,7 +576,7 @@ class Committer:
         ticket.on_done(lambda: self._work.put(work))
 
     def _when_durable(self, ticket: Ticket, work: Callable[[], None]) -> None:
-        """As `_when`, for what whoever waits for it does himself."""
+        """Schedule `work` like `_when`, for a ticket whose waiter performs the sync itself."""
         if self._runner is None:
             self._when(ticket, work)
         else:
@@ -571,7 +591,7 @@ def _prepared(shards: Sequence[Shard]) -> dict[int, list[str]]:
 
 
 def _prepared_as(gtrid: str, shards: Sequence[Shard]) -> dict[int, PreparedBranch]:
-    """What is prepared under that name, by shard."""
+    """Return the branches prepared under this gtrid, by shard."""
     return {n: shard.prepared.branch(gtrid) for n, shard in enumerate(shards) if gtrid in shard.prepared.gtrids()}
 
 

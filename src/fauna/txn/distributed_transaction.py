@@ -1,13 +1,13 @@
-"""A transaction over several shards: a branch on each that it touches, one snapshot, one end.
+"""A distributed transaction: a branch on each shard that it touches, with one snapshot and one outcome.
 
-    begin      nothing; a branch begins when its shard is first read or written
-    read       from REPEATABLE READ on, the first read opens a snapshot on every shard, all of the same moment
-    COMMIT     one shard written: its branch commits by itself, for the price of a transaction on one shard;
-               more: handed to the `Committer`, which answers when all of them show it
-    XA PREPARE all that have written or locked are handed to the `Committer`, to be prepared and then wait for their client
+    begin       does nothing; a branch begins when its shard is first read or written
+    read        at REPEATABLE READ and above, the first read opens a snapshot of all shards at one moment
+    COMMIT      with one shard written, its branch commits directly, at the cost of a single-shard transaction; with more, the
+                `Committer` takes over and answers once all show it
+    XA PREPARE  the branches that have written or locked go to the `Committer`, to be prepared and wait for the client
 
-What only read is let go at the commit; at SERIALIZABLE only after it has been made sure that what was read is still so, and
-with the shard locked until the end.
+Read-only branches are released at commit. At SERIALIZABLE their reads are validated first, and their shards stay locked until
+the end.
 """
 
 from __future__ import annotations
@@ -31,11 +31,11 @@ from fauna.txn.committer import Committer, Shown
 
 @dataclass(frozen=True, slots=True)
 class SharedParts:
-    """What all transactions over the shards of a database use.
+    """The state shared by all distributed transactions of a database.
 
-    shards  those that there are
-    slots   where rows are now; it changes with the gate in hand
-    clock   the shards'
+    shards  returns the current shards
+    slots   returns the current slot map, which changes only under the gate
+    clock   the shards' clock
     """
 
     shards: Callable[[], Sequence[Shard]]
@@ -46,7 +46,7 @@ class SharedParts:
 
 
 class DistributedTransaction:
-    """Implements `shard.Transaction`, and `shard.Siblings` for its branches.  One thread at a time."""
+    """A transaction across shards, for one thread at a time. Implements `shard.Transaction`, and `shard.Siblings`."""
 
     spans_shards = True
 
@@ -55,31 +55,31 @@ class DistributedTransaction:
         self._shards: Final = parts.shards
         self._gate: Final = parts.gate
         self.slots: SlotMap | None = None  # as of the snapshot
-        # Any of its branches may have to be prepared.  None is alone: even a single statement may wait for a row on one shard
-        # while others wait for what it has on another, and must give way.
+        # Any branch may have to be prepared. None is `alone`: even a single statement may wait for a row on one shard while
+        # others wait for its locks on another, and must then give way.
         self._terms: Final = terms._replace(two_phase=True, alone=False)
         self._isolation: Final = terms.isolation
         self.reads_latest: Final = terms.isolation <= Isolation.READ_COMMITTED
         self._lock_wait_timeout_s = terms.lock_wait_timeout_s
         self._branches: dict[int, Branch] = {}
         self._savepoints: list[str] = []
-        self._bracketed: list[list[int]] = []  # of each statement that is going on: shards whose branch knows of it
+        self._bracketed: list[list[int]] = []  # for each running statement, the shards on which it has begun
         self._has_snapshot = False
         self._is_provisional = False  # see `engines.sqlite.snapshot`
-        self.published: Callable[[], None] | None = None  # it has DDL, on every shard: see `shard.atomic_ddl`
+        self.published: Callable[[], None] | None = None  # set if it has DDL for all shards; see `shard.atomic_ddl`
         self._shown: Shown | None = None
         self._ended = False
 
     # ── branches ──
 
     def reader(self, shard: int) -> Statements:
-        """From REPEATABLE READ on the snapshot of all shards is there on return."""
+        """Return a shard's statements for reading. At REPEATABLE READ and above, open the snapshot of all shards first."""
         if self._isolation >= Isolation.REPEATABLE_READ and (not self._has_snapshot or self._is_provisional):
             self.open_snapshot()
         return self._branch(shard).statements
 
     def writer(self, shard: int) -> Statements:
-        """Its branch takes the shard's write lock with the first write, or when `lock` is called."""
+        """Return a shard's statements for writing. The branch takes the write lock at its first write, or on `lock`."""
         branch = self._branch(shard)
         for bracketed in self._bracketed:
             if shard not in bracketed:
@@ -118,10 +118,10 @@ class DistributedTransaction:
 
     def moved(self) -> bool:
         branches = self._branches.values()
-        # With the gate in hand: a commit that one shard shows and another does not yet would be moved to, but not asked about.
+        # Hold the gate: otherwise the snapshot could advance to a half-visible commit without checking it for conflicts.
         with self._gate.snapshot(inline=False):
             if self._is_left_behind:
-                return False  # what it has read may be on another shard now, where nobody would notice its changes
+                return False  # the rows that it read may have moved to a shard where their changes go unchecked
             if not all(branch.snapshot.may_move() for branch in branches):
                 return False
             for branch in branches:
@@ -130,7 +130,7 @@ class DistributedTransaction:
 
     @property
     def _is_left_behind(self) -> bool:
-        """Whether rows have moved to other shards since its snapshot."""
+        """Return whether rows have moved to other shards since the snapshot."""
         return self.slots is not None and self.slots is not self._parts.slots()
 
     def give_places_up(self, branch: Branch) -> None:
@@ -151,7 +151,7 @@ class DistributedTransaction:
 
     @property
     def is_open(self) -> bool:
-        """False also when one branch has ended by itself (a deadlock): then the others are rolled back here."""
+        """Return whether the transaction is open. If one branch has ended by itself (a deadlock), roll back the others."""
         if self._ended:
             return False
         if all(branch.is_open for branch in self._branches.values()):
@@ -194,13 +194,13 @@ class DistributedTransaction:
             branch.lock_wait_timeout_s = seconds
 
     def lock(self) -> None:
-        """Every shard's write lock, in the order of their numbers; MustWait leaves those before it in hand."""
+        """Take every shard's write lock in shard order. After MustWait, the earlier locks are still held."""
         for shard in range(len(self._shards())):
             self._branch(shard).lock()
 
     def pause(self) -> None:
         if any(branch.waiting.for_lock for branch in self._branches.values()):
-            return  # the statement is not over: it waits for one more lock, and would never have all if it let the others go
+            return  # the statement is waiting for one more lock, and would never get all of them if it released the others
         if self._isolation is Isolation.REPEATABLE_READ and not self._has_snapshot and self._has_conditions:
             self.open_snapshot()
             self._is_provisional = True
@@ -225,8 +225,10 @@ class DistributedTransaction:
                 branch.rollback()
 
     def show(self, shown: Shown) -> None:
-        """Call this at the end, just before others see what it has written on several shards, which stay locked until then; and
-        what it gives, when that could not be."""
+        """Register a callback to run just before the cross-shard commit becomes visible; the shards stay locked until then.
+
+        The function that it returns is called if the commit cannot be made visible.
+        """
         self._shown = shown
 
     # ── savepoints ──
@@ -262,18 +264,20 @@ class DistributedTransaction:
                 stack.enter_context(branch.aside())
             yield
 
-    # ── the end ──
+    # ── commit and rollback ──
 
     def commit(self) -> Ticket:
-        """Visible on all shards or on none.  Once the ticket is done it is visible to others and durable, or it has failed
-        with the reason why it was rolled back."""
+        """Commit on all shards or on none. The ticket completes when the commit is visible and durable, or fails with the
+        reason for the rollback.
+        """
         if not self.is_open:
             raise error("UNKNOWN_ERROR", "the transaction has ended")
         if self.published is not None:
             return self._commit_ddl(self.published)
         written = {shard: branch for shard, branch in sorted(self._branches.items()) if branch.has_written}
         serializable = self._isolation is Isolation.SERIALIZABLE
-        # If one has its shard to itself until the end, so have all: who waits for a lock has none that others wait for.
+        # If one branch keeps its write lock until the end, all do, so that none waits for a lock while holding one that others
+        # need.
         keep = len(written) > 1 and (
             serializable or self._shown is not None or any(branch.keeps_lock for branch in written.values())
         )
@@ -291,7 +295,7 @@ class DistributedTransaction:
             raise error("LOCK_DEADLOCK")
         self._ended = True
         branches, self._branches = self._branches, {}
-        # What it only read may be locked: a parent row must stay until its child is there.
+        # Read-only branches may hold locks: a parent row must stay until its child row is committed.
         held = [branch for shard, branch in branches.items() if shard not in written]
         if not written:
             for branch in held:
@@ -299,7 +303,8 @@ class DistributedTransaction:
             return done_ticket()
         if len(written) > 1:
             if not keep:
-                # Their rows stay locked.  With their write locks in hand it would wait for those who want them: 1213 for these.
+                # Their rows stay locked. If they kept the write locks too, transactions that want those would deadlock with
+                # this one (1213).
                 for branch in held:
                     branch.pause()
             return self._parts.committer.commit(written, held, self._shown)
@@ -311,7 +316,7 @@ class DistributedTransaction:
                     return branch.commit()
                 take_back = self._shown()
                 try:
-                    branch.commit().wait()  # nobody is to rely on it before it lasts
+                    branch.commit().wait()  # nothing may depend on it before it is durable
                 except FaunaError:
                     take_back()
                     raise
@@ -321,9 +326,10 @@ class DistributedTransaction:
                 branch.rollback()
 
     def hold(self) -> dict[int, Branch]:
-        """For XA PREPARE: the branches that must outlive the client, by shard, the caller's from now on.  MustWait as `commit`.
+        """Hand over, for XA PREPARE, the branches that must outlive the client, by shard. May raise MustWait like `commit`.
 
-        Besides those that have written these are the ones that keep others from rows: a parent row must stay."""
+        These are the branches that have written, and those that hold row locks, such as on a parent row.
+        """
         if not self.is_open:
             raise error("UNKNOWN_ERROR", "the transaction has ended")
         serializable = self._isolation is Isolation.SERIALIZABLE
@@ -345,17 +351,18 @@ class DistributedTransaction:
         return held
 
     def _commit_ddl(self, published: Callable[[], None]) -> Ticket:
-        """The first shard's commit decides, so it must be durable before the others'; nobody sees some of them.
+        """Commit DDL on all shards atomically. The first shard's commit decides, so it is made durable before the others.
 
-        On an error no shard stays locked.  Error 1180 also when it is decided and a shard could not follow: that one is written
-        no more until the next start, which has it follow."""
+        After an error no shard stays locked. Error 1180 is also raised if the DDL is decided but a shard could not apply it.
+        That shard refuses writes until the next start applies it.
+        """
         self._ended = True
         branches, self._branches = self._branches, {}
         shards = self._shards()
         try:
             for shard in branches:
-                shards[shard].check_writable()  # its turn to say so comes after the decision
-            branches[0].published = published  # before others have its lock; the other shards are locked longer
+                shards[shard].check_writable()  # check now: its own commit comes after the decision
+            branches[0].published = published  # runs before its lock is released; the other shards stay locked longer
             with self._gate.commit():
                 at_us = self._parts.clock.next_us()
                 branches[0].commit(at_us).wait()
@@ -366,7 +373,7 @@ class DistributedTransaction:
             for branch in branches.values():
                 branch.rollback()
         for shard in branches:
-            with suppress(FaunaError):  # the others are to have it on disk all the same
+            with suppress(FaunaError):  # the other shards must still be synced
                 shards[shard].sync_pending()
         for shard in branches:
             shards[shard].check_writable()
@@ -381,9 +388,12 @@ class DistributedTransaction:
 
 
 def _follow(shard: Shard, branch: Branch, at_us: int) -> None:
-    """Commit DDL that the first shard has decided.  Where that fails nothing may be written any more: the tables are
-    not those that the catalog says, and a start makes up for one DDL statement alone."""
+    """Commit DDL that the first shard has decided.
+
+    If that fails, the shard refuses further writes: its tables do not match the catalog, and recovery can redo only one DDL
+    statement.
+    """
     try:
         branch.commit(at_us)
     except FaunaError as problem:
-        shard.refuse_writes(f"a definition could not be made there: {problem}")
+        shard.refuse_writes(f"a DDL statement could not be applied there: {problem}")

@@ -1,7 +1,7 @@
-"""The past of all shards: what is asked of it, and up to when it is known.
+"""History across all shards: the state at a past time, and the time up to which it is known.
 
-A time is a moment of the hybrid logical clock.  Once `catch_up` has returned for it, no commit with that time or an earlier one
-is still to come, so that all shards show one instant, and always the same.
+Times come from the hybrid logical clock. Once `catch_up` has returned for a time, no commit at or before it can still appear,
+so all shards show the same instant, repeatably.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ _FULL_REST_S: Final = 10.0
 
 
 class Past:
-    """Any thread may ask."""
+    """Thread-safe access to the history of all shards."""
 
     def __init__(
         self, shards: Callable[[], Sequence[ChainedShard]], clock: HybridClock, gate: Callable[[], CommitGate | None]
@@ -40,15 +40,15 @@ class Past:
         self._gate = gate
         self._lock = threading.Lock()
         self.known_us: Callable[[], int] | None = None
-        """Of a follower: up to when it has all that its source has."""
+        """A follower's callback that returns the time up to which it has all of its source's commits."""
         self._first_us = 0
-        self._starts: list[int] = []  # when catalogs began, as far as they are known
+        self._starts: list[int] = []  # the start times of the known catalogs
         self._known_us = 0
         self._seen = 0
-        self._catalogs: dict[int, Catalog] = {}  # by their start
+        self._catalogs: dict[int, Catalog] = {}  # by start time
 
     def check(self, time_us: int) -> None:
-        """Error 1525 for a time before the first block, or in the future."""
+        """Raise error 1525 for a time before the first block or in the future."""
         if not self._first_us:
             header = self._shards()[0].chain.header(1)
             self._first_us = header.time_us if header is not None else 0
@@ -64,19 +64,19 @@ class Past:
             raise error("WRONG_SYSTEM_TIME", shown(time_us), f"this follower has what was committed up to {known} UTC")
 
     def check_kept(self, table_id: int, time_us: int) -> None:
-        """Error 1525 when retention has taken away what the table's rows were at that time."""
+        """Raise error 1525 if retention has removed the table's history at that time."""
         kept_us = max([shard.pruning.kept_from(f"t{table_id}") for shard in self._shards()])
         if time_us < kept_us:
             raise error("WRONG_SYSTEM_TIME", shown(time_us), f"the past of this table is kept from {shown(kept_us)} UTC on")
 
     def now_us(self) -> int:
-        """A time that everything committed so far is not later than."""
+        """Return a time that is not before any commit so far."""
         return self.known_us() if self.known_us is not None else self._clock.now_us()
 
     def is_ready(self, time_us: int) -> bool:
-        """Whether `catch_up` would return at once.  Never waits."""
+        """Return whether `catch_up` would return at once. Never waits."""
         if not self._clock.has_come(time_us):
-            return True  # `check` says why not
+            return True  # `check` then raises the error
         self._clock.observe(time_us)
         gate = self._gate()
         if gate is not None and gate.is_taken:
@@ -84,9 +84,11 @@ class Past:
         return all(shard.past.is_known(time_us) for shard in self._shards())
 
     def catch_up(self, time_us: int, stop_reason: Callable[[], SqlError | None] = lambda: None) -> None:
-        """Know the versions of all rows at `time_us`; error 1525 as `check`.
+        """Bring the row versions up to `time_us`; raise error 1525 like `check`.
 
-        It may take long, so it raises what `stop_reason` returns between two blocks.  The next call goes on from there."""
+        This may take long, so `stop_reason` is polled between blocks and its error is raised. The next call continues from
+        there.
+        """
         reason: SqlError | None = None
 
         def stops() -> bool:
@@ -102,9 +104,10 @@ class Past:
                 raise reason
 
     def settle(self, time_us: int) -> None:
-        """Return once all commits of that time and before are visible, on all shards, and none is still to come.
+        """Wait until all commits up to `time_us` are visible on all shards and no more can appear.
 
-        It waits for commits that are becoming visible just now, and for nobody else."""
+        Only commits that are becoming visible right now are waited for.
+        """
         self._clock.observe(time_us)
         gate = self._gate()
         if gate is not None:
@@ -113,8 +116,7 @@ class Past:
             shard.past.settle()
 
     def instant(self) -> tuple[int, Sequence[ChainedShard]]:
-        """A time of now, and the shards there are then.  On return whatever was committed at that time or before can be read on
-        all of them, and is on disk."""
+        """Return a current time and the shards at that time. All commits up to it are then visible and durable on every shard."""
         time_us = self._clock.next_us() if self.known_us is None else self.known_us()
         self.settle(time_us)
         shards = tuple(self._shards())
@@ -123,8 +125,10 @@ class Past:
         return time_us, shards
 
     def catalog_at(self, time_us: int) -> Catalog:
-        """The catalog of that time; the same object for all times between two definitions.  Error 1525 as `check`.  It may take
-        long, unless `is_ready`."""
+        """Return the catalog at a time; raise error 1525 like `check`.
+
+        The result is the same object for all times between two DDL statements. The call may take long unless `is_ready`.
+        """
         self.check(time_us)
         with self._lock:
             catalogs = self._shards()[0].past.catalogs
@@ -164,14 +168,14 @@ class Past:
         return Fate(last, "DATABASE" if later else "")
 
     def was_database_dropped(self, schema: str, time_us: int) -> bool:
-        """Tell whether the database that had this name at that time is gone.  It may take long."""
+        """Return whether the database that had this name at that time has been dropped. This may take long."""
         self.catch_up(self.now_us())
         found = self._shards()[0].past.catalogs.databases_named(schema, time_us)
         unbroken = all(one[0] == other[0] and one[2] == other[1] for one, other in pairwise(found))
         return not (found and unbroken and found[-1][2] == CURRENT)
 
     def layouts(self, table_id: int) -> Sequence[Layout]:
-        """The layouts that a table has had, oldest first.  Every shard has what they are in."""
+        """Return the layouts that a table has had, oldest first, and ensure that every shard has their version tables."""
         first, *others = self._shards()
         layouts = first.past.versions.layouts(f"t{table_id}")
         for shard in others:
@@ -180,8 +184,10 @@ class Past:
 
 
 class Indexer:
-    """A thread that takes blocks into the row versions of shards whose past somebody reads, and on which nothing is written just
-    now: with both at large values a server needs twice the memory."""
+    """A thread that indexes blocks into row versions on shards whose history is being read.
+
+    It works only while a shard has no writes, because doing both at once with large values doubles the memory needed.
+    """
 
     def __init__(self, shards: Callable[[], Sequence[ChainedShard]]) -> None:
         self._shards = shards
@@ -203,9 +209,11 @@ class Indexer:
                         shard.past.know_at_rest(height, self._stopping.is_set)
                     except Exception as problem:  # noqa: BLE001 (it is asked again when somebody wants to read)
                         if not means_full(problem):
-                            _LOG.exception("shard %d: its row versions cannot be kept; `faunadb verify` says more", shard.number)
+                            _LOG.exception(
+                                "shard %d: cannot update its row versions; run `faunadb verify` for details", shard.number
+                            )
                             return
-                        _LOG.warning("the disk is full: row versions, which AS OF reads, wait for space")
+                        _LOG.warning("the disk is full: the row versions for AS OF queries are not updated until there is space")
                         self._stopping.wait(_FULL_REST_S)
                         break
                 seen[shard.number] = height

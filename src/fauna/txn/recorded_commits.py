@@ -1,14 +1,15 @@
-"""Commits of small transactions over shards: what each shard is to write is in the record that decides, and needs no other sync.
+"""Recorded commits: a small cross-shard transaction stores its writes in the decision record, and so needs only one sync.
 
-    record    one transaction in the coordinator's file, with one sync, for all that wait: from here on they are committed
-    show      all shards commit with the commit gate in hand, and the client is answered
-    forget    once the shards' logs have been synced, for many transactions at once
+    record    all waiting transactions are written to the coordinator's file with one sync, which commits them
+    show      all shards commit under the commit gate, and the client is answered
+    forget    the records are deleted in batches, once the shards' logs have been synced
 
-Who waits for its ticket does so for all that wait, if nobody is at it; else the committer's thread does.
+A thread that waits for its ticket records the whole batch unless another is doing so; otherwise the committer's thread does.
 
-What a transaction rests on must last as long as it does.  So before the record is written the logs of its shards are synced, if
-they have commits that are in no record.  And since a crash of the machine can take commits from several shards, which are then
-done again, in their order and at their times, each record has the times of those that were shown since the one before.
+The commits that a transaction depends on must be as durable as it is. Its shards' logs are therefore synced before the record
+is written, if they have commits that are in no record. A machine crash can lose commits on several shards, which are then
+redone in their original order and with their original times. Each record therefore holds the times of the commits made
+visible since the previous record.
 """
 
 from __future__ import annotations
@@ -28,7 +29,7 @@ _TIMES: Final = "times"
 
 
 class RecordedCommit(SharedWork):
-    """A transaction on its way, and the ticket of its commit.  held: branches that only read, and are locked until the end."""
+    """A recorded commit in progress, which is also its ticket. `held` has the read-only branches, locked until the end."""
 
     __slots__ = ("branches", "gtrid", "held")
 
@@ -42,23 +43,23 @@ class RecordedCommit(SharedWork):
 
 
 class RecordedCommits:
-    """wake: has another thread call `record_waiting`."""
+    """The group commit of recorded transactions. `wake` makes another thread call `record_waiting`."""
 
     def __init__(
         self, coordinator: Coordinator, recorded: Callable[[RecordedCommit, two_phase.Event], None], wake: Callable[[], None]
     ) -> None:
-        """recorded: told of what became of the record, goes on with the transaction."""
+        """Set up the queue. `recorded` receives the outcome of each record and continues its transaction."""
         self.wake: Final = wake
         self._coordinator: Final = coordinator
         self._recorded: Final = recorded
         self._turn = threading.Lock()  # one batch at a time
         self._lists = threading.Lock()
-        # Bounded by the connections: each waits for its only commit.
+        # Bounded by the number of connections: each waits for one commit.
         self._waiting: list[RecordedCommit] = []
-        self._times: dict[str, int] = {}  # of those that were shown, and are in no record yet
+        self._times: dict[str, int] = {}  # the times of visible commits that are in no record yet
 
     def commit(self, gtrid: str, branches: Mapping[int, Branch], held: Sequence[Branch]) -> RecordedCommit | None:
-        """The commit on all of these shards, or on none.  None: these cannot be recorded, and nothing was done."""
+        """Start an atomic commit of these branches. Return None, having done nothing, if they cannot be recorded."""
         shards = tuple(branches)
         recorded: dict[int, RecordedBranch] = {}
         for shard, branch in branches.items():
@@ -76,17 +77,17 @@ class RecordedCommits:
         return commit
 
     def shows(self, gtrid: str, time_us: int) -> None:
-        """A transaction becomes visible with this time: before anybody can write what it has locked."""
+        """Note the time at which a transaction becomes visible. Called before its row locks are released."""
         with self._lists:
             self._times[gtrid] = time_us
 
     def lasts(self, gtrid: str) -> None:
-        """It is on disk on all of its shards."""
+        """Note that a transaction is durable on all of its shards."""
         with self._lists:
             self._times.pop(gtrid, None)
 
     def record_waiting(self) -> None:
-        """All that wait now are decided on return, and shown if no shard had to be waited for."""
+        """Decide all waiting transactions, and make visible those that need not wait for a shard."""
         with self._turn:
             with self._lists:
                 batch, self._waiting = self._waiting, []
@@ -111,14 +112,14 @@ class RecordedCommits:
 
 
 def _decision(commit: RecordedCommit, times: Mapping[str, int]) -> Decision:
-    shown = [f'"{gtrid}": {time_us}' for gtrid, time_us in times.items()]  # our own names: nothing in them has to be quoted
+    shown = [f'"{gtrid}": {time_us}' for gtrid, time_us in times.items()]  # generated gtrids need no escaping
     parts = [f'"{shard}": {branch.text}' for shard, branch in commit.branches.items()]
     return Decision(Verdict.COMMIT, tuple(commit.branches), f'{{"{_TIMES}": {{{", ".join(shown)}}}, {", ".join(parts)}}}')
 
 
 def _outcome(ticket: DecisionTicket) -> two_phase.Event:
     try:
-        ticket.wait()  # the first writes them all
+        ticket.wait()  # the first wait writes the whole batch
     except OutcomeUnknown as problem:
         return two_phase.DecisionUnknown(problem)
     except FaunaError as problem:
@@ -131,7 +132,7 @@ def _told(problem: FaunaError) -> SqlError:
 
 
 def written_by(decision: Decision) -> tuple[dict[str, int], dict[int, str]]:
-    """Times of transactions that were shown before; and by shard what this one does, for `PreparedBranches.restore`."""
+    """Return a record's times of earlier visible commits, and its writes by shard for `PreparedBranches.restore`."""
     if not decision.writes:
         return {}, {}
     found = json.loads(decision.writes)

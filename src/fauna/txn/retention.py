@@ -1,7 +1,7 @@
-"""Retention over all shards: what each table keeps, and the thread that prunes.
+"""History retention across all shards: each table's limit, and the thread that prunes.
 
-A table that was dropped, or that ALTER has copied under another id, keeps what it has as long as its retention said then, counted
-from its end; then all of it goes at once.
+A table that was dropped, or that ALTER copied under a new id, keeps its history for its last retention period, counted from
+its end. Then the whole history is removed at once.
 """
 
 from __future__ import annotations
@@ -20,14 +20,14 @@ from fauna.shard.chained import ChainedShard
 from fauna.shard.interrupt import Watch
 
 _LOG = logging.getLogger(__name__)
-# Between two transactions of the background: so that those of clients come first.
+# The pause between background transactions, which gives clients priority.
 _REST_S: Final = 0.02
 _ENTRIES: Final = text("catalog_entries")
 
 
 @dataclass(frozen=True, slots=True)
 class Kept:
-    """A table that does not keep everything.  physical: the engine's name; limit_us: the time up to which its changes go."""
+    """A table with limited retention. `physical` is its physical name; changes up to `limit_us` are pruned."""
 
     physical: str
     schema: str
@@ -37,7 +37,7 @@ class Kept:
 
 @dataclass(frozen=True, slots=True)
 class PrunedTable:
-    """changes: so many have been taken out of the shard's blocks; kept_from_us: its past is known from then on."""
+    """The result of pruning a table on a shard: the number of `changes` removed, and the time from which history remains."""
 
     shard: int
     schema: str
@@ -47,20 +47,22 @@ class PrunedTable:
 
 
 class Retention:
-    """Any thread may call."""
+    """The thread-safe pruning of history on all shards."""
 
     def __init__(self, shards: Callable[[], Sequence[ChainedShard]], catalog: Callable[[], Catalog], clock: HybridClock) -> None:
         self._shards = shards
         self._catalog = catalog
         self._clock = clock
-        self._done: set[tuple[int, str]] = set()  # tables that ended, and of which nothing is left
-        self._looked_to = 0  # the latest block in which `_have_ended` has looked
+        self._done: set[tuple[int, str]] = set()  # dropped tables whose history is fully pruned
+        self._looked_to = 0  # the latest block that `_have_ended` has examined
 
     def tables(self, *, at_once: bool = True, stop: Callable[[], bool] = lambda: False) -> list[Kept]:
-        """Those that do not keep everything, now.  at_once False: of tables that have ended, those that the row versions know
-        already, so that a server which has much to do need not take all blocks in for this; and none where there are no versions,
-        for to have them costs as much as the writes themselves.  stop: asked while blocks are taken in; then only those that are
-        known by then."""
+        """Return the tables that have limited retention now.
+
+        If `at_once` is False, dropped tables are included only if the row versions already know them, so that a busy server
+        need not index all blocks. Without row versions none are included, since building them costs as much as the writes
+        did. `stop` is polled during indexing; if it returns True, only the tables known so far are returned.
+        """
         now_us = self._clock.now_us()
         catalog = self._catalog()
         found = [
@@ -80,8 +82,7 @@ class Retention:
         return found
 
     def _have_ended(self, first: ChainedShard) -> bool:
-        """Whether a definition with a retention has ever gone or changed.  The blocks that changed definitions tell; each names
-        the one before."""
+        """Return whether a table with a retention was ever dropped or altered, by walking the linked list of DDL blocks."""
         head = first.chain.header(first.height)
         latest = height = head.schema if head is not None else 0
         while height > self._looked_to:
@@ -102,10 +103,14 @@ class Retention:
         at_once: bool = True,
         watch: Watch | None = None,
     ) -> list[PrunedTable]:
-        """Take out what no table keeps any more, on all shards; the tables of which there was something.
+        """Prune expired history on all shards, and return the tables that had any.
 
-        at_once: as for `tables`; stop: asked between two transactions; rest: called there; watch: ends the wait for a shard's
-        write lock.  Error 1205 when that was not to be had."""
+        at_once     as for `tables`
+        stop, rest  called between transactions, to cancel and to pause
+        watch       interrupts the wait for a shard's write lock
+
+        Raise error 1205 if a write lock cannot be acquired.
+        """
         pruned: list[PrunedTable] = []
         tables = self.tables(at_once=at_once, stop=stop)
         ended = {table.physical for table in tables} - {table.physical for table in self._catalog().tables()}
@@ -130,7 +135,7 @@ def _ends_retention(change: Change) -> bool:
 
 
 class Pruner:
-    """A thread that prunes every so many seconds, when it may, in small transactions with rests between them."""
+    """A thread that prunes periodically, when allowed, in small transactions with pauses between them."""
 
     def __init__(self, retention: Retention, every_s: float, may: Callable[[], bool]) -> None:
         self._retention = retention
@@ -141,7 +146,7 @@ class Pruner:
         self._runner.start()
 
     def close(self) -> None:
-        """Stop after the transaction that is under way, if any is."""
+        """Stop after the current transaction, if any."""
         self._stopping.set()
         self._runner.join()
 
@@ -155,4 +160,4 @@ class Pruner:
             try:
                 self._retention.prune(stop=self._stopping.is_set, rest=self._rest, at_once=False)
             except Exception:  # noqa: BLE001 (a busy shard, a full disk: it is tried again)
-                _LOG.exception("what is older than the retention of its table could not be removed; it is tried again")
+                _LOG.exception("expired history could not be pruned; will retry")

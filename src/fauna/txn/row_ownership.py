@@ -1,4 +1,4 @@
-"""Which rows are whose now: asked when a transaction commits that has placed rows by an older map."""
+"""Row ownership after slots have moved, checked when a transaction that used an older slot map commits."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ KeyQuery = tuple[str, Callable[[Row], int]]
 
 
 class CatalogHomes:
-    """Implements `shard.RowOwnership` for the catalog as it is."""
+    """The implementation of `shard.RowOwnership` for the current catalog."""
 
     def __init__(self, catalog: Callable[[], Catalog]) -> None:
         self._catalog: Final = catalog
@@ -27,7 +27,7 @@ class CatalogHomes:
         return self._version
 
     def moved(self) -> None:
-        """The catalog has another slot map now."""
+        """Note that the catalog has a new slot map."""
         self._version += 1
 
     def key_query(self, table: str) -> KeyQuery | None:

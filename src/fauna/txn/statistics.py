@@ -1,4 +1,4 @@
-"""Automatic planner statistics: which tables are measured, and when."""
+"""Automatic planner statistics: choosing which tables to measure, and when."""
 
 from __future__ import annotations
 
@@ -22,10 +22,11 @@ LARGE_ROWS: Final = 1_000
 the planner takes a table without statistics for a huge one."""
 _INTERVAL_S: Final = 0.5
 _SWEEP_S: Final = 0.02
-"""For each table, the time between passes over all tables.  They find growth that the sample of commits has missed, and that on
-a follower, whose commits do not list their rows."""
-_ROUND_S: Final = 0.1  # of work on one shard, after which no further table is started
-_REST_FACTOR: Final = 10  # times as long as a round has taken
+"""The time between passes over all tables, per table. The passes find growth that the sample of commits has missed, and
+growth on a follower, whose commits do not list their rows.
+"""
+_ROUND_S: Final = 0.1  # after this much work on one shard, no further table is started
+_REST_FACTOR: Final = 10  # the pause, as a multiple of the last round's duration
 _LOCK_WAIT_S: Final = 0.5
 _CHANGED_SHARE: Final = 10  # a table is measured again when a tenth of it has changed
 _SIGNIFICANT: Final = 2  # the factor by which a figure must have changed: publishing makes all connections read the schema
@@ -47,7 +48,7 @@ def analyze(shards: Sequence[ChainedShard], catalog: Catalog, table: Table, lock
 
 @dataclass(slots=True)
 class _Measured:
-    """A table when it was last measured, and the rows that have changed since."""
+    """A table's last measurement, and the number of rows changed since."""
 
     extent: int
     indexes: tuple[object, ...]
@@ -57,11 +58,13 @@ class _Measured:
 
 @dataclass(slots=True)
 class _ShardState:
-    """position  of the shard when its changes were last read
-    swept_position, swept_s  of the latest pass over all tables
-    tables    of `catalog`, by physical name
-    waiting   the tables that are yet to be looked at
-    unsaved   statistics that are yet to be published
+    """The gatherer's state for one shard.
+
+    position                 the shard's position when its changes were last read
+    swept_position, swept_s  the position and time of the latest pass over all tables
+    tables                   the tables of `catalog`, by physical name
+    waiting                  the tables still to be examined
+    unsaved                  the statistics still to be published
     """
 
     position: int = 0
@@ -75,7 +78,7 @@ class _ShardState:
 
 
 class StatisticsGatherer:
-    """Keeps the statistics of all shards current, in rounds of bounded work.  One thread at a time may call `refresh`."""
+    """A gatherer that keeps all shards' statistics current in bounded rounds. One thread at a time may call `refresh`."""
 
     def __init__(self, shards: Callable[[], Sequence[ChainedShard]], catalog: Callable[[], Catalog]) -> None:
         self._shards = shards

@@ -1,4 +1,4 @@
-"""The open shards of a database, the catalog that says what they hold, and transactions over them."""
+"""An instance's storage: its open shards, their catalog, and transactions across them."""
 
 from __future__ import annotations
 
@@ -28,19 +28,23 @@ from fauna.txn.row_ownership import CatalogHomes
 
 
 class Storage:
-    """shards     by number; the first has the catalog, the accounts, and all that is not spread
-    catalogs   rises with each new `catalog`
-    gate       what commits over shards pass one at a time; None as long as there is one shard
-    database   the name by which followers, backups and checkpoints know it
-    read_only  it is a follower's, whose shards nobody but the applier of blocks writes
+    """The open shards of an instance.
+
+    shards     by number; the first has the catalog, the accounts and all single tables
+    catalogs   a counter that increases with each new `catalog`
+    gate       the commit gate; None while there is one shard
+    database   the name by which followers, backups and checkpoints identify the database
+    read_only  True on a follower, whose shards only the applier writes
     """
 
     def __init__(
         self, directory: DataDirectory, open_shard: Callable[[int], ChainedShard], clock: HybridClock, growth: CommitNotifier, *,
         wanted: int, chain: bool, read_only: bool,
     ) -> None:  # fmt: skip
-        """wanted: so many shards, 0 for as many as there are; chain: they are to have chains.  What a crash left is finished.
-        StartError, all closed, when it cannot be."""
+        """Open the shards and run crash recovery. On failure, close everything and raise StartError.
+
+        `wanted` is the number of shards, or 0 for as many as exist. `chain` says whether they have chains.
+        """
         self.directory: Final = directory
         self.clock: Final = clock
         self.growth: Final = growth
@@ -49,14 +53,14 @@ class Storage:
         self.gate: CommitGate | None = None
         self.committer: Committer | None = None
         self._coordinator: LocalCoordinator | None = None
-        self._parts: SharedParts | None = None  # of transactions over several shards
+        self._parts: SharedParts | None = None  # shared by distributed transactions
         self._homes = CatalogHomes(lambda: self.catalog)
         self._open = open_shard
         self.shards: list[ChainedShard] = [open_shard(0)]
         self.starts: Final = self.shards[0].starts
         try:
             decide_chain(self.shards[0], chain)
-            self.database = name_database(self.shards[0])  # before the first block, which rests on it
+            self.database = name_database(self.shards[0])  # before the first block, whose genesis depends on it
             identify(self.shards[0], self.database, 0)
             _make_system_tables(self.shards[0])
             self._catalog = self._load_catalog()
@@ -75,12 +79,12 @@ class Storage:
         self.catalogs.rise()
 
     def _open_others(self, wanted: int) -> None:
-        """Open the shards that the slot map knows, making them when the database is new, and finish what a crash left."""
+        """Open the shards in the slot map, creating them for a new database, and run crash recovery."""
         new = not self.catalog.version and not self.catalog.databases and not self.read_only
         if self.read_only:
             wanted = 0  # as many as its source has
         count = wanted or 1 if new else self.catalog.slots.shards
-        # Who made it with fewer shards, and then added some, may go on naming the number it was made with.
+        # After shards have been added, the original --shards value is still accepted.
         if wanted not in (0, count) and not (wanted < count and self.catalog.slots.version > 1):
             raise StartError(
                 f"'{self.directory.path}' has {count} shard{'s' if count > 1 else ''}, not {wanted}",
@@ -102,10 +106,10 @@ class Storage:
             shard.homes = self._homes
         committer = self._have_committer()
         if self.read_only:
-            return  # what its source has left half done its source finishes
+            return  # a follower leaves unfinished transactions to its source
         committer.recover(self.shards)
         atomic_ddl.recover(self.shards, self._ddl_time)
-        self.catalog = self._load_catalog()  # slots that were moving have moved now
+        self.catalog = self._load_catalog()  # recovery may have completed a slot move
         if new:
             branch = locked(self.shards[0])
             before, self.catalog = self.catalog, self.catalog.with_slots(SlotMap.even(count))
@@ -114,8 +118,9 @@ class Storage:
             atomic_ddl.recover(self.shards)
 
     def _ddl_time(self, number: int) -> int:
-        """When the first shard ran its last DDL statement: another one that has to run it after a crash does it at that
-        moment.  0 when its chain has gone on since."""
+        """Return the time of the first shard's last DDL statement, for a shard that redoes it; 0 if that shard's chain is
+        past it.
+        """
         first = self.shards[0]
         head = first.chain.header(first.height)
         defined = first.chain.header(head.schema) if head is not None else None
@@ -127,7 +132,7 @@ class Storage:
         return store.load(meta[0], entries)  # type: ignore[arg-type]
 
     def _have_committer(self) -> Committer:
-        """There are several shards from now on."""
+        """Create the commit gate and the committer, now that there are several shards."""
         self.gate = gate = CommitGate()
         self.committer = committer = Committer(self.coordinator(), gate, self.clock)
         self._parts = SharedParts(lambda: self.shards, gate, committer, self.clock, lambda: self.catalog.slots)
@@ -139,39 +144,39 @@ class Storage:
         self, isolation: Isolation, *, read_only: bool, lock_wait_timeout_s: float, watch: Watch | None, alone: bool = False,
         two_phase: bool = False, user: str = "", gated: bool = False, overwrites: Callable[[], bool] | None = None,
     ) -> Transaction:  # fmt: skip
-        """A transaction on this database; see `Terms`."""
+        """Begin a transaction; see `Terms`."""
         read_only = read_only or self.read_only
         terms = Terms(isolation, read_only, lock_wait_timeout_s, watch, two_phase, alone, user, gated, overwrites)
         return self.shards[0].begin(terms) if self._parts is None else DistributedTransaction(self._parts, terms)
 
     def coordinator(self) -> LocalCoordinator:
-        """Made when it is first asked for."""
+        """Return the coordinator, creating it on first use."""
         if self._coordinator is None:
             self._coordinator = LocalCoordinator(self.directory.path)
         return self._coordinator
 
     @property
     def has_coordinator(self) -> bool:
-        """Whether there has ever been one that may know of something to go on with."""
+        """Return whether a coordinator file exists, which may record unfinished work."""
         return not self.read_only and LocalCoordinator.is_there(self.directory.path)
 
-    # ── further shards, and where slots are ──
+    # ── adding shards and moving slots ──
 
     def open_shard(self, number: int) -> ChainedShard:
-        """One that is not among `shards` yet."""
+        """Open a shard that is not in `shards` yet."""
         shard = self._open(number)
         identify(shard, self.database, number)
         return shard
 
     def make_shard(self, number: int) -> ChainedShard:
-        """A new one with the system tables alone, in the place of one that a crash has left half made."""
+        """Create a shard with only the system tables, replacing a partial one left by a crash."""
         self.directory.remove_shard_file(number)
         shard = self.open_shard(number)
         _make_system_tables(shard)
         return shard
 
     def add_shards(self, new: Sequence[ChainedShard], catalog: Catalog) -> None:
-        """They belong to the database from now on; the catalog says so."""
+        """Add new shards to the database, together with the catalog that lists them."""
         for shard in (self.shards[0], *new):
             shard.homes = self._homes
         self.shards.extend(new)
@@ -181,7 +186,7 @@ class Storage:
 
     @contextmanager
     def slots_may_move(self) -> Iterator[None]:
-        """Around looking which rows can be moved, and moving them."""
+        """Mark slots as moving while the rows to move are selected and moved."""
         self._homes.are_moving = True
         try:
             yield
@@ -189,7 +194,7 @@ class Storage:
             self._homes.are_moving = False
 
     def move_slots(self, catalog: Catalog) -> None:
-        """The catalog, in which slots are elsewhere."""
+        """Install a catalog with a new slot map."""
         self.catalog = catalog
         self._homes.moved()
 

@@ -1,54 +1,55 @@
-"""Two-phase commit of ONE transaction over several shards, from the coordinator's side: a pure state machine.
+"""Two-phase commit of ONE cross-shard transaction, from the coordinator's side, as a pure state machine.
 
     begin(gtrid, participants, held)   -> (state, actions)
     step(state, event)                 -> (state, actions)
     recover(decisions, prepared, held) -> actions, after a crash
 
-No I/O, no clock, no thread: the caller carries the actions out and reports what came of them as events.
+The module has no I/O, clock or thread. The caller carries out the actions and reports their outcomes as events.
 
     one participant      CommitOnePhase ............................ Committed -> Answer           1 sync
     several              Prepare on each, in parallel .............. all Prepared                  1st sync
                          Decide: one durable COMMIT record ......... Decided -> Answer             2nd sync
-                         Commit on each, in parallel ............... all Committed -> Forget       nobody waits
-    held by its client   Prepare on each ... all Prepared -> Answer, and then nothing until the client says which:
-                         CommitAsked -> Decide, and on as above (one participant: Commit ... Committed -> Answer)
+                         Commit on each, in parallel ............... all Committed -> Forget       not awaited
+    held by its client   Prepare on each ... all Prepared -> Answer, then wait for the client:
+                         CommitAsked -> Decide, then as above (one participant: Commit ... Committed -> Answer)
                          RollbackAsked -> Rollback on each ... all RolledBack -> Answer
-    anything refuses     Rollback on each .......................... nothing was recorded: presumed abort
+    any refusal          Rollback on each .......................... nothing was recorded: presumed abort
 
-**The decision is the commit.**  Before the record is durable the transaction may be rolled back, and after a crash it will be.
-From then on it is committed: each branch is durable in a form that can be redone, so a shard that dies, a process that dies or
-a full disk only delay the second phase.  That is why the client is answered at `Decided` and not after the commits.
+**The decision is the commit point.** Until the record is durable, the transaction may be rolled back, and after a crash it
+will be. From then on it is committed. Each branch is durable and can be redone, so a failed shard, a crash or a full disk
+only delays the second phase. The client is therefore answered at `Decided`, not after the commits.
 
-**What the client is told.**  COMMITTED once the record is durable.  ROLLED_BACK, with the reason, once no record can come to be;
-it does not wait for the branches.  UNKNOWN (1180) if nobody can say whether the record is there: the branches then stay prepared
-until the coordinator can be asked again (`Settle`) or a restart recovers.  Each transaction gets one answer, which stays true.
+**The client's answer.** COMMITTED once the record is durable. ROLLED_BACK, with the reason, once no record can be written;
+this does not wait for the branches. UNKNOWN (1180) if it is uncertain whether the record exists; the branches then stay
+prepared until the coordinator can be asked again (`Settle`) or a restart recovers them. Each transaction gets one answer,
+which stays true.
 
-**What a reader sees meanwhile.**  Between the first and the last Commit some shards show the transaction and some do not.
-Atomic visibility is the caller's, by a *commit gate*:
+**Visibility.** Between the first and the last Commit, only some shards show the transaction. The caller provides atomic
+visibility with a *commit gate*:
 
-    - Before it carries out what `step` gave for Decided (so also before the client is answered), it closes the gate.
-    - It opens the gate when every participant has Committed or is lost.  Many commits may hold it closed at once.
-    - A snapshot of several shards, and any statement that must see what was answered, begins with the gate open and keeps it
-      from closing until the snapshot is taken.
-    - A lost shard answers nobody, readers included, until all its prepared branches of before are committed or rolled back.
+    - It closes the gate before carrying out the actions for Decided, and so before the client is answered.
+    - It opens the gate when every participant has Committed or is lost. Many commits may hold it closed at once.
+    - A cross-shard snapshot, and any statement that must see answered commits, starts with the gate open and keeps it open
+      until the snapshot is taken.
+    - A lost shard serves no requests, not even reads, until all its prepared branches are committed or rolled back.
 
-**What else the caller must do.**
+**The caller's other duties.**
 
-    - Durable first: Prepared, Decided and Committed are reported when it is on disk, not before.  A Forget that overtakes a
-      commit's sync would leave a prepared branch without its decision.
-    - In order: the actions of one gtrid for one shard are done one at a time in the order given (so a Rollback comes after the
-      Prepare it takes back), likewise Decide, Settle and Forget.  Different shards go in parallel.
-    - Repeatable: Commit or Rollback of a gtrid that the shard does not know (1397) is reported as done; Rollback of a branch that
-      is not prepared rolls that branch back, if it is open; Prepare or CommitOnePhase of a branch that was lost is Refused.
-    - Losses: a lost message needs no event.  TimedOut, whenever the caller has waited long enough, tries again or gives up.
-    - After a crash it calls `recover` until that returns nothing, before a shard takes statements again.
-    - A gtrid is never used a second time.
+    - Durability: Prepared, Decided and Committed are reported only once durable. A Forget that overtook a commit's sync would
+      leave a prepared branch without its decision.
+    - Order: the actions of one gtrid on one shard run one at a time in the given order, so a Rollback follows the Prepare
+      that it undoes. The same holds for Decide, Settle and Forget. Different shards run in parallel.
+    - Idempotence: Commit or Rollback of a gtrid that the shard does not know (1397) is reported as done. Rollback of an
+      unprepared branch rolls it back if it is open. Prepare or CommitOnePhase of a lost branch is Refused.
+    - Losses: a lost message needs no event. TimedOut, sent whenever the caller has waited long enough, retries or gives up.
+    - Recovery: after a crash, it calls `recover` until that returns nothing, before any shard accepts statements.
+    - A gtrid is never reused.
 
-**What a client has prepared** (XA PREPARE) is its to decide, also when that takes days and a crash lies between: nothing that
-happens here rolls it back.  A decision that could not be written leaves it prepared.  Its gtrid is `held` from recovery, as
-long as no decision stands.
+**XA transactions.** After XA PREPARE only the client decides, even days later or after a crash; nothing here rolls the
+transaction back. If its decision cannot be written, it stays prepared. Its gtrid is `held` from recovery while there is no
+decision.
 
-Known limits: a branch that only read is a participant like any other, if it is one at all.
+Known limits: a read-only branch that is listed as a participant is treated like any other.
 """
 
 from __future__ import annotations
@@ -69,17 +70,19 @@ class Phase(Enum):
     PREPARING = "preparing"  # some have not voted
     HELD = "held"  # all are prepared, and the client has been told: it decides
     DECIDING = "deciding"  # all are prepared; the COMMIT record is being written
-    SETTLING = "settling"  # nobody knows whether it was: the coordinator must say, and make it final
-    COMMITTING = "committing"  # committed; some branches have not followed
+    SETTLING = "settling"  # the write's outcome is unknown; the coordinator must settle it
+    COMMITTING = "committing"  # committed; some branches have not applied it yet
     ROLLING_BACK = "rolling back"
     DONE = "done"
 
 
 class State(NamedTuple):
-    """waiting   the shards that have still to vote or to acknowledge
-    answered  the client has been told, once and for all
+    """The state of a two-phase commit.
+
+    waiting   the shards that have yet to vote or acknowledge
+    answered  the client has received its final answer
     settled   the coordinator was asked to settle, so there may be an ABORT record to forget
-    held      the client decides, once all are prepared
+    held      the client decides once all branches are prepared
     """
 
     gtrid: str
@@ -91,7 +94,7 @@ class State(NamedTuple):
     held: bool = False
 
 
-# ── actions: what the caller is to do ──
+# ── actions for the caller ──
 
 
 @dataclass(frozen=True, slots=True)
@@ -108,7 +111,7 @@ class Prepare:
 
 @dataclass(frozen=True, slots=True)
 class Decide:
-    """Write the COMMIT record, unless another record of this gtrid is there already."""
+    """An action: write the COMMIT record, unless this gtrid already has a record."""
 
     gtrid: str
     participants: tuple[int, ...]
@@ -116,7 +119,7 @@ class Decide:
 
 @dataclass(frozen=True, slots=True)
 class Settle:
-    """Write an ABORT record, unless another is there already; the event says which one stands."""
+    """An action: write an ABORT record, unless there already is a record. The event reports which one is in effect."""
 
     gtrid: str
     participants: tuple[int, ...]
@@ -136,7 +139,7 @@ class Rollback:
 
 @dataclass(frozen=True, slots=True)
 class Forget:
-    """Remove the record: no shard will ask for it again."""
+    """An action: delete the record, which no shard needs any more."""
 
     gtrid: str
 
@@ -145,7 +148,7 @@ class Outcome(Enum):
     COMMITTED = "committed"
     ROLLED_BACK = "rolled back"
     UNKNOWN = "unknown"
-    PREPARED = "prepared"  # it is the client's; with an error: it still is, nothing was decided
+    PREPARED = "prepared"  # the client decides; with an error, it is still prepared and undecided
 
 
 @dataclass(frozen=True, slots=True)
@@ -157,7 +160,7 @@ class Answer:
 
 Action = CommitOnePhase | Prepare | Decide | Settle | Commit | Rollback | Forget | Answer
 
-# ── events: what came of it ──
+# ── events: the outcomes of actions ──
 
 
 @dataclass(frozen=True, slots=True)
@@ -167,7 +170,7 @@ class Prepared:
 
 @dataclass(frozen=True, slots=True)
 class Refused:
-    """It was not done, for certain: not prepared; or not committed or rolled back yet, and may be tried again."""
+    """A definite failure on a shard. The branch was not prepared, or its commit or rollback is pending and may be retried."""
 
     shard: int
     error: SqlError
@@ -175,19 +178,19 @@ class Refused:
 
 @dataclass(frozen=True, slots=True)
 class Decided:
-    """A COMMIT record stands."""
+    """Confirmation that a COMMIT record is durable."""
 
 
 @dataclass(frozen=True, slots=True)
 class DecisionFailed:
-    """There is no COMMIT record, for certain, and none will come."""
+    """Confirmation that no COMMIT record exists or will be written."""
 
     error: SqlError
 
 
 @dataclass(frozen=True, slots=True)
 class DecisionUnknown:
-    """There may be a COMMIT record, or not."""
+    """A failure after which a COMMIT record may or may not exist."""
 
     error: SqlError
 
@@ -204,7 +207,7 @@ class RolledBack:
 
 @dataclass(frozen=True, slots=True)
 class ShardLost:
-    """It does not answer: what it was asked last may have been done or not, and what was not prepared is gone."""
+    """The loss of a shard. The outcome of its last request is unknown, and its unprepared branches are gone."""
 
     shard: int
     error: SqlError
@@ -212,31 +215,31 @@ class ShardLost:
 
 @dataclass(frozen=True, slots=True)
 class ShardBack:
-    """It takes requests again, with its prepared branches of before."""
+    """The return of a lost shard, with its prepared branches."""
 
     shard: int
 
 
 @dataclass(frozen=True, slots=True)
 class TimedOut:
-    """The caller has waited long enough for whatever is outstanding."""
+    """A timeout of whatever is outstanding."""
 
 
 @dataclass(frozen=True, slots=True)
 class Cancelled:
-    """The client went away, or its statement was killed: it counts only while nothing is decided."""
+    """A client disconnect or a killed statement, which has an effect only before the decision."""
 
     error: SqlError
 
 
 @dataclass(frozen=True, slots=True)
 class CommitAsked:
-    """The client that holds it wants it committed."""
+    """The client's request to commit a prepared transaction."""
 
 
 @dataclass(frozen=True, slots=True)
 class RollbackAsked:
-    """The client that holds it wants it rolled back."""
+    """The client's request to roll back a prepared transaction."""
 
 
 Event = (
@@ -249,7 +252,7 @@ Step = tuple[State, tuple[Action, ...]]
 
 
 def begin(gtrid: str, participants: Collection[int], *, held: bool = False) -> Step:
-    """The client said COMMIT, or with `held` XA PREPARE.  `participants` are the shards that have a branch of the transaction."""
+    """Start a COMMIT, or with `held` an XA PREPARE. `participants` are the shards that have a branch."""
     shards = tuple(sorted(set(participants)))
     state = State(gtrid, shards, Phase.PREPARING, frozenset(shards), held=held)
     if not shards:
@@ -260,31 +263,31 @@ def begin(gtrid: str, participants: Collection[int], *, held: bool = False) -> S
 
 
 def record(gtrid: str, participants: Collection[int]) -> State:
-    """The client said COMMIT, and what it does on all of `participants` is being written with the decision, so none votes."""
+    """Return the state of a commit whose writes are being recorded with its decision, so that no participant votes."""
     return State(gtrid, tuple(sorted(participants)), Phase.DECIDING, frozenset())
 
 
 def recorded(gtrid: str, participants: Collection[int]) -> State:
-    """That is written: it is committed, which its client is told when all of `participants` show it."""
+    """Return the state of a commit whose record is durable. The client is answered once all participants show it."""
     shards = tuple(sorted(participants))
     return State(gtrid, shards, Phase.COMMITTING, frozenset(shards), answered=True)
 
 
 def adopt(gtrid: str, participants: Collection[int]) -> State:
-    """What a client had prepared before a crash: on all of `participants`, and nothing decided."""
+    """Return the state of an undecided transaction that a client had prepared on all `participants` before a crash."""
     return State(gtrid, tuple(sorted(participants)), Phase.HELD, frozenset(), held=True)
 
 
 def resume(gtrid: str, prepared: Collection[int], *, committed: bool) -> Step:
-    """Finish what a crash left on the shards `prepared`, when that must wait for somebody else."""
+    """Resume a transaction that a crash left on the shards `prepared` and that has to wait for another one."""
     state = State(gtrid, tuple(sorted(prepared)), Phase.PREPARING, frozenset(), answered=True)
     return _commit(state) if committed else _roll_back(state, None)
 
 
 def step(state: State, event: Event) -> Step:
-    """What `event` makes of the transaction.
+    """Return the next state and actions after `event`.
 
-    A late or repeated event changes nothing; one that contradicts what was reported before is a bug of the caller.
+    A late or repeated event changes nothing. An event that contradicts an earlier one is a bug in the caller.
     """
     match state.phase:
         case Phase.ONE_PHASE:
@@ -314,7 +317,8 @@ def _one_phase(state: State, event: Event) -> Step:
         case ShardLost(_, reason):
             return _answer(state._replace(phase=Phase.DONE), Outcome.UNKNOWN, reason)
         case TimedOut():
-            # To commit again could not tell "was committed" from "never was".  A rollback does nothing in the first case.
+            # A second commit could not tell "already committed" from "never committed". A rollback is harmless in the first
+            # case.
             state, actions = _answer(state, Outcome.UNKNOWN, _unknown())
             return state._replace(phase=Phase.ROLLING_BACK), (*actions, Rollback(state.gtrid, state.participants[0]))
         case ShardBack() | Cancelled():
@@ -373,7 +377,7 @@ def _deciding(state: State, event: Event) -> Step:
         case DecisionFailed(reason):
             return _roll_back(state, reason)
         case DecisionUnknown() | TimedOut():
-            # The record may be on its way to the disk: to roll back now could contradict it.
+            # The record may still reach the disk, and a rollback now could contradict it.
             return state._replace(phase=Phase.SETTLING, settled=True), (Settle(state.gtrid, state.participants),)
         case Prepared() | ShardLost() | ShardBack() | Cancelled():
             return state, ()
@@ -432,14 +436,14 @@ def _commit(state: State) -> Step:
 
 
 def _roll_back(state: State, reason: SqlError | None) -> Step:
-    """Every branch is told, also those that refused or have not voted: none is left to chance."""
+    """Roll back every branch, including those that refused or have not voted."""
     state = state._replace(phase=Phase.ROLLING_BACK, waiting=frozenset(state.participants))
     state, actions = _answer(state, Outcome.ROLLED_BACK, reason)
     return state, actions + tuple(Rollback(state.gtrid, shard) for shard in state.participants)
 
 
 def _finished(state: State, outcome: Outcome, *, forget: bool) -> Step:
-    """Who holds a transaction is told when it is over; everybody else has been told before."""
+    """Finish once no shard is outstanding. An XA client is answered now; other clients already have their answer."""
     if state.waiting:
         return state, ()
     state, actions = _answer(state._replace(phase=Phase.DONE), outcome)
@@ -466,11 +470,11 @@ def _impossible(state: State, event: Event) -> AssertionError:
 def recover(
     decisions: Mapping[str, Decision], prepared: Mapping[int, Collection[str]], held: Collection[str] = ()
 ) -> tuple[Action, ...]:
-    """What is left to do, given the durable records and what each shard that answers has prepared.
+    """Return the remaining actions, given the durable records and the prepared branches of each responding shard.
 
-    No COMMIT record means abort, so nobody may still be about to write one: the transactions that run (when only a shard has been
-    down) are `held`, that is left alone.  Call again, with what is there then, until nothing comes back.  A record is forgotten
-    in a later round than the commits it asks for, and only when all its participants have been heard.
+    A missing COMMIT record means abort, so none may still be in the process of being written. Running transactions (if only a
+    shard was down) must be in `held`, and are left alone. Call again with the new state until nothing is returned. A record
+    is forgotten in a later round than its commits, and only once all its participants have responded.
     """
     finish = tuple(
         Commit(gtrid, shard) if is_committed(decisions, gtrid) else Rollback(gtrid, shard)

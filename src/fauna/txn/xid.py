@@ -1,11 +1,11 @@
-"""The name of an XA transaction: as its transaction manager gives it, and as the shards know it.
+"""XA transaction names: the transaction manager's xid, and the gtrid under which the shards know it.
 
-A shard's gtrid says by itself whose it is and which shards have a part of it, so that after a crash one can tell a transaction
-that its client has prepared from one whose XA PREPARE had not reached them all:
+The gtrid encodes the xid and the participating shards, so that recovery can tell a fully prepared transaction from one whose
+XA PREPARE had not reached all shards:
 
     xa:<unique>:<shards>:<formatID>:<gtrid>:<bqual>        xa:5f2c…:9:1:b3JkZXItNw:YmFuaw     on shards 0 and 3, bits of 9
 
-The first part is never used twice; a client may use its names again.  The longest is short enough for the coordinator.
+The first part is unique, so a client may reuse its xids. The longest gtrid fits the coordinator's limit.
 """
 
 from __future__ import annotations
@@ -24,13 +24,13 @@ _NAME: Final = re.compile(
 
 
 def name_on_shards(xid: Xid, shards: Collection[int]) -> str:
-    """A gtrid that was never used, for a transaction with a part on each of `shards`."""
+    """Return a new, unique gtrid for a transaction with a branch on each of `shards`."""
     bits = sum(1 << shard for shard in set(shards))
     return f"xa:{os.urandom(8).hex()}:{bits:x}:{xid.format_id}:{_text(xid.gtrid)}:{_text(xid.bqual)}"
 
 
 def read_name(gtrid: str) -> tuple[Xid, frozenset[int]] | None:
-    """The transaction and its shards; None: not one that a client has prepared."""
+    """Return a gtrid's xid and shards, or None if it is not an XA transaction."""
     found = _NAME.fullmatch(gtrid)
     if found is None:
         return None
@@ -40,9 +40,9 @@ def read_name(gtrid: str) -> tuple[Xid, frozenset[int]] | None:
 
 
 def held_by_clients(decided: Collection[str], prepared: Mapping[int, Collection[str]]) -> set[str]:
-    """The gtrids that wait for their client: prepared on all of their shards, and nothing decided.
+    """Return the gtrids that wait for their client: prepared on all of their shards, and undecided.
 
-    One that lacks a shard is none: its XA PREPARE was not answered yet, or its XA ROLLBACK had begun.
+    One that is missing on a shard is excluded: its XA PREPARE had not been answered, or its XA ROLLBACK had begun.
     """
     found = set()
     for gtrid in set().union(*prepared.values()) - set(decided):

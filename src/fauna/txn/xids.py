@@ -1,6 +1,7 @@
-"""The XA transactions of a node: which names are in use and by whom, and those that are prepared.
+"""The registry of an instance's XA transactions: the xids in use, their sessions, and which are prepared.
 
-A prepared one outlives its client and the server.  While its session is there only that may end it; afterwards anybody may.
+A prepared transaction outlives its client and the server. Only its own session may end it while that exists; afterwards any
+session may.
 """
 
 from __future__ import annotations
@@ -21,8 +22,12 @@ from fauna.txn.xid import name_on_shards, read_name
 
 
 class InUse:
-    """One name.  is_prepared: XA RECOVER lists it.  is_free: no session has it, so that any may end it.
-    held: None for what has only read, which is gone with its session: it is listed, and can be rolled back."""
+    """An xid in use.
+
+    is_prepared  XA RECOVER lists it
+    is_free      no session owns it, so any may end it
+    held         None for a read-only transaction, which ends with its session but is still listed and can be rolled back
+    """
 
     __slots__ = ("held", "is_free", "is_prepared", "xid")
 
@@ -33,7 +38,7 @@ class InUse:
 
 
 class Xids:
-    """Bounded by the connections, and by what clients prepare: each has rows locked until somebody ends it."""
+    """The XA registry. Its size is bounded by the connections and the prepared transactions, which hold row locks."""
 
     def __init__(
         self, clock: HybridClock, shards: Sequence[Shard] = (), committer: Callable[[], Committer | None] = lambda: None
@@ -51,7 +56,7 @@ class Xids:
 
     @property
     def _committer(self) -> Committer:
-        """The node's; on a node of one shard, which has none, one that begins when it is first needed."""
+        """Return the instance's committer. A single-shard instance has none, so one is started on first use."""
         shared = self._shared()
         if shared is not None:
             return shared
@@ -61,7 +66,7 @@ class Xids:
             return self._own
 
     def use(self, xid: Xid) -> InUse:
-        """XA START: the name is this session's; 1440 when it is anybody's."""
+        """Reserve an xid for XA START; raise error 1440 if it is in use."""
         with self._lock:
             if xid.key in self._in_use:
                 raise error("XAER_DUPID")
@@ -69,13 +74,12 @@ class Xids:
             return found
 
     def prepare(self, name: InUse, branches: Mapping[int, Branch]) -> Ticket:
-        """Prepare `branches`, by shard: once the ticket is done they are durable and outlive everybody; all are rolled back if it
-        failed."""
+        """Prepare `branches`, by shard. They are durable if the ticket succeeds, and all rolled back if it fails."""
         name.held = self._committer.prepare(name_on_shards(name.xid, branches), branches)
         return name.held.prepared
 
     def leave(self, name: InUse) -> None:
-        """The session goes: what it has prepared is there for others, and what it is just preparing will be."""
+        """Detach a closing session. Its transaction becomes available to other sessions once it is prepared."""
         if name.held is None:
             if name.is_prepared:
                 name.is_free = True
@@ -92,7 +96,7 @@ class Xids:
             name.is_prepared = name.is_free = True
 
     def take(self, xid: Xid) -> InUse:
-        """The prepared transaction of this name, nobody else's from now on; 1397 when there is none that nobody has."""
+        """Take ownership of a prepared transaction; raise error 1397 if it does not exist or has an owner."""
         with self._lock:
             found = self._in_use.get(xid.key)
             if found is None or not found.is_free:
@@ -101,7 +105,7 @@ class Xids:
             return found
 
     def end(self, name: InUse, *, commit: bool) -> Ticket:
-        """Commit or roll back what is prepared.  If that cannot be, it is there for others again."""
+        """Commit or roll back a prepared transaction. If that fails, it becomes available to other sessions again."""
         assert name.held is not None
         name.is_prepared = name.is_free = False
         ended = name.held.commit() if commit else name.held.rollback()
@@ -110,7 +114,7 @@ class Xids:
         return told
 
     def _ended(self, name: InUse, ended: Ticket, told: OneShot) -> None:
-        """First the name is free, then the client is told."""
+        """Release the xid, and only then answer the client."""
         if name.held is not None and name.held.is_held:
             name.is_prepared = name.is_free = True
         else:
@@ -123,18 +127,18 @@ class Xids:
             told.complete()
 
     def forget(self, name: InUse) -> None:
-        """It is no longer used."""
+        """Remove an xid from the registry."""
         with self._lock:
             if self._in_use.get(name.xid.key) is name:
                 del self._in_use[name.xid.key]
 
     def prepared(self) -> list[Xid]:
-        """What XA RECOVER lists."""
+        """Return the xids that XA RECOVER lists."""
         with self._lock:
             return sorted((name.xid for name in self._in_use.values() if name.is_prepared), key=lambda xid: xid.key)
 
     def close(self) -> None:
-        """Idempotent.  What is prepared stays on disk."""
+        """Close the registry. Prepared transactions stay on disk. Idempotent."""
         with self._lock:
             own, self._own = self._own, None
         if own is not None:

@@ -86,7 +86,7 @@ def test_whatever_is_changed_the_signature_does_not_fit(checkpoint: Checkpoint) 
         ]  # fmt: skip
 
     for change in changes(checkpoint.as_json()):
-        with pytest.raises(CheckpointError, match="signature does not fit"):
+        with pytest.raises(CheckpointError, match="signature does not match"):
             parse({**checkpoint.as_json(), **change}).verify()
     signature = checkpoint.signature
     for bit in range(0, 512, 5):
@@ -147,8 +147,8 @@ def test_shards_must_be_in_order_and_whole(checkpoint: Checkpoint) -> None:
     ("given", "message"),
     [
         ("{", "not JSON"),
-        ('{"type": "fauna-checkpoint", "type": "fauna-checkpoint"}', "a field is there twice"),
-        ('{"made_at": NaN}', "NaN is not a number"),
+        ('{"type": "fauna-checkpoint", "type": "fauna-checkpoint"}', "a field occurs twice"),
+        ('{"made_at": NaN}', "NaN is not a JSON number"),
         ('{"a": ' + "[" * 200_000, "not JSON"),
         ('{"a": ' + "1" * 10_000 + "}", "not JSON"),
         ("{" + " " * (1 << 20), "at most 1048576"),

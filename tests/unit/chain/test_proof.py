@@ -225,7 +225,7 @@ def test_a_checkpoint_must_be_signed_by_whom_one_trusts(chain: ListChain) -> Non
     assert fauna.verify_proof(document, forged.as_json()).checkpoint.key_id == forged.key_id
     with pytest.raises(ProofError, match="not by the trusted key"):
         fauna.verify_proof(document, forged.as_json(), PUBLIC_KEY)
-    with pytest.raises(ProofError, match="signature does not fit"):
+    with pytest.raises(ProofError, match="signature does not match"):
         fauna.verify_proof(document, {**forged.as_json(), "made_at": 1})
     with pytest.raises(ProofError, match="a proof is expected, a document of type 'fauna-checkpoint'"):
         fauna.verify_proof(forged.as_json(), forged.as_json())
@@ -299,7 +299,7 @@ def test_what_does_not_continue_is_refused() -> None:
     refused({**document, "shards": [paths[0], paths[0]]}, "has shard 0 twice")
     refused({**document, "extra": 1}, "unknown field 'extra'")
     refused({**document, "checkpoint": "x.json"}, "'checkpoint' must be a JSON object")
-    refused({**document, "checkpoint": {**document["checkpoint"], "made_at": 5}}, "signature does not fit")
+    refused({**document, "checkpoint": {**document["checkpoint"], "made_at": 5}}, "signature does not match")
     other = ListChain(0)
     other.seal(encode_reset("t9"))
     other.fill(19)

@@ -70,6 +70,6 @@ def test_where_to_begin(text: str, expected: object) -> None:
 
 @pytest.mark.parametrize("text", ["", "x", "1", "1.", ".1", "-1.0", "1.2.3", "1:", "a:b", "2026-13-01", "٣.١", "1" * 30 + ".0"])
 def test_what_is_no_place_is_told_what_would_be(text: str) -> None:
-    with pytest.raises(SqlError, match="expected is a position that an event had") as caught:
+    with pytest.raises(SqlError, match="give the position of an event") as caught:
         parse(text)
     assert caught.value.errno == 1236

@@ -21,7 +21,7 @@ def test_another_node_has_another_directory(tmp_path: Path) -> None:
 
 def test_one_agent_at_a_time_has_it(tmp_path: Path) -> None:
     first = NodeIdentity(tmp_path, "a")
-    with pytest.raises(StartError, match="another agent runs"):
+    with pytest.raises(StartError, match="another agent is running"):
         NodeIdentity(tmp_path, "a")
     first.close()
     NodeIdentity(tmp_path, "a").close()
@@ -37,7 +37,7 @@ def begun(directory: Path, *, bootstraps: bool = False) -> NodeIdentity:
 def test_a_member_goes_to_no_other_cluster(tmp_path: Path) -> None:
     begun(tmp_path).must_be_of(Group("theirs"))  # not a member: it may still go elsewhere
     begun(tmp_path).must_be_of(OURS)
-    with pytest.raises(StartError, match="is of cluster ours, and the coordinator has cluster theirs"):
+    with pytest.raises(StartError, match="belongs to cluster ours, but the coordinator has cluster theirs"):
         begun(tmp_path).must_be_of(Group("theirs"))
     begun(tmp_path).must_be_of(OURS)
 
@@ -45,7 +45,7 @@ def test_a_member_goes_to_no_other_cluster(tmp_path: Path) -> None:
 def test_who_was_a_member_makes_no_group_unless_a_person_says_so(tmp_path: Path) -> None:
     begun(tmp_path).must_be_new()
     begun(tmp_path).must_be_of(OURS)
-    with pytest.raises(StartError, match="of which the coordinator knows nothing") as refused:
+    with pytest.raises(StartError, match="which the coordinator does not know") as refused:
         begun(tmp_path).must_be_new()
     assert "--found" in refused.value.hint
     again = begun(tmp_path, bootstraps=True)

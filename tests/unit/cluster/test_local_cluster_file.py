@@ -50,7 +50,7 @@ def test_no_name_is_used_twice(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) 
     made = LocalCluster.make(tmp_path, 3, "etcd", 0)
     later = made.without("node3").with_node(reader=True)
     assert later.programs[-1].name == "node4" and "--reader" in later.programs[-1].command
-    with pytest.raises(FaunaError, match="there is no 'node3' here"):
+    with pytest.raises(FaunaError, match="the cluster has no node 'node3'"):
         later.program("node3")
 
 

@@ -25,7 +25,7 @@ _RENEW_S: Final = 1.0
 
 
 class LeaderLease:
-    """This node's leader lease, with the threads that renew and watch it.
+    """The leader lease of this node, with the threads that renew and watch it.
 
     extended   called with the new deadline each time the lease is extended
     confirmed  asks all other voters to confirm this node in an epoch; returns True if all do
