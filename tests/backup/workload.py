@@ -87,7 +87,7 @@ class Workload:
             thread.start()
 
     @property
-    def node(self) -> Instance:
+    def instance(self) -> Instance:
         node: Instance = self.db._link._session.instance  # type: ignore[attr-defined]
         return node
 
