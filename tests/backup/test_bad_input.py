@@ -205,7 +205,7 @@ def test_directories(databases: Path, tmp_path: Path) -> None:
     restored(source, full)  # an empty one will do
     refused(source, full, "is not empty")
     refused(tmp_path / "none", tmp_path / "restored", "does not exist")
-    refused(databases / "data", tmp_path / "restored", "is no backup: it has no manifest.json")
+    refused(databases / "data", tmp_path / "restored", "is not a backup: it has no manifest.json")
     refused(tmp_path / "mine", tmp_path / "restored", "is not a backup")
     other = tmp_path / "restored.partial"
     other.mkdir()
