@@ -74,7 +74,7 @@ def test_its_nodes_come_and_go(cluster: LocalCluster) -> None:
     leads = cluster.primary()
     assert "switch to another node first" in cluster.run("remove-node", leads, succeeds=False)
     other = next(name for name, node in cluster.nodes().items() if node["role"] == "replica")
-    assert f"{other} leads" in cluster.run("switchover", other)
+    assert f"{other} is the primary" in cluster.run("switchover", other)
     assert cluster.primary() == other
     added = cluster.run("add-node").split()[0]
     assert cluster.nodes()[added]["role"] == "replica"
@@ -134,7 +134,7 @@ def test_it_is_kept_from_another_machine_too(cluster: LocalCluster) -> None:
     }
     replica = next(name for name, node in nodes.items() if node["role"] == "replica")
     assert "stop its agent first" in cluster.run("remove-node", replica, *there, succeeds=False)
-    assert f"{replica} leads" in cluster.run("switchover", replica, *there)
+    assert f"{replica} is the primary" in cluster.run("switchover", replica, *there)
     assert "failover is already enabled" in cluster.run("resume", *there)
     assert "wrong" not in cluster.run("check", *there)
 

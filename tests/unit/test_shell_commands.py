@@ -75,7 +75,7 @@ def test_the_first_examples_of_the_help(
     assert run(monkeypatch, "SELECT DATABASE();", "--path", "./data", "shop", "-") == 0
     assert capfd.readouterr().out == "DATABASE()\nshop\n" * 3
     assert run(monkeypatch, "", "--path", "./data", "shop", "more") == 1
-    assert "what is 'more' for?" in capfd.readouterr().err
+    assert "unexpected argument 'more'" in capfd.readouterr().err
 
 
 def test_changes_of_one_database(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]) -> None:
