@@ -86,6 +86,6 @@ def test_of_a_lost_answer_to_a_write_nobody_knows(group: Cluster, client: pymysq
 
 def test_what_no_other_connection_can_have_is_named_once(group: Cluster, client: pymysql.Connection) -> None:
     run(client, "CREATE TEMPORARY TABLE own (a INT)")
-    with failover(group), pytest.raises(pymysql.err.OperationalError, match="is gone: temporary table own"):
+    with failover(group), pytest.raises(pymysql.err.OperationalError, match="was lost: temporary table own"):
         run(client, "SELECT 1")
     assert run(client, "SELECT 1") == ((1,),)
