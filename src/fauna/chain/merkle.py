@@ -16,6 +16,8 @@ from collections.abc import Callable, Sequence
 from hashlib import sha256
 from typing import Final
 
+from fauna.bounded_cache import BoundedCache
+
 EMPTY_ROOT: Final = sha256(b"").digest()
 """The root of a tree without leaves."""
 HASH_BYTES: Final = 32
@@ -123,7 +125,7 @@ def grouped(size: int, leaves: Callable[[int, int], Sequence[bytes]], stored: Su
 
     The function is meant for one proof: it caches the groups of leaf hashes that it read last.
     """
-    groups: dict[int, list[Sequence[bytes]]] = {}
+    groups: BoundedCache[int, list[Sequence[bytes]]] = BoundedCache(_GROUPS_KEPT)
 
     def levels_of(group: int) -> list[Sequence[bytes]]:
         found = groups.get(group)
@@ -136,9 +138,7 @@ def grouped(size: int, leaves: Callable[[int, int], Sequence[bytes]], stored: Su
             while len(below) > 1:
                 below = [node_hash(below[i], below[i + 1]) for i in range(0, len(below) - 1, 2)]
                 found.append(below)
-            if len(groups) >= _GROUPS_KEPT:
-                del groups[next(iter(groups))]
-            groups[group] = found
+            groups.put(group, found)
         return found
 
     def subtree(level: int, index: int) -> bytes:

@@ -10,14 +10,13 @@ reader blocks nothing.
 
 from __future__ import annotations
 
-import threading
 import time
-from collections import OrderedDict
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from functools import partial
 from typing import Final, Protocol
 
+from fauna.bounded_cache import BoundedCache
 from fauna.catalog.placement import SINGLE_SHARD
 from fauna.catalog.schema import Catalog, Table
 from fauna.chain.encoding import Header, Malformed, decode_header
@@ -85,8 +84,7 @@ class ChangeSource:
         self.columns = columns
         self.growth = growth
         self._catalog = catalog
-        self._known: OrderedDict[tuple[int, ...], TableDefinitions] = OrderedDict()
-        self._lock = threading.Lock()
+        self._known: BoundedCache[tuple[int, ...], TableDefinitions] = BoundedCache(_DEFINITIONS_MAX)
 
     def open(
         self, position: str | None = None, tables: Sequence[str] = (), *, whole: bool = True, visible: EventFilter = _all
@@ -109,17 +107,8 @@ class ChangeSource:
         latest = tuple([
             chain.must_get_header(height).schema if height else 0 for chain, height in zip(chains, heights, strict=True)
         ])  # fmt: skip
-        with self._lock:
-            found = self._known.get(latest)
-            if found is not None:
-                self._known.move_to_end(latest)
-                return found
-        found = table_definitions.at(chains, heights, self.columns)
-        with self._lock:
-            self._known[latest] = found
-            while len(self._known) > _DEFINITIONS_MAX:
-                self._known.popitem(last=False)
-        return found
+        found = self._known.get(latest)
+        return self._known.put(latest, found if found is not None else table_definitions.at(chains, heights, self.columns))
 
     def has_table(self, schema: str, name: str) -> bool:
         """Return whether a table of that name exists now."""

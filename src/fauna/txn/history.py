@@ -13,6 +13,7 @@ from collections.abc import Callable, Sequence
 from itertools import pairwise
 from typing import Final
 
+from fauna.bounded_cache import BoundedCache
 from fauna.catalog.lineage import Fate, continues, lineage
 from fauna.catalog.schema import Catalog, Table
 from fauna.catalog.sqlite import store
@@ -45,7 +46,7 @@ class Past:
         self._starts: list[int] = []  # the start times of the known catalogs
         self._known_us = 0
         self._seen = 0
-        self._catalogs: dict[int, Catalog] = {}  # by start time
+        self._catalogs: BoundedCache[int, Catalog] = BoundedCache(_CATALOGS_MAX)  # by start time
 
     def check(self, time_us: int) -> None:
         """Raise error 1525 for a time before the first block or in the future."""
@@ -142,13 +143,10 @@ class Past:
             if not place:
                 raise error("WRONG_SYSTEM_TIME", shown(time_us), "there were no definitions yet")
             start = self._starts[place - 1]
-            catalog = self._catalogs.pop(start, None)
+            catalog = self._catalogs.get(start)
             if catalog is None:
                 catalog = store.load(*catalogs.rows_at(start))
-                if len(self._catalogs) >= _CATALOGS_MAX:
-                    del self._catalogs[next(iter(self._catalogs))]
-            self._catalogs[start] = catalog
-            return catalog
+            return self._catalogs.put(start, catalog)
 
     def fate(self, then: Table) -> Fate:
         """Find what has become of a table, from the history of the catalog.  It may take long."""

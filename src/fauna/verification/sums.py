@@ -23,6 +23,7 @@ from collections.abc import Callable, Iterable, Sequence
 from hashlib import blake2b
 from typing import Any, Final, NamedTuple
 
+from fauna.bounded_cache import BoundedCache
 from fauna.catalog.sqlite.row_versions import CURRENT
 from fauna.chain.encoding import decode_row, encode_row, read_varint, text, value_end, varint
 from fauna.sqltypes import Stored
@@ -74,7 +75,7 @@ class Hashes:
         self._key = key
         self._defaults = defaults
         self._bases: dict[bytes, TableHash] = {}
-        self._weights: dict[int, int] = {}
+        self._weights: BoundedCache[int, int] = BoundedCache(_WEIGHTS_MAX)
         self._time = blake2b(key=key, digest_size=16, person=b"time")
 
     def of_table(self, name: bytes) -> TableHash:
@@ -90,12 +91,10 @@ class Hashes:
         """Return G(time)."""
         found = self._weights.get(time_us)
         if found is None:
-            if len(self._weights) >= _WEIGHTS_MAX:
-                self._weights.clear()
             state = self._time.copy()  # the key is already hashed
             state.update(time_us.to_bytes(8, "big", signed=True))
             found = int.from_bytes(state.digest(), "big")
-            self._weights[time_us] = found
+            self._weights.put(time_us, found)
         return found
 
     def of(self, *parts: Stored) -> int:
