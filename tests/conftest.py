@@ -25,6 +25,8 @@ from tests.harness.forking import ForkServer, forked_starts
 from tests.router.cluster import cluster
 from tools.compile import stale
 
+pytest_plugins = ["tests.durations"]
+
 LONG_MAX_S = 7200
 STARTUP = str(Path(__file__).with_name("startup"))
 FORK_SERVER = pytest.StashKey[ForkServer]()

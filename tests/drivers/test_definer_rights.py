@@ -14,7 +14,7 @@ def owner(server):
     with server.database("lent_1"), server.database("closed"):
         for sql in (
             f"CREATE OR REPLACE USER own IDENTIFIED BY '{PASSWORD}', friend IDENTIFIED BY '{PASSWORD}'",
-            "GRANT ALL ON `offloaded\\_1`.* TO own WITH GRANT OPTION",
+            "GRANT ALL ON `lent\\_1`.* TO own WITH GRANT OPTION",
             "GRANT SELECT ON `gift\\_%`.* TO own WITH GRANT OPTION",
             "CREATE TABLE closed.t (s TEXT)",
         ):
