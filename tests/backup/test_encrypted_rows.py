@@ -86,7 +86,7 @@ def test_a_wrong_master_key_is_refused(tmp_path: Path, monkeypatch: pytest.Monke
         "INSERT INTO t VALUES (1, 1, 'a')",
     )
     monkeypatch.setenv("FAUNADB_MASTER_KEY", "w" * 32)
-    with pytest.raises(StartError, match="the master key is another one"):
+    with pytest.raises(StartError, match="the given master key"):
         run(data, "SELECT 1")
     monkeypatch.delenv("FAUNADB_MASTER_KEY")
     assert run(data, "UPDATE t SET n = 2", "SELECT id, n FROM t") == [(1, 2)]  # what needs no key goes on

@@ -100,7 +100,7 @@ def test_a_new_certificate_is_taken_while_clients_go_on(server: Server, authorit
         authority.sign("of another", "server", days=30)
         (certificate.parent / "server-key.pem").write_text("broken too")
         deadline = time.monotonic() + 30
-        while not any("is refused, the one before stays" in line for line in server.output):
+        while not any("is refused; the previous one stays in use" in line for line in server.output):
             assert time.monotonic() < deadline
             time.sleep(0.2)
         assert shown(server, authority) == "third"

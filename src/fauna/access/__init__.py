@@ -1,16 +1,15 @@
-"""Who may come in, and what they may do there.
+"""Access control: accounts, roles, passwords and privileges.
 
-For      accounts, roles, their passwords and privileges: what is stored of them, and what follows from it.
-Not for  the packets of a login (`wire.auth`), the statements about accounts (`session.accounts.users` and its like), what a
-         statement needs.
+For      storing accounts and roles, and deciding what they may do.
+Not for  login packets (`wire.auth`), account statements (`session.accounts`), or the privileges that a statement requires.
 
-    accounts.py, stored_documents.py    the store: all changes of one statement are one transaction
-    roster.py                           all accounts and roles of one moment, and what each may do; immutable
-    privileges.py, privilege_names.py   privileges by level, and whether a need is met
-    granting.py                         what GRANT and REVOKE make of them
-    account_texts.py                    SHOW GRANTS, SHOW CREATE USER
-    passwords.py, known_passwords.py    stored forms; what is known of them beside the rows
-    hashed_text.py, hashes.py           what HASHED columns keep of a text; the threads that hash, while nothing is locked
+    accounts.py, stored_documents.py    the account store: all changes of one statement are one transaction
+    acl.py                              the ACL snapshot: an immutable copy of all accounts, roles and grants
+    privileges.py, privilege_names.py   privileges by level, and privilege checks
+    granting.py                         the effect of GRANT and REVOKE
+    account_sql.py                      SHOW GRANTS, SHOW CREATE USER
+    passwords.py, password_cache.py     stored password hashes; cached digests for logins without TLS
+    secrets/                            ENCRYPTED and HASHED columns, and their keys
 
-Invariant: a session asks the roster of now (`session.security.granted_privileges`), so a change counts at once.
+Invariant: a session always checks against the current ACL snapshot, so a change takes effect at once.
 """

@@ -1,4 +1,4 @@
-"""Accounts and roles as the statements that make them: SHOW GRANTS and SHOW CREATE USER, in MariaDB's form."""
+"""SHOW GRANTS and SHOW CREATE USER: the statements that recreate an account or role, in MariaDB's form."""
 
 from __future__ import annotations
 
@@ -15,15 +15,15 @@ from fauna.parser.privilege_words import DECRYPT, PRIVILEGES
 
 _ESCAPES: Final = str.maketrans({"\\": "\\\\", "'": "\\'", "\n": "\\n", "\r": "\\r", "\x1a": "\\Z", "\0": "\\0"})
 Columns = Mapping[str, list[str]]
-"""Of one table: those that each privilege has been granted on."""
+"""The columns of one table on which each privilege is granted."""
 
 
 Quick = Callable[[StoredAccount], str]
-"""The stored form of mysql_native_password of an account that has another, or "" """
+"""A function that returns the mysql_native_password hash of an account that uses another plugin, or ""."""
 
 
 def grants_of(acl: AclSnapshot, name: Name, quick: Quick) -> list[str]:
-    """What has been granted to an account, or to a role and those that it has."""
+    """Return the GRANT statements of an account, or of a role and the roles granted to it."""
     document = acl.document(name)
     assert document is not None
     lines = _roles(document, name)
@@ -44,7 +44,7 @@ def _roles(document: Document, name: Name) -> list[str]:
 
 
 def _granted(grants: Grants, name: Name, proof: tuple[str, str] = ("", "")) -> Iterator[str]:
-    """proof: how an account proves who it is, and what it may use."""
+    """Yield the GRANT statements for `grants`.  proof: the account's authentication clause and its resource limits."""
     to = _to(name)
     if name != Name(PUBLIC) or grants.server:
         yield from _lines(grants.server, SERVER, to, proof=proof)
@@ -64,8 +64,9 @@ def _granted(grants: Grants, name: Name, proof: tuple[str, str] = ("", "")) -> I
 def _lines(
     privileges: Privileges, level: Level, to: str, columns: Columns | None = None, proof: tuple[str, str] = ("", "")
 ) -> Iterator[str]:
-    """What MariaDB has too, and for DECRYPT a line of its own, in a comment that MariaDB passes over: programs take these lines
-    apart at their commas."""
+    """Yield the GRANT statements for one level.  DECRYPT gets its own line, in a comment that MariaDB ignores, because
+    client programs split these lines at commas.
+    """
     granted = _listed(privileges, level, columns or {})
     ours = [each for each in granted if each.startswith(DECRYPT)]
     theirs = ", ".join([each for each in granted if not each.startswith(DECRYPT)])
@@ -96,8 +97,9 @@ def _on(level: Level) -> str:
 
 
 def create_user(account: StoredAccount, quick: Quick) -> str:
-    """One statement says that a password is expired or how long it is good.  MariaDB has a second one for that, with which
-    `mariadb-dump --insert-ignore` makes no statement: ours is in the comment."""
+    """Return the CREATE USER statement.  It can state either that the password is expired or its lifetime.  MariaDB adds a
+    second statement, which `mariadb-dump --insert-ignore` turns into invalid SQL, so FaunaDB uses a comment instead.
+    """
     options = account.document.options
     limits = _limits(options)
     text = f"CREATE USER {_to(account.name)}{_identified(account, quick)}{_required(options)}"
@@ -116,14 +118,15 @@ def _proof(acl: AclSnapshot, name: Name, quick: Quick) -> tuple[str, str]:
 
 
 def _identified(account: StoredAccount, quick: Quick) -> str:
-    """MariaDB 10.11 knows mysql_native_password alone: it gets that form, or a password that no text is, and passes over the
-    comment in which the true one stands."""
+    """Return the IDENTIFIED clause.  MariaDB 10.11 knows only mysql_native_password, so it gets that hash or one that
+    matches no password; the real hash is in a comment that it ignores.
+    """
     stored = account.authentication_string
     if not stored:
         return ""
     if account.plugin == MYSQL_NATIVE_PASSWORD:
         return f" IDENTIFIED BY PASSWORD '{stored}'"
-    ours = _text(stored).replace("/", "\\/")  # or it could end the comment
+    ours = _text(stored).replace("/", "\\/")  # an unescaped slash could end the comment
     known = quick(account) or NOBODY_S
     return f" IDENTIFIED VIA {MYSQL_NATIVE_PASSWORD} USING '{known}' /*!999999 OR {account.plugin} USING {ours} */"
 
@@ -161,12 +164,12 @@ def _mysql_s_rules(options: Mapping[str, Option]) -> str:
         days = options["password_lock_time_days"]
         ours += f" PASSWORD_LOCK_TIME {'UNBOUNDED' if days == UNBOUNDED else days}"
     if options.get("attribute"):
-        ours += f" ATTRIBUTE {_text(str(options['attribute']))}".replace("*/", "*\\/")  # or it could end the comment
+        ours += f" ATTRIBUTE {_text(str(options['attribute']))}".replace("*/", "*\\/")  # an unescaped */ would end the comment
     return ours
 
 
 def _comment(ours: str) -> str:
-    """That MariaDB passes over."""
+    """Wrap a clause in a versioned comment that MariaDB ignores."""
     return f" /*!999999{ours} */" if ours else ""
 
 

@@ -1,4 +1,4 @@
-"""The account store: accounts and roles, rows beside the catalog."""
+"""The account store: accounts and roles, stored as rows next to the catalog."""
 
 from __future__ import annotations
 
@@ -39,15 +39,15 @@ _DELETE: Final = "DELETE FROM accounts WHERE user = ?1 AND host = ?2"
 
 
 class Accounts:
-    """All accounts and roles, in memory, loaded when the node opens.
+    """The in-memory store of all accounts and roles, loaded when the instance opens.
 
-    acl          as they are now: another one after each change
-    known           what clients prove their passwords by without TLS
-    default_plugin  of an account that is made without one
-    published       called when they have changed
-    agree           on a cluster: changes the accounts of all its query nodes, and gives what `keep` takes
-    subjects         whose rows each may see, where row policies hold
-    delays, host_names, blocked  of who tries to log in
+    acl             the current ACL snapshot, replaced on each change
+    known           the password cache, for logins without TLS
+    default_plugin  used for an account that is created without a plugin
+    published       called after each change
+    agree           on a cluster: applies a change to all query nodes, and returns the argument for `keep`
+    subjects        the subjects for which row policies are evaluated
+    delays, host_names, blocked  state about login attempts
     """
 
     def __init__(self, shard: Shard, known: PasswordCache, default_plugin: str) -> None:
@@ -66,7 +66,7 @@ class Accounts:
         self.subjects: Subjects = Subjects(lambda: self.acl)
 
     def reload(self) -> None:
-        """Read them as they are stored now."""
+        """Reload the accounts and roles from storage."""
         shard = self._shard
         documents, roles = stored_documents.load(shard.autocommit_query(stored_documents.LOAD, (), inline=False))  # type: ignore[arg-type]
         accounts = {}
@@ -78,13 +78,14 @@ class Accounts:
         self.published()
 
     def change(self, changed: Callable[[AclSnapshot], AclSnapshot], *, by: str = "", besides: Sequence[ScriptLine] = ()) -> None:
-        """Make of the accounts what `changed` says: all of it, durable on return, or nothing when it raises.
+        """Apply `changed` to the accounts atomically and durably; nothing changes if it raises.
 
-        by: in whose name it is sealed; besides: what is written with it."""
+        by: the user recorded in the sealed block; besides: statements to write in the same transaction.
+        """
         self.keep(changed if self.agree is None else self.agree(changed), by, besides)
 
     def keep(self, changed: Callable[[AclSnapshot], AclSnapshot], by: str = "", besides: Sequence[ScriptLine] = ()) -> None:
-        """The same here alone."""
+        """Apply a change like `change`, but only to this instance."""
         with self._changing:
             branch = self._shard.begin(Terms(Isolation.READ_COMMITTED, alone=True, user=by))
             try:
@@ -106,11 +107,11 @@ class Accounts:
     # ── one account ──
 
     def find(self, user: str, host: str) -> StoredAccount | None:
-        """The account for a user connecting from `host`."""
+        """Return the account for a user connecting from `host`."""
         return self.acl.find(user, host, self.host_names.of(host))
 
     def owner(self, user: str, host: str) -> Name:
-        """Whose name a program has that opened the files itself."""
+        """Return the account name of a program that has opened the data directory itself."""
         found = self.find(user, host)
         return found.name if found is not None else Name(user, host)
 
@@ -119,7 +120,9 @@ class Accounts:
         return sorted(self.acl.accounts)
 
     def set_password(self, user: str, host: str, password: str, plugin: str = "") -> None:
-        """Make the account or change its password; only the verifier is stored.  A new root may do everything, others nothing."""
+        """Create the account or change its password; only the verifier is stored.  A new root gets all privileges, others
+        none.
+        """
         name, plugin = Name(user, host), plugin or self.default_plugin
         stored = stored_password(plugin, password)
 
@@ -131,12 +134,12 @@ class Accounts:
         self.known.remember(self.acl.accounts[name], password)
 
     def let_root_in(self, password: str) -> None:
-        """root has this password and holds everything, whatever has become of it."""
+        """Recreate root with this password and all privileges, regardless of its current state."""
         self.change(lambda acl: acl.without_accounts([Name("root", "%")]))
         self.set_password("root", "%", password)
 
     def recall_password(self, user: str, host: str, password: str) -> None:
-        """Have a password that is given at a start known, if it is still the account's."""
+        """Add a password given at startup to the password cache, if it is still the account's password."""
         account = self.find(user, host)
         if account is not None and self.known.of(account) is None:
             if verify_password(account.authentication_string, password):
@@ -144,9 +147,10 @@ class Accounts:
 
 
 def stored_form(plugin: str, password: str, *, only: bool) -> tuple[str, str] | None:
-    """The plugin and what is stored of a password that is given as MySQL stores it; None for a plain one.
+    """Return the plugin and hash of a password that is given in MySQL's stored form, or None for a plaintext one.
 
-    only: it must be a stored one, else error 1827.  Error 1524 for a plugin that is not there."""
+    only: raise error 1827 unless it is in stored form.  An unknown plugin is error 1524.
+    """
     if plugin not in PLUGINS:
         raise error("PLUGIN_IS_NOT_LOADED", plugin)
     for form in (plugin, MYSQL_NATIVE_PASSWORD, CACHING_SHA2_PASSWORD):
@@ -158,7 +162,7 @@ def stored_form(plugin: str, password: str, *, only: bool) -> tuple[str, str] | 
 
 
 def _differences(before: AclSnapshot, after: AclSnapshot) -> list[tuple[str, tuple[str, ...]]]:
-    """What to run so that the stored passwords become those of `after`."""
+    """Return the statements that update the stored passwords to those of `after`."""
     old, new = before.accounts, after.accounts
     gone = [(_DELETE, tuple(name)) for name in old if name not in new]
     return gone + [(_SAVE, _row(each)) for name, each in new.items() if name not in old or _row(old[name]) != _row(each)]
@@ -169,5 +173,5 @@ def _row(account: StoredAccount) -> tuple[str, ...]:
 
 
 def new_password() -> str:
-    """A password for a first start: 20 letters and digits, about 119 bits."""
+    """Generate a password for the first start: 20 letters and digits, about 119 bits."""
     return "".join(secrets.choice(string.ascii_letters + string.digits) for _ in range(20))

@@ -1,6 +1,6 @@
-"""The accounts and roles that there are at one moment, and what each may do.  Nothing here changes: a new one is made.
+"""The ACL snapshot: all accounts, roles and grants at one moment.  It is immutable; a change creates a new snapshot.
 
-A role is what it has been granted, and the roles that it has been granted; PUBLIC is one that everybody has.
+A role consists of its own grants and the roles granted to it.  PUBLIC is a role that every account has.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from fauna.errors import error
 
 ROOT: Final = "root"
 USER_CHARACTERS_MAX: Final = 128
-"""No account has a longer name: what a client says beyond is not looked at, nor kept."""
+"""The maximum length of a user name.  Further characters from a client are neither examined nor stored."""
 PUBLIC: Final = "PUBLIC"
 NO_PRIVILEGES: Final = GrantedPrivileges(())
 Option = str | int | float | bool
@@ -29,28 +29,28 @@ _Value = TypeVar("_Value")
 
 
 class Name(NamedTuple):
-    """Of an account, or of a role, which has no host."""
+    """The name of an account, or of a role, which has no host."""
 
     user: str
     host: str = ""
 
     def __str__(self) -> str:
-        """As errors show it."""
+        """Return the name as error messages show it."""
         return f"'{self.user}'@'{self.host}'" if self.host else f"'{self.user}'"
 
 
 @dataclass(frozen=True, slots=True)
 class Document:
-    """What is kept of an account or a role besides its password.
+    """The stored properties of an account or role, apart from its password.
 
-    grants        its own
-    roles         that it has been granted, and whether WITH ADMIN OPTION
-    default_role  which its sessions have from the start; "": none
-    options       how it may log in: the words of MariaDB's mysql.global_priv
-    proxies       accounts that it may act as, and whether it may grant that; only logins that name another account use it
-    previous      passwords, where they may not be taken again: when each was chosen and what was stored of it, the latest first
-    retained      what is stored of a second password that lets in too; "": none
-    until_flush   whether FLUSH PRIVILEGES, or the next start, ends that
+    grants        the privileges granted to it directly
+    roles         the roles granted to it, each with whether it has WITH ADMIN OPTION
+    default_role  the role that its sessions start with; "" for none
+    options       login options, named as in MariaDB's mysql.global_priv
+    proxies       accounts that it may act as, and whether it may grant that; used only by logins that name another account
+    previous      password history, if reuse is restricted: the time and hash of each password, latest first
+    retained      the hash of a secondary password that is also accepted; "" for none
+    until_flush   whether FLUSH PRIVILEGES or a restart discards the secondary password
     """
 
     grants: Grants = Grants()
@@ -64,12 +64,12 @@ class Document:
 
 
 ROOT_S: Final = Document(Grants(EVERYTHING))
-"""Of a root that nothing is written of: it has been there from the first start."""
+"""The document of a root account that has none stored, because it dates from the first start."""
 
 
 @dataclass(frozen=True, slots=True)
 class StoredAccount:
-    """authentication_string is MySQL's stored form for the plugin; never a password."""
+    """An account as stored.  authentication_string is MySQL's stored form for the plugin, never a password."""
 
     user: str
     host: str
@@ -83,18 +83,18 @@ class StoredAccount:
 
     @property
     def passwords(self) -> tuple[str, ...]:
-        """What is stored of each that lets in: the present one first."""
+        """Return the hashes of all accepted passwords, the current one first."""
         retained = self.document.retained
         return (self.authentication_string, retained) if retained else (self.authentication_string,)
 
     def with_retained(self, stored: str, *, until_flush: bool = False) -> StoredAccount:
-        """stored: "" for no second password."""
+        """Return a copy with this secondary password hash; "" means none."""
         return replace(self, document=replace(self.document, retained=stored, until_flush=until_flush))
 
 
 @dataclass(frozen=True, slots=True)
 class AclSnapshot:
-    """accounts by user and host; roles by name, PUBLIC among them once it has been granted something."""
+    """An immutable set of accounts, by user and host, and roles, by name.  PUBLIC appears once it has a grant."""
 
     accounts: Mapping[Name, StoredAccount]
     roles: Mapping[str, Document]
@@ -105,26 +105,27 @@ class AclSnapshot:
     )
 
     def find(self, user: str, host: str, host_name: str = "") -> StoredAccount | None:
-        """The account for a user connecting from `host`: of those that let him in the one whose host says most.
+        """Return the account for a user connecting from `host`: the matching one with the most specific host.
 
-        One that no password opens, as MariaDB's root for its own machine, is passed over if there is another."""
+        An account that accepts no password, such as MariaDB's local root, is skipped if another matches.
+        """
         fitting = [each for each in self._open_to(user) if fits(each.host, host, host_name)]
         return next((each for each in fitting if each.authentication_string != NOBODY_S), fitting[0] if fitting else None)
 
     def _open_to(self, user: str) -> list[StoredAccount]:
-        """Accounts without a user name are everybody's; of two with one host that of the user's name comes first."""
+        """Return the accounts that `user` can match, including anonymous ones; for equal hosts the named account is first."""
         own, unnamed = self.of_user(user), self.of_user("")
         return sorted([*own, *unnamed], key=lambda each: rank(each.host), reverse=True) if user and unnamed else own
 
     @property
     def names_hosts(self) -> bool:
-        """Whether a client's name decides about any account."""
+        """Return whether any account needs the client's host name for matching."""
         if not self._names_hosts:
             self._names_hosts.append(any(names_somebody(name.host) for name in self.accounts))
         return self._names_hosts[0]
 
     def of_user(self, user: str) -> list[StoredAccount]:
-        """The accounts of this name, the ones whose host says most first."""
+        """Return the accounts with this user name, the most specific host first."""
         if not self._by_user:
             by_user: dict[str, list[StoredAccount]] = {}
             for account in self.accounts.values():
@@ -132,7 +133,7 @@ class AclSnapshot:
             for accounts in by_user.values():
                 if len(accounts) > 1:
                     accounts.sort(key=lambda each: rank(each.host), reverse=True)
-            self._by_user.update(by_user)  # at once: other threads look accounts up meanwhile
+            self._by_user.update(by_user)  # in one step, because other threads look up accounts concurrently
         return self._by_user.get(user, [])
 
     def document(self, name: Name) -> Document | None:
@@ -142,31 +143,33 @@ class AclSnapshot:
         return account.document if account is not None else None
 
     def documents(self) -> Iterator[tuple[Name, Document]]:
-        """Of all accounts and roles, by name."""
+        """Yield the documents of all accounts and roles, sorted by name."""
         for name, account in sorted(self.accounts.items()):
             yield name, account.document
         for role, document in sorted(self.roles.items()):
             yield Name(role), document
 
     def differing(self, other: AclSnapshot) -> tuple[AclSnapshot, AclSnapshot]:
-        """Return both rosters without the accounts and roles that they share.  What a change leaves alone is the same object."""
+        """Return both snapshots without the accounts and roles that they share.  Unchanged entries are identical objects."""
         mine, theirs = _unshared(self.accounts, other.accounts)
         my_roles, their_roles = _unshared(self.roles, other.roles)
         return AclSnapshot(mine, my_roles), AclSnapshot(theirs, their_roles)
 
-    # ── what they may do ──
+    # ── privileges ──
 
     def granted_privileges(self, name: Name, role: str = "") -> GrantedPrivileges | None:
-        """Of a session of this account that has taken `role`; the same object each time.  None: everything, WITH GRANT OPTION.
-        An account that does not exist, or not any more, may do nothing."""
+        """Return the privileges of this account with `role` active, as the same object each time.  None means all
+        privileges, WITH GRANT OPTION.  An account that does not exist has no privileges.
+        """
         if (name, role) not in self._granted_privileges:
             self._granted_privileges[name, role] = self._granted_to(name, role)
         return self._granted_privileges[name, role]
 
     def definer_privileges(self, definer: str) -> GrantedPrivileges | None:
-        """Of `user@host`, as it was written down with a view or a procedure; nothing, when there is no such account any more.
+        """Return the privileges of the definer (`user@host`) of a view or procedure; a dropped account has none.
 
-        A database that only programs open has no accounts, and what is made there is root's."""
+        A database that is only used embedded has no accounts, and its objects belong to root.
+        """
         if self.is_role(definer):
             return self.granted_privileges(Name(definer[:-1]))
         account = self.definer(definer)
@@ -175,7 +178,7 @@ class AclSnapshot:
         return self.granted_privileges(account.name)
 
     def definer(self, definer: str) -> StoredAccount | None:
-        """The account that `user@host` was written down for, or who has taken its place."""
+        """Return the account of the definer `user@host`, or the account that now matches that user and host."""
         user, _, host = definer.rpartition("@")
         return None if self.is_role(definer) else self.accounts.get(Name(user, host)) or self.find(user, host)
 
@@ -195,17 +198,17 @@ class AclSnapshot:
         return None if any(each.server >= EVERYTHING for each in grants) else GrantedPrivileges(tuple(grants))
 
     def of_role(self, role: str) -> Grants:
-        """What it has been granted, and the roles that it has."""
+        """Return the grants of a role, including those of the roles granted to it."""
         document = self.roles[role]
         return merged([document.grants, *(self.roles[each].grants for each in self.reached(document))])
 
     def default_role(self, account: StoredAccount) -> str:
-        """As long as it has it."""
+        """Return the account's default role if it is still granted, otherwise ""."""
         wanted = account.document.default_role
         return wanted if wanted in self.reached(account.document) else ""
 
     def reached(self, document: Document) -> list[str]:
-        """The roles that it has been granted, and those that they have, each once."""
+        """Return the roles granted directly or indirectly, each once."""
         found: list[str] = []
         following = list(document.roles)
         while following:
@@ -215,7 +218,7 @@ class AclSnapshot:
                 following[:0] = self.roles[role].roles
         return found
 
-    # ── others in its place ──
+    # ── modified copies ──
 
     def with_document(self, name: Name, document: Document) -> AclSnapshot:
         if not name.host:
@@ -233,19 +236,19 @@ class AclSnapshot:
         return replace(self, accounts={name: each for name, each in self.accounts.items() if name not in gone})
 
     def flushed(self) -> AclSnapshot:
-        """The same where passwords that were replaced in `mysql` no longer let in."""
+        """Return a copy in which passwords that were replaced through the `mysql` tables are no longer accepted."""
         held = [each for each in self.accounts.values() if each.document.until_flush]
         return self.with_accounts([each.with_retained("") for each in held]) if held else self
 
     def without_roles(self, roles: Iterable[str]) -> AclSnapshot:
-        """Nobody has them any more."""
+        """Return a copy in which these roles are dropped and revoked from all grantees."""
         gone = set(roles)
         left = {name: _without(document, gone) for name, document in self.roles.items() if name not in gone}
         accounts = {name: replace(each, document=_without(each.document, gone)) for name, each in self.accounts.items()}
         return AclSnapshot(accounts, left)
 
     def with_role_granted(self, role: str, to: Name, *, admin: bool) -> AclSnapshot:
-        """Error 1961 when that would close a circle."""
+        """Return a copy with the role granted; raise error 1961 if that creates a cycle."""
         document = self.document(to)
         assert document is not None
         if not to.host and (to.user == role or to.user in self.reached(self.roles[role])):
@@ -255,7 +258,7 @@ class AclSnapshot:
 
 
 def _unshared(old: Mapping[_Key, _Value], new: Mapping[_Key, _Value]) -> tuple[dict[_Key, _Value], dict[_Key, _Value]]:
-    """Return the entries of each that the other lacks, or has another object for."""
+    """Return the entries of each mapping that the other lacks or maps to a different object."""
     # A changed copy keeps the order, so only the entries that differ by position are looked up.
     moved = [*map(or_, map(is_not, old, new), map(is_not, old.values(), new.values())), *[True] * abs(len(old) - len(new))]
     keys = [key for key in dict.fromkeys([*compress(old, moved), *compress(new, moved)]) if old.get(key) is not new.get(key)]

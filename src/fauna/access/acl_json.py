@@ -1,4 +1,4 @@
-"""All accounts and roles as one JSON document: what a cluster's query nodes share.  Passwords are in it as stored."""
+"""JSON serialization of the ACL snapshot, which the query nodes of a cluster share.  It includes the password hashes."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ def acl_to_json(acl: AclSnapshot) -> str:
 
 
 def acl_from_json(text: str) -> AclSnapshot:
-    """StartError for what a newer version has written."""
+    """Parse an ACL snapshot; raise StartError if a newer version wrote it."""
     saved = json.loads(text)
     if saved["format"] > _FORMAT:
         raise StartError("The cluster's accounts were written by a newer version", "upgrade this query node")

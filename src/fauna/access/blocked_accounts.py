@@ -1,8 +1,8 @@
-"""Accounts that are blocked after wrong passwords in a row: MariaDB's `max_password_errors`, for all of them, and MySQL's
-FAILED_LOGIN_ATTEMPTS with PASSWORD_LOCK_TIME, for one.
+"""Account blocking after consecutive failed logins: MariaDB's global `max_password_errors`, and MySQL's per-account
+FAILED_LOGIN_ATTEMPTS with PASSWORD_LOCK_TIME.
 
-Who is blocked is told so whatever the password: else he could go on guessing.  It is kept in memory, as in both; a right
-password, ALTER USER, FLUSH PRIVILEGES and a restart begin anew.
+A blocked account gets the same error for any password, so that guessing cannot continue.  As in both servers, the counts are
+in memory; a correct password, ALTER USER, FLUSH PRIVILEGES and a restart reset them.
 """
 
 from __future__ import annotations
@@ -21,13 +21,13 @@ _NEVER_BLOCKED: Final = RequiredPrivilege("CONNECTION ADMIN")
 
 
 class BlockedAccounts:
-    """For one thread, the event loop's, but for `forget`."""
+    """Failed-login counts by account.  Only `forget` may be called from outside the event loop's thread."""
 
     def __init__(self) -> None:
-        self._failures: dict[Name, tuple[int, float]] = {}  # how many, and when the last was
+        self._failures: dict[Name, tuple[int, float]] = {}  # failure count, and time of the last failure
 
     def ended(self, account: StoredAccount | None, *, accepted: bool) -> None:
-        """Somebody has tried to log in to it."""
+        """Record the outcome of a login attempt."""
         if account is None:
             return
         if accepted:
@@ -36,7 +36,9 @@ class BlockedAccounts:
             self._failures[account.name] = self._failures.get(account.name, (0, 0.0))[0] + 1, monotonic()
 
     def refusal(self, acl: AclSnapshot, account: StoredAccount, host: str, errors_max: int) -> SqlError | None:
-        """host: of the client.  On the server's machine who administers connections is never blocked by `errors_max`."""
+        """Return the error if the account is blocked.  host: the client's.  `errors_max` never blocks a connection
+        administrator on the server's own machine.
+        """
         if account.name not in self._failures:
             return None
         count, last_s = self._failures[account.name]
@@ -60,7 +62,7 @@ class BlockedAccounts:
         )
 
     def forget(self, name: Name | None = None) -> None:
-        """None: all."""
+        """Reset the count of one account, or of all if `name` is None."""
         if name is None:
             self._failures.clear()
         else:

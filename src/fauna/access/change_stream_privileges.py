@@ -1,4 +1,4 @@
-"""Who may read change streams: as much as who may read the tables."""
+"""Privileges for change streams: the same as for reading the tables."""
 
 from __future__ import annotations
 
@@ -8,7 +8,9 @@ from fauna.access.privileges import RequiredPrivilege
 
 
 def required_for_stream(tables: Sequence[str]) -> tuple[RequiredPrivilege, ...]:
-    """tables: as 'database.table'; none means all that there are and will be, which takes SELECT on the whole server."""
+    """Return the privileges required to stream `tables` ('database.table').  An empty list means all current and future
+    tables, which requires global SELECT.
+    """
     if not tables:
         return (RequiredPrivilege("SELECT"),)
     return tuple([RequiredPrivilege("SELECT", *_parts(table)) for table in tables])

@@ -1,4 +1,4 @@
-"""MariaDB's errors for a privilege that is lacking."""
+"""MariaDB's access-denied errors for a missing privilege."""
 
 from __future__ import annotations
 
@@ -11,14 +11,14 @@ from fauna.errors import SqlError, error
 
 
 class Who(NamedTuple):
-    """The account, and where its client is, which some of the errors name instead of the account's host."""
+    """An account and its client's host, which some errors name instead of the account's host."""
 
     account: Name
     host: str
 
 
 def must_hold(granted_privileges: GrantedPrivileges | None, requirements: Sequence[RequiredPrivilege], who: Who) -> None:
-    """The error for the first of them that is lacking."""
+    """Raise the error for the first required privilege that is missing."""
     lacking = granted_privileges.first_lacking(requirements) if granted_privileges is not None else None
     if granted_privileges is not None and lacking is not None:
         raise _refusal(granted_privileges, lacking, requirements, who)
@@ -34,7 +34,7 @@ def _refusal(
         return error("PROCACCESS_DENIED", requirement.privilege.lower(), *who.account, f"{database}.{name}")
     if not name:
         return error("DBACCESS_DENIED", *who.account, database)
-    # Of all columns, as `*` names them, it is the table that is refused; but the first one, if that is not held.
+    # For `*` (all columns) the error names the table, unless the privilege is missing on the first column.
     if requirement.columns and (
         len(requirement.columns) == 1 or granted_privileges.lacks(requirement._replace(columns=requirement.columns[:1]))
     ):

@@ -1,4 +1,4 @@
-"""What GRANT and REVOKE make of an account's grants."""
+"""The effect of GRANT and REVOKE on an account's grants."""
 
 from __future__ import annotations
 
@@ -11,15 +11,15 @@ from fauna.access.privileges import NONE, Grants, Privileges
 
 Key = TypeVar("Key", bound=Hashable)
 Granted = Mapping[str, tuple[str, ...]]
-"""Privileges, each with the columns that it is for; () for the whole of it."""
+"""Privileges, each with the columns that it applies to; () means the whole object."""
 
 
 class Level(NamedTuple):
-    """What a privilege is granted on.
+    """A privilege level: the object that a privilege is granted on.
 
-    database  a pattern when it is the whole database; "": the server
-    table     "": the whole database
-    routine   "PROCEDURE" or "FUNCTION", of which `table` is then the name
+    database  a pattern at database level; "" for the server
+    table     "" for the whole database
+    routine   "PROCEDURE" or "FUNCTION"; `table` is then the routine's name
     """
 
     database: str = ""
@@ -28,7 +28,7 @@ class Level(NamedTuple):
 
     @property
     def all(self) -> Privileges:
-        """What ALL PRIVILEGES means there."""
+        """Return the privileges that ALL PRIVILEGES means at this level."""
         if self.routine:
             return ON_ROUTINE
         return ON_TABLE if self.table else ON_DATABASE if self.database else ON_SERVER
@@ -49,7 +49,7 @@ def granted(grants: Grants, level: Level, privileges: Granted) -> Grants:
 
 
 def revoked(grants: Grants, level: Level, privileges: Granted) -> Grants:
-    """A privilege that is revoked on a whole table is gone from its columns too."""
+    """Return the grants without these privileges.  Revoking on a table also revokes on its columns."""
     whole = frozenset([name for name, columns in privileges.items() if not columns])
     changed = _with(grants, level, held(grants, level) - whole)
     columns = dict(changed.columns)
@@ -61,13 +61,13 @@ def revoked(grants: Grants, level: Level, privileges: Granted) -> Grants:
 
 
 def holds_any(grants: Grants, level: Level) -> bool:
-    """Whether something is granted on this very level."""
+    """Return whether anything is granted at exactly this level."""
     on_columns = level.table and not level.routine and any(key[:2] == (level.database, level.table) for key in grants.columns)
     return level == SERVER or bool(held(grants, level)) or bool(on_columns)
 
 
 def held(grants: Grants, level: Level) -> Privileges:
-    """What is granted on this very level."""
+    """Return the privileges granted at exactly this level."""
     if level.routine:
         return grants.routines.get((level.database, level.routine, level.table), NONE)
     if level.table:
@@ -99,7 +99,7 @@ def _put(into: dict[Key, Privileges], key: Key, privileges: Privileges) -> None:
 
 
 def merged(all_of: Iterable[Grants]) -> Grants:
-    """What several have been granted, as one has it: a role, and the roles that it has."""
+    """Return the union of several sets of grants, such as those of a role and of the roles granted to it."""
     together = Grants()
     for each in all_of:
         together = Grants(

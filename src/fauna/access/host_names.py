@@ -1,7 +1,7 @@
-"""The names of clients' addresses, for accounts whose host is a name.
+"""Reverse DNS lookup of client addresses, for accounts whose host is a name.
 
-They are looked up only for a user who has such an account, never on the event loop's time, and count only if the name leads
-back to the address: who owns the address alone could give it any name.
+A lookup happens only for a user with such an account and never blocks the event loop.  The name counts only if it resolves
+back to the address, because the owner of an address can give it any name.
 """
 
 from __future__ import annotations
@@ -24,21 +24,21 @@ class HostNames:
         self._names: OrderedDict[str, tuple[str, float]] = OrderedDict()
 
     def of(self, address: str) -> str:
-        """As it was learned last; "" when it is not known."""
+        """Return the cached name of the address, or "" if it is unknown."""
         return self._names.get(address, ("", 0.0))[0]
 
     def is_known(self, address: str) -> bool:
-        """Whether it was looked up lately, whatever came of it."""
+        """Return whether the address was looked up recently, successfully or not."""
         return address in self._names and monotonic() - self._names[address][1] < KEPT_S
 
     async def learn(self, address: str) -> None:
-        """Look it up; it stays unknown when that fails or takes long."""
+        """Look up the address; its name stays unknown if the lookup fails or times out."""
         name = ""
         try:
             async with asyncio.timeout(LOOK_UP_S):
                 name = await _confirmed(address)
         except (OSError, TimeoutError, UnicodeError) as problem:
-            log.info("the name of %s is not known: %s", address, problem or "no answer in time")
+            log.info("cannot resolve the host name of %s: %s", address, problem or "the lookup timed out")
         self._names[address] = name, monotonic()
         self._names.move_to_end(address)
         if len(self._names) > KEPT_MAX:

@@ -1,5 +1,5 @@
-"""The host of an account, and which clients it lets in: an address, a name, a pattern (`192.168.%`) or a network
-(`10.1.0.0/255.255.0.0`, `10.1.0.0/16`).
+"""Host matching for accounts.  A host is an address, a name, a pattern (`192.168.%`) or a network (`10.1.0.0/255.255.0.0`,
+`10.1.0.0/16`).
 
 https://mariadb.com/kb/en/create-user/#host-name-component
 """
@@ -19,7 +19,7 @@ _NAMES_SOMEBODY: Final = re.compile(r"[g-z]", re.I)
 
 
 def fits(host: str, client: str, client_name: str = "") -> bool:
-    """client: 'localhost', for whom comes over the loopback address, or another address, whose name may be known."""
+    """Return whether an account's host matches a client: 'localhost' for loopback, or an address whose name may be known."""
     if host in ("%", "", client):
         return True
     network = _network(host)
@@ -30,7 +30,7 @@ def fits(host: str, client: str, client_name: str = "") -> bool:
 
 
 def rank(host: str) -> tuple[int, tuple[int | str, ...]]:
-    """The higher, the more it says: of the accounts that fit a client the highest is his."""
+    """Return a sort key for how specific a host is.  A client gets the matching account with the highest rank."""
     network = _network(host)
     if network is not None:
         return 1, (network.prefixlen,)
@@ -40,13 +40,13 @@ def rank(host: str) -> tuple[int, tuple[int | str, ...]]:
 
 
 def names_somebody(host: str) -> bool:
-    """Whether a client's name must be known to tell if it fits."""
+    """Return whether matching this host requires the client's host name."""
     return host != LOCALHOST and ":" not in host and _NAMES_SOMEBODY.search(host) is not None
 
 
 @lru_cache(maxsize=4096)
 def _network(host: str) -> ipaddress.IPv4Network | ipaddress.IPv6Network | None:
-    """None for what is none, and for an address that has bits outside of its own mask."""
+    """Parse a network; return None if `host` is not one, or if the address has bits outside its mask."""
     if "/" not in host:
         return None
     try:

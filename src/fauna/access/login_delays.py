@@ -1,14 +1,14 @@
-"""Who fails to log in waits longer and longer before his next password is looked at; nobody else does.
+"""Login throttling: failed logins increasingly delay the next password check for the same client, and for no other.
 
-Counted are the failures of a user from a host, of a host with whatever users, and of a user from whatever hosts.  The last two
-begin late, and are not for who has come in from there before: an attack from elsewhere, or by a neighbour, does not slow him.
-What is in no account is treated as what is.
+Failures are counted per user and host, per host, and per user.  The last two counts have a higher threshold and do not apply
+to a user who has logged in from that host before, so an attack from elsewhere or from a neighbour does not slow that user.
+Unknown users are treated like existing ones.
 
-Nobody is refused unheard: from a host where others guess his password who knows it comes in, after the longest wait.  So many
-clients at once can ask a little more often than one.
+Delays never lock an account: the correct password is accepted after the longest delay, even from a host where others are
+guessing.  Many concurrent clients can therefore guess slightly faster than one.
 
-And failures of whoever it is that come one after the other are told late: else each would ask again at once, and be all that
-the server does.
+When failures from any clients come in quick succession, the error replies are delayed too.  Otherwise immediate retries would
+keep the server fully busy.
 """
 
 from __future__ import annotations
@@ -21,19 +21,19 @@ from typing import Final, TypeVar
 
 from fauna.access.hosts import LOCALHOST
 
-FREE: Final = 3  # failures of a user from a host that cost nothing
-FREE_IN_ALL: Final = 30  # of a host, or of a user from many hosts
+FREE: Final = 3  # failures per user and host before delays begin
+FREE_IN_ALL: Final = 30  # the same threshold per host, and per user across hosts
 FIRST_S: Final = 0.25
 LONGEST_S: Final = 4.0
 FORGOTTEN_AFTER_S: Final = 900.0
 KEPT_MAX: Final = 10_000
-TOLD_AT_ONCE: Final = 30  # failures
-TOLD_EACH_S: Final = 0.05  # so long each of those that follow takes, and the longer the more wait already
-TOLD_LATEST_S: Final = 8.0  # with the wait before: drivers that give up after 10 s still hear it
+TOLD_AT_ONCE: Final = 30  # failures reported without delay
+TOLD_EACH_S: Final = 0.05  # delay per further failure; it grows with the number already waiting
+TOLD_LATEST_S: Final = 8.0  # includes the earlier delay, so drivers with a 10 s timeout still get the error
 _LONG_AGO_S: Final = float("-inf")
 T = TypeVar("T")
 Who = tuple[str, str]
-"""User and host; "" for all."""
+"""A user and a host; "" stands for any."""
 
 
 @dataclass(slots=True)
@@ -43,7 +43,7 @@ class _Failures:
 
 
 class LoginDelays:
-    """For one thread, the event loop's.  ended: called with each user, his host, and whether he came in."""
+    """Failed-login counts and delays, for the event loop's thread only.  ended: called with user, host and success."""
 
     def __init__(self, now_s: Callable[[], float] = monotonic, *, ended: Callable[[str, str, bool], None] | None = None) -> None:
         self._now_s = now_s
@@ -53,7 +53,7 @@ class LoginDelays:
         self._told_s = _LONG_AGO_S
 
     def before(self, user: str, host: str) -> float:
-        """How long to wait before the password is looked at."""
+        """Return the delay, in seconds, before the password is checked."""
         wait_s = _delay_s(self._of((user, host)).count, FREE)
         if (user, host) in self._welcome:
             return wait_s
@@ -61,7 +61,7 @@ class LoginDelays:
         return max(wait_s, _delay_s(max(of_host, self._of((user, "")).count), FREE_IN_ALL))
 
     def ended(self, user: str, host: str, *, accepted: bool | None) -> None:
-        """accepted: None when the client left before it was known."""
+        """Record the outcome of a login.  accepted: None if the client disconnected before it was known."""
         if accepted is not None and self._ended is not None:
             self._ended(user, host, accepted)
         if accepted:
@@ -74,7 +74,7 @@ class LoginDelays:
                 failures.count, failures.last_s = failures.count + 1, now_s
 
     def told_after(self, waited_s: float = 0.0) -> float:
-        """How long to wait before somebody is told that he could not log in, for whatever reason.  waited_s: he has already."""
+        """Return the delay before a failed login is reported, whatever its cause.  waited_s: the time already waited."""
         now_s = self._now_s()
         free_s = TOLD_AT_ONCE * TOLD_EACH_S
         each_s = TOLD_EACH_S * (1 + max(self._told_s - now_s, 0.0))
@@ -82,7 +82,7 @@ class LoginDelays:
         return max(min(self._told_s - now_s, TOLD_LATEST_S - waited_s), 0.0)
 
     def forget(self) -> None:
-        """FLUSH HOSTS."""
+        """Reset all counts, for FLUSH HOSTS."""
         self._told_s = _LONG_AGO_S
         for each in self._failures.values():
             each.count = 0

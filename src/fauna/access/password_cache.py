@@ -1,11 +1,11 @@
-"""What a client without TLS proves its password by, kept from one start to the next.
+"""The password cache: digests for logins without TLS, preserved across restarts.
 
-An account's row has a salted, slow hash.  It can check a password, and no scramble: for that a quick digest is needed, which
-only the password itself gives.  So each time that one is seen in clear (it is set, or a client has sent it inside TLS or
-encrypted) its digests are kept here, in memory and in a file of the data directory.
+An account's row holds a slow, salted hash, which can verify a password but not a scramble.  A scramble needs a fast digest
+that can only be computed from the password itself.  So whenever the server sees a plaintext password (when it is set, or sent
+over TLS or encrypted), its digests are cached in memory and in a file in the data directory.
 
-The file is sealed with a key that is made from the server's RSA key.  Neither is in a row, a block, a backup or a follower:
-these have the slow hash alone, and so has whoever sees them.
+The file is encrypted with a key derived from the server's RSA key.  Neither is copied into rows, blocks, backups or
+followers, which expose only the slow hash.
 """
 
 from __future__ import annotations
@@ -46,7 +46,11 @@ class Account(Protocol):
 
 @dataclass(frozen=True, slots=True)
 class Digests:
-    """sha2: SHA256(SHA256(password)), for caching_sha2_password; native: SHA1(SHA1(password)), for mysql_native_password."""
+    """The fast digests of a password.
+
+    sha2    SHA256(SHA256(password)), for caching_sha2_password
+    native  SHA1(SHA1(password)), for mysql_native_password
+    """
 
     sha2: bytes
     native: bytes
@@ -59,13 +63,13 @@ class Digests:
 
 
 class PasswordCache:
-    """The digests of at most 1,024 accounts, the ones seen last.  Safe to use from any thread.
+    """A thread-safe cache of the digests of the 1,024 most recently seen accounts.
 
-    Each is kept under the stored hash that its password was verified with: a changed password is not known.
+    The key includes the stored hash that the password was verified against, so a changed password is a cache miss.
     """
 
     def __init__(self, file: Path | None = None, secret: Callable[[], bytes] = lambda: b"") -> None:
-        """file: None keeps them in memory alone; secret: 32 bytes that the file is sealed with, asked for when it is needed."""
+        """Create the cache.  file: None for memory only; secret: returns the file's 32-byte key, and is called on demand."""
         self._file = file
         self._secret = secret
         self._changing = threading.Lock()
@@ -75,16 +79,16 @@ class PasswordCache:
         return len(self._all())
 
     def of(self, account: Account) -> Digests | None:
-        """Those of the account's present password, when it has been seen."""
+        """Return the digests of the account's current password, if they are cached."""
         return self._all().get((account.user, account.host, account.authentication_string))
 
     def each_of(self, account: Account) -> list[Digests | None]:
-        """Of all its passwords, in their order."""
+        """Return the cached digests of each of the account's passwords, in order."""
         known = self._all()
         return [known.get((account.user, account.host, stored)) for stored in account.passwords]
 
     def remember(self, account: Account, password: str, stored: str = "") -> None:
-        """`password` is the account's: on disk on return, if the disk takes it.  stored: which, if not the present."""
+        """Cache a verified password and write it to disk if possible.  stored: its hash, if it is not the current password."""
         key = account.user, account.host, stored or account.authentication_string
         digests = Digests.of(password)
         known = self._all()
@@ -107,7 +111,7 @@ class PasswordCache:
         return self._digests
 
     def _read(self) -> OrderedDict[tuple[str, str, str], Digests]:
-        """None of them when the file is missing or cannot be opened: passwords are then seen anew."""
+        """Read the cache file.  A missing or unreadable file gives an empty cache, which refills as passwords are seen."""
         known: OrderedDict[tuple[str, str, str], Digests] = OrderedDict()
         if self._file is None or not self._file.exists():
             return known
@@ -115,7 +119,12 @@ class PasswordCache:
             data = self._file.read_bytes()
             plain = AESGCM(self._secret()).decrypt(data[:_NONCE_BYTES], data[_NONCE_BYTES:], _FORM)
         except (OSError, ValueError, InvalidTag) as problem:
-            log.warning("'%s' cannot be read (%s): clients without TLS wait for the first login inside it", self._file, problem)
+            log.warning(
+                "cannot read the password cache '%s' (%s): each account must log in once over TLS before it can log in "
+                "without TLS",
+                self._file,
+                problem,
+            )
             return known
         for user, host, stored, sha2, native in json.loads(plain):
             known[user, host, stored] = Digests(bytes.fromhex(sha2), bytes.fromhex(native))
@@ -127,4 +136,4 @@ class PasswordCache:
         try:
             write_private(file, nonce + AESGCM(self._secret()).encrypt(nonce, plain, _FORM))
         except OSError as problem:
-            log.warning("'%s' cannot be written: %s", file, problem)
+            log.warning("cannot write the password cache '%s': %s", file, problem)

@@ -1,4 +1,4 @@
-"""Passwords as accounts keep them: the stored forms of `caching_sha2_password` and `mysql_native_password`."""
+"""Password hashes: the stored forms of `caching_sha2_password` and `mysql_native_password`."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ CACHING_SHA2_PASSWORD: Final = "caching_sha2_password"
 MYSQL_NATIVE_PASSWORD: Final = "mysql_native_password"
 PLUGINS: Final = (CACHING_SHA2_PASSWORD, MYSQL_NATIVE_PASSWORD)
 NOBODY_S: Final = "invalid"
-"""What MariaDB stores for a password that no text is."""
+"""MariaDB's stored value for an account that no password matches."""
 NONCE_BYTES: Final = 20
 _SALT_BYTES: Final = 20
 _ROUNDS: Final = 5000
@@ -19,12 +19,12 @@ PASSWORD_BYTES_MAX: Final = 256  # caching_sha2_password's own limit (MAX_PLAINT
 
 
 def new_nonce(size: int = NONCE_BYTES) -> bytes:
-    """Random bytes that are neither NUL nor '$'."""
+    """Return random bytes that are neither NUL nor '$'."""
     return bytes(byte & 0x7F if byte & 0x7F not in (0, 0x24) else 0x41 for byte in secrets.token_bytes(size))
 
 
 def stored_password(plugin: str, password: str) -> str:
-    """The `authentication_string` of an account with this password; '' for an empty password."""
+    """Return the `authentication_string` for this password; '' for an empty password."""
     if not password:
         return ""
     if plugin == MYSQL_NATIVE_PASSWORD:
@@ -33,30 +33,30 @@ def stored_password(plugin: str, password: str) -> str:
 
 
 def stored_native(password: str) -> str:
-    """`*` and 40 hex digits of SHA1(SHA1(password)): what PASSWORD() gives."""
+    """Return `*` and 40 hex digits of SHA1(SHA1(password)), as PASSWORD() does."""
     return "*" + hashlib.sha1(hashlib.sha1(password.encode()).digest()).hexdigest().upper()
 
 
 def stored_caching_sha2(password: str, salt: bytes | None = None) -> str:
-    """`$A$005$`, 20 bytes of salt, 43 characters of SHA256-crypt with 5,000 rounds, as MySQL stores it."""
+    """Return MySQL's stored form: `$A$005$`, 20 bytes of salt, and 43 characters of SHA256-crypt with 5,000 rounds."""
     salt = salt or _new_salt()
     return "$A$005$" + salt.decode("latin-1") + sha256_crypt(password.encode(), salt, _ROUNDS)
 
 
 def _new_salt() -> bytes:
-    """120 random bits in letters and digits: SHOW CREATE USER shows it, and people copy that."""
+    """Return 120 random bits as letters and digits, so that the output of SHOW CREATE USER can be copied."""
     return "".join(secrets.choice(_CRYPT_ALPHABET) for _ in range(_SALT_BYTES)).encode()
 
 
 def is_stored_password(plugin: str, text: str) -> bool:
-    """Whether `text` has the stored form of `plugin` (IDENTIFIED WITH … AS '…')."""
+    """Return whether `text` has the stored form of `plugin` (IDENTIFIED WITH … AS '…')."""
     if plugin == MYSQL_NATIVE_PASSWORD:
         return len(text) == 41 and text[0] == "*" and all(digit in "0123456789abcdefABCDEF" for digit in text[1:])
     return _parse_caching_sha2(text) is not None
 
 
 def verify_password(stored: str, password: str) -> bool:
-    """Whether `password` is the one `stored` (either form) was made from."""
+    """Return whether `password` matches the hash `stored`, which may be of either plugin."""
     if not stored or not password:
         return not stored and not password
     if stored.startswith("*"):
@@ -69,7 +69,7 @@ def verify_password(stored: str, password: str) -> bool:
 
 
 def _parse_caching_sha2(text: str) -> tuple[int, bytes, str] | None:
-    """Rounds, salt and digest of `$A$005$…`; the three digits are hexadecimal thousands of rounds."""
+    """Return the rounds, salt and digest of `$A$005$…`; the three digits are hexadecimal thousands of rounds."""
     if len(text) != 7 + _SALT_BYTES + 43 or not text.startswith("$A$") or text[6] != "$":
         return None
     try:
@@ -88,9 +88,9 @@ _CRYPT_ORDER: Final = (
 
 
 def sha256_crypt(password: bytes, salt: bytes, rounds: int) -> str:
-    """The digest part of SHA256-crypt (U. Drepper, "Unix crypt using SHA-256 and SHA-512"), steps numbered as there.
+    """Compute the digest part of SHA256-crypt (U. Drepper, "Unix crypt using SHA-256 and SHA-512"), with its step numbers.
 
-    Written out because MySQL uses 20 bytes of salt, and every library cuts it to the 16 of the specification.
+    It is implemented here because MySQL uses 20 bytes of salt, which libraries truncate to the specified 16.
     """
     sha256 = hashlib.sha256
     length = len(password)
@@ -115,7 +115,7 @@ def sha256_crypt(password: bytes, salt: bytes, rounds: int) -> str:
 
 
 def _crypt_base64(digest: bytes) -> str:
-    """Step 22: the digest in SHA-crypt's own order and alphabet."""
+    """Encode the digest in SHA-crypt's own order and alphabet (step 22)."""
     characters: list[str] = []
     groups = [(digest[a] << 16 | digest[b] << 8 | digest[c], 4) for a, b, c in _CRYPT_ORDER]
     for value, count in [*groups, (digest[31] << 8 | digest[30], 3)]:

@@ -1,4 +1,4 @@
-"""What each privilege may be granted on."""
+"""Privilege names, by the level at which they can be granted."""
 
 from __future__ import annotations
 

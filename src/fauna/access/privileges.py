@@ -1,6 +1,6 @@
-"""What an account may do: privileges by level, in MySQL's words, and what a statement needs.
+"""Privilege checks: granted privileges by level, with MySQL's names, and the privileges that a statement requires.
 
-A privilege that is held on a level is held on all below it: server, database, table, column.  Names are the catalog's own.
+A privilege on one level applies to all levels below: server, database, table, column.  Names are spelled as in the catalog.
 """
 
 from __future__ import annotations
@@ -21,15 +21,15 @@ ANY_OF_ROWS: Final = ("SELECT", "INSERT", "UPDATE", "DELETE")
 
 
 class RequiredPrivilege(NamedTuple):
-    """One privilege on one thing, which a run of a statement needs.
+    """A privilege on one object that a statement requires.
 
-    privilege as the error names it
-    database  "" for one that is held for the whole server, as RELOAD is
-    table     a table, view or sequence; "" for the whole database
-    columns   all of these; (): any one of the table is enough, as for COUNT(*); None: the table itself, as for DELETE
-    routine   "PROCEDURE" or "FUNCTION", of which `table` is then the name
-    instead   privileges any of which will do as well
-    level     "DATABASE" or "SERVER": a grant below that level does not count
+    privilege  its name in the error message
+    database   "" for a global privilege such as RELOAD
+    table      a table, view or sequence; "" for the whole database
+    columns    all are required; () means that any one column suffices, as for COUNT(*); None means the table, as for DELETE
+    routine    "PROCEDURE" or "FUNCTION"; `table` is then the routine's name
+    instead    alternative privileges, any of which suffices
+    level      "DATABASE" or "SERVER": a grant below that level does not count
     """
 
     privilege: str
@@ -43,9 +43,9 @@ class RequiredPrivilege(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Grants:
-    """What one account or role has been granted itself.
+    """The privileges granted directly to one account or role.
 
-    databases  by pattern: `%` and `_` stand for others unless a backslash precedes them
+    databases  by pattern: `%` and `_` are wildcards unless a backslash precedes them
     tables     by (database, table)
     columns    by (database, table, column)
     routines   by (database, "PROCEDURE" or "FUNCTION", name)
@@ -58,7 +58,7 @@ class Grants:
     routines: Mapping[tuple[str, str, str], Privileges] = field(default_factory=dict)
 
     def on_database(self, database: str) -> Privileges:
-        """Of the pattern that says most about the name, as in MySQL: not of all that match."""
+        """Return the privileges of the most specific matching pattern only, as MySQL does."""
         exact = self.databases.get(literal(database))
         if exact is not None:
             return exact
@@ -68,9 +68,9 @@ class Grants:
 
 @dataclass(frozen=True, slots=True)
 class GrantedPrivileges:
-    """All that a session may do: what its account, the roles it has taken and PUBLIC have been granted.
+    """The effective privileges of a session: those of its account, its active roles and PUBLIC.
 
-    allowed  the needs of plans that were found to lack nothing, which sessions of other accounts run in between
+    allowed  a cache of plan requirements that passed the check, for plans that sessions of other accounts also run
     """
 
     of: tuple[Grants, ...]
@@ -101,7 +101,7 @@ class GrantedPrivileges:
         return not any(key[:2] == (database, table) and privilege in held for key, held in named)
 
     def within_pattern(self, pattern: str) -> GrantedPrivileges:
-        """Return the rights that hold in every database which the pattern matches, as if they were server-wide."""
+        """Return the privileges that hold in every database which the pattern matches, as if they were global."""
         found = []
         for each in self.of:
             covering = [own for own in each.databases if covers(own, pattern)]
@@ -119,12 +119,12 @@ class GrantedPrivileges:
 
 
 def literal(name: str) -> str:
-    """The pattern that is of this name alone."""
+    """Return the pattern that matches only this name."""
     return name.replace("\\", "\\\\").replace("_", "\\_").replace("%", "\\%")
 
 
 def matches(pattern: str, name: str) -> bool:
-    """Whether a pattern as in GRANT … ON `shop\\_%`.* is one of this name."""
+    """Return whether a pattern as in GRANT … ON `shop\\_%`.* matches this name."""
     at = star = -1
     p = n = 0
     while n < len(name):
@@ -145,7 +145,7 @@ def matches(pattern: str, name: str) -> bool:
 def covers(own: str, other: str) -> bool:
     """Tell whether the pattern `own` matches every name that the pattern `other` matches."""
     parts = [each if each in ("%", "_") else "=" + each[-1] for each in _CHARACTERS.findall(other)]
-    reached = {0}  # how many of its parts the beginning of `own` can stand for
+    reached = {0}  # the numbers of parts that the prefix of `own` can match
     for each in _CHARACTERS.findall(own):
         if each == "%":
             reached = set(range(min(reached, default=len(parts) + 1), len(parts) + 1))
@@ -156,8 +156,9 @@ def covers(own: str, other: str) -> bool:
 
 
 def says(pattern: str) -> tuple[int, int, int, int, int]:
-    """The fewer names there are that a pattern is of, the more it says; of two that say the same, the one that begins to stand
-    for others first, as in MariaDB."""
+    """Return a sort key for how specific a pattern is: the fewer names it matches, the higher.  As in MariaDB, the pattern
+    with the earlier wildcard wins a tie.
+    """
     kinds = [each if each in ("%", "_") else "x" for each in _CHARACTERS.findall(pattern)]
     single, many = kinds.count("_"), kinds.count("%")
     first = next((at for at, kind in enumerate(kinds) if kind != "x"), len(kinds))

@@ -1,6 +1,7 @@
-"""Statement text as others may see it: without the secrets that are in it.
+"""Redaction of secrets in statement text.
 
-One way for the process list, the audit trail and what errors quote: by the lexer, as the server itself read the text."""
+The process list, the audit trail and error messages all use it.  It tokenizes the text the same way as the server did.
+"""
 
 from __future__ import annotations
 
@@ -14,38 +15,40 @@ from fauna.errors import SqlError
 from fauna.parser.lexer import DECIMAL, ERROR, FLOAT, INTEGER, LITERALS, OP, STRING, VARIABLE, Token, tokenize
 
 Hidden = Literal["passwords", "strings", "values"]
-"""What must not be seen: strings that stand where passwords do, all strings, or numbers too."""
+"""The kind of literal to redact: strings in password positions, all strings, or numbers too."""
 READ_MAX: Final = 65_536
-"""Characters of a text that are looked at, and shown where something is hidden."""
+"""The maximum number of characters that are examined, and shown if anything is redacted."""
 _TELLS_PASSWORD: Final = re.compile(r"\b(?:IDENTIFIED|PASSWORD)\b", re.I)
 _BEFORE_NAMES: Final = frozenset({"USER", "ROLE", "FOR", "TO", "FROM", "EXISTS"})
 _HIDDEN: Final = {"passwords": LITERALS, "strings": LITERALS - {INTEGER, DECIMAL, FLOAT}, "values": LITERALS}
 
 
 def secrets_in(text: str, names: Set[str] = frozenset()) -> Hidden | None:
-    """What a statement may tell: the value of a secret column, a password, or nothing.  names: in lower case, see
-    `catalog.secret_names`."""
+    """Return what to redact in a statement: values for a secret column, passwords, or nothing.  names: in lower case, see
+    `catalog.secret_names`.
+    """
     if names and (len(text) > READ_MAX or any(word.lower() in names for word in WORD.findall(text))):
         return "values"
     return "passwords" if _TELLS_PASSWORD.search(text) else None
 
 
 def without_secrets(text: str, flags: int, names: Set[str] = frozenset()) -> str:
-    """As it is when it tells nothing.  flags: of the lexer, for whose text it is."""
+    """Return the text with its secrets redacted.  flags: the lexer flags of the session that sent it."""
     hidden = secrets_in(text, names)
     return text if hidden is None else without(hidden, text, flags)
 
 
 def masked(text: str, flags: int, *, hidden: Hidden, characters_max: int) -> str:
-    """The text, cut to its first characters, for who has to hide something whatever the text seems to tell."""
+    """Return the text redacted and truncated, for callers that must hide literals even if no secret is detected."""
     if hidden != "passwords" or _TELLS_PASSWORD.search(text):
         text = without(hidden, text, flags)
     return text if len(text) <= characters_max else text[:characters_max]
 
 
 def without(hidden: Hidden, text: str, flags: int) -> str:
-    """flags: of the lexer, which reads it as the server did: a quote in a comment, or after a backslash, must not turn round what
-    is text and what is not."""
+    """Redact the `hidden` literals.  flags: the lexer flags that the server used, so that a quote in a comment or after a
+    backslash is not mistaken for a string boundary.
+    """
     text = text[:READ_MAX]
     try:
         tokens = tokenize(text, flags)
@@ -55,7 +58,7 @@ def without(hidden: Hidden, text: str, flags: int) -> str:
     end = 0
     for at, token in enumerate(tokens):
         if token.start > end:
-            parts.append(" ")  # comments go: anything may stand there
+            parts.append(" ")  # comments are dropped, because they may contain anything
         end = token.end
         if token.kind == ERROR:  # such as a quote that never closes
             parts.append(MASK)
@@ -66,7 +69,7 @@ def without(hidden: Hidden, text: str, flags: int) -> str:
 
 
 def _is_name(tokens: list[Token], at: int) -> bool:
-    """Whether it is a user's or a role's."""
+    """Return whether the token is the name of a user or role."""
     if tokens[at].kind != STRING:
         return False
     after = tokens[at + 1]

@@ -30,17 +30,17 @@ _OWN_NAME: Final = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, "FaunaDB s
 
 @dataclass(frozen=True, slots=True)
 class Keys:
-    """What the server proves itself with: its certificate, and the RSA key for passwords without TLS."""
+    """The server's credentials: its certificate, and the RSA key for passwords sent without TLS."""
 
     tls: TlsFiles
     rsa_key: rsa.RSAPrivateKey
 
 
 def load_keys(directory: Path, certificate: str = "", key: str = "", authority: str = "") -> Keys:
-    """The keys of the server whose data is in `directory`; what is missing is made there, readable by the owner only.
+    """Load the keys of the server whose data is in `directory`, generating missing ones there with owner-only permissions.
 
-    `certificate` and `key` name the user's own PEM files, `authority` that of who signs clients' certificates.  Raises
-    StartError when a file cannot be read or written.
+    `certificate` and `key` name the user's own PEM files, and `authority` the CA of client certificates.  Raise StartError if
+    a file cannot be read or written.
     """
     try:
         if bool(certificate) != bool(key):
@@ -51,12 +51,12 @@ def load_keys(directory: Path, certificate: str = "", key: str = "", authority: 
                 _make_certificate(Path(certificate), Path(key))
         return Keys(TlsFiles(certificate, key, authority), _rsa_key(directory / RSA_KEY_FILE))
     except (OSError, ssl.SSLError, ValueError) as problem:
-        hint = "see tls_cert, tls_key and tls_ca; without the first two a pair is made"
+        hint = "check tls_cert, tls_key and tls_ca; omit the first two to have a certificate and key generated"
         raise StartError(f"the TLS keys cannot be used: {problem}", hint) from None
 
 
 def _is_over(certificate: Path) -> bool:
-    """Whether it is one that was made here, and whose time is over, or was begun by a clock that was wrong."""
+    """Return whether the certificate was generated here and is expiring, or is not valid yet because the clock was wrong."""
     found = x509.load_pem_x509_certificate(certificate.read_bytes())
     return found.issuer == found.subject == _OWN_NAME and bool(problem_of(certificate))
 
@@ -81,7 +81,7 @@ def _make_certificate(certificate: Path, key: Path) -> None:
         .add_extension(x509.BasicConstraints(ca=True, path_length=0), critical=True)
         .sign(private_key, hashes.SHA256())
     )
-    certificate.unlink(missing_ok=True)  # one that is there has its key
+    certificate.unlink(missing_ok=True)  # an existing certificate must always have its key
     write_private(key, pem(private_key, key))
     write_private(certificate, made.public_bytes(serialization.Encoding.PEM))
 
@@ -91,12 +91,12 @@ def _rsa_key(path: Path) -> rsa.RSAPrivateKey:
         write_private(path, pem(rsa.generate_private_key(public_exponent=65537, key_size=2048), path))
     loaded = serialization.load_pem_private_key(path.read_bytes(), password_of(path))
     if not isinstance(loaded, rsa.RSAPrivateKey):
-        raise StartError(f"{path} is not an RSA key", "remove it and a new one is made")
+        raise StartError(f"{path} is not an RSA key", "remove the file to have a new key generated")
     return loaded
 
 
 def sealing_key(directory: Path) -> bytes:
-    """32 bytes that only who has the server's RSA key can make."""
+    """Derive a 32-byte secret from the server's RSA key."""
     private = _rsa_key(directory / RSA_KEY_FILE).private_bytes(
         serialization.Encoding.DER, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()
     )

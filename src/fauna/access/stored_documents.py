@@ -1,8 +1,8 @@
-"""What is kept of accounts and roles besides passwords, as rows of `catalog_entries`: kind 'account' or 'role'.
+"""Storage of account and role properties other than passwords, as `catalog_entries` rows of kind 'account' or 'role'.
 
-A row's schema is the user, or the role, and its name the host.  An account has one when something has been said of it that
-'root' of a first start does not have.  Each carries a newer format than the catalog's own: a program that knows no rights
-refuses the database, instead of letting everybody do everything.
+A row's schema is the user or role, and its name is the host.  An account has a row if it differs from the initial 'root'.
+Each row has a newer format number than the catalog, so a release without privilege checks refuses the database instead of
+allowing everything.
 """
 
 from __future__ import annotations
@@ -20,16 +20,16 @@ from fauna.errors import StartError
 
 FORMAT: Final = 2
 STORED_IN: Final = frozenset({"accounts", "catalog_entries"})
-"""The tables that have all there is about accounts."""
+"""The tables that hold all account data."""
 LOAD: Final = f"SELECT kind, schema, name, definition FROM catalog_entries WHERE kind IN ('{ACCOUNT}', '{ROLE}')"
 _ALL: Final = ["ALL PRIVILEGES", GRANT_OPTION]
-"""Of who holds everything: also what a later version adds."""
+"""The stored form of all privileges, which includes those that a later version adds."""
 _SAVE: Final = "INSERT OR REPLACE INTO catalog_entries(kind, schema, name, definition) VALUES (?1, ?2, ?3, ?4)"
 _DELETE: Final = "DELETE FROM catalog_entries WHERE kind = ?1 AND schema = ?2 AND name = ?3"
 
 
 def differences(before: AclSnapshot, after: AclSnapshot) -> list[ScriptLine]:
-    """What to run so that the stored documents become those of `after`."""
+    """Return the statements that update the stored documents to those of `after`."""
     old, new = _kept(before), _kept(after)
     gone = [(_DELETE, key) for key in old if key not in new]
     return gone + [(_SAVE, (*key, dump(document))) for key, document in new.items() if old.get(key) != document]
@@ -43,13 +43,13 @@ def _kept(acl: AclSnapshot) -> dict[tuple[str, str, str], Document]:
 
 
 def load(rows: Iterable[tuple[str, str, str, str]]) -> tuple[dict[Name, Document], dict[str, Document]]:
-    """The accounts' and the roles', from the rows of LOAD."""
+    """Return the documents of the accounts and of the roles, from the rows of LOAD."""
     accounts: dict[Name, Document] = {}
     roles: dict[str, Document] = {}
     for kind, user, host, definition in rows:
         saved = json.loads(definition)
         if saved["format"] > FORMAT:
-            raise StartError(f"What is kept of {user} was written by a newer version", "start it with that version")
+            raise StartError(f"The account or role {user} was written by a newer version", "start it with that version")
         if kind == ROLE:
             roles[user] = document_of(saved)
         else:
@@ -58,7 +58,7 @@ def load(rows: Iterable[tuple[str, str, str, str]]) -> tuple[dict[Name, Document
 
 
 def dump(document: Document) -> str:
-    """As JSON; `document_of` reads it."""
+    """Serialize a document as JSON; `document_of` reads it."""
     grants = document.grants
     saved: dict[str, Any] = {
         "format": FORMAT,
@@ -79,7 +79,7 @@ def dump(document: Document) -> str:
 
 
 def _lists(granted: Mapping[Any, Privileges]) -> list[list[Any]]:
-    """[database, …, [privilege, …]]"""
+    """Return the grants as lists of the form [database, …, [privilege, …]]."""
     return [[*key, sorted(names)] for key, names in granted.items()]
 
 

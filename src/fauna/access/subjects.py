@@ -1,4 +1,4 @@
-"""Who reads and writes rows, as row policies tell accounts apart."""
+"""Subjects: the identities for which row policies are evaluated."""
 
 from __future__ import annotations
 
@@ -9,12 +9,11 @@ from fauna.access.acl import PUBLIC, AclSnapshot, Name
 from fauna.access.privileges import GrantedPrivileges, RequiredPrivilege
 
 GOVERNING: Final = ("ALTER", "GRANT OPTION")
-"""The privileges on a table with which one may decide about its policies, and to whom they therefore say nothing."""
+"""The privileges that let an account change a table's policies, and therefore exempt it from them."""
 
 
 class Subject:
-    """An account with the role that it has taken.  While no account changes it is the same object each time, which is part of
-    what plans are kept by."""
+    """An account with its active role.  The object is reused until any account changes, and is part of the plan cache key."""
 
     def __init__(
         self, subjects: Subjects, acl: AclSnapshot, name: Name, role: str, granted_privileges: GrantedPrivileges | None
@@ -28,7 +27,7 @@ class Subject:
         taken = [role, *acl.reached(acl.roles[role])] if role in granted else []
         if not name.host:  # a role as a definer has the roles that are granted to it
             taken = granted
-        if PUBLIC in acl.roles:  # every account has the privileges of these roles without taking them
+        if PUBLIC in acl.roles:  # every account has the privileges of these roles without activating them
             taken = [*taken, *acl.reached(acl.roles[PUBLIC])]
         self._taken = {name, *[Name(each) for each in taken]}
         self._granted = {*self._taken, *[Name(each) for each in granted]}
@@ -38,37 +37,39 @@ class Subject:
         return self._granted_privileges is None
 
     def passes_by(self, schema: str, table: str, *, forced: bool) -> bool:
-        """Whether no policy of the table is for it: it holds everything; or it may both alter the table and grant on it, and so
-        change the policies, unless they are forced on such accounts, too."""
+        """Return whether the subject bypasses the table's policies: it has all privileges, or it has ALTER and GRANT OPTION
+        on the table and the policies are not forced.
+        """
         if self._granted_privileges is None:
             return True
         requirements = [RequiredPrivilege(privilege, schema, table) for privilege in GOVERNING]
         return not forced and self._granted_privileges.first_lacking(requirements) is None
 
     def is_among(self, names: Iterable[tuple[str, str]], *, restrictive: bool) -> bool:
-        """What allows rows is for who has taken the role, as its privileges are; what forbids them is for all who have been
-        granted it: nobody gets rid of it by taking another."""
+        """Return whether a policy for `names` applies.  A permissive policy needs an active role, as privileges do.  A
+        restrictive one applies to every granted role, so switching roles cannot evade it.
+        """
         mine = self._granted if restrictive else self._taken
         return any(Name(*name) in mine for name in names)
 
 
 class Subjects:
-    """Of the accounts that there are now."""
+    """A cache of the subjects for the current ACL snapshot."""
 
     def __init__(self, acl: Callable[[], AclSnapshot]) -> None:
         self._acl = acl
         self._known: tuple[AclSnapshot, dict[tuple[str, ...], Subject]] = (acl(), {})
 
     def of(self, name: Name, role: str) -> Subject:
-        """A session's."""
+        """Return the subject of a session."""
         return self._find("", *name, role)
 
     def definer(self, name: str) -> Subject:
-        """Who has made a view or a procedure, `user@host`."""
+        """Return the subject of the definer (`user@host`) of a view or procedure."""
         return self._find("definer", name)
 
     def program(self, name: Name) -> Subject:
-        """Who has the files itself, and all that is in them."""
+        """Return the subject of an embedding program, which has direct access to all data."""
         return self._find("program", *name)
 
     def _find(self, *key: str) -> Subject:

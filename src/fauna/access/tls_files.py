@@ -1,6 +1,6 @@
-"""The server's certificate, its key, and the authority of clients' certificates: read at the start, and again when they change.
+"""TLS files: the server's certificate and key, and the CA of client certificates.  They are reloaded when they change.
 
-Who is connected goes on with the certificate that was then.
+Existing connections keep the certificate that they started with.
 """
 
 from __future__ import annotations
@@ -24,13 +24,15 @@ _Seen = tuple[tuple[int, int, int] | None, ...]
 
 
 class TlsFiles:
-    """context  what new connections are made with
+    """The loaded TLS files.  `look` and `renew` may be called from any thread.
 
-    `look` and `renew` may be called from any thread."""
+    context  the SSL context for new connections
+    """
 
     def __init__(self, certificate: str, key: str, authority: str = "") -> None:
-        """authority: who signs clients' certificates, which may have one then; "" when none is asked for.  OSError, ssl.SSLError
-        or ValueError when they cannot be used."""
+        """Load the files; raise OSError, ssl.SSLError or ValueError if they are unusable.  authority: the CA of optional
+        client certificates, or "" to request none.
+        """
         self._certificate, self._key, self._authority = certificate, key, authority
         self._read = self._seen = self._stamps()
         self.context: ssl.SSLContext = self._load()
@@ -38,18 +40,20 @@ class TlsFiles:
         self._tell_validity()
 
     def look(self) -> None:
-        """Called now and then: takes files that have changed, once they change no more; tells of a certificate that ends."""
+        """Reload changed files once they stop changing, and warn about an expiring certificate.  Called periodically."""
         seen, self._seen = self._seen, self._stamps()
         if self._seen != self._read and self._seen == seen:
             try:
                 self.renew()
             except (OSError, ssl.SSLError, ValueError) as problem:
-                log.error("the new TLS certificate '%s' is refused, the one before stays: %s", self._certificate, problem)
+                log.error(
+                    "the new TLS certificate '%s' is refused; the previous one stays in use: %s", self._certificate, problem
+                )
         elif time.monotonic() - self._told_at > _TELL_EVERY_S:
             self._tell_validity()
 
     def renew(self) -> None:
-        """Take the files as they are.  OSError, ssl.SSLError or ValueError: everything is as before."""
+        """Reload the files.  On OSError, ssl.SSLError or ValueError the previous context stays in use."""
         self._read = self._stamps()
         self.context = self._load()
         log.info("the TLS certificate '%s' was read again", self._certificate)
@@ -83,7 +87,7 @@ class TlsFiles:
 
 
 def problem_of(certificate: Path, now: datetime.datetime | None = None) -> str:
-    """Whether its time is over, or soon will be, or has not come; "" when all is well."""
+    """Return a message if the certificate has expired, expires soon or is not valid yet, otherwise ""."""
     found = x509.load_pem_x509_certificate(certificate.read_bytes())
     now = now or datetime.datetime.now(datetime.UTC)
     begins, ends = found.not_valid_before_utc, found.not_valid_after_utc

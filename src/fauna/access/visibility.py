@@ -1,4 +1,4 @@
-"""What of a database one may know: that on which one has been granted anything."""
+"""Visibility: an account may see the objects on which it has any privilege."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from fauna.access.privileges import GRANT_OPTION, NONE, GrantedPrivileges, Privi
 from fauna.catalog.schema import Catalog, Database, Procedure, Relation
 
 COLUMN_PRIVILEGES: Final = ("SELECT", "INSERT", "UPDATE", "REFERENCES")
-_READS: Final = frozenset({"SELECT"})  # on `mysql`, where everything of this kind is
+_READS: Final = frozenset({"SELECT"})  # on `mysql`, which holds all objects of this kind
 _SHOWS_ROUTINES: Final = ON_ROUTINE | {"CREATE ROUTINE"}
 
 
@@ -20,7 +20,7 @@ def sees_database(granted_privileges: GrantedPrivileges, name: str) -> bool:
 
 
 def may_use(granted_privileges: GrantedPrivileges, name: str) -> bool:
-    """Whether anything has been granted on it, or in it."""
+    """Return whether any privilege is granted on the database or on an object in it."""
     for each in granted_privileges.of:
         if not ON_DATABASE.isdisjoint(each.server) or each.on_database(name):
             return True
@@ -30,12 +30,12 @@ def may_use(granted_privileges: GrantedPrivileges, name: str) -> bool:
 
 
 def sees_table(granted_privileges: GrantedPrivileges, database: str, name: str) -> bool:
-    """A table, a view or a sequence: some privilege on it, be it on one of its columns."""
+    """Return whether any privilege is held on a table, view or sequence, or on one of its columns."""
     return not _on(granted_privileges, database, ON_TABLE).isdisjoint(ON_TABLE) or is_granted(granted_privileges, database, name)
 
 
 def is_granted(granted_privileges: GrantedPrivileges, database: str, name: str) -> bool:
-    """Whether there is a privilege on the very table, or a column of it."""
+    """Return whether a privilege is granted on this table itself or on one of its columns."""
     return any(
         (database, name) in each.tables or any(key[:2] == (database, name) for key in each.columns)
         for each in granted_privileges.of
@@ -47,20 +47,22 @@ def sees_all_tables(granted_privileges: GrantedPrivileges, database: str) -> boo
 
 
 def sees_column(granted_privileges: GrantedPrivileges, database: str, table: str, column: str) -> bool:
-    """Whether anything may be done with it, or with its table."""
+    """Return whether any privilege is held on the column or its table."""
     return sees_all_tables(granted_privileges, database) or any(
         (database, table) in each.tables or (database, table, column) in each.columns for each in granted_privileges.of
     )
 
 
 def sees_constraints(granted_privileges: GrantedPrivileges, database: str, name: str) -> bool:
-    """As MariaDB has it: who may do more than read, on the whole database or on a column; on the table does not count."""
+    """Return whether a privilege other than SELECT is held on the database or a column.  As in MariaDB, table grants do not
+    count.
+    """
     columns = [held for each in granted_privileges.of for key, held in each.columns.items() if key[:2] == (database, name)]
     return bool(_on(granted_privileges, database, ON_TABLE - _READS)) or any(held - _READS for held in columns)
 
 
 def may_list(granted_privileges: GrantedPrivileges, database: str) -> bool:
-    """Whether SHOW TABLES has an answer, be it an empty one: any privilege of the server will do, GRANT OPTION alone will not."""
+    """Return whether SHOW TABLES is allowed, even if empty.  Any global privilege suffices; GRANT OPTION alone does not."""
     return any(each.server or each.on_database(database) - {GRANT_OPTION} for each in granted_privileges.of) or any(
         key[0] == database
         for each in granted_privileges.of
@@ -70,13 +72,13 @@ def may_list(granted_privileges: GrantedPrivileges, database: str) -> bool:
 
 
 def sees_routine(granted_privileges: GrantedPrivileges, database: str, kind: str, name: str) -> bool:
-    """kind: PROCEDURE or FUNCTION"""
+    """Return whether a routine is visible.  kind: PROCEDURE or FUNCTION."""
     held = _on(granted_privileges, database, _SHOWS_ROUTINES) or _on(granted_privileges, "mysql", _READS)
     return bool(held) or any((database, kind, name.lower()) in each.routines for each in granted_privileges.of)
 
 
 def on_column(granted_privileges: GrantedPrivileges, database: str, table: str, column: str) -> tuple[str, ...]:
-    """The privileges that are held on a column."""
+    """Return the privileges held on a column."""
     held = set(_on(granted_privileges, database, ON_TABLE))
     for each in granted_privileges.of:
         held |= each.tables.get((database, table), NONE) | each.columns.get((database, table, column), NONE)
@@ -84,12 +86,12 @@ def on_column(granted_privileges: GrantedPrivileges, database: str, table: str, 
 
 
 def _on(granted_privileges: GrantedPrivileges, database: str, privileges: Privileges) -> Privileges:
-    """Those of them that are held on all of the database."""
+    """Return those of `privileges` that are held on the whole database."""
     return frozenset([name for each in granted_privileges.of for name in (each.server | each.on_database(database)) & privileges])
 
 
 def seen_by(granted_privileges: GrantedPrivileges, catalog: Catalog) -> Catalog:
-    """The catalog with what one may know."""
+    """Return the catalog reduced to the visible objects."""
     databases = {
         name: _seen(granted_privileges, each)
         for name, each in catalog.databases.items()

@@ -42,7 +42,7 @@ def test_rotated_while_rows_are_written(tmp_path: Path) -> None:
         for writer in writers:
             writer.result()
     secrets.close()
-    with pytest.raises(StartError, match="another one"):
+    with pytest.raises(StartError, match="differs from the one"):
         opened(tmp_path, keys[0])
     again = opened(tmp_path, keys[-1])
     assert len(stored) > 100

@@ -1,6 +1,6 @@
-"""What encrypts and decrypts the values of ENCRYPTED columns, as SQLite calls it while it writes and reads rows.
+"""Encryption and decryption of ENCRYPTED columns, called by SQLite while it writes and reads rows.
 
-master key --HKDF--> key of a column --AES key wrap--> random key of a row (or, DETERMINISTIC, of the column) --> value
+master key --HKDF--> column key --AES key wrap--> random key of a row (of the column, if DETERMINISTIC) --> value
 """
 
 from __future__ import annotations
@@ -42,31 +42,34 @@ from fauna.sqltypes import Stored
 
 FindMaster = Callable[[], MasterKey | None]
 _KNOWN_MAX: Final = 10_000
-"""Keys that are held unwrapped."""
+"""The maximum number of unwrapped keys in the cache."""
 _WRAPPED_AT_ONCE: Final = 500
 _TIME_BYTES: Final = 7
 _LOOK_AGAIN_S: Final = 1.0
 
 
 def _new_number() -> bytes:
-    """Of a key: random, behind the time, by which keys that are used together are stored together."""
+    """Return a new key number: the time followed by random bytes, so that keys used together are stored together."""
     return (time.time_ns() // 1000).to_bytes(_TIME_BYTES, "big") + os.urandom(ID_BYTES - _TIME_BYTES)
 
 
 def _must_be_no_mask(value: object, name: str) -> None:
-    """Who may not see a value has read the row, and writes back what it was shown."""
+    """Refuse the mask as a value: a client without DECRYPT has read the row and is writing back what it was shown."""
     if value == MASK:
         raise error("MASK_GIVEN", name)
 
 
 class ColumnSecrets:
-    """Of one database.  Any thread may call anything.
+    """The thread-safe encryption state of one instance.
 
-    keys  None as long as nothing was ever encrypted"""
+    keys  None until something is first encrypted
+    """
 
     def __init__(self, directory: Path, find_master: FindMaster, fold_of: Callable[[str], Callable[[str], str]]) -> None:
-        """find_master: looks where the master key comes from; fold_of: of a collation, what is equal for equal texts.  StartError
-        when what is there was written with another master key."""
+        """Open the keys; raise StartError if they were written with another master key.
+
+        find_master: loads the master key; fold_of: returns a collation's function that maps equal texts to the same string.
+        """
         self._fold_of = fold_of
         self._path = directory / FILE
         self._find_master = find_master
@@ -74,14 +77,14 @@ class ColumnSecrets:
         self._master = find_master()
         if self._master is not None:
             keyring.have_secrets(directory)
-        self._former: MasterKey | None = None  # while keys are wrapped anew
+        self._former: MasterKey | None = None  # set during key rotation
         self._rotating = threading.Lock()
         self._adding = threading.Lock()
-        self._lock = threading.Lock()  # of what follows
-        self._forgotten = 0  # how often; what was found before is not kept after it
+        self._lock = threading.Lock()  # guards the following fields
+        self._forgotten = 0  # counts invalidations; a result found before one is not cached after it
         self.keys: RowKeys | None = None
         self._wrapping: dict[tuple[str, str], bytes] = {}  # by master key and column
-        self._by_number: BoundedCache[bytes, tuple[Cipher | None]] = BoundedCache(_KNOWN_MAX)  # None: it was destroyed
+        self._by_number: BoundedCache[bytes, tuple[Cipher | None]] = BoundedCache(_KNOWN_MAX)  # None: the key was destroyed
         self._by_place: BoundedCache[tuple[Any, ...], Cipher] = BoundedCache(_KNOWN_MAX)
         if self._path.exists():
             self.keys = RowKeys(self._path)
@@ -92,7 +95,9 @@ class ColumnSecrets:
                 raise
 
     def _must_be_the_same(self, keys: RowKeys) -> None:
-        """Also goes on with wrapping keys anew, if a crash has cut that short: for the master key that is given now."""
+        """Check that the master key matches the stored keys, and resume a rotation that a crash interrupted, towards the
+        master key that is given now.
+        """
         master = self._master
         if master is None or not keys.master:
             return
@@ -101,22 +106,24 @@ class ColumnSecrets:
             self._rewrap(keys, master, master.taken(handed_over))
         elif master.name != keys.master:
             raise StartError(
-                f"the master key is another one ({master.name}) than encrypted columns were written with ({keys.master})",
-                "give that one; nothing has been changed",
+                f"the given master key ({master.name}) differs from the one that encrypted columns were written "
+                f"with ({keys.master})",
+                "provide the original master key; nothing has been changed",
             )
 
     def must_be_there(self, catalog: Catalog) -> None:
-        """StartError when the file of keys is lost.  A new one would have other keys: what is equal would not be found."""
+        """Raise StartError if the key file is missing.  A new file would have different keys, so equality lookups would fail."""
         if self.keys is None and any(column.is_encrypted for table in catalog.tables() for column in table.columns):
             raise StartError(
                 f"'{self._path}' is missing: without it no ENCRYPTED column can be read",
-                "put it back, or restore a backup; if it is lost for good, an empty file of that name lets the rest be read",
+                "put the file back or restore a backup; if it is permanently lost, create an empty file of that "
+                "name to read the other columns",
             )
 
     # -- the master key
 
     def must_have_master(self) -> MasterKey:
-        """The one that keys are wrapped with.  Error 3185 when it is not given."""
+        """Return the master key that wraps the keys; raise error 3185 if it is not available."""
         wanted = self.keys.master if self.keys is not None else ""
         known, former = self._master, self._former
         for master in (known, former):
@@ -127,7 +134,7 @@ class ColumnSecrets:
         if former is None and time.monotonic() - self._looked_s > _LOOK_AGAIN_S:
             self._looked_s = time.monotonic()
             try:
-                found = self._find_master()  # a source has another one now: perhaps it has come here, too
+                found = self._find_master()  # the source has rotated its key; the new key may be available here too
             except StartError as problem:
                 raise error("UNKNOWN_ERROR", str(problem)) from None
             with self._lock:
@@ -137,19 +144,19 @@ class ColumnSecrets:
         raise error("ANOTHER_MASTER_KEY", known.name, wanted)
 
     def rotate(self, new: MasterKey) -> int:
-        """Wrap all keys with a new master key, while others read and write.  How many; after a crash the next start goes on."""
+        """Rewrap all keys with a new master key, online, and return their count.  After a crash the next start resumes."""
         with self._rotating:
             keys, former = self.open(), self.must_have_master()
             if new.name == former.name:
-                raise error("UNKNOWN_ERROR", f"the master key is {new.name} already: another one was expected")
+                raise error("UNKNOWN_ERROR", f"the master key is {new.name} already: provide a different key to rotate to")
             return self._rewrap(keys, new, former)
 
     def _rewrap(self, keys: RowKeys, master: MasterKey, former: MasterKey) -> int:
-        with self._adding:  # a new key is wrapped with the one that counts then, and so exchanged below if that is the former
+        with self._adding:  # a key added concurrently uses the master key of that moment; the loop below rewraps it if needed
             self._former, self._master = former, master
             keys.begin(master.name, {master.name: former.hand_over(master), former.name: master.hand_over(former)})
         count = done = 0
-        while done < keys.change:  # once more, for those that were changed meanwhile
+        while done < keys.change:  # repeat for keys that changed in the meantime
             last = keys.change
             found = (key for key in keys.written(done, last) if self._unwrapped_with(master, key) is None)
             while batch := list(islice(found, _WRAPPED_AT_ONCE)):
@@ -161,7 +168,7 @@ class ColumnSecrets:
         return count
 
     def _unwrapped_with(self, master: MasterKey, key: WrappedKey) -> bytes | None:
-        """None: another one has wrapped it."""
+        """Unwrap a key; return None if another master key wrapped it."""
         try:
             return aes_key_unwrap(self._wrapping_key(master, key.column), key.wrapped)
         except InvalidUnwrap:
@@ -170,7 +177,7 @@ class ColumnSecrets:
     # -- keys
 
     def open(self) -> RowKeys:
-        """The file of keys, made for the first encrypted column.  Error 3185 without a master key."""
+        """Return the key file, creating it for the first encrypted column.  Raise error 3185 without a master key."""
         master = self.must_have_master()
         with self._lock:
             if self.keys is None:
@@ -190,7 +197,7 @@ class ColumnSecrets:
 
     def _unwrapped(self, key: WrappedKey) -> bytes:
         before = self._former
-        for master in (self.must_have_master(), self._former, before):  # they may change meanwhile
+        for master in (self.must_have_master(), self._former, before):  # a concurrent rotation may change them
             found = self._unwrapped_with(master, key) if master is not None else None
             if found is not None:
                 return found
@@ -200,7 +207,7 @@ class ColumnSecrets:
         raise error("ENCRYPTED_VALUE_DAMAGED", f"the key {key.number.hex()} in {FILE}")
 
     def _cipher(self, kind: int, column: str, row: tuple[Stored, ...]) -> Cipher:
-        """What encrypts for this row; row empty: for the column."""
+        """Return the cipher for this row, or for the column if `row` is empty."""
         found = self._by_place.get((column, *row))
         if found is not None:
             return found
@@ -215,7 +222,7 @@ class ColumnSecrets:
         return cipher
 
     def _cipher_of(self, stored: bytes) -> Cipher | None:
-        """What decrypts a value; None: its key was destroyed."""
+        """Return the cipher that decrypts a value, or None if its key was destroyed."""
         number = number_of_key(stored)
         cached = self._by_number.get(number)
         if cached is not None:
@@ -237,19 +244,20 @@ class ColumnSecrets:
     # -- values
 
     def encrypt(self, value: Any, name: str, column: str, *row: Stored) -> bytes | None:
-        """For the row with this primary key.  name: of the column, as errors have it."""
+        """Encrypt a value for the row with this primary key.  name: the column's name in error messages."""
         _must_be_no_mask(value, name)
         return None if value is None else self._cipher(RANDOMISED, column, row).encrypt(value, place(column, row))
 
     def encrypt_again(self, before: Any, value: Any, name: str, column: str, *row: Stored) -> bytes | None:
-        """The same for a row that is there, with the key of what the column holds: whoever destroys it destroys all of the row's
-        past."""
+        """Encrypt a value for an existing row with the key of its previous value, so that shredding one key covers the row's
+        whole history.
+        """
         _must_be_no_mask(value, name)
         cipher = self._cipher_of(before) if before is not None and value is not None else None
         return self.encrypt(value, name, column, *row) if cipher is None else cipher.encrypt(value, place(column, row))
 
     def encrypt_moved(self, before: Any, value: Any, name: str, column: str, *row: Stored) -> bytes | None:
-        """The same for a row that had another primary key."""
+        """Encrypt a value for a row whose primary key has changed."""
         if before is not None and self._cipher_of(before) is not None:
             keys = self.open()
             keys.move(number_of_key(before), keys.hash_of_row(place(column.partition(".")[0], row)))
@@ -258,12 +266,12 @@ class ColumnSecrets:
         return self.encrypt_again(before, value, name, column, *row)
 
     def encrypt_same(self, value: Any, name: str, column: str) -> bytes | str | None:
-        """The same for the same value.  column: see `Table.secret_name`."""
+        """Encrypt deterministically: equal values give equal ciphertexts.  column: see `Table.secret_name`."""
         _must_be_no_mask(value, name)
         return self._same(value, column)
 
     def find(self, value: Any, column: str) -> bytes | str | None:
-        """What a DETERMINISTIC column holds for a value; also given what it holds."""
+        """Return the ciphertext that a DETERMINISTIC column stores for a value, which may already be that ciphertext."""
         if type(value) is bytes or type(value) is str:
             key = column.partition(" ")[0]
             if self._column_cipher(key).has_made(value, place(key)):
@@ -278,7 +286,7 @@ class ColumnSecrets:
         cipher, bound = self._column_cipher(key), place(key)
         if collation:
             return cipher.encrypt_text(value, self._fold_of(collation)(value), bound)
-        return cipher.encrypt(0.0 if value == 0 and type(value) is float else value, bound)  # -0.0 is equal to it
+        return cipher.encrypt(0.0 if value == 0 and type(value) is float else value, bound)  # -0.0 equals 0.0
 
     def _column_cipher(self, column: str) -> ColumnCipher:
         cipher = self._cipher(DETERMINISTIC, column, ())
@@ -286,11 +294,13 @@ class ColumnSecrets:
         return cipher
 
     def refer(self, stored: Any, column: str, other: str) -> bytes | str | None:
-        """What another DETERMINISTIC column holds for the value that `column` holds."""
+        """Convert a ciphertext of `column` to the ciphertext of the same value in the DETERMINISTIC column `other`."""
         return self.find(self.decrypt(stored, column), other)
 
     def decrypt(self, stored: Any, column: str, *row: Stored) -> Stored:
-        """NULL when the key was destroyed; an error when it is not what was encrypted for this column and row."""
+        """Decrypt a value.  Return NULL if its key was destroyed; raise an error if it was not encrypted for this column and
+        row.
+        """
         if stored is None:
             return None
         try:
@@ -300,11 +310,12 @@ class ColumnSecrets:
         except (NotOurs, TypeError):
             raise error("ENCRYPTED_VALUE_DAMAGED", f"a value of column {column}") from None
 
-    # -- destroying
+    # -- shredding
 
     def shred(self, table: str, rows: Sequence[tuple[Stored, ...]], values: Sequence[bytes]) -> int:
-        """Destroy the keys of rows, given the first part of the names of their columns and their primary keys, and those of
-        values that they have had.  How many keys."""
+        """Destroy the keys of rows and of their former `values`, and return the number of keys.  table: the prefix of the
+        columns' secret names; rows: primary keys.
+        """
         if self.keys is None:
             return 0
         hashes = [self.keys.hash_of_row(place(table, row)) for row in rows]
@@ -319,10 +330,10 @@ class ColumnSecrets:
             self._by_place.clear()
             self._by_number.clear()
 
-    # -- following
+    # -- followers
 
     def follow(self, lines: Iterable[str], shredded: Sequence[tuple[bytes, int]]) -> None:
-        """Have the keys of the source, and destroy those that it has destroyed.  DamagedKeys."""
+        """Import the source's keys and destroy those that it has destroyed.  May raise DamagedKeys."""
         with self._lock:
             keys = self.keys = self.keys or RowKeys(self._path)
         key_lines.take_over(keys, lines)
@@ -337,8 +348,9 @@ class ColumnSecrets:
         self, connection: apsw.Connection, may_decrypt: Callable[[str, str, str], bool], may_mask: Callable[[], bool],
         acl: Callable[[], AclSnapshot],
     ) -> None:  # fmt: skip
-        """Make the functions known to a connection; may_decrypt: whether who runs the statement may see a column,
-        given its database, table and name."""
+        """Register the SQL functions on a connection.  may_decrypt: tells whether the current user may see a column, given
+        its database, table and name.
+        """
 
         def masked(mask: Stored) -> Stored:
             if not may_mask():
@@ -376,22 +388,22 @@ class ColumnSecrets:
             connection.set_commit_hook(self._settle)
 
     def _settle(self) -> bool:
-        """A commit is about to be written."""
+        """Commit new keys just before a commit is written."""
         if self.keys is not None:
             self.keys.settle()
         return False
 
     def is_synced(self) -> bool:
-        """Whether all keys are on disk."""
+        """Return whether all keys are on disk."""
         return self.keys is None or self.keys.is_synced()
 
     def sync(self) -> None:
-        """Put new keys on disk, before what was encrypted with them is acknowledged; OSError."""
+        """Sync new keys to disk before data encrypted with them is acknowledged.  May raise OSError."""
         if self.keys is not None:
             self.keys.sync()
 
     def close(self) -> None:
-        """Idempotent."""
+        """Close the key file.  Repeated calls are harmless."""
         keyring.have_no_secrets(self._path.parent)
         if self.keys is not None:
             self.keys.close()

@@ -1,4 +1,4 @@
-"""Argon2id for passwords that a table keeps: what is stored is a salted hash that is costly to try, and never the text."""
+"""Argon2id hashing for HASHED columns, which store a salted, expensive hash and never the text."""
 
 from __future__ import annotations
 
@@ -12,10 +12,10 @@ from argon2.low_level import Type, hash_secret, verify_secret
 MEMORY_KIB_MAX: Final = 262_144
 PASSES_MAX: Final = 16
 LANES_MAX: Final = 16
-"""Of hashes that are made here, and of those that a dump brings: whoever compares with one pays its cost."""
+"""The cost limit for hashes created here or loaded from a dump, because every comparison pays the hash's cost."""
 
 LENGTH_MAX: Final = 128
-"""Characters of a hash; those made here have about 97."""
+"""The maximum length of a hash in characters; those created here have about 97."""
 
 _HASH_BYTES: Final = 32
 _SALT_BYTES: Final = 16
@@ -25,7 +25,7 @@ _FORM: Final = re.compile(
 
 
 class Cost(NamedTuple):
-    """What one hash costs whoever makes it: us once, and a thief for each guess."""
+    """Argon2id cost parameters.  The server pays the cost once per hash, an attacker once per guess."""
 
     memory_kib: int = 19_456
     passes: int = 2
@@ -33,14 +33,14 @@ class Cost(NamedTuple):
 
 
 def hash_of(text: str, cost: Cost) -> str:
-    """A hash of the text, with a salt of its own.  All bytes count, however many."""
+    """Return a hash of the whole text, however long, with a new salt."""
     salt = secrets.token_bytes(_SALT_BYTES)
     made = hash_secret(as_bytes(text), salt, cost.passes, cost.memory_kib, cost.lanes, _HASH_BYTES, Type.ID)
     return made.decode("ascii")
 
 
 def is_hash(text: str) -> bool:
-    """Whether `text` is an argon2id hash, whole and of a cost that we would pay."""
+    """Return whether `text` is a complete argon2id hash whose cost is within the limits."""
     found = _FORM.fullmatch(text) if len(text) <= LENGTH_MAX else None
     if found is None:
         return False
@@ -49,7 +49,7 @@ def is_hash(text: str) -> bool:
 
 
 def is_of(stored: str, text: str) -> bool:
-    """Whether the hash `stored` was made of `text`; of what is no hash, nothing was."""
+    """Return whether `stored` is a hash of `text`.  An invalid hash matches nothing."""
     if not is_hash(stored):
         return False
     try:
@@ -59,5 +59,5 @@ def is_of(stored: str, text: str) -> bool:
 
 
 def as_bytes(text: str) -> bytes:
-    """UTF-8 whatever character set the client speaks; bytes that are no characters are themselves."""
+    """Encode the text as UTF-8, whatever the client's character set; invalid bytes are preserved."""
     return text.encode("utf-8", "surrogateescape")

@@ -1,8 +1,8 @@
-"""What a statement needs hashed: done by a few threads, while the statement holds no lock and no thread waits for it.
+"""Background hashing for HASHED columns, on a few threads, while the statement holds no lock and blocks no thread.
 
-A statement first reads all that it is going to hash or to compare, within `Hashes.ahead`.  What is not known then leads out of it
-with `HashesPending`, and nothing done; when the hashing threads are done with it the statement runs again, and finds it known.
-Where a statement cannot be run again, or meets a text that nobody has foreseen, its own thread does the work.
+A statement first collects everything that it will hash or compare, inside `Hashes.ahead`.  If any result is missing, it
+raises `HashesPending` without having changed anything, and runs again once the hashing threads have the results.  A statement
+that cannot be rerun, or that meets an unforeseen text, hashes on its own thread.
 """
 
 from __future__ import annotations
@@ -20,24 +20,24 @@ from fauna.errors import SqlError, error
 from fauna.ticket import OneShot
 
 COMPARED_MAX: Final = 100
-"""Hashes that one statement compares with a text: each costs as much as a login."""
+"""The maximum number of hash comparisons per statement; each costs as much as a login."""
 WANTED_MAX: Final = 10_000
-"""Texts that are hashed before the statement is asked for more."""
+"""The maximum number of texts hashed in one batch before the statement runs again."""
 _ROUNDS_MAX: Final = 4
-"""Runs of a statement that hash ahead.  One that wants still more has new texts each time, as of UUID(), and hashes itself."""
+"""The maximum number of runs that hash ahead.  After that the texts differ each time, as with UUID(), and are hashed directly."""
 
 _KEY: Final = secrets.token_bytes(32)
 
 
 class HashesPending(Exception):
-    """Nothing has been done; the statement is to run again when `Hashes.begin` is over."""
+    """The signal that the statement has changed nothing and must run again when the batch from `Hashes.begin` is done."""
 
 
 class Batch:
-    """Work of one statement.
+    """The hashing work of one statement.
 
-    ticket   of its end
-    problem  why it has ended early
+    ticket   completes when the batch ends
+    problem  the error that ended it early
     """
 
     __slots__ = ("_left", "_over", "_pieces", "_stopped", "problem", "ticket")
@@ -46,17 +46,17 @@ class Batch:
         self.ticket = OneShot()
         self._left = list(reversed(work))
         self._pieces = len(work)
-        self._over: list[None] = []  # one for each piece that is done: threads may add to it at once
+        self._over: list[None] = []  # one entry per finished piece; threads may append concurrently
         self._stopped = stopped
         self.problem: SqlError | None = None
 
     def step(self) -> bool:
-        """Do one piece of it; whether there is more to do."""
+        """Run one piece of work and return whether more remains."""
         self.problem = self.problem or self._stopped()
         if self.problem is None:
             try:
                 piece = self._left.pop()
-            except IndexError:  # others have the last ones
+            except IndexError:  # other threads have taken the last pieces
                 return False
             try:
                 piece()
@@ -74,8 +74,9 @@ class Batch:
 
 
 class Hashing:
-    """The threads that hash for all sessions.  They take a piece of each statement's work in turn: who logs in does not wait
-    until a thousand rows are written."""
+    """The hashing thread pool of all sessions.  It serves statements round-robin, so a login does not wait behind a thousand
+    inserted rows.
+    """
 
     def __init__(self, cost: Cost, threads: int) -> None:
         self.cost: Final = cost
@@ -97,11 +98,11 @@ class Hashing:
 
 
 class Hashes:
-    """What is known of the running statement of a session, and forgotten with it.  Texts are keys by their digest alone.
+    """The hash results of a session's current statement, discarded when it ends.  Texts are keyed only by their digest.
 
-    used      something is known
-    goes_on   the statement was left to be run again: until it is over
-    alone     it cannot be: its thread does the work
+    used      some results are stored
+    goes_on   the statement was interrupted to be rerun; true until it ends
+    alone     the statement cannot be rerun, so its own thread hashes
     """
 
     __slots__ = (
@@ -110,14 +111,14 @@ class Hashes:
     )  # fmt: skip
 
     def __init__(self, hashing: Hashing, may_take_long: Callable[[], None]) -> None:
-        """may_take_long: asked before this thread hashes; raises when it is one that must not."""
+        """Create an empty store.  may_take_long: called before hashing on this thread; raises if the thread must not block."""
         self._hashing = hashing
         self._may_take_long = may_take_long
         self.alone = self._ahead = False
         self.forget()
 
     def forget(self) -> None:
-        """The statement is over."""
+        """Discard all results at the end of the statement."""
         self.used = self.goes_on = False
         self._made: dict[bytes, list[str]] = {}
         self._taken: dict[bytes, int] = {}
@@ -130,7 +131,7 @@ class Hashes:
 
     @contextmanager
     def at_once(self) -> Iterator[None]:
-        """For a statement that cannot run again: its own thread hashes, whatever it holds meanwhile."""
+        """Hash on the statement's own thread, whatever locks it holds, because it cannot be rerun."""
         before, self.alone = self.alone, True
         self._taken = {}
         try:
@@ -140,8 +141,9 @@ class Hashes:
 
     @contextmanager
     def ahead(self) -> Iterator[None]:
-        """Meanwhile nothing is hashed: what has to be is noted, and leads out with HashesPending, at the end of the outermost of
-        several.  So does an error that there may be only because something is not known."""
+        """Collect hashing work instead of doing it, and raise HashesPending at the end of the outermost block.  An error
+        that may be due to a missing result also becomes HashesPending.
+        """
         if self.alone or self._ahead:
             yield
             return
@@ -163,7 +165,7 @@ class Hashes:
             raise HashesPending
 
     def begin(self, stopped: Callable[[], SqlError | None]) -> Batch:
-        """Have done what was noted."""
+        """Submit the collected work to the hashing threads."""
         made, same, cost = self._made, self._same, self._hashing.cost
         if len(self._wanted) < WANTED_MAX or any(self._taken.get(key, 0) < len(each) for key, each in made.items()):
             self._rounds += 1  # a full batch after which all earlier hashes were used is progress
@@ -174,7 +176,7 @@ class Hashes:
         return self._batch
 
     def of(self, text: str) -> str:
-        """A hash of the text that no other row has."""
+        """Return a hash of the text that no other row has."""
         self._go_on()
         key = _digest(text)
         number = self._taken.get(key, 0)
@@ -191,9 +193,10 @@ class Hashes:
         return ""
 
     def is_of(self, stored: str, text: str, column: str, advice: str) -> bool | None:
-        """Whether `stored` is a hash of the text, None: not known yet.  Error 1104, with advice, when the statement has asked too
-        often."""
-        if not stored and self._ahead:  # that of a new row, which is not made yet
+        """Return whether `stored` is a hash of the text, or None if that is not known yet.  Raise error 1104, with `advice`,
+        if the statement makes too many comparisons.
+        """
+        if not stored and self._ahead:  # the hash of a new row, not computed yet
             self._unsure = True
             return None
         if not is_hash(stored):

@@ -1,6 +1,6 @@
-"""Wrapped keys as they leave `row-keys.db`, for backups and followers: lines of JSON.
+"""The export format of the wrapped keys in `row-keys.db`, for backups and followers: JSON lines.
 
-{"salt": …, "master": …, "change": …}     first: the change is that of the latest key
+{"salt": …, "master": …, "change": …}     the header; `change` is that of the latest key
 [number, column, row, wrapped, change]    a key; bytes are hexadecimal
 """
 
@@ -15,25 +15,25 @@ from fauna.errors import FaunaError
 
 
 class DamagedKeys(FaunaError):
-    """A line is not what was written."""
+    """The error for a corrupt line of exported keys."""
 
 
 def lines(keys: RowKeys, after: int, last: int) -> Iterator[str]:
-    """The keys whose change is after the one and not after the other."""
+    """Yield the lines for the keys with `after` < change <= `last`."""
     yield _line({"salt": keys.salt.hex(), "master": keys.master, "change": last})
     for key in keys.written(after, last):
         yield _line([key.number.hex(), key.column, key.row.hex(), key.wrapped.hex(), key.change])
 
 
 def take_over(keys: RowKeys, given: Iterable[str | bytes]) -> None:
-    """Have the keys of these lines; of one that is there already, what comes later counts.  DamagedKeys, with nothing done."""
+    """Import the keys in these lines; the later version of a key wins.  Raise DamagedKeys without changing anything."""
     found = iter(given)
     try:
         head: dict[str, Any] = json.loads(next(found))
         given_keys = (_key(json.loads(line)) for line in found)
         keys.take_over(given_keys, bytes.fromhex(head["salt"]), str(head["master"]), int(head["change"]))
     except (StopIteration, RuntimeError, ValueError, TypeError, KeyError):
-        raise DamagedKeys("the keys of encrypted columns are not what was written") from None
+        raise DamagedKeys("the keys of encrypted columns are damaged") from None
 
 
 def _line(value: object) -> str:

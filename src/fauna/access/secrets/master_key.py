@@ -1,7 +1,7 @@
-"""The master key: where it comes from, and the keys that are made of it.
+"""The master key: loading it, and deriving other keys from it.
 
-It is never written anywhere by the server.  A file, the environment and a command give the same key for the same text, so that
-it can move from one to another.
+The server never writes it anywhere.  A file, the environment and a command give the same key for the same text, so the key
+can be moved between them.
 """
 
 from __future__ import annotations
@@ -23,11 +23,11 @@ BYTES_MIN: Final = 32
 _ENVIRONMENT: Final = ("FAUNADB_MASTER_KEY_FILE", "FAUNADB_MASTER_KEY", "FAUNADB_MASTER_KEY_COMMAND")
 _NONCE_BYTES: Final = 12
 _HANDING_OVER: Final = b"another master key"
-_EXPECTED: Final = f"{BYTES_MIN} random bytes at least were expected, as `openssl rand -hex 32` makes them"
+_EXPECTED: Final = f"at least {BYTES_MIN} random bytes are required; generate them with `openssl rand -hex 32`"
 
 
 class MasterKey:
-    """name: tells keys apart, and nothing of the key."""
+    """A master key.  name: identifies the key without revealing anything about it."""
 
     __slots__ = ("_secret", "name")
 
@@ -36,16 +36,16 @@ class MasterKey:
         self.name = self.derived(b"name", 8).hex()
 
     def derived(self, purpose: bytes, length: int = 32) -> bytes:
-        """The key for one purpose, by HKDF-SHA256; it tells nothing of those for others."""
+        """Derive the key for one purpose with HKDF-SHA256; it reveals nothing about the keys for other purposes."""
         return HKDF(hashes.SHA256(), length, None, b"FaunaDB master key: " + purpose).derive(self._secret)
 
     def hand_over(self, other: MasterKey) -> bytes:
-        """This key, for whoever has the other."""
+        """Return this key encrypted with `other`."""
         nonce = os.urandom(_NONCE_BYTES)
         return nonce + AESGCM(other.derived(_HANDING_OVER)).encrypt(nonce, self._secret, None)
 
     def taken(self, given: bytes) -> MasterKey:
-        """The other key that was handed over to this one.  StartError when it was not."""
+        """Decrypt a key that `hand_over` encrypted with this one; raise StartError if that fails."""
         try:
             secret = AESGCM(self.derived(_HANDING_OVER)).decrypt(given[:_NONCE_BYTES], given[_NONCE_BYTES:], None)
         except InvalidTag:
@@ -58,8 +58,9 @@ def master_key_of(settings: Settings) -> MasterKey | None:
 
 
 def find_master_key(file: str, text: str, command: str) -> MasterKey | None:
-    """The key from the one of the three that is given, here or else in the environment, for whoever opens a database without the
-    server's settings; None: none is.  StartError when it cannot be had."""
+    """Load the master key from whichever of the three sources is given, or return None.  If no argument is set, use the
+    environment, for programs that open a database without the server's settings.  Raise StartError if loading fails.
+    """
     if not (file or text or command):
         file, text, command = (os.environ.get(name, "") for name in _ENVIRONMENT)
     if sum(map(bool, (file, text, command))) > 1:
@@ -68,11 +69,11 @@ def find_master_key(file: str, text: str, command: str) -> MasterKey | None:
         return _key(content_of(Path(file), "master key"), f"'{file}'")
     if text:
         return _key(text.encode(), "FAUNADB_MASTER_KEY")
-    return _key(output_of(command, "master_key_command"), "what master_key_command printed") if command else None
+    return _key(output_of(command, "master_key_command"), "the output of master_key_command") if command else None
 
 
 def _key(found: bytes, source: str) -> MasterKey:
-    """A line break at the end of text is not part of it."""
+    """Build the key, ignoring a trailing line break if it is text."""
     secret = found.rstrip(b"\r\n") if found.isascii() else found
     if not BYTES_MIN <= len(secret) <= BYTES_MAX:
         raise StartError(f"the master key in {source} has {len(secret)} bytes: {_EXPECTED}")

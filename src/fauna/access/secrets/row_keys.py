@@ -1,12 +1,12 @@
-"""`row-keys.db`: the keys of ENCRYPTED values, each wrapped with a key of its column that the master key gives.
+"""The key file `row-keys.db`: the keys of ENCRYPTED values, each wrapped with a column key derived from the master key.
 
-They are in no block and have no history: whoever destroys one makes unreadable whatever was ever encrypted with it, here and in
-what is restored from any backup that knows of it (`shredded`).
+Keys are in no block and have no history.  Destroying one makes everything ever encrypted with it unreadable, here and after
+restoring any backup that knows of the destruction (`shredded`).
 
-    keys      number, column, row (a keyed hash of the primary key's values; empty for the key of a column), wrapped, change
-    shredded  numbers of destroyed keys, when that was, in microseconds, and the latest change then
-    folders   of backups, to which the list of destroyed keys belongs too
-    meta      salt of that hash; name of the master key
+    keys      number, column, row (a keyed hash of the primary key's values; empty for a column's key), wrapped, change
+    shredded  the number of each destroyed key, the time in microseconds, and the latest change at that time
+    folders   backup directories, which also receive the list of destroyed keys
+    meta      the salt of the row hash, and the name of the master key
 """
 
 from __future__ import annotations
@@ -48,7 +48,7 @@ _HANDED_OVER: Final = "handed over to "
 
 @dataclass(frozen=True, slots=True)
 class WrappedKey:
-    """change: it was written as the so-manieth; what was wrapped anew counts anew."""
+    """A wrapped key.  change: the sequence number of its last write; rewrapping assigns a new one."""
 
     number: bytes
     column: str
@@ -58,10 +58,11 @@ class WrappedKey:
 
 
 class RowKeys:
-    """The open file.  Any thread may call anything.  A key that was added survives the process after `settle`, all that is
-    written a power cut after `sync`.
+    """The open key file; thread-safe.  An added key survives a process crash after `settle`, and a power failure after
+    `sync`.
 
-    master  the name of the master key that all of them are wrapped with; "" before the first"""
+    master  the name of the master key that wraps all keys; "" before the first
+    """
 
     def __init__(self, path: Path) -> None:
         if not path.exists():
@@ -69,7 +70,7 @@ class RowKeys:
         self._lock = threading.Lock()
         self._syncing = threading.Lock()
         self._unsynced = False
-        self._adding = False  # keys are in a transaction that is not committed yet
+        self._adding = False  # added keys are in an uncommitted transaction
         self._connection = connect(path)
         run = self._run
         run("PRAGMA journal_mode = WAL")
@@ -83,7 +84,7 @@ class RowKeys:
         found = run("SELECT value FROM meta WHERE name = ?", (_MASTER,))
         self.master: str = found[0][0].decode() if found else ""
         self._salt: bytes = run("SELECT value FROM meta WHERE name = ?", (_SALT,))[0][0]
-        # Of the latest key, also when that was destroyed: no number is given twice.
+        # The latest change number, including those of destroyed keys, so that no number is reused.
         self._change: int = run(_LATEST_CHANGE)[0][0]
         self._log = os.open(f"{path}-wal", os.O_RDWR | os.O_CLOEXEC)
 
@@ -92,7 +93,7 @@ class RowKeys:
 
     @contextmanager
     def _changing(self) -> Iterator[None]:
-        """All or nothing of what is done in it."""
+        """Run the block as one atomic transaction."""
         with self._lock:
             self._commit()
             with self._connection:
@@ -112,17 +113,17 @@ class RowKeys:
     # -- keys
 
     def hash_of_row(self, place: bytes) -> bytes:
-        """What a row is known by here: its primary key may itself be somebody's name."""
+        """Return the hash that identifies a row here, because its primary key may itself be personal data."""
         return hmac.digest(self._salt, place, "sha256")[:16]
 
     def find(self, number: bytes) -> WrappedKey | None:
-        """None: there is none, or it was destroyed."""
+        """Return the key with this number, or None if it does not exist or was destroyed."""
         with self._lock:
             found = self._run("SELECT number, of_column, of_row, wrapped, change FROM keys WHERE number = ?", (number,))
         return WrappedKey(*found[0]) if found else None
 
     def of_row(self, column: str, row: bytes) -> WrappedKey | None:
-        """The key that values of a row are encrypted with; row empty: of a column."""
+        """Return the key of a row's values, or of the column if `row` is empty."""
         with self._lock:
             return self._of_row(column, row)
 
@@ -134,7 +135,7 @@ class RowKeys:
         return WrappedKey(*found[0]) if found else None
 
     def add(self, key: WrappedKey) -> WrappedKey:
-        """Keep a new key; gives the one that counts, which another thread may have added first."""
+        """Store a new key and return the effective one, which another thread may have added first."""
         with self._lock:
             known = self._of_row(key.column, key.row)
             if known is not None:
@@ -146,7 +147,7 @@ class RowKeys:
             return key
 
     def move(self, number: bytes, row: bytes) -> None:
-        """The key goes on with its row, which gets another primary key; one that takes its place gets a new one."""
+        """Reassign a key to its row's new primary key.  A new row with the old primary key gets a new key."""
         with self._lock:
             self._begin()
             self._change += 1
@@ -154,19 +155,19 @@ class RowKeys:
             self._unsynced = True
 
     def settle(self) -> None:
-        """Have the system know what was added: before a commit does that with rows that were encrypted with it."""
+        """Hand added keys to the operating system, before a commit does so with rows encrypted with them."""
         if self._adding:
             with self._lock:
                 self._commit()
 
     def is_synced(self) -> bool:
-        """Whether what was added is on disk."""
-        return not self._unsynced and not self._syncing.locked()  # in this order: who is at it takes the note away first
+        """Return whether all added keys are on disk."""
+        return not self._unsynced and not self._syncing.locked()  # in this order: `sync` clears the flag before it finishes
 
     def sync(self) -> None:
-        """Put on disk what was added; OSError.  Before a commit does that."""
+        """Sync added keys to disk, before a commit syncs its rows.  May raise OSError."""
         self.settle()
-        with self._syncing:  # who finds nothing to do must wait for who is at it
+        with self._syncing:  # a caller with nothing to do must still wait for a running sync
             if self._unsynced:
                 self._unsynced = False
                 sync_data(self._log)
@@ -174,8 +175,9 @@ class RowKeys:
     # -- the master key
 
     def begin(self, master: str, handed_over: Mapping[str, bytes] | None = None) -> None:
-        """The name of the master key that counts from now on.  handed_over: while keys are wrapped anew, the former and the
-        new one, each encrypted with the other: by name, of the one that opens it.  On disk on return."""
+        """Durably record the name of the current master key.  handed_over: during rotation, the old and the new master key,
+        each encrypted with the other and stored under the name of the key that decrypts it.
+        """
         with self._changing():
             self._run("DELETE FROM meta WHERE name LIKE ?", (f"{_HANDED_OVER}%",))
             rows = [(_MASTER, master.encode()), *[(_HANDED_OVER + name, value) for name, value in (handed_over or {}).items()]]
@@ -185,22 +187,22 @@ class RowKeys:
         self.sync()
 
     def handed_over(self, master: str) -> bytes | None:
-        """The other master key, encrypted with the one of this name; None: no keys were being wrapped anew."""
+        """Return the other master key, encrypted with the named one, or None if no rotation was in progress."""
         with self._lock:
             found = self._run("SELECT value FROM meta WHERE name = ?", (_HANDED_OVER + master,))
         return found[0][0] if found else None
 
     def exchange(self, keys: Iterable[WrappedKey]) -> None:
-        """The same keys, wrapped anew; one that was destroyed meanwhile stays so."""
+        """Store rewrapped keys; a key destroyed in the meantime stays destroyed."""
         with self._changing():
             for key in keys:
                 self._change += 1
                 self._run("UPDATE keys SET wrapped = ?, change = ? WHERE number = ?", (key.wrapped, self._change, key.number))
 
-    # -- destroying
+    # -- shredding
 
     def shred(self, rows: Iterable[bytes], numbers: Iterable[bytes], at_us: int) -> int:
-        """Destroy the keys of rows, of all their columns, and those of these numbers.  On disk on return; how many there were."""
+        """Durably destroy the keys of all columns of `rows`, and the keys with these numbers.  Return their count."""
         with self._changing():
             found = {number for row in rows for (number,) in self._run("SELECT number FROM keys WHERE of_row = ?", (row,))}
             found |= {number for number in numbers if self._run("SELECT 1 FROM keys WHERE number = ?", (number,))}
@@ -209,7 +211,7 @@ class RowKeys:
         return len(found)
 
     def destroy(self, numbers: Iterable[tuple[bytes, int]]) -> None:
-        """Destroy the keys that a list names, with the time of each; those that are not here are remembered too."""
+        """Destroy the listed keys, each with its time; keys that are not present are recorded as destroyed too."""
         with self._changing():
             self._destroy(numbers)
         self._erase()
@@ -220,7 +222,7 @@ class RowKeys:
             self._run("INSERT OR IGNORE INTO shredded VALUES (?, ?, ?)", (number, at_us, self._change))
 
     def _erase(self) -> None:
-        """Nothing of them is left in the log."""
+        """Truncate the WAL so that no destroyed key remains in it."""
         with self._lock:
             self._run("PRAGMA wal_checkpoint(TRUNCATE)")
 
@@ -229,7 +231,7 @@ class RowKeys:
             return int(self._run("SELECT count(*) FROM shredded")[0][0])
 
     def shredded(self) -> list[tuple[bytes, int]]:
-        """The numbers of destroyed keys, with the time."""
+        """Return the numbers of the destroyed keys, each with its time."""
         with self._lock:
             return self._run("SELECT number, at_us FROM shredded ORDER BY at_us, number")
 
@@ -241,16 +243,16 @@ class RowKeys:
 
     @property
     def salt(self) -> bytes:
-        """Of `hash_of_row`."""
+        """The salt of `hash_of_row`."""
         return self._salt
 
     @property
     def change(self) -> int:
-        """Of the key that was written last."""
+        """The change number of the most recently written key."""
         return self._change
 
     def written(self, after: int, last: int) -> Iterator[WrappedKey]:
-        """The keys whose change is after the one and not after the other, in that order."""
+        """Yield the keys with `after` < change <= `last`, in order of change."""
         while after < last:
             with self._lock:
                 found = self._run(
@@ -263,7 +265,7 @@ class RowKeys:
             after = found[-1][-1]
 
     def take_over(self, keys: Iterable[WrappedKey], salt: bytes, master: str, change: int) -> None:
-        """Have the keys of a backup; of one that is there already, what comes later counts.  change: of the latest."""
+        """Import the keys of a backup; the later version of a key wins.  change: the latest change number."""
         with self._changing():
             for name, value in ((_SALT, salt), (_MASTER, master.encode())):
                 self._run("INSERT OR REPLACE INTO meta VALUES (?, ?)", (name, value))
@@ -274,7 +276,7 @@ class RowKeys:
         self._salt, self.master = salt, master
 
     def remember_folder(self, path: str) -> None:
-        """There is a backup in it."""
+        """Record a directory that contains a backup."""
         with self._lock:
             self._run("INSERT OR IGNORE INTO folders VALUES (?)", (path,))
 
@@ -283,7 +285,7 @@ class RowKeys:
             return [path for (path,) in self._run("SELECT path FROM folders ORDER BY path")]
 
     def close(self) -> None:
-        """Idempotent."""
+        """Sync and close the file.  Repeated calls are harmless."""
         if self._log >= 0:
             self.sync()
             os.close(self._log)

@@ -1,6 +1,6 @@
-"""The list of destroyed keys, as it stands beside a server's data and in its backups: `shredded-keys.json`.
+"""The list of destroyed keys, `shredded-keys.json`, in the data directory and in backups.
 
-It has numbers of keys and times, and says nothing of the rows.  What is restored without it could be read again.
+It holds key numbers and times, and reveals nothing about rows.  Restoring without it could make shredded data readable.
 """
 
 from __future__ import annotations
@@ -21,19 +21,24 @@ _FORMAT: Final = 1
 
 
 class DamagedList(FaunaError):
-    """It is missing, of another database, or not what it was when it was written."""
+    """The error for a list that is missing, altered, or from another database."""
 
 
 @dataclass(frozen=True, slots=True)
 class ShreddedKeys:
-    """database: its name in the chain.  as_of_us: whatever was destroyed by then is in it.  keys: numbers, each with its time."""
+    """A list of destroyed keys.
+
+    database  the database's name in the chain
+    as_of_us  the time up to which the list is complete
+    keys      key numbers, each with its time
+    """
 
     database: str
     as_of_us: int
     keys: tuple[tuple[bytes, int], ...]
 
     def write(self, directory: Path) -> None:
-        """In the place of the list that is there; on disk on return."""
+        """Durably replace the list in `directory`."""
         found: dict[str, Any] = {
             "format": _FORMAT, "database": self.database, "as_of_us": self.as_of_us, "as_of": f"{shown(self.as_of_us)} UTC",
             "keys": [[number.hex(), at_us] for number, at_us in self.keys],
@@ -44,7 +49,7 @@ class ShreddedKeys:
 
 
 def read(path: Path, database: str) -> ShreddedKeys:
-    """The list in a file, or in a directory that has one.  DamagedList."""
+    """Read the list from a file, or from a directory that contains one.  May raise DamagedList."""
     path = path / FILE if path.is_dir() else path
     try:
         found = json.loads(path.read_bytes())
@@ -54,16 +59,16 @@ def read(path: Path, database: str) -> ShreddedKeys:
     except OSError as failed:
         raise DamagedList(f"cannot read '{path}': {failed.strerror}") from None
     except (ValueError, TypeError, KeyError, AttributeError):
-        raise DamagedList(f"'{path}' is no list of destroyed keys") from None
+        raise DamagedList(f"'{path}' is not a list of destroyed keys") from None
     if found.get("format") != _FORMAT or check != _check(found):
         raise DamagedList(f"'{path}' has been altered since it was written, or a newer version wrote it")
     if read.database != database:
-        raise DamagedList(f"'{path}' is of database {read.database}, not of {database}")
+        raise DamagedList(f"'{path}' belongs to database {read.database}, not to {database}")
     return read
 
 
 def merged(lists: Iterable[ShreddedKeys]) -> ShreddedKeys | None:
-    """All that any of them has, as of the newest; None: there are none."""
+    """Return the union of the lists, dated like the newest, or None if there are none."""
     found = sorted(lists, key=lambda each: each.as_of_us)
     if not found:
         return None

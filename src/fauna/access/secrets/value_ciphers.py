@@ -1,14 +1,14 @@
-"""Values of ENCRYPTED columns as they are stored.
+"""The ciphertext format of ENCRYPTED columns.
 
-    1 byte    how: 1 AES-256-GCM, 2 AES-SIV, 3 AES-SIV of a text that a collation compares
-    16 bytes  the number of the key
-    1:        12 random bytes, the nonce; then what AES-256-GCM gives
-    2:        what AES-SIV gives, the same for the same value: what is equal can be found, and nothing else of it
-    3:        16 bytes, the synthetic IV of the text as the collation sees it, the same for all texts that are equal by it; then
-              what AES-SIV gives for the text.  All this is stored as text, in base64: SQLite compares its beginning
+    1 byte    the scheme: 1 AES-256-GCM, 2 AES-SIV, 3 AES-SIV of a text that is compared by a collation
+    16 bytes  the key number
+    1:        a random 12-byte nonce, then the AES-256-GCM output
+    2:        the AES-SIV output, which is equal for equal values: it allows equality lookups and reveals nothing else
+    3:        the 16-byte synthetic IV of the folded text, equal for texts that the collation treats as equal, then the
+              AES-SIV output for the text.  The whole is stored as base64 text, and SQLite compares its prefix.
 
-What is encrypted is a letter for the kind of the stored value, and the value.  Bound to it is the place that it belongs to: a
-value that was put elsewhere, behind the server's back, cannot be read there.
+The plaintext is a letter for the storage class, followed by the value.  The value's location is authenticated as associated
+data, so a value moved elsewhere without going through the server cannot be decrypted.
 """
 
 from __future__ import annotations
@@ -37,11 +37,11 @@ _REAL: Final = struct.Struct(">d")
 
 
 class NotOurs(Exception):
-    """A value is no ciphertext, or not one of this place and this key."""
+    """The error for a value that is not a ciphertext for this location and key."""
 
 
 def encode(value: int | float | str | bytes) -> bytes:
-    """A stored value as bytes, from which `decode` has exactly that value again."""
+    """Encode a stored value as bytes, from which `decode` recovers it exactly."""
     if isinstance(value, str):
         return b"t" + value.encode()
     if isinstance(value, bytes):
@@ -62,13 +62,13 @@ def decode(data: bytes) -> int | float | str | bytes:
 
 
 def place(column: str, key: tuple[Stored, ...] = ()) -> bytes:
-    """What a value is bound to: its column, and its row by the values of the primary key."""
+    """Return the associated data of a value: its column and the primary key of its row."""
     parts = [column.encode(), *[b"" if part is None else encode(part) for part in key]]
     return b"".join([len(part).to_bytes(4, "big") + part for part in parts])
 
 
 class RowCipher:
-    """Randomised, with the key of one row."""
+    """A randomised cipher with the key of one row."""
 
     __slots__ = ("_cipher", "_head")
 
@@ -81,7 +81,7 @@ class RowCipher:
         return self._head + nonce + self._cipher.encrypt(nonce, encode(value), bound)
 
     def decrypt(self, stored: bytes, bound: bytes) -> int | float | str | bytes:
-        """NotOurs when it was not encrypted for this place with this key."""
+        """Decrypt a value; raise NotOurs if it was not encrypted for this location with this key."""
         try:
             return decode(self._cipher.decrypt(stored[_HEAD : _HEAD + _NONCE_BYTES], stored[_HEAD + _NONCE_BYTES :], bound))
         except (InvalidTag, ValueError):
@@ -89,7 +89,7 @@ class RowCipher:
 
 
 class ColumnCipher:
-    """Deterministic, with the one key of a column."""
+    """A deterministic cipher with the single key of a column."""
 
     __slots__ = ("_cipher", "_head", "_number")
 
@@ -102,20 +102,20 @@ class ColumnCipher:
         return self._head + self._cipher.encrypt(encode(value), [bound])
 
     def encrypt_text(self, text: str, folded: str, bound: bytes) -> str:
-        """folded: the same for all texts that are equal."""
+        """Encrypt a collated text.  folded: a form that is identical for all equal texts."""
         equal = self._cipher.encrypt(folded.encode("utf-8", "surrogatepass"), [bound, b"equal"])[:16]
         value = self._cipher.encrypt(encode(text), [bound])
         return base64.b64encode(bytes([_FOLDED]) + self._number + equal + value).decode()
 
     def decrypt(self, stored: bytes, bound: bytes) -> int | float | str | bytes:
-        """As `RowCipher.decrypt`."""
+        """Decrypt a value, like `RowCipher.decrypt`."""
         try:
             return decode(self._cipher.decrypt(stored[_EQUAL if stored[0] == _FOLDED else _HEAD :], [bound]))
         except (InvalidTag, ValueError):
             raise NotOurs from None
 
     def has_made(self, stored: object, bound: bytes) -> bool:
-        """Whether this is a value that it has encrypted for this place."""
+        """Return whether this cipher encrypted the value for this location."""
         try:
             packed = unpacked(stored)
             return number_of_key(packed) == self._number and self.decrypt(packed, bound) is not None
@@ -130,7 +130,7 @@ CIPHERS: Final[dict[int, type[RowCipher] | type[ColumnCipher]]] = {
 
 
 def unpacked(stored: object) -> bytes:
-    """A stored value as bytes; NotOurs when it is no ciphertext."""
+    """Return a stored ciphertext as bytes; raise NotOurs if it is not a ciphertext."""
     if isinstance(stored, str) and len(stored) > _EQUAL_CHARACTERS:
         try:
             return base64.b64decode(stored, validate=True)
@@ -142,12 +142,12 @@ def unpacked(stored: object) -> bytes:
 
 
 def equal_part(stored: str) -> str:
-    """What texts have in common that are equal by their column's collation."""
+    """Return the ciphertext prefix shared by texts that are equal in their column's collation."""
     return stored[:_EQUAL_CHARACTERS]
 
 
 def number_of_key(stored: bytes) -> bytes:
-    """NotOurs when it is no ciphertext."""
+    """Return the key number in a ciphertext; raise NotOurs if it is not a ciphertext."""
     if len(stored) <= _HEAD or stored[0] not in CIPHERS:
         raise NotOurs
     return stored[1:_HEAD]
