@@ -1,6 +1,6 @@
 """AUTO_INCREMENT counters, as InnoDB keeps them: in memory, never going back on rollback, written with the rows.
 
-With several shards the counter is the node's; each shard keeps what its rows have used, and the highest counts.
+With several shards the instance has one counter; each shard stores what its rows have used, and the highest value counts.
 """
 
 from __future__ import annotations
@@ -19,11 +19,11 @@ DOUBLE_LIMIT: Final = 1 << 53
 INTERVAL_DOUBLINGS_MAX: Final = 15
 _RAISE: Final = "UPDATE auto_increment SET next = max(next, ?1) WHERE table_id = ?2"
 Mark = tuple[int, int, int, int, int, int]
-"""Where a statement's numbers are."""
+"""A snapshot of a statement's AUTO_INCREMENT allocation state."""
 
 
 class Counter:
-    """next: the value that the next generated row gets.  limit: of the column's type."""
+    """The counter of one table.  next: the value for the next generated row.  limit: the maximum of the column's type."""
 
     __slots__ = ("limit", "lock", "next")
 
@@ -33,18 +33,17 @@ class Counter:
         self.lock = threading.Lock()  # two shards' write locks may be held by two threads
 
     def seen(self, number: int) -> None:
-        """A row was given `number` itself."""
+        """Advance the counter past a value that a row was given explicitly."""
         with self.lock:
             if self.next <= number < UINT64_MAX:
                 self.next = number + 1
 
 
 class Numbers:
-    """The values that one statement generates.
+    """The AUTO_INCREMENT values that one statement generates.
 
-    They are taken from the counter in intervals, as InnoDB does (innodb_autoinc_lock_mode=1): one for the rows of VALUES that
-    are still to come; of 1, 2, 4 … values for a SELECT, whose rows nobody has counted.  What is left of an interval
-    at the end is a gap.
+    They are reserved in intervals, as in InnoDB (innodb_autoinc_lock_mode=1): one for all remaining rows of VALUES, or 1, 2,
+    4 … values for a SELECT, whose row count is unknown.  The unused rest of an interval becomes a gap.
     """
 
     __slots__ = (
@@ -64,20 +63,20 @@ class Numbers:
     )
 
     def __init__(self, counter: Counter, table: Table, rows: int, increment: int, offset: int, forced: int) -> None:
-        """rows: of VALUES, 0 when unknown.  forced: SET insert_id, or 0."""
+        """Start allocating.  rows: the number of VALUES rows, 0 if unknown.  forced: SET insert_id, or 0."""
         column = table.auto_column
         assert column is not None
         self._column = column.name
         self._counter = counter
         self._rows = rows
-        self._rows_left = 0  # that the last interval was for
+        self._rows_left = 0  # rows that the last interval was reserved for
         self._increment = increment
         self._offset = offset if offset <= increment else 1
         self._forced = forced
         self._intervals = 0
         self._before = 0  # the counter, before the latest interval was taken
-        self._left = counter.next  # the counter, as this statement has seen it last
-        self._moved_by_others = 0  # so many times it was another one then
+        self._left = counter.next  # the counter as this statement last saw it
+        self._moved_by_others = 0  # how often other statements had moved it
         self.upcoming = 0
         self._end = 0
 
@@ -86,7 +85,7 @@ class Numbers:
             self._rows_left -= 1
 
     def take(self) -> int:
-        """The next value; error 167, or 1467 for BIGINT UNSIGNED, when the column's type has no more."""
+        """Return the next value; raise error 167, or 1467 for BIGINT UNSIGNED, if the column's type is exhausted."""
         if self._forced:
             number, self._forced = self._forced, 0
             self._counter.seen(number)
@@ -117,14 +116,14 @@ class Numbers:
         self._intervals += 1
 
     def mark(self) -> Mark:
-        """For `go_back`."""
+        """Return the current state, for `go_back`."""
         now = self._counter.next
         self._moved_by_others += now != self._left
         self._left = now
         return now, self.upcoming, self._end, self._intervals, self._rows_left, self._moved_by_others
 
     def go_back(self, mark: Mark) -> None:
-        """What was taken since then is not used, and taken again, unless others have taken some since."""
+        """Release the values taken since `mark` for reuse, unless other statements have taken values since."""
         counter = self._counter
         with counter.lock:
             if counter.next == self._left and self._moved_by_others == mark[-1]:
@@ -132,14 +131,14 @@ class Numbers:
                 self._left = counter.next
 
     def refused(self) -> None:
-        """The first row, for what MariaDB finds before InnoDB gives it a number: none has been taken."""
+        """Release the interval if the first row fails a check that MariaDB makes before InnoDB assigns a value."""
         counter = self._counter
         with counter.lock:
             if self._intervals == 1 and counter.next == self._left:
                 counter.next = self._left = self._before
 
     def given(self, number: int) -> None:
-        """A row brought a value of its own."""
+        """Record that a row supplied its own value."""
         counter = self._counter
         if number >= self.upcoming:
             self.upcoming = number + 1 + (self._offset - number - 1) % self._increment
@@ -157,14 +156,14 @@ def _is_spread(table: Table) -> bool:
 
 
 class AutoIncrement:
-    """The counters of the node's tables, by table id."""
+    """The counters of the instance's tables, by table id."""
 
     def __init__(self) -> None:
         self._counters: dict[int, Counter] = {}
         self._lock = threading.Lock()
 
     def state(self, table: Table, transaction: Transaction, shards: int) -> Counter:
-        """The table's counter, read from the files when it is first needed."""
+        """Return the table's counter, reading it from the files on first use."""
         counter = self._counters.get(table.id)
         if counter is None:
             read = self._read(table, transaction, shards if _is_spread(table) else 1)
@@ -173,12 +172,12 @@ class AutoIncrement:
         return counter
 
     def is_behind(self, table: Table, number: int) -> bool:
-        """Whether a row may be given `number` without moving the counter, as far as that is known without reading."""
+        """Return whether the cached counter shows that a row may take `number` without moving it."""
         counter = self._counters.get(table.id)
         return counter is not None and 0 < number < counter.next
 
     def take_alone(self, table: Table) -> int:
-        """The next value, for a row that is all of a statement.  0: it is not known without reading, or there is none."""
+        """Return the next value for a single-row statement, or 0 if the counter is not cached or is exhausted."""
         counter = self._counters.get(table.id)
         if counter is None:
             return 0
@@ -190,7 +189,7 @@ class AutoIncrement:
         return number
 
     def give_back(self, table: Table, number: int) -> None:
-        """The value that was taken last is not used."""
+        """Release the most recently taken value."""
         counter = self._counters.get(table.id)
         if counter is not None:
             with counter.lock:
@@ -198,7 +197,7 @@ class AutoIncrement:
                     counter.next = number
 
     def kept_with(self, table: Table, number: int) -> Counted:
-        """What keeps the counter in the transaction of the row that has this number."""
+        """Return the write that saves the counter in the transaction of the row with this number."""
         return Counted("auto_increment", table.id, _RAISE, (number + 1, table.id))
 
     def _read(self, table: Table, transaction: Transaction, shards: int) -> Counter:
@@ -222,7 +221,7 @@ class AutoIncrement:
         return 0 if top is None else from_unsigned(top) if isinstance(top, bytes) else int(top)
 
     def updated(self, table: Table, transaction: Transaction, shards: int) -> None:
-        """UPDATE has set the column: a value above the counter moves it."""
+        """Advance the counter after an UPDATE that may have set the column above it."""
         counter = self.state(table, transaction, shards)
         before = counter.next
         for shard in range(shards if _is_spread(table) else 1):
@@ -239,13 +238,14 @@ class AutoIncrement:
         )
 
     def peek(self, table: Table) -> int | None:
-        """The next value if it is known without reading."""
+        """Return the next value if the counter is cached."""
         counter = self._counters.get(table.id)
         return counter.next if counter is not None else None
 
     def forget(self, before: Catalog, after: Catalog) -> None:
-        """Tables that DDL has changed are read anew.  The others' counters stay: open transactions have numbers of them
-        that are in no file yet."""
+        """Drop the counters of tables that DDL has changed.  The others stay, because open transactions hold values that are
+        in no file yet.
+        """
         changed = [table.id for table in difference.lost_tables(before, after)]
         with self._lock:
             # Temporary tables are in no catalog that could tell which has changed.

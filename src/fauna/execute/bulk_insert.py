@@ -1,4 +1,4 @@
-"""Rows of `INSERT … VALUES (…), (…), …` that are all plain: they are read as they are written, by `fauna.native`."""
+"""The bulk INSERT fast path: `fauna.native` parses plain rows of `VALUES (…), (…), …` while they are written."""
 
 from __future__ import annotations
 
@@ -13,11 +13,11 @@ PIECE_ROWS: Final = 256
 
 
 class BulkRows:
-    """They are as they are stored: no plan makes anything of them.
+    """The rows of a bulk INSERT, parsed directly into stored values without a plan.
 
     stores      `library.Stores`: how each value of a row is stored
-    constants   what the columns get that are not named, which `supply` knows
-    text        of the statement, of which the rows begin at `start`
+    constants   values for the columns that are not named, computed with `supply`
+    text        the statement; its rows begin at `start`
     """
 
     __slots__ = ("_constants", "_count", "_flags", "_library", "_start", "_stores", "_supply", "_text")
@@ -36,7 +36,7 @@ class BulkRows:
         self._count = 0
 
     def are_plain(self) -> bool:
-        """Whether all are, to the end of the text; only then are there any."""
+        """Return whether all rows up to the end of the text are plain; otherwise none can be read."""
         at = self._start
         while at >= 0:
             found = self._library.read_values(self._stores, None, self._text, at, self._flags, 16 * PIECE_ROWS)

@@ -1,6 +1,6 @@
-"""The one place that opens the engine: with the functions, collations and tables of ours that SQLite calls back.
+"""Engine setup: the only place that opens SQLite, and registers FaunaDB's functions, collations and virtual tables.
 
-What is handed to SQLite has to be the same wherever a file is opened, or its indexes would be in another order.
+The callbacks must be identical wherever a file is opened, or its indexes would sort differently.
 """
 
 from __future__ import annotations
@@ -51,12 +51,13 @@ from fauna.sql.runtime.statement_callbacks import register_statement_callbacks
 from fauna.sqltypes import Stored
 
 COMPILER: Final = Compiler(SqliteDialect())
-"""Of all shards."""
+"""The compiler shared by all shards."""
 
 
 def count_no_memory() -> None:
-    """For a process that is ours alone, before anything is opened: SQLite takes a lock at each allocation to count what nobody
-    asks for."""
+    """Turn off SQLite's memory statistics, which take a lock on every allocation.  Call it only in a process that FaunaDB
+    owns, before anything is opened.
+    """
     if not apsw.connections():
         apsw.shutdown()
         apsw.config(apsw.SQLITE_CONFIG_MEMSTATUS, False)
@@ -64,7 +65,7 @@ def count_no_memory() -> None:
 
 
 def configure(connection: apsw.Connection) -> None:
-    """Everything of ours that SQLite calls back, on a new connection."""
+    """Register all of FaunaDB's callbacks on a new connection."""
     register_collations(connection)
     connection.create_collation(SAME_SECRET, _compare_secrets)
     connection.create_collation(ANY_DEPTH, lambda one, other: 0)
@@ -81,14 +82,14 @@ def configure(connection: apsw.Connection) -> None:
     register_hashed(connection)
     register_fulltext(connection)
     virtual_tables.register(connection)
-    # What CHECKs of ENCRYPTED columns name.  Where definitions are only repeated there may be no keys, and none are asked for.
+    # CHECKs on ENCRYPTED columns call these.  Replaying DDL needs no keys, and there may be none.
     connection.create_scalar_function("fauna_replaying", lambda *arguments: 1, 0)
     for name in ("decrypt_", "find_", "refer_"):
         connection.create_scalar_function(name, lambda *arguments: None, -1)
 
 
 def equal_key(collation: str, text: str) -> Stored:
-    """Equal exactly for texts that are equal by `collation`."""
+    """Return a key that is equal exactly for texts that are equal in `collation`."""
     return equal_part(text) if collation == SAME_SECRET else casefold_key(collation)(text)
 
 
@@ -98,14 +99,15 @@ def _compare_secrets(one: str, other: str) -> int:
 
 
 def engine_settings(settings: Settings) -> EngineSettings:
-    # What the node keeps beside the rows: a transaction that may be prepared repeats the statements.
+    # The instance's own tables: a transaction that may be prepared replays the statements that write them.
     untracked = frozenset({"auto_increment", "catalog_meta", "catalog_entries"})
     return EngineSettings(readers_max=settings.reader_connections_max, untracked=untracked, chain=settings.chain)
 
 
 def open_directory(path: str | Path, key: KeySource = NO_KEY) -> DataDirectory:
-    """The data directory, which is this process's alone until it is closed; a new one is encrypted when there is a key.
-    StartError when that cannot be, or when this version of the engine's library cannot hold a database."""
+    """Open the data directory exclusively; a new one is encrypted if there is a key.  Raise StartError if that fails, or if
+    this version of SQLite is unusable.
+    """
     must_be_usable()
     if key:
         must_encrypt()
@@ -122,8 +124,9 @@ def shard_opener(
     directory: DataDirectory, settings: Settings, clock: HybridClock, configure: Configure = configure,
     grown: Callable[[], None] | None = None, foundation: Foundation | None = None,
 ) -> Callable[[int], SqliteShard]:  # fmt: skip
-    """What opens the shards of a directory, or makes them.  configure: registers what SQLite calls back; grown: called after each
-    commit; foundation: what commits rest on."""
+    """Return a function that opens or creates the shards of a directory.  configure: registers SQLite's callbacks; grown:
+    called after each commit; foundation: the data that commits depend on.
+    """
     native.turn(settings.native)
     return partial(
         SqliteShard,
@@ -135,21 +138,21 @@ def shard_opener(
 
 
 def without_tables(settings: Settings, configure: Configure) -> WithoutTables:
-    """What runs queries that read no table."""
+    """Return the runner for queries that read no table."""
     return WithoutTables(configure, engine_settings(settings))
 
 
 def scratches(configure: Configure) -> ScratchPool:
-    """For queries over several shards."""
+    """Return a pool of scratch databases for queries over several shards."""
     return ScratchPool(partial(SqliteScratch, configure))
 
 
 def stored_columns() -> StoredColumns:
-    """What knows which columns of a table its rows hold."""
+    """Return the helper that determines which columns of a table are stored in its rows."""
     return StoredColumns(configure)
 
 
 def open_shard(directory: DataDirectory, number: int) -> SqliteShard:
-    """A shard by itself, as a node opens it: to apply blocks to it."""
+    """Open a single shard as an instance would, to apply blocks to it."""
     settings = engine_settings(Settings(data=directory.path))
     return SqliteShard(directory, number, callbacks=Callbacks(configure, equal_key), settings=settings)

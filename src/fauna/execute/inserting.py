@@ -1,4 +1,4 @@
-"""INSERT plans in a transaction."""
+"""Execution of INSERT plans in a transaction."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ _FIRST: Final = (SINGLE_SHARD,)
 
 
 def _rows(run: Run, plans: Sequence[tuple[InsertPlan, Iterable[Args]]]) -> Iterator[Sequence[Stored]]:
-    """context.row is right while a file's arguments are read, too."""
+    """Yield the rows to insert, keeping context.row correct even while a file's arguments are read."""
     context, supply = run.context, run.supply
     context.row = 1
     for plan, arg_rows in plans:
@@ -60,7 +60,7 @@ def _rows(run: Run, plans: Sequence[tuple[InsertPlan, Iterable[Args]]]) -> Itera
 
 
 def _must_go_on(run: Run) -> None:
-    """Each row is a short statement of the engine's, which its progress handler never sees."""
+    """Check for cancellation.  Each row is a short engine statement, which never reaches the progress handler."""
     reason = run.stop_reason() if run.stop_reason is not None else None
     if reason is not None:
         raise reason
@@ -81,22 +81,22 @@ def _queried(run: Run, plan: InsertPlan, args: Args) -> Iterator[Row]:
 
 
 _Placed = tuple[int, int, Sequence[Stored]]
-"""A row of a batch: its place there, its number in the statement, what is written."""
+"""A row of a batch: its position in the batch, its number in the statement, and its values."""
 
 
 class Inserter:
-    """Writes the rows of one INSERT, REPLACE or LOAD DATA.
+    """The writer of the rows of one INSERT, REPLACE or LOAD DATA.
 
-    names      of the row's columns, where others are to know them
-    in_turn    a row may read those before it, so that none is held back for a batch
+    names      the row's column names, where they are needed
+    in_turn    a row may read earlier ones, so rows are not batched
     tail       the arguments of the rest of the statement
-    only_row   of VALUES: as in MariaDB, IGNORE does not excuse it from a CHECK
-    row_id     the hidden one of the present row
-    updates    what ON DUPLICATE KEY UPDATE sets for the rows to come, where it is known already
+    only_row   VALUES has a single row: as in MariaDB, IGNORE does not exempt it from a CHECK
+    row_id     the hidden row id of the current row
+    updates    precomputed ON DUPLICATE KEY UPDATE values for the remaining rows
     """
 
     def __init__(self, run: Run, plan: InsertPlan, counts: Counts, rows_known: int, tail: Args) -> None:
-        """rows_known: how many there are, 0 when nobody knows."""
+        """Set up the inserter.  rows_known: the number of rows, or 0 if unknown."""
         self.run = run
         self.plan = plan
         self.counts = counts
@@ -144,7 +144,7 @@ class Inserter:
             self.counts.insert_id = numbering.own_id
 
     def hashed(self, rows: Iterator[Sequence[Stored]], hashes: Hashes) -> Iterator[Sequence[Stored]]:
-        """All rows, and what ON DUPLICATE KEY UPDATE sets beside each, before the first one is written."""
+        """Compute the hashes of all rows, and of their ON DUPLICATE KEY UPDATE values, before the first write."""
         upsert = self.plan.upsert
         with hashes.ahead():
             kept = RowBuffer(lambda count: [tuple(row) for row in islice(rows, count)])
@@ -157,8 +157,9 @@ class Inserter:
             yield row
 
     def insert_one(self, row: Sequence[Stored]) -> None:
-        """A single row of VALUES: one write, which undoes itself when it fails.  The counter goes first, so that nothing is
-        left half done; a value that is then not used is a gap, as in InnoDB."""
+        """Insert a single row of VALUES with one atomic write.  The counter is saved first, so nothing is left half done; an
+        unused value becomes a gap, as in InnoDB.
+        """
         plan, run, counts, numbering = self.plan, self.run, self.counts, self.numbering
         if plan.auto >= 0:
             row = numbering.numbered(row)
@@ -182,7 +183,7 @@ class Inserter:
         counts.insert_id = counts.generated_id or numbering.own_id
 
     def _shards(self, row: Sequence[Stored]) -> Sequence[int]:
-        """Where the row goes."""
+        """Return the shards that the row goes to."""
         place = self.plan.place
         if place is None:
             return _FIRST
@@ -205,9 +206,9 @@ class Inserter:
         return named
 
     def _taken(self, row: Sequence[Stored], shards: Sequence[int]) -> Taken | None:
-        """Who has a unique key of the row already, on another shard."""
+        """Return the conflict if a row on another shard already has one of this row's unique keys."""
         keys: Sequence[SpreadKey] = self.plan.spread_keys
-        if self.numbering.generated:  # nobody else has been given this number
+        if self.numbering.generated:  # no other row has been given this number
             auto = self.names[self.plan.auto : self.plan.auto + 1]
             keys = [key for key in keys if [*key.columns] != auto]
         if not keys:
@@ -229,7 +230,7 @@ class Inserter:
         return written
 
     def _by_shard(self, rows: Iterator[Sequence[Stored]]) -> None:
-        """Rows of which each is the business of one shard alone: batches, of which every shard writes its own at once."""
+        """Insert rows that each concern only one shard, in batches with one write per shard."""
         batch: list[Sequence[Stored]] = []
         parts: dict[int, list[_Placed]] = {}  # by shard
         numbers_rows, context = self.plan.numbers_rows, self.run.context
@@ -267,7 +268,7 @@ class Inserter:
                 place = part[problem.row - 1][0]
                 if first is None or place < first[0]:
                     first = place, problem
-        if first is not None:  # of all the rows that are refused, as it would be with one shard
+        if first is not None:  # the first refused row overall, as with one shard
             if not first[0] and not counts.records:
                 self.numbering.refused(first[1])
             raise self.run.explain(first[1], plan.table, batch[first[0]], plan.columns) from None
@@ -275,11 +276,11 @@ class Inserter:
         counts.insert_id = self.numbering.own_id
 
     def _in_turn(self, part: Sequence[_Placed]) -> Iterator[Sequence[Stored]]:
-        for _, self.run.context.row, row in part:  # for who tells at which row it was
+        for _, self.run.context.row, row in part:  # so that errors name the right row
             yield row
 
     def _by_batches(self, home: Statements, rows: Iterator[Sequence[Stored]]) -> None:
-        """Rows that break a key are left out: whole batches first, row by row where one holds such a row."""
+        """Insert in batches, skipping duplicates; a batch that contains one is retried row by row."""
         context, numbering = self.run.context, self.numbering
         while True:
             batch: list[tuple[Sequence[Stored], int]] = []
@@ -306,8 +307,9 @@ class Inserter:
             numbering.inserted()
 
     def _row_by_row(self, batch: Sequence[tuple[Sequence[Stored], int]], begin: int) -> None:
-        """Rows that have been warned of already, until the context's warnings were so many; what is said now stands among that.
-        begin: how many there were before the first."""
+        """Insert rows whose conversion warnings were already issued, merging new warnings in order.  Each row comes with the
+        warning count after it; begin: the count before the first.
+        """
         context = self.run.context
         said = context.warnings
         context.warnings = said[:begin]
@@ -392,7 +394,7 @@ class Inserter:
             hold_parents(run, self.parents, self._referring(row))
 
     def _after_insert(self, shard: int, rowid: int) -> None:
-        """Hook for AFTER INSERT triggers."""
+        """Do nothing; subclasses run AFTER INSERT triggers here."""
 
     def _return(self, rows: Sequence[Row]) -> None:
         """Keep the rows of RETURNING, given what the engine has returned."""
@@ -404,7 +406,7 @@ class Inserter:
             self.counts.rows.extend(query_row(self.run, query, self.tail, row))
 
     def _delete(self, replacement: Replacement, row: Sequence[Stored]) -> int:
-        """REPLACE: remove what stands in the way, wherever it is.  How many rows that were, without one that is the new one."""
+        """Delete the conflicting rows for REPLACE, on any shard.  Return their count, excluding one identical to the new row."""
         run, table, place = self.run, self.plan.table, self.plan.place
         everywhere = place is not None and place.everywhere
         triggered = self.plan.triggered and has_any(table, "DELETE")
@@ -424,7 +426,7 @@ class Inserter:
         return gone
 
     def _referring(self, row: Sequence[Stored]) -> dict[str, Stored]:
-        """A new row by its columns' names, with what refers to others as it is stored."""
+        """Return a new row by column name, with its foreign key values in stored form."""
         values = dict(zip(self.names, row, strict=False))
         for check in self.parents:
             for name in check.columns:
@@ -432,7 +434,7 @@ class Inserter:
         return values
 
     def _updated_on(self, upsert: Upsert, row: Sequence[Stored], taken: Taken) -> int:
-        """Where the row is that ON DUPLICATE KEY UPDATE changes: more than one may be in the way, and not only `taken`."""
+        """Return the shard of the row that ON DUPLICATE KEY UPDATE changes; `taken` may not be the only conflict."""
         shard = first_in_the_way(self.run, self.plan.table, upsert.order, self._named(row), inline=self.run.inline)
         return taken.shard if shard is None else shard
 
@@ -470,7 +472,7 @@ class Inserter:
         self.numbering.inserted()
 
     def _count_update(self, changed: int | None) -> None:
-        """changed: None if IGNORE has skipped the update."""
+        """Count one upsert update.  changed: None if IGNORE has skipped it."""
         self.counts.duplicates += 1
         self.numbering.left()
         self.counts.affected += 2 if changed else 1 if changed is not None and self.run.found_rows else 0
@@ -479,7 +481,7 @@ class Inserter:
             self.numbering.seen()
 
     def _upsert_by_row(self, by_row: UpsertByRow, given: Sequence[Stored], shards: Sequence[int]) -> None:
-        """Look for the row that is in the way, then insert the new row or update that one."""
+        """Look for a conflicting row, then either update it or insert the new row."""
         plan, run, target = self.plan, self.run, by_row.target
         row = given[: len(plan.columns)]
         rowid = self._in_the_way(by_row, row, shards[0])
@@ -514,7 +516,7 @@ class Inserter:
                 self._write(self.plan.insert, row, (shard,))
 
     def _in_the_way(self, by_row: UpsertByRow, row: Sequence[Stored], shard: int) -> Stored:
-        """The rowid of the row that has the first of the unique keys which any row has.  That row is locked."""
+        """Lock the row that conflicts on the first violated unique key, and return its rowid."""
         table = self.plan.table
         given = self._named(row)
         writer = self.run.transaction.writer(shard)
@@ -527,7 +529,7 @@ class Inserter:
         return None
 
     def _claim_updated(self, upsert: Upsert, shard: int, rowid: Stored) -> None:
-        """The keys that a row has now, which ON DUPLICATE KEY UPDATE has changed, must be free on the other shards."""
+        """Check that the keys changed by ON DUPLICATE KEY UPDATE are free on the other shards."""
         plan, run = self.plan, self.run
         row = whole_row(run.transaction.writer(shard), plan.table, rowid)
         taken = claim(run, plan.table, upsert.keys, row, shard)
@@ -551,8 +553,9 @@ def number_of(value: Stored) -> int:
 
 
 def insert(run: Run, plans: Sequence[tuple[InsertPlan, Iterable[Args]]], tail: Args, make: type[Inserter] = Inserter) -> Counts:
-    """Insert the rows of `plans`, which differ only in the shape of their rows; `tail` are the arguments of the rest of the
-    statement (ON DUPLICATE KEY UPDATE, a SELECT).  make: of an inserter that does what such a plan asks for."""
+    """Insert the rows of `plans`, which differ only in the form of their rows; `tail` are the arguments of the rest of the
+    statement (ON DUPLICATE KEY UPDATE, a SELECT).  make: the inserter class for such a plan.
+    """
     plan = plans[0][0]
     counts, rows_known = Counts(), _count(plans)
     inserter = make(run, plan, counts, rows_known, tail)
@@ -583,7 +586,7 @@ def insert(run: Run, plans: Sequence[tuple[InsertPlan, Iterable[Args]]], tail: A
 
 
 def _count(plans: Sequence[tuple[InsertPlan, Iterable[Args]]]) -> int:
-    """How many rows VALUES has; 0 for a SELECT or a file."""
+    """Return the number of VALUES rows; 0 for a SELECT or a file."""
     total = 0
     for plan, args in plans:
         if plan.selected is not None or not isinstance(args, (list, tuple, BulkRows)):

@@ -1,8 +1,8 @@
-"""INSERT, UPDATE and DELETE of one row by its rowid, inside a transaction: the row is locked and read now, and written with the
-others when the transaction commits, so that the shard's write lock is not needed before.
+"""Point writes: INSERT, UPDATE and DELETE of one row by rowid, inside a transaction.  The row is locked and read now but
+written at commit, so the shard's write lock is not needed earlier.
 
-Each function returns None when the statement has to go the general way (`writing`) after all: the row may be locked, nothing
-else was done.
+Each function returns None if the statement needs the general path (`writing`); the row may then be locked, but nothing else
+has been done.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from fauna.sqltypes import Row, Stored, Ticket
 
 
 class RowRun:
-    """What such a statement may use: made once for a session, and told of each run.
+    """The execution context of point writes, created once per session and updated for each run.
 
     autos, must_be_current, found_rows   as in `Run`
     """
@@ -55,7 +55,7 @@ def insert(run: RowRun, plan: InsertPlan, args: Args) -> Counts | None:
 
 
 def insert_alone(run: RowRun, plan: InsertPlan, args: Args, shard: Shard, user: str) -> tuple[Counts, Ticket] | None:
-    """An INSERT that is a transaction by itself: committed on return, and durable when the ticket is done."""
+    """Run an autocommit INSERT, which is committed on return and durable when the ticket is done."""
     point, program = plan.point, plan.rows[0].values
     if point is None or program is None:
         return None
@@ -96,7 +96,7 @@ def delete(run: RowRun, plan: DeletePlan, args: Args) -> Counts | None:
 
 
 def _is_free(run: RowRun, writer: Statements, plan: InsertPlan, point: PointWrite, rowid: int) -> bool:
-    """Whether there is no such row, and nobody else can make one.  If there is, the general way says which key it has."""
+    """Lock the rowid and return whether it is unused.  If it is in use, the general path reports the duplicate key."""
     if plan.auto >= 0 and not run.autos.is_behind(plan.table, rowid):
         return False
     found = _row(run, writer, point, rowid, (rowid,))
@@ -113,7 +113,7 @@ def _one_row(plan: InsertPlan, rowid: int) -> Counts:
 
 
 def _update(run: RowRun, point: PointWrite, rowid: int, params: Sequence[Stored], said: int) -> Counts | None:
-    """said: how many warnings there were before the parameters were made."""
+    """Update one row.  said: the warning count before the parameters were built."""
     writer = _writer(run, point, rowid)
     found = _row(run, writer, point, rowid, params)
     if found is None or run.context.warnings_count != said:
@@ -143,18 +143,18 @@ def _writer(run: RowRun, point: PointWrite, rowid: int) -> Statements:
 
 def _row(run: RowRun, writer: Statements, point: PointWrite, rowid: int, params: Sequence[Stored]) -> Sequence[Row] | None:
     found = writer.read_row(point.table, rowid, point.select.sql, params, inline=run.inline)
-    run.must_be_current()  # from here on nobody changes the table's definition
+    run.must_be_current()  # the table's definition cannot change from here on
     return found
 
 
 def _unsay(context: StatementContext, said: int) -> None:
-    """Forget the warnings after the first `said`: the general way says the same again."""
+    """Discard the warnings after the first `said`, because the general path issues them again."""
     del context.warnings[said:]
     context.warnings_count = said
 
 
 def _lacks(values: Sequence[Stored], point: PointWrite) -> bool:
-    """Whether a value is NULL that must not be."""
+    """Return whether a NOT NULL column would get NULL."""
     for i in point.required:  # noqa: SIM110 (a generator takes longer, and this is asked at every write)
         if values[i] is None:
             return True

@@ -1,7 +1,7 @@
-"""Foreign keys over shards, kept by the query node: parents looked up and held, children restricted, deleted or changed.
+"""Foreign keys across shards, enforced above the engine: parents are looked up and locked, children restricted or cascaded.
 
-A row that is written holds its parent by a shared lock; a row that goes is locked first, and then its children are looked for.
-So of a transaction that adds a child and one that removes the parent one waits for the other, and sees what it did.
+A written row takes a shared lock on its parent; a deleted row is locked before its children are looked up.  So if one
+transaction adds a child and another removes the parent, one waits for the other and sees its result.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ from fauna.shard.shard import MatchCheck
 from fauna.sqltypes import Stored
 
 DEPTH_MAX: Final = 15
-"""Cascades go no deeper, as in InnoDB (error 3008 there)."""
+"""The maximum depth of a cascade, as in InnoDB (error 3008 there)."""
 
 Values = Mapping[str, Stored]  # by lower-case column name
 
@@ -48,7 +48,7 @@ def _is_held(run: Run, check: ParentCheck, values: Sequence[Stored]) -> bool:
 
 
 def parents_went(run: Run, children: Sequence[ChildAction], row: Values, depth: int = 0) -> None:
-    """`row` has been deleted: what its children do."""
+    """Apply the ON DELETE actions of the children of the deleted `row`."""
     for child in children:
         values = [row[name] for name in child.ref_columns]
         if None in values:
@@ -64,7 +64,7 @@ def parents_went(run: Run, children: Sequence[ChildAction], row: Values, depth: 
 
 
 def parents_changed(run: Run, children: Sequence[ChildAction], old: Values, new: Values, depth: int = 0) -> None:
-    """A row has been changed from `old` to `new`: what its children do."""
+    """Apply the ON UPDATE actions of the children of a row that changed from `old` to `new`."""
     for child in children:
         before, after = [old[name] for name in child.ref_columns], [new[name] for name in child.ref_columns]
         if None in before or before == after:
@@ -100,7 +100,7 @@ def _folded(child: ChildAction, values: Sequence[Stored]) -> list[Stored]:
 
 
 def _children(run: Run, child: ChildAction, values: Sequence[Stored], depth: int) -> list[tuple[int, Stored]]:
-    """The shard and rowid of each child row, which is locked; of a copied table from the first shard."""
+    """Lock the child rows and return the shard and rowid of each; a broadcast table is read on the first shard."""
     if depth >= DEPTH_MAX:
         raise error("UNKNOWN_ERROR", f"Foreign key cascade delete/update exceeds max depth of {DEPTH_MAX}")
     match = MatchCheck(child.match, values, child.table.physical)

@@ -1,4 +1,4 @@
-"""Rows that are read to their end before the first of them is acted upon: many of them are in a file meanwhile, not in memory."""
+"""A buffer for rows that are all read before any is processed.  Large results spill to a file."""
 
 from __future__ import annotations
 
@@ -14,9 +14,9 @@ _AT_ONCE: Final = 64
 
 
 class RowBuffer:
-    """All rows of a result; may be gone through more than once, one time after the other.
+    """A fully read result that can be iterated repeatedly, but not concurrently.
 
-    fetch  gives the next ones, as many as asked for; none at the end
+    fetch  returns up to the requested number of rows; none at the end
     """
 
     __slots__ = ("_few", "_rest")

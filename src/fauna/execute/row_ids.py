@@ -1,6 +1,6 @@
-"""Hidden row ids of tables that are on several shards: given by the node, so that no two rows of a table have the same.
+"""Hidden row ids of sharded tables, assigned by the instance so that they are unique across shards.
 
-The engine, left to itself, numbers the rows of each file from 1.
+The engine by itself would number the rows of each file from 1.
 """
 
 from __future__ import annotations
@@ -21,15 +21,15 @@ class RowIds:
         self._next: dict[int, int] = {}
 
     def next(self, table: Table) -> int:
-        """An id that no row of the table has, or will get from another call."""
+        """Return an id that no row of the table has and no other call returns."""
         with self._lock:
-            # Read once, when nobody has been given one yet: what is not committed then is no row of ours.
+            # Read once, before any id has been assigned, so no uncommitted row can have one.
             number = self._next.get(table.id) or self._highest(table) + 1
             self._next[table.id] = number + 1
             return number
 
     def take_for_rows(self, table: Table, of: Table) -> int | None:
-        """The first of enough ids for the rows of another table, when the shards take them in turns; None: it has no rows."""
+        """Reserve enough ids for the rows of `of`, interleaved across shards.  Return the first, or None if it has no rows."""
         most = max(self._asked(f"SELECT count(*) FROM {of.physical}"))
         with self._lock:
             first = self._next.get(table.id) or self._highest(table) + 1
@@ -37,7 +37,7 @@ class RowIds:
         return first if most else None
 
     def go_past(self, table: Table, other: Table) -> None:
-        """The table gets rows of another, which keep their ids."""
+        """Advance the next id past those of `other`, whose rows move to `table` and keep their ids."""
         with self._lock:
             self._next[table.id] = max(self._next.get(table.id, 0), self._highest(table) + 1, self._highest(other) + 1)
 
@@ -45,5 +45,5 @@ class RowIds:
         return max(self._asked(f"SELECT coalesce(max(_rowid_), 0) FROM {table.physical}"))
 
     def _asked(self, sql: str) -> list[int]:
-        """One number of each shard."""
+        """Run a query that gives one number on each shard."""
         return [int(row[0]) for shard in self._shards() for row in list(shard.autocommit_query(sql, (), inline=False))]  # type: ignore[arg-type]

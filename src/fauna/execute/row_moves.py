@@ -1,4 +1,4 @@
-"""A row whose shard key has been changed goes to the shard that the new key names."""
+"""Row movement between shards after a change of the shard key."""
 
 from __future__ import annotations
 
@@ -8,13 +8,15 @@ from fauna.sqltypes import Stored
 
 
 def move_row(transaction: Transaction, move: RowMove, shard: int, rowid: Stored) -> int:
-    """Move the row, changed already, from `shard` to where it belongs now, and return that shard.
+    """Move the already updated row from `shard` to where it now belongs, and return that shard.
 
-    Raises UniqueViolation when that shard has one like it."""
+    Raise UniqueViolation if that shard has a duplicate.
+    """
     here = transaction.writer(shard)
     (row,) = here.query(move.select, (rowid,), (), inline=False)
     there = move.shard_of([row[position] for position in move.positions])
     if there != shard:
-        transaction.writer(there).write(move.insert, row)  # first: when it is refused, the error tells of the row that is here
+        # Insert first, so that an error can describe the row that is still here
+        transaction.writer(there).write(move.insert, row)
         here.write(move.delete, (rowid,))
     return there

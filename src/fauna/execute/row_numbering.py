@@ -13,11 +13,11 @@ from fauna.sqltypes import UINT64_MAX, Stored, from_unsigned, to_unsigned
 
 
 class RowNumbering:
-    """Of a table without such a column all of it does nothing.
+    """The AUTO_INCREMENT state of one INSERT.  It does nothing for a table without such a column.
 
-    last       the present row, with its number
-    generated  the number that it was given, 0 when it has brought its own
-    own_id     its number, whoever chose it
+    last       the current row, with its number
+    generated  the number generated for it, or 0 if it supplied its own
+    own_id     its number, whether generated or supplied
     """
 
     __slots__ = (
@@ -26,13 +26,13 @@ class RowNumbering:
     )  # fmt: skip
 
     def __init__(self, run: Run, plan: InsertPlan, counts: Counts, rows: int) -> None:
-        """rows: of VALUES, 0 when nobody knows how many there are."""
+        """Start numbering.  rows: the number of VALUES rows, 0 if unknown."""
         self._run = run
         self._counts = counts
         self._table = plan.table
         self._at = plan.auto
         self._by_row = plan.ignore or plan.upsert is not None  # a row may turn out not to be inserted while others are
-        self._brought: int | None = None  # by the present row, which counts once it is inserted
+        self._brought: int | None = None  # supplied by the current row; counts once it is inserted
         self.last: Sequence[Stored] = ()
         self.generated = 0
         self.own_id = 0
@@ -50,7 +50,7 @@ class RowNumbering:
             self._begun = self._numbers.mark()
 
     def numbered(self, row: Sequence[Stored]) -> Sequence[Stored]:
-        """The row with its value."""
+        """Return the row with its AUTO_INCREMENT value."""
         self.last = row
         self._brought = None
         numbers = self._numbers
@@ -76,7 +76,7 @@ class RowNumbering:
         return row
 
     def settle(self) -> None:
-        """What the row has brought counts from now on."""
+        """Advance the counter past the value that the row supplied."""
         if self._brought is not None and self._numbers is not None:
             self._numbers.given(self._brought)
             self._brought = None
@@ -88,36 +88,36 @@ class RowNumbering:
             self._counts.generated_id = self.generated
 
     def left(self) -> None:
-        """The row has not been inserted: the next one of the statement has its number."""
+        """Pass the number of a row that was not inserted on to the statement's next row."""
         if self._numbers is not None and self.generated:
             self._numbers.upcoming = self.generated
 
     def refused(self, problem: EngineError) -> None:
-        """The first row was."""
+        """Release the reserved numbers if the first row failed a CHECK, NOT NULL or type check."""
         if self._numbers is not None and isinstance(problem, (CheckViolation, NotNullViolation, TypeViolation)):
             self._numbers.refused()
 
     def seen(self) -> None:
-        """Its number is one that a row has now."""
+        """Advance the counter past the current row's number."""
         if self._state is not None:
             self._state.seen(self.own_id)
 
     def mark(self) -> Mark | None:
-        """For `go_back`."""
+        """Return the current state, for `go_back`."""
         return self._numbers.mark() if self._numbers is not None else None
 
     def go_back(self, mark: Mark | None) -> None:
-        """Nothing that was taken since then is used."""
+        """Release the numbers taken since `mark`."""
         if self._numbers is not None and mark is not None:
             self._numbers.go_back(mark)
 
     def take_back(self) -> None:
-        """Nothing has been done, and all of it will be, elsewhere."""
+        """Release all numbers, because the statement will start again on another thread."""
         self.go_back(self._begun)
 
     @property
     def moved(self) -> bool:
-        """Whether the counter has to be saved."""
+        """Return whether the counter has to be saved."""
         return self._state is not None and self._state.next != self._next_before
 
     def save(self, writer: Statements) -> None:

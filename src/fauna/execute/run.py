@@ -1,4 +1,4 @@
-"""One run of a plan that writes: what it may use, and what it came to."""
+"""The execution context of a write plan, and its result counts."""
 
 from __future__ import annotations
 
@@ -24,8 +24,9 @@ Args = Sequence[Stored]
 
 
 class Counts:
-    """What a writing statement did.  insert_id goes into the OK packet, generated_id into LAST_INSERT_ID().  Written out,
-    and not as a dataclass, because one is made for each statement that writes."""
+    """The result of a write.  insert_id goes into the OK packet, generated_id into LAST_INSERT_ID().  It is not a dataclass,
+    for speed: every write creates one.
+    """
 
     __slots__ = ("affected", "changed", "duplicates", "generated_id", "insert_id", "matched", "records", "rows")
 
@@ -49,16 +50,16 @@ class Read(Protocol):
 
 @dataclass(slots=True)
 class Run:
-    """One run of a writing plan.
+    """The context of one execution of a write plan.
 
-    shards   how many there are
-    row_ids  gives hidden row ids, for plans that want them (`numbers_rows`)
-    read     rows of a query; `lock`: locked, at the latest state, all that are read or those that match
-    explain  turns an engine's complaint into MySQL's error, given the values of the row at fault
-    must_be_current  raises NoSuchObject when the plan was made for an older catalog
-    encrypted  what a DETERMINISTIC column of that secret name holds for a value
-    stop_reason  the error of KILL or max_statement_time, if the statement is to stop
-    fire     carries out triggers, of plans whose rows meet some
+    shards           the number of shards
+    row_ids          assigns hidden row ids, for plans that need them (`numbers_rows`)
+    read             runs a query; with `lock` it locks, at the latest state, all rows read or those that match
+    explain          turns an engine error into MySQL's error, given the values of the offending row
+    must_be_current  raises NoSuchObject if the plan was made for an older catalog
+    encrypted        returns the ciphertext of a value in the DETERMINISTIC column with that secret name
+    stop_reason      returns the error of KILL or max_statement_time, if the statement must stop
+    fire             runs triggers, for plans whose rows have any
     """
 
     transaction: Transaction
@@ -83,7 +84,7 @@ class Run:
 
 
 def check(run: Run, statement: ShardStatement, args: Args, table: str) -> MatchCheck:
-    """Its conditions are those of the statement itself, which has warned of their constants."""
+    """Build a MatchCheck with warnings muted, because the statement itself has warned about the same constants."""
     muted, run.context.muted = run.context.muted, True
     try:
         return MatchCheck(statement.sql, statement.params.build(args, run.supply), table)
@@ -92,7 +93,7 @@ def check(run: Run, statement: ShardStatement, args: Args, table: str) -> MatchC
 
 
 def assignments(params: Parameters, args: Args, supply: Supply) -> Sequence[Stored]:
-    """The parameters of a statement whose SET has constants among them; raises ConstantRefused."""
+    """Build the parameters of a statement whose SET has constants; may raise ConstantRefused."""
     try:
         return params.build(args, supply)
     except SqlError as problem:
@@ -104,7 +105,7 @@ def replaced(written: Written) -> int:
 
 
 def whole_row(writer: Statements, table: Table, rowid: Stored) -> dict[str, Stored]:
-    """A row as it is, by lower-case column name."""
+    """Return the current values of a row, by lower-case column name."""
     row = row_if_there(writer, table, rowid)
     assert row is not None
     return row

@@ -1,6 +1,6 @@
-"""A query over several shards: rows are fetched from them at the same time, and put together.
+"""Scatter-gather execution: rows are fetched from several shards concurrently and then combined.
 
-The caller sees to it that what is read on the shards is of one moment.
+The caller ensures that all shards are read at one snapshot.
 """
 
 from __future__ import annotations
@@ -29,16 +29,16 @@ from fauna.shard.shard import Params, Rows
 from fauna.sqltypes import Row, Stored
 
 BATCH_ROWS: Final = 1024
-# A shard that gives rows with less work than this for each is read while the others wait: what is left is making the rows, which
-# is Python's, and threads that do it at the same time only take the interpreter from each other.
+# A shard that needs less time per row than this is read while the others wait.  The remaining work is building rows in Python,
+# where concurrent threads would only compete for the GIL.
 _QUICK_ROW_S: Final = 4e-6
 PREFETCH_ROWS: Final = 256
 Read = Callable[[int, str, Params], Rows]
-"""(shard, statement, parameters) -> its rows"""
+"""A function from (shard, statement, parameters) to rows."""
 
 
 class WithoutTables(Protocol):
-    """Runs queries that read no table."""
+    """A runner for queries that read no table."""
 
     def query(self, sql: str, params: Params, *, inline: bool, watch: Watch | None) -> Rows: ...
     def close(self) -> None: ...
@@ -46,11 +46,11 @@ class WithoutTables(Protocol):
 
 @dataclass(frozen=True, slots=True)
 class QueryResources:
-    """What queries are done with besides shards.
+    """The resources that queries need besides shards.
 
-    workers         threads that read shards, for all queries of the node
-    without_tables  runs those that read no table
-    hashing         hashes what is compared with HASHED columns, or stored in them
+    workers         threads that read shards, for all queries of the instance
+    without_tables  runs queries that read no table
+    hashing         hashes values that are compared with HASHED columns, or stored in them
     """
 
     scratches: ScratchPool
@@ -61,7 +61,7 @@ class QueryResources:
 
 @dataclass(frozen=True, slots=True)
 class Fetched:
-    """What one fetch came to, for EXPLAIN ANALYZE."""
+    """The statistics of one fetch, for EXPLAIN ANALYZE."""
 
     shard: int
     shows: str
@@ -71,14 +71,16 @@ class Fetched:
 
 @dataclass(frozen=True, slots=True)
 class Run:
-    """One run of a distributed query.  noted: what was fetched is added here.  read_past: as `read`, by other connections."""
+    """A single execution of a distributed query.  noted: collects fetch statistics.  read_past: like `read`, on other
+    connections.
+    """
 
     read: Read
     args: Sequence[Stored]
     supply: Supply
     context: StatementContext
     watch: Watch | None = None
-    locking: bool = False  # one shard after the other: who waits for a lock lets those on other shards go
+    locking: bool = False  # read shards in turn: waiting for a lock releases the locks on other shards
     noted: list[Fetched] | None = None
     read_past: Read | None = None
 
@@ -87,7 +89,7 @@ class Run:
 
 
 def rows_of(means: QueryResources, step: GatherAndFinish, run: Run, done: Callable[[], None] = lambda: None) -> Rows:
-    """The answer.  `done` is called once, when it has been read or closed, or has failed."""
+    """Return the result.  `done` is called once, when it has been read or closed, or has failed."""
     try:
         if step.final is None:
             (only,) = step.gathers
@@ -110,7 +112,7 @@ def _parts(placed: GatherFrom, run: Run) -> Iterator[Rows]:
 
 
 class _MeasuredRows:
-    """A shard's rows, of which is noted how many there were and how long they took.  Implements `shard.Rows`."""
+    """A shard's rows, with their count and fetch time recorded.  Implements `shard.Rows`."""
 
     ready = False
 
@@ -142,7 +144,7 @@ class _MeasuredRows:
 
 
 class _Joined:
-    """What results made of several have in common; a subclass says which rows come next.  Implements `shard.Rows`."""
+    """The base class of combined results; a subclass decides which rows come next.  Implements `shard.Rows`."""
 
     ready = False
 
@@ -160,7 +162,7 @@ class _Joined:
         return found[0]
 
     def fetch_all(self, rows_max: int) -> list[Row] | None:
-        """All rows if they are at most so many; else None, and they are still to come."""
+        """Return all rows if there are at most `rows_max`; otherwise return None and leave them to be fetched."""
         rows: list[Row] = []
         while batch := self.fetch(rows_max + 1 - len(rows)):
             rows += batch
@@ -200,7 +202,7 @@ class _Joined:
 
 
 class Chained(_Joined):
-    """One result after another."""
+    """The concatenation of several results."""
 
     def __init__(self, parts: Iterator[Rows], done: Callable[[], None]) -> None:
         super().__init__(done)
@@ -225,7 +227,7 @@ class Chained(_Joined):
 
 
 class Merged(_Joined):
-    """Sorted results as one, in the order of the last column, without it."""
+    """A merge of results that are sorted by their last column, which is dropped."""
 
     def __init__(self, parts: list[Rows], done: Callable[[], None]) -> None:
         super().__init__(done)
@@ -272,7 +274,7 @@ def _put_together(
 
 
 def _fetches(gathers: Sequence[GatherFrom], run: Run, scratch: Scratch) -> list[Callable[[], None]]:
-    """What is to be done on each shard: one thing after the other there, and the shards at the same time."""
+    """Return one task per shard.  A task runs its fetches in sequence, and the tasks run concurrently."""
     wanted: dict[int, list[tuple[Gather, Params]]] = {}
     for placed in gathers:
         gather = placed.gather
@@ -304,7 +306,7 @@ def _fetches(gathers: Sequence[GatherFrom], run: Run, scratch: Scratch) -> list[
 
 
 def _copy(rows: Rows, scratch: Scratch, table: str) -> tuple[int, bool]:
-    """How many rows came, and whether they came quickly."""
+    """Copy rows into the scratch table; return their count and whether they came quickly."""
     started = time.thread_time()
     batch = rows.fetch(BATCH_ROWS)
     quick = time.thread_time() - started < len(batch) * _QUICK_ROW_S
@@ -313,7 +315,7 @@ def _copy(rows: Rows, scratch: Scratch, table: str) -> tuple[int, bool]:
 
 
 def _fetch_all(workers: ThreadPoolExecutor, fetches: Sequence[Callable[[], None]]) -> None:
-    """All of them, the last one in this thread; the first error, once none is running any more."""
+    """Run all fetches, the last on this thread; raise the first error once all have finished."""
     *others, last = fetches
     running: list[Future[None]] = [workers.submit(fetch) for fetch in others]
     try:

@@ -13,7 +13,7 @@ _KEY = itemgetter(0)
 
 
 def in_order(rows: list[Row], sort: ShortSort) -> list[Row]:
-    """`rows` as ORDER BY has them; with DISTINCT the first of equal ones."""
+    """Return `rows` in ORDER BY order; with DISTINCT, keep the first of equal rows."""
     if not rows:
         return rows
     if sort.distinct:
@@ -25,7 +25,7 @@ def in_order(rows: list[Row], sort: ShortSort) -> list[Row]:
 
 
 def _distinct(rows: list[Row], key: SortKey) -> list[Row]:
-    """Of rows of one text."""
+    """Sort and deduplicate rows that consist of one text."""
     first = dict(zip(reversed(_keys(rows, key)), reversed(rows), strict=True))
     return [row for _, row in sorted(first.items(), key=_KEY, reverse=key.descending)]
 

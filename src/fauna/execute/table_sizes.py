@@ -1,4 +1,4 @@
-"""How many rows a table has, and how many bytes, without reading it: exact for a small table, else told from some of its rows."""
+"""Table size estimates, in rows and bytes: exact for a small table, otherwise sampled."""
 
 from __future__ import annotations
 
@@ -12,11 +12,11 @@ from fauna.sqltypes import Stored
 Read = Callable[[str, Sequence[Stored]], Sequence[Sequence[Any]]]
 
 COUNTED_MAX: Final = 1_000
-"""So many rows are counted."""
+"""The maximum number of rows that are counted exactly."""
 _PLACES: Final = 8
-_ROWS: Final = 12  # looked at in each place
-_ROW_BYTES: Final = 8  # of a row besides its values, on average
-_PAGE_BYTES: Final = 16_384  # InnoDB's, in which sizes are told
+_ROWS: Final = 12  # rows sampled at each place
+_ROW_BYTES: Final = 8  # average overhead per row
+_PAGE_BYTES: Final = 16_384  # InnoDB's page size, the unit of reported sizes
 
 
 @dataclass(frozen=True, slots=True)
@@ -27,7 +27,7 @@ class TableSize:
 
 
 def size_of(table: Table, shards: Sequence[Read]) -> TableSize:
-    """The table on all of its shards."""
+    """Return the size of the table over all shards."""
     rows, size = 0, 0.0
     for read in shards:
         count, row_bytes = _part(table, read)
@@ -40,12 +40,12 @@ def size_of(table: Table, shards: Sequence[Read]) -> TableSize:
 
 
 def _pages(size: float) -> int:
-    """As InnoDB counts: whole pages, one at least."""
+    """Round up to whole pages, at least one, as InnoDB does."""
     return max(-(-int(size) // _PAGE_BYTES), 1) * _PAGE_BYTES
 
 
 def _part(table: Table, read: Read) -> tuple[int, float]:
-    """Rows on one shard, and their mean size."""
+    """Return the number of rows on one shard, and their mean size."""
     name = table.physical
     counted = int(read(f"SELECT count(*) FROM (SELECT 1 FROM {name} LIMIT {COUNTED_MAX + 1})", ())[0][0])
     if counted == 0:

@@ -14,12 +14,12 @@ from fauna.sqltypes import Stored
 
 
 def insert(run: Run, plans: Sequence[tuple[InsertPlan, Iterable[Args]]], tail: Args) -> Counts:
-    """As `inserting.insert`."""
+    """Insert rows like `inserting.insert`, running triggers."""
     return inserting.insert(run, plans, tail, TriggeredInserter)
 
 
 class TriggeredInserter(Inserter):
-    """A row's number is given out between its BEFORE triggers, which find 0 in its place, and the row's being written."""
+    """An inserter that runs triggers.  The AUTO_INCREMENT value is assigned after the BEFORE triggers, which see 0."""
 
     def insert_all(self, rows: Iterator[Sequence[Stored]]) -> None:
         for row in rows:

@@ -1,7 +1,7 @@
-"""Where rows meet triggers: a row that is about to be written, and one that has been.
+"""Trigger support for rows that are about to be written, or have been.
 
-Each row is written by itself, between its BEFORE and its AFTER triggers, and the whole is one statement: it holds the write
-locks of all shards that it may need, so that what triggers do is undone with it, when it fails and when it has to wait.
+Each row is written separately, between its BEFORE and AFTER triggers, all within one statement.  The statement holds the
+write locks of all shards that it may need, so the triggers' effects are undone with it if it fails or has to wait.
 """
 
 from __future__ import annotations
@@ -19,17 +19,17 @@ from fauna.sql.bind.assignment import cut_to
 from fauna.sqltypes import Kind, Stored
 
 RowValues = MutableMapping[str, Stored]
-"""Of a row, by lower-case column name."""
+"""The values of a row, by lower-case column name."""
 
 
 class Fire(Protocol):
-    """Carries out the triggers of a table for one row.  Those of BEFORE may change `new`."""
+    """A function that runs a table's triggers for one row.  BEFORE triggers may change `new`."""
 
     def __call__(self, table: Table, time: Time, event: RowEvent, old: RowValues | None, new: RowValues | None) -> None: ...
 
 
 def no_triggers(table: Table, time: Time, event: RowEvent, old: RowValues | None, new: RowValues | None) -> None:
-    """For who writes rows that have met theirs."""
+    """Do nothing, for callers whose rows have already been through their triggers."""
 
 
 def has_any(table: Table, *events: RowEvent) -> bool:
@@ -37,7 +37,7 @@ def has_any(table: Table, *events: RowEvent) -> bool:
 
 
 def has_after(table: Table, event: RowEvent) -> bool:
-    """Whether a row has to be read again when it is written."""
+    """Return whether the table has an AFTER trigger for the event, so a written row must be read back."""
     return any(trigger.event == event and trigger.time == "AFTER" for trigger in table.triggers)
 
 
@@ -45,8 +45,9 @@ def settle_nulls(
     context: StatementContext, supply: Supply, table: Table, row: RowValues, names: Collection[str],
     undefaulted: Collection[str] = (),
 ) -> None:  # fmt: skip
-    """NULL is refused once the triggers have had the row.  names: of the columns that are written; undefaulted: those that were
-    not given and have no default."""
+    """Enforce NOT NULL after the triggers have run.  names: the written columns; undefaulted: those that were not given and
+    have no default.
+    """
     for name in names:
         column = table.by_name[name]
         if row[name] is not None or column.nullable:

@@ -1,5 +1,5 @@
-"""Unique keys whose rows may be on any shard: before a row is written its keys are locked on its own shard, then looked for on
-the others.  Of two transactions that write the same key on two shards at least one so finds the other's lock, or its row.
+"""Unique keys across shards.  Before a row is written, its keys are locked on its own shard and then looked up on the
+others, so of two transactions that write one key on two shards, at least one finds the other's lock or row.
 """
 
 from __future__ import annotations
@@ -18,13 +18,13 @@ from fauna.sqltypes import Stored
 
 @dataclass(frozen=True, slots=True)
 class Taken:
-    """`shard` has a row with the same value of `key`."""
+    """A key conflict: `shard` has a row with the same value of `key`."""
 
     shard: int
     key: SpreadKey
 
     def problem(self, table: Table) -> UniqueViolation:
-        """What the engine says of a key of its own that is taken."""
+        """Return the error that the engine would raise for this duplicate key."""
         columns = tuple([table.by_name[name].physical for name in self.key.columns])
         named = f"index '{self.key.index}'" if self.key.index else ", ".join(f"{table.physical}.{c}" for c in columns)
         index = self.key.index
@@ -40,8 +40,9 @@ def claim(
     *,
     inline: bool = False,
 ) -> Taken | None:
-    """Make sure that `row` (columns by lower-case name), which goes to `shard`, has `keys` for itself on all other shards, or
-    tell who has one.  May raise MustWait."""
+    """Reserve `keys` on all other shards for `row` (by lower-case column name), which goes to `shard`, or return the
+    conflict.  May raise MustWait.
+    """
     wanted = _values(run, table, keys, row)
     if not wanted:
         return None
@@ -53,9 +54,9 @@ def claim(
         writer = transaction.writer(other)
         for key, values, lock in wanted:
             if lock is None:
-                writer.branch.lock()  # its values are not among the row locks: nobody else may write there
+                writer.branch.lock()  # row locks do not cover this key, so take the write lock
             if writer.finds([lock] if lock is not None else [], key.find, values, inline=inline):
-                # The client is going to know of that row: it stays until the transaction ends.
+                # The client will learn of that row, so it is locked until the transaction ends.
                 match = MatchCheck(key.find, values, table.physical)
                 writer.lock_query(key.find, values, (), match=match, inline=inline, shared=True).close()
                 return Taken(other, key)
@@ -65,7 +66,7 @@ def claim(
 def first_in_the_way(
     run: Run, table: Table, keys: Sequence[SpreadKey], row: Mapping[str, Stored], *, inline: bool = False
 ) -> int | None:
-    """The shard of the row that has the first of `keys` which any row has.  May raise MustWait."""
+    """Return the shard of the row that conflicts on the first violated key.  May raise MustWait."""
     for key, values, lock in _values(run, table, [key for key in keys if row.keys() >= {*key.columns}], row):
         for shard in range(run.shards):
             if run.transaction.writer(shard).finds([lock] if lock is not None else [], key.find, values, inline=inline):
@@ -76,19 +77,19 @@ def first_in_the_way(
 def _values(
     run: Run, table: Table, keys: Sequence[SpreadKey], row: Mapping[str, Stored]
 ) -> list[tuple[SpreadKey, list[Stored], tuple[Stored, ...] | None]]:
-    """Of each key that two rows cannot share: the row's values, and what stands for them among the row locks."""
+    """Return each key whose values are not NULL, with those values and its row lock key."""
     found = [(key, [as_stored(run, table, name, row[name]) for name in key.columns]) for key in keys]
     return [(key, values, lock_key(table, key, values)) for key, values in found if None not in values]
 
 
 def as_stored(run: Run, table: Table, name: str, value: Stored) -> Stored:
-    """As the rows have it: locks are written to files when a transaction is prepared."""
+    """Return the value in stored (encrypted) form, because locks are written to files when a transaction is prepared."""
     column = table.by_name[name]
     return run.encrypted(value, table.secret_name(column)) if column.is_deterministic else value
 
 
 def lock_key(table: Table, key: SpreadKey, values: Sequence[Stored]) -> tuple[Stored, ...] | None:
-    """What stands for the key among the row locks; None: nothing does."""
+    """Return the row lock key for these key values, or None if row locks do not cover the key."""
     if not key.locks:
         return None
     if not key.index:

@@ -48,7 +48,7 @@ _FIRST: Final = (SINGLE_SHARD,)
 
 
 def _on_shards(run: Run, step: WriteOnShards, write: Callable[[Statements], None]) -> None:
-    """`write` on each shard, as one statement; a copy does not count again."""
+    """Run `write` on each shard as one statement, counting the copies of a broadcast table once."""
     transaction, shards = run.transaction, step.shards
     if len(shards) == 1:
         write(transaction.writer(shards[0]))
@@ -90,7 +90,7 @@ def update(run: Run, plan: UpdatePlan, args: Args, step: WriteOnShards) -> Count
 
 
 def _lock_missing(run: Run, plan: UpdatePlan | DeletePlan, args: Args, writer: Statements) -> None:
-    """Nothing was found.  A row that is named by its rowid is locked all the same: nobody else is to insert it meanwhile."""
+    """Lock a rowid that the statement named but did not find, so that no other transaction inserts it."""
     named = _named_rows(run, plan, plan.table.physical, args)
     if named:
         writer.claim(named)
@@ -101,7 +101,7 @@ def _named_rows(run: Run, plan: ChangePlan, table: str, args: Args) -> list[tupl
 
 
 def _duplicate(run: Run, writer: Statements, plan: UpdatePlan, args: Args, problem: UniqueViolation) -> SqlError:
-    """Error 1062 with the entry: the rows' new keys are computed once more, in order, until one is taken."""
+    """Return error 1062 with the duplicate entry, found by recomputing the rows' new keys in order."""
     preview, names = plan.preview, plan.preview_columns
     broken = next((i for i in plan.table.indexes if i.unique and _is(plan.table, i, problem)), None)
     if preview is None or broken is None:
@@ -134,7 +134,7 @@ def update_rowwise(run: Run, plan: RowwiseUpdatePlan, args: Args) -> Counts:
         raise MustMove
     muted, run.context.muted = run.context.muted, True
     try:
-        assignments(plan.select.params, args, run.supply)  # they are built, and warned of, once more by whoever reads
+        assignments(plan.select.params, args, run.supply)  # the read builds them again, with their warnings
     finally:
         run.context.muted = muted
     rows = _rows_of(run, plan, args)
@@ -167,7 +167,7 @@ def update_rowwise(run: Run, plan: RowwiseUpdatePlan, args: Args) -> Counts:
 
 
 def _rows_of(run: Run, plan: RowwisePlan, args: Args) -> RowBuffer:
-    """What a rowwise plan has found, all of it; with what it stores in HASHED columns."""
+    """Return all rows that a rowwise plan finds, with the hashes that it stores in HASHED columns."""
     if plan.ignore:
         run.context.scratch[IGNORING] = None
     if plan.found_alone and plan.match is None and (not plan.reads_others or _is_worker(run)):
@@ -186,7 +186,7 @@ def _is_worker(run: Run) -> bool:
 
 
 def _lock_found(run: Run, plan: RowwisePlan, args: Args, rows: RowBuffer) -> None:
-    """Before any of them meets a trigger.  Those beyond a limit are locked as they are written."""
+    """Lock the found rows before any trigger runs.  Rows beyond a limit are locked as they are written."""
     target = plan.targets[0]
     table, at = target.table.physical, target.first if isinstance(target, TargetUpdate) else target.position
     keys: dict[int, list[tuple[str, Stored]]] = {}
@@ -206,7 +206,7 @@ def _matching(run: Run, plan: RowwisePlan, match: ShardStatement, args: Args) ->
 
 
 def _shards_of_found(run: Run, place: RowPlace | None, row: Row) -> Sequence[int]:
-    """Where a row is that a rowwise plan has found: its shard key is at `place.positions` of what was selected."""
+    """Return the shards of a row that a rowwise plan has found; its shard key is at `place.positions`."""
     if place is None:
         return _FIRST
     if place.everywhere:
@@ -226,7 +226,7 @@ def update_row(
     table, writer = target.table, run.transaction.writer(shards[0])
     old = row_if_there(writer, table, values[0])
     if old is None:
-        return 0  # what triggers did for a row before it has taken it away
+        return 0  # a trigger for an earlier row has deleted it
     new = {name: value for name, value in old.items() if not table.by_name[name].generated}
     new.update(zip(target.columns, values[1:], strict=False))
     run.fire(table, "BEFORE", "UPDATE", old, new)
@@ -249,7 +249,7 @@ def rowid_after(target: TargetUpdate, values: Row) -> Stored:
 
 
 def _shard_now(target: TargetUpdate, row: Mapping[str, Stored], shard: int) -> int:
-    """Where a row is that was on `shard`, and has been changed."""
+    """Return the shard that a row from `shard` belongs on after its update."""
     move = target.move
     return shard if move is None else move.shard_of([row[move.columns[position]] for position in move.positions])
 
@@ -303,7 +303,7 @@ def is_ignorable(problem: EngineError) -> bool:
 
 
 def _settle(run: Run, target: TargetUpdate, shard: int, rowid: Stored, old: Mapping[str, Stored]) -> None:
-    """Do what a changed row, still on its old shard, means for the other shards.  old: as it was, when rows refer to it."""
+    """Apply the cross-shard effects of an updated row that is still on its old shard.  old: its former values, if referenced."""
     transaction, table = run.transaction, target.table
     row = whole_row(transaction.writer(shard), table, rowid)
     taken = claim(run, table, target.spread_keys, row, shard)
@@ -317,7 +317,7 @@ def _settle(run: Run, target: TargetUpdate, shard: int, rowid: Stored, old: Mapp
 
 
 def _row_with(writer: Statements, target: TargetUpdate, values: Row) -> dict[str, Stored]:
-    """A row as it would be: its columns by lower-case name."""
+    """Return the row as it would be after the update, by lower-case column name."""
     columns = [c for c in target.table.columns if not c.generated]
     text = COMPILER.row_statement(ReadRow(target.table, tuple([column.physical for column in columns])))
     rows = list(writer.query(text, (values[0],), (), inline=False))
@@ -384,11 +384,11 @@ def delete_rowwise(run: Run, plan: RowwiseDeletePlan, args: Args) -> Counts:
 
 
 def delete_row(run: Run, target: TargetDelete, shards: Sequence[int], rowid: Stored, *, ignore: bool = False) -> int:
-    """How many rows have gone: of a copy on each of `shards` one.  ignore: a refused row is undone by itself."""
+    """Delete a row, or its copy on each of `shards`, and return 1 or 0.  ignore: undo only this row if it is refused."""
     if target.triggered:
         row = row_if_there(run.transaction.writer(shards[0]), target.table, rowid)
         if row is None:
-            return 0  # it went with another
+            return 0  # already deleted along with another row
         run.fire(target.table, "BEFORE", "DELETE", row, None)
         gone = _delete_plainly(run, target, shards, rowid, ignore)
         run.fire(target.table, "AFTER", "DELETE", row, None)

@@ -1,4 +1,4 @@
-"""How an engine writes typed statements in its own words."""
+"""The dialect interface: how an engine compiles typed statements into its own SQL."""
 
 from __future__ import annotations
 
@@ -11,16 +11,16 @@ from fauna.ir.statements import Statement
 
 
 class Dialect(Protocol):
-    """Pure: it decides nothing, and knows no shard."""
+    """A pure SQL generator, which makes no planning decisions and knows no shards."""
 
     def statement(self, statement: Statement) -> tuple[str, Sequence[ParamSource]]:
-        """Its text, and what its parameters are made of for each run."""
+        """Return the SQL text and the sources of its parameters."""
         ...
 
     def row_statement(self, statement: RowStatement) -> str:
-        """Its parameters are the values of a row, which whoever runs it has."""
+        """Return SQL whose parameters are the values of a row, which the caller supplies."""
         ...
 
     def expression(self, node: Typed) -> str | None:
-        """Over a table's own columns, for the table's definition; None: it has parameters."""
+        """Return SQL over a table's own columns, for its definition; None if the expression has parameters."""
         ...

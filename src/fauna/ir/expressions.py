@@ -1,7 +1,7 @@
 """The bound, typed form of a statement: names resolved, every expression with its MySQL type.
 
-This is what planning and emission read.  An expression that an engine can compute is an `Op`: what it is asked for is the
-`Operation`, how it writes that is its own affair; name and arguments are for rules.
+Planning and SQL generation read it.  An expression that an engine can compute is an `Op`.  Its `Operation` says what to
+compute, and the engine decides how to write it; its name and arguments are for rewrite rules.
 """
 
 from __future__ import annotations
@@ -29,8 +29,9 @@ class Typed:
 
 @dataclass(frozen=True, slots=True)
 class Unchanged:
-    """What the first `steps` conversions of an argument leave as it is: whole numbers from `low` to `high`, and texts of ASCII
-    characters, so many at most."""
+    """The values that the first `steps` conversions of an argument leave unchanged: integers from `low` to `high`, and ASCII
+    texts up to a maximum length.
+    """
 
     steps: int
     low: int = 0
@@ -40,10 +41,12 @@ class Unchanged:
 
 @dataclass(frozen=True, slots=True)
 class Slot(Typed):
-    """Argument number `index` of the statement (a lifted literal or a marker), passed through `convert` in order.
-    conditional: it is part of an expression that may not be wanted, see `ConstantRefused`.
-    declared: it is a routine's variable, whose collation counts as a column's does.
-    implicit: it is a string from a user variable, CAST or CONVERT: see `bind.merge.coercibility`.  Other nodes have it too."""
+    """A parameter: argument number `index` of the statement (a normalized literal or a marker), passed through `convert`.
+
+    conditional  it is part of an expression that may not be evaluated, see `ConstantRefused`
+    declared     it is a routine's variable, whose collation counts as a column's does
+    implicit     it is a string from a user variable, CAST or CONVERT: see `bind.merge.coercibility`.  Other nodes have it too
+    """
 
     index: int
     convert: tuple[Convert, ...] = ()
@@ -56,7 +59,7 @@ class Slot(Typed):
 
 @dataclass(frozen=True, slots=True)
 class Const(Typed):
-    """boolean: written as TRUE or FALSE, which are 1 and 0 of the same type."""
+    """A constant.  boolean: written as TRUE or FALSE, which are 1 and 0 of the same type."""
 
     value: Stored
     boolean: bool = False
@@ -65,7 +68,7 @@ class Const(Typed):
 
 @dataclass(frozen=True, slots=True)
 class RawText(Const):
-    """A character string as a client wrote it, with bytes that are no characters: its value is bytes, and equal to no text."""
+    """A string literal with bytes that are invalid in its character set.  Its value is bytes, and equals no text."""
 
 
 OF_DEFINER = "#definer:"
@@ -87,11 +90,12 @@ class SessionValue(Typed):
 
 @dataclass(frozen=True, slots=True, eq=False)
 class ValueList(Typed):
-    """Constants that SQLite gets as one value and reads as the rows of a subquery: it takes 32,766 single ones.
+    """A list of constants that SQLite receives as one value and reads as a subquery, because it allows only 32,766
+    parameters.
 
     items   numbers and texts, as stored
-    width   how many columns the rows have; `items` has them row after row.  0: its only item has all of them: an
-            argument, or what the session supplies, as JSON
+    width   the number of columns; `items` holds the rows in sequence.  0 means that the only item, an argument or a session
+            value, holds the whole list as JSON
     """
 
     items: tuple[Typed, ...]
@@ -102,19 +106,25 @@ class ValueList(Typed):
 
 
 ParamSource = Slot | SessionValue | Const | ValueList
-"""What a parameter of an engine's statement is made of."""
+"""The source of a parameter of an engine statement."""
 
 DIRECT_MAX: Final = 32_000
-"""Parameters of one SQLite statement, which takes 32,766.  `pick(object, number)` takes further ones from one object."""
+"""The maximum number of direct parameters; SQLite allows 32,766.  `pick(object, number)` reads the rest from one object."""
 
 
 @dataclass(frozen=True, slots=True)
 class ColumnRef(Typed):
-    """source: the SQL alias of the row source; physical: the column's name there.  table, column: the base table's,
-    when the reference goes straight to one.  source_name, name: as the user sees them.  form: see `bind.forms`, where no
-    column tells.  unmasked: a row policy asks, which knows what an ENCRYPTED column holds, whoever reads.
-    authority: the `user@host` whose DECRYPT right counts beside the reader's; without either the column is an error, not a mask.
-    unwritten: it is the column's value in a row that is not in the table yet, so the engine does not know its collation."""
+    """A column reference.
+
+    source, physical   the SQL alias of the row source, and the column's name there
+    table, column      the base table and column, if the reference is direct
+    source_name, name  the names that the user sees
+    form               see `bind.forms`; used where no column determines it
+    unmasked           an ENCRYPTED column is decrypted for any reader, as a row policy needs
+    authority          the `user@host` whose DECRYPT privilege counts besides the reader's; without either, reading is an
+                       error rather than a mask
+    unwritten          the value belongs to a row that is not in the table yet, so the engine does not know its collation
+    """
 
     source: str
     physical: str
@@ -135,7 +145,7 @@ class ColumnRef(Typed):
 
 @dataclass(frozen=True, slots=True)
 class Op(Typed):
-    """name: the operator or function, as rules know it; operation: what is computed of the arguments."""
+    """An operator or function call.  name: identifies it for rewrite rules; operation: what the engine computes."""
 
     name: str
     args: tuple[Typed, ...]
@@ -177,7 +187,7 @@ class QueryOp(Typed):
 
 @dataclass(frozen=True, slots=True)
 class OrderKey:
-    """expr, or the 1-based position of an output column."""
+    """A sort key: `expr`, or the 1-based position of an output column."""
 
     expr: Typed | None
     position: int = 0
@@ -190,11 +200,11 @@ class OrderKey:
 
 @dataclass(frozen=True, slots=True)
 class PastVersions:
-    """The versions of a table's rows that are in one table of row versions.
+    """The versions of a table's rows that one row-version table holds.
 
-    table    its name there
-    columns  of the table, each with what that one has for it
-    rowid    where the row's number is
+    table    the name of the row-version table
+    columns  the table's columns, each with the expression that reads it there
+    rowid    the column that holds the rowid
     """
 
     table: str
@@ -204,13 +214,12 @@ class PastVersions:
 
 @dataclass(frozen=True, slots=True)
 class PastRows:
-    """Where versions of a table's rows are, in place of the rows themselves.
+    """A source of row versions that replaces a table's current rows.
 
-    kind      which are wanted: AS OF one time, BETWEEN or FROM two, or ALL
-    times     of the statement, one for each: see `plan.Moment`
-    versions  none: nothing was ever written to the table
-    slots     which shard had which rows; None: rows of a range of time, of which some may have moved within it, and of which
-              one row may be there several times
+    kind      AS OF one time, BETWEEN or FROM two times, or ALL
+    times     the statement's times: see `plan.Moment`
+    versions  empty if the table was never written
+    slots     the slot map at that time; None for a time range, during which rows may have moved and may appear several times
     """
 
     kind: str
@@ -221,7 +230,7 @@ class PastRows:
 
 @dataclass(frozen=True, slots=True)
 class TableSource:
-    """past: the table as it was; None: as it is."""
+    """A base table in FROM.  past: its history, or None for its current rows."""
 
     table: Table
     alias: str
@@ -233,8 +242,8 @@ class TableSource:
 class InfoSource:
     """A table of information_schema or of `fauna`.
 
-    rows  how the engine is given them: TABLE as a table of its own, STREAM while they are read, LIST all at once
-    definer  of the view that names it, whose privileges decide which rows there are; "" for who runs the statement
+    rows     how the engine gets the rows: TABLE as a virtual table, STREAM incrementally, LIST all at once
+    definer  the definer of the enclosing view, whose privileges decide which rows are visible; "" for the current user
     """
 
     name: str
@@ -252,10 +261,14 @@ class CteSource:
 
 @dataclass(frozen=True, slots=True)
 class DerivedSource:
-    """materialized: its rows are made before the query around it begins, because they set user variables, or keep
-    the order in which that query is to read them.  view: the name that the statement has for the view that it is.
-    unpacked: the number of columns of a lateral source, whose query may name the sources before it and gives all rows as one
-    value (see `sql.runtime.packed_rows`); 0 for any other."""
+    """A derived table or view in FROM.
+
+    materialized  its rows are computed before the enclosing query starts, because they set user variables or must keep their
+                  order
+    view          the statement's name for the view, if it is one
+    unpacked      the number of columns of a lateral source, whose query may name earlier sources and returns all rows as one
+                  value (see `sql.runtime.packed_rows`); otherwise 0
+    """
 
     query: BoundQuery
     alias: str
@@ -289,16 +302,17 @@ Source = TableSource | InfoSource | CteSource | DerivedSource | GatheredSource |
 
 @dataclass(frozen=True, slots=True)
 class OutputColumn:
-    """name as the client sees it; alias: the SQL name within a derived table.  form: see `bind.forms`, where `expr` does not
-    tell."""
+    """An output column.  name: as the client sees it; alias: the SQL name within a derived table; form: see `bind.forms`,
+    used where `expr` does not determine it.
+    """
 
     name: str
     alias: str
     expr: Typed
     form: str = ""
-    coercible: bool = False  # as of a ColumnRef, where `expr` does not tell
+    coercible: bool = False  # as in ColumnRef, where `expr` does not determine it
     implicit: bool = False  # likewise
-    shown_as: SqlType | None = None  # as of a ColumnRef
+    shown_as: SqlType | None = None  # as in ColumnRef
 
 
 @dataclass(frozen=True, slots=True)
@@ -325,14 +339,15 @@ class BoundSelect:
 
 
 ANY_DEPTH: Final = "any_depth"
-"""The collation of the column that counts a recursion's iterations: a row that comes again is no new one, however late."""
+"""The collation of a recursion's iteration counter.  All values are equal, so a repeated row is a duplicate at any depth."""
 RECURSIVE: Final = "RECURSIVE"
 
 
 @dataclass(frozen=True, slots=True)
 class BoundSetOperation:
-    """op: UNION, EXCEPT or INTERSECT, or one of them with ALL; `RECURSIVE UNION` and `RECURSIVE UNION ALL` are the body of a
-    common table expression that reads itself on the right."""
+    """A set operation.  op: UNION, EXCEPT or INTERSECT, optionally with ALL; `RECURSIVE UNION` and `RECURSIVE UNION ALL` are
+    the body of a common table expression that reads itself on the right.
+    """
 
     op: str
     left: BoundQuery
@@ -358,19 +373,19 @@ BoundQuery = BoundSelect | BoundSetOperation | BoundValues
 
 
 def extra_scale(node: Typed) -> int:
-    """Digits beyond the declared scale that the running value of `node` has."""
+    """Return the digits beyond the declared scale that the run-time value of `node` has."""
     if isinstance(node, (Op, AggregateOp, WindowOp)) and node.type.kind is Kind.DECIMAL:
         return node.extra_scale
     return 0
 
 
 def runtime_scale(node: Typed) -> int:
-    """Scale of the integer that carries an exact number: 0 for integers."""
+    """Return the scale of the integer that carries an exact number: 0 for integers."""
     return node.type.scale + extra_scale(node) if node.type.kind is Kind.DECIMAL else 0
 
 
 def has_aggregate(node: Typed) -> bool:
-    """Whether an aggregate is in `node`, outside windows and subqueries."""
+    """Return whether `node` contains an aggregate, outside windows and subqueries."""
     return isinstance(node, AggregateOp) or isinstance(node, Op) and any(has_aggregate(a) for a in node.args)
 
 
@@ -436,7 +451,7 @@ def is_associative(source: Source) -> bool:
 
 
 def has_query(node: Typed | None) -> bool:
-    """Whether a subquery is in `node`."""
+    """Return whether `node` contains a subquery."""
     if node is None:
         return False
     if isinstance(node, QueryOp):
@@ -445,17 +460,17 @@ def has_query(node: Typed | None) -> bool:
 
 
 def has_window_call(node: Typed | None) -> bool:
-    """Whether a window function is in `node`, outside subqueries."""
+    """Return whether `node` contains a window function, outside subqueries."""
     return isinstance(node, WindowOp) or isinstance(node, (Op, QueryOp)) and any(map(has_window_call, node.args))
 
 
 def has_window(select: BoundSelect) -> bool:
-    """Whether a window function is among what it gives or sorts by."""
+    """Return whether the outputs or ORDER BY contain a window function."""
     return any(has_window_call(o.expr) for o in select.outputs) or any(has_window_call(key.expr) for key in select.order_by)
 
 
 def indexed(node: Typed) -> bool:
-    """Whether an index might give the rows in the order of this column."""
+    """Return whether an index might give the rows in the order of this column."""
     if not isinstance(node, ColumnRef) or node.table is None:
         return node.type.kind not in CHARS or not isinstance(node, (ColumnRef, Op, Const, Slot, SessionValue))
     sorted_ones = [index for index in node.table.indexes if index.kind not in ("FULLTEXT", "SPATIAL")]
@@ -463,7 +478,7 @@ def indexed(node: Typed) -> bool:
 
 
 def place_of(select: BoundSelect, key: OrderKey) -> int | None:
-    """Which column of the result it sorts by; None: none of them."""
+    """Return the index of the result column that `key` sorts by, or None."""
     if key.expr is None:
         return key.position - 1
     return next((place for place, output in enumerate(select.outputs) if output.expr == key.expr), None)

@@ -1,7 +1,7 @@
-"""What an engine is asked to compute: the operations of a typed expression.
+"""The operations of typed expressions: what an engine is asked to compute.
 
-An operation says what is meant, and with which constants; its operands are handed over apart from it, in order.  How an engine
-writes it in its own SQL is a line of that engine's table: see `engines/sqlite/compile`.
+An operation holds the meaning and its constants; the operands are passed separately, in order.  Each engine's `Dialect`
+translates operations into its own SQL.
 """
 
 from __future__ import annotations
@@ -14,14 +14,14 @@ from fauna.sqltypes import Stored
 
 @dataclass(frozen=True, slots=True)
 class Operation:
-    """Any of those below.  converts: it may have something to say of a value, which matters only where a row gets it."""
+    """The base class of operations.  converts: it may raise a warning or error, which matters only if a row gets the value."""
 
     converts: ClassVar[bool] = False
 
 
 @dataclass(frozen=True, slots=True)
 class Same(Operation):
-    """The operand as it is: what is different is its type."""
+    """The identity operation: only the type changes."""
 
 
 SAME: Final = Same()
@@ -29,7 +29,7 @@ SAME: Final = Same()
 
 @dataclass(frozen=True, slots=True)
 class Named(Operation):
-    """A column that a query around gives, by its name there; it has no operands."""
+    """A column of an enclosing query, by its name there; it has no operands."""
 
     column: str
 
@@ -44,10 +44,9 @@ class Native(Operation):
 
 @dataclass(frozen=True, slots=True)
 class Ours(Operation):
-    """A function that every connection of an engine is given, for what no engine has: see `sql/functions`
-    and `sql/runtime/operator_callbacks`.
+    """A function that FaunaDB registers on every connection: see `sql/functions` and `sql/runtime/operator_callbacks`.
 
-    first, last   constants before and behind the operands
+    first, last   constant arguments before and after the operands
     """
 
     name: str
@@ -57,7 +56,7 @@ class Ours(Operation):
 
 @dataclass(frozen=True, slots=True)
 class Case(Operation):
-    """Conditions, then a value for each, then that of ELSE, if there is one."""
+    """CASE.  Operands: the conditions, a value for each, and the ELSE value if there is one."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -67,7 +66,7 @@ class Position(Operation):
 
 @dataclass(frozen=True, slots=True)
 class Outermost(Operation):
-    """GREATEST and LEAST: of operands that are equal, the first.  dates: they are DATEs, of which constants may have a time."""
+    """GREATEST and LEAST; the first of equal operands wins.  dates: they are DATEs, but constants may have a time."""
 
     greatest: bool
     collation: str = ""
@@ -77,24 +76,27 @@ class Outermost(Operation):
 # ── arithmetic ───────────────────────────────────────────────────────────────────────────────────────────────────
 
 Numbers = Literal["FITTING", "INTEGER", "SIGNED", "UNSIGNED", "BITS", "NARROW", "WIDE", "WIDE UNSIGNED", "REAL"]
-"""How numbers are held, and what is done about a result that is out of their range.
+"""The representation of numbers, and the handling of overflow.
 
-    FITTING     64 bits, and so has every result
-    INTEGER     64 bits with a sign; error 1690 for a result that does not fit
-    SIGNED      one of them has no sign, the result has one; 1690
-    UNSIGNED    at least one of them has no sign; 1690
-    BITS        64 bits that are no number
-    NARROW      DECIMALs in 64 bits; the statement is computed again with wide ones when a result does not fit
-    WIDE        DECIMALs in 28 bytes; 1690
-    WIDE UNSIGNED  the same, of which one has no sign; the result has none
-    REAL        binary64; 1690
+    FITTING        64 bits, and every result fits
+    INTEGER        signed 64 bits; error 1690 on overflow
+    SIGNED         one operand is unsigned, the result is signed; 1690
+    UNSIGNED       at least one operand is unsigned; 1690
+    BITS           a 64-bit pattern
+    NARROW         DECIMALs in 64 bits; on overflow the statement is rerun with wide ones
+    WIDE           DECIMALs in 28 bytes; 1690
+    WIDE UNSIGNED  like WIDE, with an unsigned operand and result
+    REAL           binary64; 1690
 """
 
 
 @dataclass(frozen=True, slots=True)
 class Arithmetic(Operation):
-    """operator  + - * / DIV %, and NEG and ABS of one operand; for BITS | & ^ << >> ~
-    shown     the expression in error 1690's words"""
+    """An arithmetic or bit operation.
+
+    operator  + - * / DIV %, and NEG and ABS of one operand; for BITS | & ^ << >> ~
+    shown     the expression's text in error 1690
+    """
 
     operator: str
     numbers: Numbers
@@ -102,7 +104,7 @@ class Arithmetic(Operation):
 
     @property
     def names_itself(self) -> bool:
-        """Whether there may be an error 1690 that has still to be told which expression it is about."""
+        """Return whether it may raise error 1690 and still lacks the expression text for it."""
         if self.shown or self.numbers in _NEVER_REFUSED or self.operator == "%":
             return False
         return self.operator != "ABS" or self.numbers != "WIDE"
@@ -115,7 +117,7 @@ _NEVER_REFUSED: Final = frozenset({"FITTING", "NARROW", "BITS"})
 class Quotient(Operation):
     """An exact division.
 
-    dividend, divisor, scale   digits behind the point: of the operands, and of what comes out
+    dividend, divisor, scale   the scales of the operands and of the result
     """
 
     dividend: int
@@ -126,7 +128,7 @@ class Quotient(Operation):
 
 @dataclass(frozen=True, slots=True)
 class WideProduct(Operation):
-    """A product that has more digits behind the point than a DECIMAL, of which it keeps `scale`."""
+    """A product whose scale exceeds DECIMAL's maximum and is reduced to `scale`."""
 
     digits: int
     scale: int
@@ -134,7 +136,7 @@ class WideProduct(Operation):
 
 @dataclass(frozen=True, slots=True)
 class Rounded(Operation):
-    """A DECIMAL with so many digits behind the point, ROUND or TRUNCATEd to `digits` of them; None: the second operand says."""
+    """ROUND or TRUNCATE of a DECIMAL to `digits` decimals; if None, the second operand gives them."""
 
     at: int
     scale: int
@@ -145,7 +147,7 @@ class Rounded(Operation):
 
 @dataclass(frozen=True, slots=True)
 class NumberAfter(Operation):
-    """A BIGINT UNSIGNED, and so many steps up or down from there; the second operand says how many."""
+    """A BIGINT UNSIGNED moved up or down by the number of steps in the second operand."""
 
     step: int
     up: bool
@@ -153,7 +155,7 @@ class NumberAfter(Operation):
 
 @dataclass(frozen=True, slots=True)
 class RowsOfAll(Operation):
-    """LIMIT and OFFSET together: how many rows come into question; all, when that is more than 64 bits hold."""
+    """The sum of LIMIT and OFFSET; unlimited if it exceeds 64 bits."""
 
 
 # ── conversions ──────────────────────────────────────────────────────────────────────────────────────────────────
@@ -161,7 +163,7 @@ class RowsOfAll(Operation):
 
 @dataclass(frozen=True, slots=True)
 class Converted(Operation):
-    """By MySQL's rules; rule: see `sql.convert.specs`."""
+    """A conversion by MySQL's rules.  rule: see `sql.convert.specs`."""
 
     converts: ClassVar[bool] = True
     rule: str
@@ -169,14 +171,14 @@ class Converted(Operation):
 
 @dataclass(frozen=True, slots=True)
 class Cast(Operation):
-    """To another class of values, which the engine does exactly as MySQL."""
+    """A cast to another storage class, which the engine performs exactly as MySQL does."""
 
     to: Literal["REAL", "TEXT", "BLOB"]
 
 
 @dataclass(frozen=True, slots=True)
 class Rescaled(Operation):
-    """An exact number with `scale` digits behind the point in place of `at`.  numbers: FITTING, NARROW or WIDE."""
+    """A change of an exact number's scale from `at` to `scale`.  numbers: FITTING, NARROW or WIDE."""
 
     at: int
     scale: int
@@ -185,7 +187,7 @@ class Rescaled(Operation):
 
 @dataclass(frozen=True, slots=True)
 class RescaledUnsigned(Operation):
-    """The same, wide, of a BIGINT UNSIGNED; rule: what makes that a DECIMAL."""
+    """A wide `Rescaled` of a BIGINT UNSIGNED.  rule: its conversion to DECIMAL."""
 
     converts: ClassVar[bool] = True
     at: int
@@ -195,21 +197,21 @@ class RescaledUnsigned(Operation):
 
 @dataclass(frozen=True, slots=True)
 class Real(Operation):
-    """A narrow DECIMAL with so many digits behind the point, in binary64."""
+    """The conversion of a narrow DECIMAL of this scale to binary64."""
 
     scale: int
 
 
 @dataclass(frozen=True, slots=True)
 class Followed(Operation):
-    """A text, and then this."""
+    """A text with a constant suffix appended."""
 
     text: str
 
 
 @dataclass(frozen=True, slots=True)
 class Joined(Operation):
-    """Texts one after another; in_bytes: of bytes."""
+    """String concatenation.  in_bytes: the operands are byte strings."""
 
     in_bytes: bool = False
 
@@ -221,7 +223,7 @@ class Collated(Operation):
 
 @dataclass(frozen=True, slots=True)
 class NeverNull(Operation):
-    """The operand, if there is one, and in place of NULL what the column has instead, with a warning; or error 1048."""
+    """A NOT NULL check: NULL, or a missing operand, becomes `instead` with a warning, or raises error 1048."""
 
     converts: ClassVar[bool] = True
     column: str
@@ -230,12 +232,12 @@ class NeverNull(Operation):
 
 @dataclass(frozen=True, slots=True)
 class TimeOf(Operation):
-    """Microseconds since 1970 as the TIMESTAMP(6) that MariaDB shows: beyond the last one there is, as that."""
+    """Microseconds since 1970 as the TIMESTAMP(6) that MariaDB shows, capped at the largest TIMESTAMP."""
 
 
 @dataclass(frozen=True, slots=True)
 class Generated(Operation):
-    """What a generated column makes of its expression.  rule: as of `Converted`; "": it fits as it is."""
+    """The conversion of a generated column's expression.  rule: as in `Converted`; "" if none is needed."""
 
     rule: str = ""
 
@@ -245,8 +247,11 @@ class Generated(Operation):
 
 @dataclass(frozen=True, slots=True)
 class Comparison(Operation):
-    """operator   = <=> <> < <= > >=
-    collation  of texts; "": the values as they are stored, or the one that a column has"""
+    """A comparison.
+
+    operator   = <=> <> < <= > >=
+    collation  for texts; "" compares stored values, or uses a column's own collation
+    """
 
     operator: str
     collation: str = ""
@@ -264,7 +269,7 @@ class Between(Operation):
 
 @dataclass(frozen=True, slots=True)
 class Among(Operation):
-    """IN.  collations: one for each of the first operands, which are looked for among the others."""
+    """IN with a list.  collations: one for each leading operand, which is looked up among the others."""
 
     collations: tuple[str, ...] = ("",)
     negated: bool = False
@@ -275,7 +280,7 @@ AMONG: Final = Among()
 
 @dataclass(frozen=True, slots=True)
 class Like(Operation):
-    """The third operand is the escape character, if there is one.  escaped: whether there is any; else not even the backslash."""
+    """LIKE; an optional third operand is the escape character.  escaped: if false, not even the backslash escapes."""
 
     collation: str
     escaped: bool = True
@@ -296,14 +301,14 @@ NOT: Final = Logic("NOT")
 
 @dataclass(frozen=True, slots=True)
 class InTurn(Operation):
-    """AND or OR whose operands are computed from the left, and only until one decides."""
+    """AND or OR with short-circuit evaluation from the left."""
 
     operator: str
 
 
 @dataclass(frozen=True, slots=True)
 class Is(Operation):
-    """what: NULL, TRUE, FALSE."""
+    """An IS test.  what: NULL, TRUE or FALSE."""
 
     what: str
     negated: bool = False
@@ -311,7 +316,7 @@ class Is(Operation):
 
 @dataclass(frozen=True, slots=True)
 class NotZero(Operation):
-    """A number's truth.  wide: of a DECIMAL in 28 bytes."""
+    """The truth value of a number.  wide: the operand is a 28-byte DECIMAL."""
 
     wide: bool = False
 
@@ -333,19 +338,19 @@ class Free(Operation):
 
 @dataclass(frozen=True, slots=True)
 class OneValue(Operation):
-    """A subquery's only value, of one that gives no second row."""
+    """The value of a subquery that cannot return a second row."""
 
 
 @dataclass(frozen=True, slots=True)
 class OnlyValue(Operation):
-    """The same, or error 1242 when there is a second row; column: its name in the subquery."""
+    """The value of a subquery, or error 1242 if it returns a second row.  column: its name in the subquery."""
 
     column: str
 
 
 @dataclass(frozen=True, slots=True)
 class Exists(Operation):
-    """Whether a subquery gives any row."""
+    """EXISTS (subquery)."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -353,7 +358,7 @@ class AmongRows(Operation):
     """IN (subquery).
 
     among   as for a list
-    alias   of the subquery, whose columns the operands behind the first ones are made of; "": they are compared as they are
+    alias   the subquery's alias, if the trailing operands are computed from its columns; "" compares the columns directly
     """
 
     among: Among
@@ -390,7 +395,7 @@ class Count(Operation):
 
 @dataclass(frozen=True, slots=True)
 class SumOfCounts(Operation):
-    """What several COUNTs come to, also when there are none."""
+    """The sum of partial COUNTs, which is 0 if there are none."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -401,8 +406,9 @@ class Sum(Operation):
 
 @dataclass(frozen=True, slots=True)
 class Average(Operation):
-    """numbers: of the sum.  quotient: how that is divided by the count; None for REAL.  of_parts: the operands are sums and
-    counts.  Otherwise the first operand is summed and the last one counted."""
+    """AVG.  numbers: the representation of the sum.  quotient: the division by the count; None for REAL.  of_parts: the
+    operands are partial sums and counts; otherwise the first operand is summed and the last one counted.
+    """
 
     numbers: Numbers
     quotient: Quotient | None = None
@@ -420,7 +426,7 @@ class Extreme(Operation):
 
 @dataclass(frozen=True, slots=True)
 class LibraryAggregate(Operation):
-    """An aggregate of ours, by its name, with constants behind its operands."""
+    """A FaunaDB aggregate function, by name, with constant arguments after its operands."""
 
     name: str
     constants: tuple[str | int, ...] = ()
@@ -445,20 +451,20 @@ class GroupConcat(Operation):
 
 @dataclass(frozen=True, slots=True)
 class Near(Operation):
-    """Whether the rectangles around a shape and around a row's meet, by an index.  Operands: the shape, the row's number."""
+    """A spatial index test: whether the bounding boxes of a geometry and a row intersect.  Operands: the geometry, the rowid."""
 
     index: str
 
 
 @dataclass(frozen=True, slots=True)
 class Searched(Operation):
-    """A row's relevance for a full-text search.  Operands: what is looked for, the row's number, and its texts.
+    """A row's full-text relevance.  Operands: the search string, the rowid, and the row's texts.
 
-    index   the engine's name of the index; "": there is none where the row is
-    words   how it cuts texts, see `sql.fulltext.words.Rules`
+    index   the engine's name of the index; "" if there is none where the row is
+    words   the tokenizer rules, see `sql.fulltext.words.Rules`
     mode    NATURAL or BOOLEAN
-    alone   nothing is known of other rows: how rare a word is does not count
-    tests   whether there is any, instead
+    alone   no statistics of other rows are known, so word rarity does not count
+    tests   return only whether the row matches
     """
 
     index: str

@@ -1,7 +1,6 @@
-"""What an engine is asked to do with one row after another, whose values are the parameters ?1, ?2 …
+"""Row statements: engine statements that run once per row, with the row's values as the parameters ?1, ?2 …
 
-`columns` that are texts are physical names, among them `_rowid_`, a row's number, and the hidden row id of tables without an
-integer as their key.
+`columns` given as strings are physical names, including `_rowid_` and the hidden row id of tables without an integer key.
 """
 
 from __future__ import annotations
@@ -16,7 +15,7 @@ Referring = tuple[tuple[Table, Column], ...]
 
 @dataclass(frozen=True, slots=True)
 class Insert:
-    """Values for `columns`; numbered: then the hidden row id.  returning: what is given of the row."""
+    """An INSERT of values for `columns`, followed by the hidden row id if `numbered`.  returning: the RETURNING expressions."""
 
     table: Table
     columns: tuple[Column, ...]
@@ -25,16 +24,16 @@ class Insert:
 
     @property
     def width(self) -> int:
-        """How many values a row has."""
+        """The number of values in a row."""
         return len(self.columns) + self.numbered
 
 
 @dataclass(frozen=True, slots=True)
 class DeleteDuplicates:
-    """The rows that have a value of one of the unique `keys`.
+    """A DELETE of the rows that conflict on one of the unique `keys`.
 
     given     the columns whose values are the parameters
-    compares  tells of each whether it has all of these values
+    compares  return for each deleted row whether it has all of these values
     """
 
     table: Table
@@ -45,7 +44,7 @@ class DeleteDuplicates:
 
 @dataclass(frozen=True, slots=True)
 class UpdateRow:
-    """A row by its number, which comes first, then what `sets` computed.  It is counted if it changes."""
+    """An UPDATE by rowid.  Parameters: the rowid, then the values computed by `sets`.  The row is counted if it changes."""
 
     table: Table
     sets: tuple[tuple[Column, Typed], ...]
@@ -53,7 +52,7 @@ class UpdateRow:
 
 @dataclass(frozen=True, slots=True)
 class SetValues:
-    """The same, known to change: the values of `columns`, then the row's number."""
+    """An UPDATE by rowid that is known to change the row.  Parameters: the values of `columns`, then the rowid."""
 
     table: Table
     columns: tuple[Column, ...]
@@ -61,8 +60,9 @@ class SetValues:
 
 @dataclass(frozen=True, slots=True)
 class SetReferences:
-    """The row's number, then values of `columns`, which refer to another row; nothing is written when it has them.
-    sources: the columns that they are from, and that row's table"""
+    """An UPDATE of foreign key `columns`, skipped if they already have the values.  Parameters: the rowid, then the values.
+    sources: the referenced columns and their table.
+    """
 
     table: Table
     columns: tuple[Column, ...]
@@ -71,21 +71,21 @@ class SetReferences:
 
 @dataclass(frozen=True, slots=True)
 class DeleteRow:
-    """A row by its number."""
+    """A DELETE by rowid."""
 
     table: Table
 
 
 @dataclass(frozen=True, slots=True)
 class DeleteRows:
-    """The rows whose numbers are in an array, as JSON."""
+    """A DELETE of the rowids in a JSON array."""
 
     table: Table
 
 
 @dataclass(frozen=True, slots=True)
 class AddRow:
-    """A row as `ReadRow` and its like gave it on another shard."""
+    """An INSERT of a row that `ReadRow` or a similar statement read on another shard."""
 
     table: Table
     columns: tuple[str, ...]
@@ -93,7 +93,7 @@ class AddRow:
 
 @dataclass(frozen=True, slots=True)
 class ReadRow:
-    """A row by its number."""
+    """A SELECT by rowid."""
 
     table: Table
     columns: tuple[str, ...]
@@ -101,7 +101,7 @@ class ReadRow:
 
 @dataclass(frozen=True, slots=True)
 class ReadReturned:
-    """What RETURNING gives of a row, by its number."""
+    """A SELECT of the RETURNING expressions, by rowid."""
 
     table: Table
     returning: tuple[Typed, ...]
@@ -109,7 +109,7 @@ class ReadReturned:
 
 @dataclass(frozen=True, slots=True)
 class ReadRows:
-    """The rows whose numbers are in an array, as JSON."""
+    """A SELECT of the rowids in a JSON array."""
 
     table: Table
     columns: tuple[str, ...]
@@ -117,7 +117,7 @@ class ReadRows:
 
 @dataclass(frozen=True, slots=True)
 class ReadTable:
-    """All rows."""
+    """A SELECT of all rows."""
 
     table: Table
     columns: tuple[str, ...]
@@ -125,7 +125,7 @@ class ReadTable:
 
 @dataclass(frozen=True, slots=True)
 class ReadKey:
-    """The numbers of the rows that have the given value of an index."""
+    """A SELECT of the rowids that have the given value in an index."""
 
     table: Table
     key: Index
@@ -133,8 +133,9 @@ class ReadKey:
 
 @dataclass(frozen=True, slots=True)
 class ReadEqual:
-    """The numbers of the rows whose `columns` have the given values, by which rows refer to one another.
-    sources: the columns that the values are from, with their table."""
+    """A SELECT of the rowids whose foreign key `columns` have the given values.  sources: the columns that the values come
+    from, and their table.
+    """
 
     table: Table
     columns: tuple[Column, ...]
@@ -143,7 +144,7 @@ class ReadEqual:
 
 @dataclass(frozen=True, slots=True)
 class ReadOther:
-    """Whether another row than the one of the first parameter's number has these values of `columns`."""
+    """A test of whether a row other than the rowid in the first parameter has these values of `columns`."""
 
     table: Table
     columns: tuple[Column, ...]
@@ -156,5 +157,5 @@ RowStatement = (
 
 
 def is_on_update(value: Typed) -> bool:
-    """Whether it is what ON UPDATE CURRENT_TIMESTAMP sets, which by itself changes no row."""
+    """Return whether the value comes from ON UPDATE CURRENT_TIMESTAMP, which by itself changes no row."""
     return isinstance(value, SessionValue) and value.name == "on_update_now"

@@ -1,6 +1,6 @@
-"""What an engine is asked to do, beside queries: typed, for its compiler to write in its own words.
+"""Typed statements other than queries, which an engine's compiler translates into its SQL.
 
-The parameters of these come from a run's arguments; see `row_statements` for those that are given with each row.
+Their parameters come from a run's arguments; see `row_statements` for those that take a row's values.
 """
 
 from __future__ import annotations
@@ -12,19 +12,21 @@ from fauna.ir.expressions import BoundQuery, ParamSource, TableSource, Typed
 from fauna.ir.row_statements import Insert
 
 Sets = tuple[tuple[Column, Typed], ...]
-"""What SET assigns, in its order.  Columns that ON UPDATE sets do not make a changed row."""
+"""The assignments of SET, in order.  Columns set by ON UPDATE do not make a row count as changed."""
 
 
 @dataclass(frozen=True, slots=True)
 class Computed:
-    """One value, of no table."""
+    """A SELECT of one value, without a table."""
 
     value: Typed
 
 
 @dataclass(frozen=True, slots=True)
 class Matching:
-    """The numbers of the rows that a statement is for.  deletes: it deletes them, and is told of one that is long work."""
+    """A SELECT of the rowids that a statement matches.  deletes: the statement deletes them, and is told if one is slow to
+    delete.
+    """
 
     source: TableSource
     where: Typed | None
@@ -33,7 +35,7 @@ class Matching:
 
 @dataclass(frozen=True, slots=True)
 class Named:
-    """Whether a row of this number is there."""
+    """A test of whether a rowid exists."""
 
     table: Table
     rowid: ParamSource
@@ -41,7 +43,7 @@ class Named:
 
 @dataclass(frozen=True, slots=True)
 class NewValues:
-    """Of the first `rows_max` rows that an UPDATE is for, the number and the values that it would have."""
+    """A SELECT of the rowid and new values of the first `rows_max` rows that an UPDATE matches."""
 
     source: TableSource
     values: tuple[Typed, ...]
@@ -51,7 +53,7 @@ class NewValues:
 
 @dataclass(frozen=True, slots=True)
 class ChangedRow:
-    """Of the one row that an UPDATE is for, whether it changes, and then the new values.  What is said of these is said twice."""
+    """A SELECT of whether an UPDATE changes its single row, followed by the new values.  Their warnings are issued twice."""
 
     source: TableSource
     sets: Sets
@@ -60,7 +62,7 @@ class ChangedRow:
 
 @dataclass(frozen=True, slots=True)
 class Update:
-    """Rows that match are counted, and those that change; one that does not is locked as it is."""
+    """An UPDATE that counts matched and changed rows; an unchanged row is still locked."""
 
     source: TableSource
     sets: Sets
@@ -69,7 +71,7 @@ class Update:
 
 @dataclass(frozen=True, slots=True)
 class Delete:
-    """returning: what is given of each row."""
+    """A DELETE.  returning: the RETURNING expressions."""
 
     source: TableSource
     where: Typed | None
@@ -78,8 +80,9 @@ class Delete:
 
 @dataclass(frozen=True, slots=True)
 class Upsert:
-    """An INSERT that changes the row that is in its way.  Its parameters come behind the values of the new row, which is
-    `excluded` to the assignments; the other one is `a0`."""
+    """An INSERT that updates a conflicting row.  Its parameters follow the values of the new row.  The assignments see the
+    new row as `excluded` and the existing one as `a0`.
+    """
 
     insert: Insert
     sets: Sets
@@ -87,8 +90,7 @@ class Upsert:
 
 @dataclass(frozen=True, slots=True)
 class UpsertValues:
-    """What such an INSERT would set, of the row that is there.  Its parameters come behind the values of the new row, and the
-    number of the other."""
+    """A SELECT of the values that an upsert would assign.  Its parameters follow the new row's values and the existing rowid."""
 
     insert: Insert
     sets: Sets

@@ -1,4 +1,4 @@
-"""What planning asks of an engine: typed statements in its words, ready to run."""
+"""The compiler from typed statements to executable engine statements."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from fauna.plan.parameters import ShardStatement, parameters
 
 
 class Compiler:
-    """row_statement, expression: as in `Dialect`"""
+    """A compiler for one dialect.  row_statement, expression: as in `Dialect`."""
 
     def __init__(self, dialect: Dialect) -> None:
         self._dialect: Final = dialect
@@ -18,7 +18,7 @@ class Compiler:
         self.expression: Final = dialect.expression
 
     def statement(self, statement: Statement) -> ShardStatement:
-        """Ready to run any number of times; its parameters come from each run's arguments."""
+        """Compile a reusable statement whose parameters come from each run's arguments."""
         text, sources = self._dialect.statement(statement)
         return ShardStatement(text, parameters(sources))
 
@@ -27,7 +27,7 @@ class Compiler:
 
 
 class RecordingCompiler(Compiler):
-    """For the planning of one statement that is explained.  written: what each text was made of"""
+    """A compiler for EXPLAIN.  written: the typed statement behind each SQL text."""
 
     def __init__(self, dialect: Dialect) -> None:
         super().__init__(dialect)

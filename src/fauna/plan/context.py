@@ -1,7 +1,7 @@
-"""What a running statement may look at and report to, while SQLite calls back into us.
+"""The statement context: the state that SQLite's callbacks read and report to.
 
-User-defined functions run deep inside SQLite and get only values.  Whatever else they need, strictness and where
-warnings go, is in `current()`, which the executor sets for the thread before each batch of work (`using`).
+User-defined functions run deep inside SQLite and get only values.  Whatever else they need, such as strictness and the
+warning list, is in `current()`, which the executor sets for the thread before each batch of work (`using`).
 """
 
 from __future__ import annotations
@@ -18,9 +18,10 @@ from fauna.errors import CONDITIONS, SqlError
 
 @dataclass(frozen=True, slots=True)
 class Warning_:
-    """One row of SHOW WARNINGS; level is 'Note', 'Warning' or 'Error'.  sqlstate: "" for that of the number.
+    """A row of SHOW WARNINGS.  level: 'Note', 'Warning' or 'Error'.  sqlstate: "" for the error number's default.
 
-    row: of the statement's rows, the one that was being stored; 0 for none.  items: what SIGNAL has set."""
+    row: the number of the row that was being stored, or 0.  items: the items that SIGNAL has set.
+    """
 
     level: str
     errno: int
@@ -53,7 +54,7 @@ class DateModes:
 
 @dataclass(frozen=True, slots=True)
 class SizeLimits:
-    """Of what a function gives, in bytes."""
+    """The size limits for function results, in bytes."""
 
     group_concat_max_len: int = 1048576
     max_allowed_packet: int = 16777216
@@ -61,17 +62,18 @@ class SizeLimits:
 
 @dataclass(frozen=True, slots=True)
 class SessionCalls:
-    """What a function may ask of the session.
+    """The session callbacks that SQL functions may use.
 
     now          the statement's start in the session's time zone, with six digits; '' outside a statement
-    interrupted  asked while a function waits: why the statement is to stop
-    may_wait     asked before a function waits: whether the statement may hold up its thread
-    sequences    None where no statement can have sequences
-    hashes       for HASHED columns; None where no statement can have them
-    function     runs a stored function: its database and name, the call's text and signature, and its arguments
-    variable     what the variable in this slot of the running body holds
+    interrupted  polled while a function waits: the reason to stop the statement
+    may_wait     called before a function waits: whether the statement may block its thread
+    sequences    None where no statement can use sequences
+    hashes       for HASHED columns; None where no statement can use them
+    function     runs a stored function, given its database and name, the call's text and signature, and its arguments
+    variable     the value of the variable in this slot of the running body
     may_decrypt  whether the values of a HASHED or ENCRYPTED column are shown, given its database, table and name
-    may_mask     whether an ENCRYPTED column that is not shown gives the mask; otherwise it is an error"""
+    may_mask     whether an ENCRYPTED column that is not shown gives the mask; otherwise it is an error
+    """
 
     now: Callable[[], str] = lambda: ""
     interrupted: Callable[[], SqlError | None] | None = None
@@ -85,24 +87,27 @@ class SessionCalls:
 
 
 ROW_VALUE: Final = "#row:"
-"""Followed by an index, the name of a `SessionValue` that is taken from `StatementContext.row_values`."""
+"""The prefix, before an index, of the name of a `SessionValue` that is taken from `StatementContext.row_values`."""
 
 IGNORING: Final = "ignoring"
 """The key in `StatementContext.scratch` of a write with IGNORE, for which a subquery of several rows is NULL."""
 
 READ: Final = "rows_read"
 LEFT: Final = "rows_left"
-"""What `StatementContext.scratch` has of an ANALYZE, by this and a table's SQL alias: see `sql.bind.analyze`."""
+"""The key, with a table's SQL alias, of ANALYZE's row counts in `StatementContext.scratch`: see `sql.bind.analyze`."""
 
 
 @dataclass(slots=True)
 class StatementContext:
-    """strict           a bad value for a column is an error rather than a warning (sql_mode, no IGNORE)
-    division_by_zero    ERROR_FOR_DIVISION_BY_ZERO: warn, and fail while storing under strict
-    storing             the statement writes rows (MySQL raises some conditions only then)
-    row                 1-based number of the row being stored, for messages
-    warnings_count      counts past `warnings_max` (max_error_count) too
-    notes               whether notes are recorded (sql_notes)"""
+    """The modes, counters and warnings of a running statement.
+
+    strict            a bad value for a column is an error rather than a warning (sql_mode, no IGNORE)
+    division_by_zero  ERROR_FOR_DIVISION_BY_ZERO: warn, and fail while storing under strict
+    storing           the statement writes rows (MySQL raises some conditions only then)
+    row               1-based number of the row being stored, for messages
+    warnings_count    counts past `warnings_max` (max_error_count) too
+    notes             whether notes are recorded (sql_notes)
+    """
 
     strict: bool = True
     division_by_zero: bool = True
@@ -121,11 +126,11 @@ class StatementContext:
     row_muting: bool = False
     row_values: Sequence[Any] = ()  # of the row being written: see `ROW_VALUE`
     left_out: int = 0  # rows that broke a CHECK and were ignored
-    muted: bool = False  # what a row is worth a warning for has been said: its expressions are computed once more
+    muted: bool = False  # suppresses warnings while a row's expressions are evaluated again
     session: SessionCalls = field(default_factory=SessionCalls)
     scratch: dict[object, object] = field(default_factory=dict)  # what a function keeps between its calls in one statement
-    is_of_value: bool = False  # it is of a function's RETURN
-    in_one_thread: bool = False  # stored functions run in the middle of it, or it in the middle of another one
+    is_of_value: bool = False  # the statement computes a function's RETURN value
+    in_one_thread: bool = False  # it calls stored functions, or runs inside another statement
     warnings_max: int = 64
     notes: bool = True
 
@@ -152,12 +157,12 @@ class StatementContext:
 
 
 this_thread: Final = threading.local()
-"""`context`: of the statement that it runs."""
+"""Thread-local storage whose `context` is that of the running statement."""
 _idle: Final = StatementContext()
 
 
 def current() -> StatementContext:
-    """The context of the statement that this thread is running."""
+    """Return the context of the statement that this thread is running."""
     return getattr(this_thread, "context", _idle)
 
 

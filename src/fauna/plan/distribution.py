@@ -1,4 +1,4 @@
-"""How a query is answered when its rows are on several shards."""
+"""Distributed query plans, for rows on several shards."""
 
 from __future__ import annotations
 
@@ -9,17 +9,17 @@ from fauna.plan.parameters import ShardStatement, Supply
 from fauna.sqltypes import Stored
 
 Route = Callable[[Sequence[Stored], Supply], "frozenset[int] | None"]
-"""The shards that can have what is asked for, from a run's arguments; None: any may."""
+"""A function from a run's arguments to the shards that may hold the rows; None means any shard."""
 
 
 @dataclass(frozen=True, slots=True)
 class Gather:
-    """Rows that are fetched from shards into a table of the query node's scratch database.
+    """A fetch of rows from shards into a table of the scratch database.
 
-    table      its name there; `columns` as CREATE TABLE has them, in the order of what `statement` gives
-    statement  runs on each of the shards that `route` names
-    shows      for EXPLAIN: what is done on the shards
-    past       it reads rows as they were, and no others
+    table      the scratch table; `columns` are as in CREATE TABLE, in the order of the outputs of `statement`
+    statement  runs on each shard that `route` names
+    shows      the description of the shards' work for EXPLAIN
+    past       it reads only history
     looked_up  the columns by which a correlated subquery finds its rows; the table gets an index on them
     """
 
@@ -34,14 +34,14 @@ class Gather:
 
 @dataclass(frozen=True, slots=True)
 class Distribution:
-    """How a query is answered when there are several shards, or when it reads the past in a transaction.
+    """The plan for a query over several shards, or for one that reads history in a transaction.
 
-    home     the shards that have all that it reads: where that is one, the query runs there as it is
-    gathers  else these come first
-    final    and this is run on them; None: the rows of the only one are the answer, shard after shard, or
-    by_row   in the order of their last column, which is not part of the answer
-    apart    within a transaction, of a query that reads the past: fetches each table for itself.  A connection that has read
-             from the file of row versions sees it as it was then until its transaction ends.
+    home     the shards that hold everything it reads; if that is one shard, the query runs there unchanged
+    gathers  otherwise these fetches run first
+    final    then this runs on the fetched rows; None means that the only gather's rows are the result, shard after shard
+    by_row   without `final`, merge the rows by their last column, which is not part of the result
+    apart    for history queries inside a transaction: fetches each table separately, because a connection that has read the
+             row-version file keeps that snapshot until its transaction ends
     """
 
     home: Route

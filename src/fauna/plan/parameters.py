@@ -1,4 +1,4 @@
-"""How the parameters of a statement come from a run's arguments and the session."""
+"""Parameter building: the values of an engine statement, from a run's arguments and the session."""
 
 from __future__ import annotations
 
@@ -22,8 +22,9 @@ BuildOne = Callable[[Sequence[Stored], Supply], Any]
 
 
 class ConstantRefused(Exception):
-    """Something is wrong with a constant of SET, or of one of several values (CASE, IF, COALESCE).  Whether that matters depends
-    on whether a row gets it: the statement is bound again with `RebindOptions.constants_by_row`."""
+    """A warning or error from a constant in SET, CASE, IF or COALESCE.  It matters only if a row gets the value, so the
+    statement is bound again with `RebindOptions.constants_by_row`.
+    """
 
     def __init__(self, problem: SqlError) -> None:
         super().__init__(problem.message)
@@ -32,9 +33,9 @@ class ConstantRefused(Exception):
 
 @dataclass(frozen=True, slots=True)
 class Parameters:
-    """How the parameters of one SQLite statement come from a run's arguments and the session.
+    """The parameter builder of one SQLite statement.
 
-    as_given  a run with this many arguments hands them on as they are; -1: none does
+    as_given  a run with this many arguments passes them through unchanged; -1 for never
     """
 
     sources: tuple[ParamSource, ...]
@@ -43,7 +44,7 @@ class Parameters:
 
 
 def parameters(sources: Sequence[ParamSource]) -> Parameters:
-    """Parameters in order; the common case, arguments passed through, costs nothing."""
+    """Return the builder for these sources.  The common case, arguments passed through, costs nothing."""
     sources = tuple(sources)
     if len(sources) <= DIRECT_MAX and all(isinstance(s, Slot) and not s.convert and s.index == i for i, s in enumerate(sources)):
         count = len(sources)
@@ -58,7 +59,7 @@ def parameters(sources: Sequence[ParamSource]) -> Parameters:
 
 
 def value_of(source: ParamSource) -> BuildOne:
-    """How one value comes from a run's arguments and the session."""
+    """Return a function that computes one value from a run's arguments and the session."""
     if isinstance(source, Const):
         value = source.value
         return lambda args, supply: value
@@ -79,7 +80,7 @@ def value_of(source: ParamSource) -> BuildOne:
 
 
 def _conditional(maker: BuildOne, args: Sequence[Stored], supply: Supply) -> Any:
-    """A value that may not be wanted: raises ConstantRefused when there is anything to say of it."""
+    """Compute a value that may go unused; raise ConstantRefused on any warning or error."""
     context = current()
     said = context.warnings_count
     try:
@@ -87,14 +88,14 @@ def _conditional(maker: BuildOne, args: Sequence[Stored], supply: Supply) -> Any
     except SqlError as problem:
         raise ConstantRefused(problem) from None
     if context.warnings_count != said:
-        del context.warnings[said:]  # they are said again if the value is wanted
+        del context.warnings[said:]  # they are issued again if the value is used
         context.warnings_count = said
         raise ConstantRefused(error("TRUNCATED_WRONG_VALUE", "constant", args))
     return value
 
 
 def _list_maker(source: ValueList) -> BuildOne:
-    """The values as JSON, which loses nothing of numbers and texts."""
+    """Return a builder of the list as JSON, which is lossless for numbers and texts."""
     width = source.width
     if not width:
         only = source.items[0]
@@ -160,17 +161,17 @@ def _slot_maker(source: Slot) -> BuildOne:
 
 @dataclass(frozen=True, slots=True)
 class ShardStatement:
-    """One SQLite statement with the parameters it takes."""
+    """A SQLite statement with its parameters."""
 
     sql: str
     params: Parameters
 
 
 def gathered(values: Sequence[Any]) -> Any:
-    """Values beyond DIRECT_MAX, as one object."""
+    """Wrap the values beyond DIRECT_MAX in one object."""
     return apsw.pyobject(values)
 
 
 def pick(values: Sequence[Any], number: int) -> Any:
-    """The SQL function that takes one out of that object."""
+    """Return one value from that object; this is a SQL function."""
     return values[number]

@@ -1,4 +1,4 @@
-"""On which shard a row goes, and how it gets to another."""
+"""Row placement: the shard that a row goes to, and moves between shards."""
 
 from __future__ import annotations
 
@@ -8,17 +8,17 @@ from typing import Literal
 
 from fauna.sqltypes import Stored
 
-# Of a table that is written: "" on the first shard alone, HASH any shard may have rows of it, BROADCAST each has all.
+# The placement of a written table: "" for the first shard only, HASH for any shard, BROADCAST for a copy on each.
 Spread = Literal["", "HASH", "BROADCAST"]
 
 
 @dataclass(frozen=True, slots=True)
 class RowPlace:
-    """On which of several shards a row goes.
+    """The rule that places a row on a shard.
 
-    everywhere  a copy on each
-    positions   of the shard key among the row's values; empty: the hidden row id, which comes after the values
-    shard_of    the shard, given the values of the shard key
+    everywhere  each shard gets a copy
+    positions   the shard key's positions among the row's values; empty for the hidden row id, which follows the values
+    shard_of    returns the shard for the values of the shard key
     """
 
     everywhere: bool
@@ -28,12 +28,12 @@ class RowPlace:
 
 @dataclass(frozen=True, slots=True)
 class SpreadKey:
-    """A unique key of which two rows with the same value may be on two shards.
+    """A unique key whose duplicates could be on different shards.
 
-    index     its SQLite name; "" for the rowid
-    columns   lower-case names, in the order of the parameters of `find`, which selects a row of the same value
-    collations  of each; "" for what is no text
-    locks     whether its values are what row locks know: not for a key over prefixes
+    index       its SQLite name; "" for the rowid
+    columns     lower-case names, in the order of the parameters of `find`, which selects a row with the same value
+    collations  one per column; "" for non-text columns
+    locks       whether row locks cover its values; false for a key on prefixes
     """
 
     index: str
@@ -45,12 +45,12 @@ class SpreadKey:
 
 @dataclass(frozen=True, slots=True)
 class RowMove:
-    """How a row whose shard key has been changed gets to its shard.
+    """The statements that move a row whose shard key has changed.
 
-    select     the row's rowid and its values for `columns`, by rowid ?1
-    insert     puts such a row into the other shard
-    positions  of the shard key among what `select` gives
-    rowid      of the changed row, its position among the values of the `TargetUpdate`
+    select     selects the rowid and the values of `columns`, by rowid ?1
+    insert     inserts that row on the other shard
+    positions  the shard key's positions in the output of `select`
+    rowid      the position of the changed row's rowid among the values of the `TargetUpdate`
     """
 
     select: str
@@ -64,15 +64,15 @@ class RowMove:
 
 @dataclass(frozen=True, slots=True)
 class RowsMove:
-    """How rows of one table get to another shard.
+    """The statements that move batches of one table's rows to another shard.  A batch is a JSON array of rowids in ?1.
 
-    match           the rowids of those whose rowids are in the JSON array ?1
-    keys, keys_of   select the rowid and the shard key of all rows; of those
-    key_columns     of the shard key; none: the rowid is the key
-    rows_of         the same, and then what `insert` wants, of those
-    all_rows        what `insert` wants, of all rows
-    delete          those
-    slot            of a row, given what `keys` selects without the rowid, or the rowid where that is the key
+    match           selects the rowids of a batch
+    keys, keys_of   select the rowid and the shard key, of all rows or of a batch
+    key_columns     the shard key; empty if it is the rowid
+    rows_of         like `keys_of`, followed by the values for `insert`
+    all_rows        selects the values for `insert` from all rows
+    delete          deletes a batch
+    slot            returns a row's slot, given its shard key, or its rowid if that is the key
     """
 
     table: str
@@ -88,9 +88,9 @@ class RowsMove:
 
     @property
     def width(self) -> int:
-        """How many columns `keys` selects."""
+        """The number of columns that `keys` selects."""
         return 1 + len(self.key_columns)
 
     def slot_of(self, row: Sequence[Stored]) -> int:
-        """row: as `keys` gives it."""
+        """Return the slot of a row that `keys` has selected."""
         return self.slot(row[1 : self.width] or row[:1])

@@ -1,4 +1,4 @@
-"""Any plan, and what it was made for."""
+"""The union of all plan types, and the conditions under which a cached plan is valid."""
 
 from __future__ import annotations
 
@@ -17,12 +17,12 @@ MomentKind = Literal["POINT", "START", "END", "NOW"]
 class Moment:
     """A time that a statement names with FOR SYSTEM_TIME.
 
-    kind     POINT: of AS OF; START and END: of a range; NOW: the end of ALL, which nothing in the statement says
-    zone     of the session
-    make     its text, in the session's time zone, from a run's arguments; None: `statement` computes it
-    given    what was written, for the error if that is no time; None: an expression, which may be NULL
-    version  of the catalog that the plan was made for; None: any will do
-    tables   the ids of those that are read as of it
+    kind     POINT for AS OF; START and END for a range; NOW for the implicit end of ALL
+    zone     the session's time zone
+    make     builds its text, in that zone, from a run's arguments; None if `statement` computes it
+    given    the text as written, for the error if it is no time; None for an expression, which may be NULL
+    version  the catalog version that the plan was made for; None for any
+    tables   the ids of the tables that are read as of this time
     """
 
     kind: MomentKind
@@ -39,7 +39,7 @@ Plan = QueryPlan | InsertPlan | UpdatePlan | RowwiseUpdatePlan | DeletePlan | Ro
 
 @dataclass(frozen=True, slots=True)
 class CachedPlan:
-    """A plan with everything besides the statement's shape that it depends on.
+    """A plan with everything besides the statement's digest that it depends on.
 
     pinned    argument number and value of the literals whose values the plan depends on
     moments   the times whose catalogs it was made for
@@ -55,11 +55,11 @@ class CachedPlan:
 
     @property
     def key(self) -> tuple[object, ...]:
-        """What it was made for."""
+        """Return the conditions that the plan was made for."""
         return self.pinned, self.widths, self.spelling, tuple([moment.version for moment in self.moments])
 
     def serves(self, literals: Sequence[object], text: str = "") -> bool:
-        """Check whether the plan is valid for a text of its shape with these literals."""
+        """Check whether the plan is valid for a text with its digest and these literals."""
         for index, value in self.pinned:
             if literals[index] != value or type(literals[index]) is not type(value):
                 return False

@@ -1,4 +1,4 @@
-"""Functions that the program has given the database which it embeds."""
+"""User-defined functions that an embedding program has registered."""
 
 from __future__ import annotations
 
@@ -10,10 +10,12 @@ from fauna.sqltypes import SqlType
 
 
 class ProgramFunction(NamedTuple):
-    """call        over Python values, as the program has it
-    parameters   a type for each, as far as they are known; None: the value as it comes
-    returns      what it gives
-    low, high    how many arguments it takes
+    """A registered Python function.
+
+    call        the callable, which takes Python values
+    parameters  the type of each parameter, where known; None passes the value unconverted
+    returns     the result type
+    low, high   the minimum and maximum number of arguments
     """
 
     name: str
@@ -25,7 +27,7 @@ class ProgramFunction(NamedTuple):
 
 
 class ProgramFunctions:
-    """Of one open database.  `by_name` (upper case) is never changed: another takes its place, and `version` counts them."""
+    """The function registry of one instance.  `by_name` (upper case) is replaced, never mutated; `version` counts the changes."""
 
     def __init__(self) -> None:
         self.by_name: Mapping[str, ProgramFunction] = NONE
@@ -36,7 +38,7 @@ class ProgramFunctions:
         self.version += 1
 
     def remove(self, name: str) -> bool:
-        """Whether there was one."""
+        """Remove a function and return whether it existed."""
         left = {key: function for key, function in self.by_name.items() if key != name.upper()}
         found = len(left) < len(self.by_name)
         self.by_name = MappingProxyType(left)

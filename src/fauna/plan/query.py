@@ -1,4 +1,4 @@
-"""What the plan of a query is, and which rows a run reads."""
+"""Query plans, and the rows that a run reads."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ class AccessRule:
 
 
 def accesses(rules: Sequence[AccessRule]) -> Callable[[Sequence[Stored], Supply], list[TableAccess]]:
-    """What a run reads, from its arguments."""
+    """Return a function that computes the rows read from a run's arguments."""
     if not any(r.low is not None or r.high is not None for r in rules):
         fixed = [TableAccess(r.table) for r in rules]
         return lambda args, supply: fixed
@@ -46,7 +46,7 @@ def accesses(rules: Sequence[AccessRule]) -> Callable[[Sequence[Stored], Supply]
 
 @dataclass(frozen=True, slots=True)
 class SortKey:
-    """of_all: for the texts of column `position` what orders as they do.  NULL comes first."""
+    """A sort key.  of_all: maps the texts of column `position` to values that sort like them.  NULL comes first."""
 
     position: int
     of_all: Callable[[list[str]], Sequence[Any]]
@@ -56,12 +56,12 @@ class SortKey:
 
 @dataclass(frozen=True, slots=True)
 class ShortSort:
-    """A query whose result, when it is short, is sorted by us: SQLite would call back for each row's sort key and carry the
+    """A query whose result, if short, FaunaDB sorts itself: SQLite would call back for each row's sort key and carry the
     rows through its sorter.  Measured for 100 rows of 120 characters: 65 µs instead of 180.
 
     statement   the query without ORDER BY and DISTINCT
-    in_c        the same for C: a `native.library.Sort`, or None
-    keys        most significant first; with `distinct` there is one, which is all of the row
+    in_c        the equivalent `native.library.Sort`, or None
+    keys        most significant first; with `distinct` there is one, which is the whole row
     """
 
     statement: ShardStatement
@@ -72,8 +72,9 @@ class ShortSort:
 
 @dataclass(frozen=True, slots=True)
 class LockedRows:
-    """Rows of a table that a locking read aims at: `find` selects their rowids, in the first column; of
-    several shards those of all tables, in their order."""
+    """The rows of a table that a locking read locks.  `find` selects their rowids in its first column; with several shards
+    it selects those of all tables, in order.
+    """
 
     find: ShardStatement
     table: str
@@ -82,21 +83,21 @@ class LockedRows:
 INSIDE: Final = "INSIDE"
 SKIP_LOCKED: Final = "SKIP LOCKED"
 TAKEN: Final = "taken:"
-"""Before a table's SQL alias: the name by which the session supplies the rowids that an `InnerLock` has taken there."""
+"""The prefix, before a table's SQL alias, of the session value with the rowids that an `InnerLock` has locked there."""
 
 
 @dataclass(frozen=True, slots=True)
 class QueryPlan:
-    """A SELECT.
+    """The plan of a SELECT.
 
-    locking  FOR UPDATE / SHARE: "WAIT", "NOWAIT", "SKIP LOCKED" or for how many seconds; shared: SHARE; match: what it aims at,
-             by table, and match_distribution says how several shards find those of all tables together
-    locks    of its parts, the innermost first; `locking` is `INSIDE` where it has no others
+    locking  for FOR UPDATE / SHARE: "WAIT", "NOWAIT", "SKIP LOCKED" or a number of seconds; shared: FOR SHARE
+    match    the rows to lock, by table; match_distribution finds those of all tables on several shards
+    locks    the locks of its subqueries, innermost first; `locking` is `INSIDE` if there are no others
     count    SQL_CALC_FOUND_ROWS
-    past     it reads past states alone, which are the same in every transaction
-    notes    warnings of each run
-    offset   gives the value of its OFFSET, if it has one
-    in_c     it may be run in C, where there is any: see `sql.bind.fastpath_eligibility`
+    past     it reads only history, which is the same in every transaction
+    notes    warnings issued on each run
+    offset   computes its OFFSET, if it has one
+    in_c     it may run in the C extension: see `sql.bind.fastpath_eligibility`
     """
 
     statement: ShardStatement

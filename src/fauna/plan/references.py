@@ -1,4 +1,4 @@
-"""Foreign keys that are kept at the query node, because the other row may be on another shard."""
+"""Foreign keys that are enforced above the engine, because the other row may be on another shard."""
 
 from __future__ import annotations
 
@@ -13,14 +13,14 @@ from fauna.sqltypes import Stored
 
 @dataclass(frozen=True, slots=True)
 class ParentCheck:
-    """A foreign key of a row that is written: a parent row must exist, and stay until the transaction ends.  Values are those
-    that the row has: of ENCRYPTED columns encrypted.
+    """A foreign key check for a written row: the parent row must exist and stay until the transaction ends.  Values are in
+    stored form, so those of ENCRYPTED columns are encrypted.
 
-    columns   the row's, by lower-case name
-    problem   what a trigger would have raised
-    parent    None: there is no such table
+    columns   the row's columns, by lower-case name
+    problem   the error that a trigger would have raised
+    parent    None if the parent table does not exist
     find      selects the parent row's rowid in `physical`, given the values
-    shards    that may have it; None: any
+    shards    the shards that may hold the parent; None for any
     """
 
     columns: tuple[str, ...]
@@ -33,16 +33,16 @@ class ParentCheck:
 
 @dataclass(frozen=True, slots=True)
 class ChildAction:
-    """What a foreign key does to rows of `table` that refer to a row which goes or changes.
+    """A referential action on the rows of `table` whose parent is deleted or updated.
 
-    ref_columns, columns   of the parent and of the child, by lower-case name
-    match                  selects the rowids of the child rows of a value
-    delete, update         one of them by rowid; update: with new values for `columns`
-    move                   when the update may send it to another shard
-    keys, parents          the child's unique keys over shards, and its other foreign keys, that an update concerns
+    ref_columns, columns   the parent's and the child's columns, by lower-case name
+    match                  selects the rowids of the child rows for a value
+    delete, update         write one child row by rowid; update takes new values for `columns`
+    move                   set if the update may move the row to another shard
+    keys, parents          the child's cross-shard unique keys and other foreign keys that an update affects
     is_own                 the key refers to its own table
-    children               what refers to the child in turn
-    fits                   of each column, where it does not hold all of the parent's values
+    children               the actions of the keys that refer to the child in turn
+    fits                   a test for each column that cannot hold all of the parent's values
     """
 
     table: Table

@@ -1,4 +1,4 @@
-"""What a run of a plan needs of who runs it, and of those whose views it reads."""
+"""The privileges that a plan requires of the current user, and of the definers of its views."""
 
 from __future__ import annotations
 
@@ -8,10 +8,10 @@ from fauna.access.privileges import RequiredPrivilege
 
 
 class ViewPrivileges(NamedTuple):
-    """What the text of a view needs, whoever reads it.
+    """The privileges that a view's query requires.
 
     schema, name  the view that the statement names, which may read others
-    definer       `user@host` whose rights count; "" for those of who runs the statement
+    definer       the `user@host` whose privileges count; "" for the current user
     secrets       DECRYPT on the HASHED and ENCRYPTED columns that it reads
     """
 
@@ -23,18 +23,18 @@ class ViewPrivileges(NamedTuple):
 
 
 class RequiredPrivileges:
-    """Made with a plan, and asked at every one of its runs.
+    """The privileges that a plan requires, checked on every run.
 
-    tables   what is asked before anything is said of the tables
-    views    then what the views' texts need
-    columns  then what is asked of columns, in the order in which they are named
+    tables   checked first, before anything is revealed about the tables
+    views    checked next: the requirements of the views' queries
+    columns  checked last, in the order in which the columns are named
     hashes   texts are hashed, to be stored or compared
-    calls    stored functions run in the middle of it
+    calls    the statement calls stored functions
     copies   for each hash that is copied, DECRYPT on the target and on the source: the first requires the second
     outputs  DECRYPT on the ENCRYPTED columns from which a query's result comes; without it the result has masks
     assigns  it sets user variables
-    held_by  the rights that were found last to have all of it.  None are those of an account that holds every privilege; a plan
-             that reads views is always asked for, for its definers may lose theirs
+    held_by  the granted privileges that last passed the check; None stands for all privileges.  A plan that reads views is
+             always checked, because their definers may lose privileges
     """
 
     def __init__(
@@ -60,7 +60,7 @@ class RequiredPrivileges:
         self.held_by: object = self if views else None
 
     def each(self) -> list[RequiredPrivilege]:
-        """List all needs, those of views included."""
+        """List all required privileges, including those of views."""
         return [*self.tables, *self.columns, *[requirement for view in self.views for requirement in view.requirements]]
 
 

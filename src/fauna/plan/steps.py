@@ -1,11 +1,11 @@
-"""What is done with a statement, and on which shards: the level above the engines.
+"""Plan steps: what a run does on which shards, independent of the engine.
 
-    on one shard        it has all that is read: the statement runs there as it is
-    gather and finish   rows are fetched from shards, and the answer is made of them at the query node
-    write on shards     the statement runs on each that may have rows which it is about
+    on one shard        one shard has all the rows, and the statement runs there unchanged
+    gather and finish   rows are fetched from shards and combined into the result
+    write on shards     the statement runs on each shard that may have matching rows
 
-A plan says what there is to choose from; the choice is made here, for each run, from its arguments and the number of shards.
-Pure: it depends neither on the text of statements nor on what the shards are.
+A plan lists the options; this module chooses for each run, from its arguments and the number of shards.  It is pure: it
+depends neither on statement text nor on the kind of shard.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ class OnOneShard:
 
 @dataclass(frozen=True, slots=True)
 class GatherFrom:
-    """What is fetched, and the shards that may have some of it."""
+    """A fetch, and the shards that may have rows for it."""
 
     gather: Gather
     shards: Sequence[int]
@@ -37,7 +37,7 @@ class GatherFrom:
 
 @dataclass(frozen=True, slots=True)
 class GatherAndFinish:
-    """final, by_row: as in `Distribution`"""
+    """A scatter-gather step.  final, by_row: as in `Distribution`."""
 
     gathers: tuple[GatherFrom, ...]
     final: ShardStatement | None
@@ -46,7 +46,7 @@ class GatherAndFinish:
 
 @dataclass(frozen=True, slots=True)
 class WriteOnShards:
-    """copies: each of them has the same rows, which count once"""
+    """A write step.  copies: the shards hold the same rows, which count once."""
 
     shards: Sequence[int]
     copies: bool = False
@@ -60,7 +60,7 @@ _WRITE_ON_FIRST: Final = WriteOnShards((SINGLE_SHARD,))
 def to_read(
     distribution: Distribution | None, args: Sequence[Stored], supply: Supply, shards: int, *, in_transaction: bool = False
 ) -> ReadStep:
-    """How a query is answered that has this distribution, with `shards` that there are."""
+    """Choose the read step for a query with this distribution, given the number of shards."""
     if distribution is None:
         return ON_FIRST
     if in_transaction and distribution.apart is not None:
@@ -73,7 +73,7 @@ def to_read(
 
 
 def to_write(plan: InsertPlan | ChangePlan, args: Sequence[Stored], supply: Supply, shards: int) -> WriteOnShards:
-    """Which of `shards` that there are a run may write; where each row of an INSERT goes is known when its values are."""
+    """Choose the shards that a run may write.  The shard of each inserted row is known only once its values are."""
     if isinstance(plan, InsertPlan):
         spread = plan.place is not None or plan.triggered or bool(plan.parents or plan.children or plan.late_keys)
         return WriteOnShards(range(shards)) if spread else _WRITE_ON_FIRST
@@ -91,7 +91,7 @@ def _shards(route: Route, args: Sequence[Stored], supply: Supply, shards: int) -
 
 
 def _routed(route: Route, args: Sequence[Stored], supply: Supply) -> frozenset[int] | None:
-    """Where a route leads.  Constants are converted for the statement once more, which then warns of them."""
+    """Evaluate a route with warnings muted, because the statement converts the constants again and warns then."""
     context = current()
     muted, context.muted = context.muted, True
     try:

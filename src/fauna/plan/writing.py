@@ -1,4 +1,4 @@
-"""What the plans of INSERT, UPDATE and DELETE are."""
+"""Plans of INSERT, UPDATE and DELETE."""
 
 from __future__ import annotations
 
@@ -20,8 +20,9 @@ from fauna.sqltypes import ResultColumn, Stored
 
 @dataclass(frozen=True, slots=True)
 class RowProgram:
-    """One row of VALUES: the columns' stored values as parameters; `evaluate` computes them first when an
-    expression needs the engine."""
+    """A row of VALUES: the columns' stored values as parameters; `evaluate` computes them first if an expression needs the
+    engine.
+    """
 
     values: Parameters | None
     evaluate: ShardStatement | None
@@ -32,16 +33,16 @@ class RowProgram:
 
 @dataclass(frozen=True, slots=True)
 class PointWrite:
-    """How to write the one row that a statement fixes by its rowid, in a table without triggers, checks and other unique keys.
+    """The plan for writing one row fixed by its rowid, in a table without triggers, checks or other unique keys.
 
-    table     its name on the shards
-    rowid     the row's number; anything but an int: the statement fixes none after all
-    key       where that comes from
-    select    finds the row: for UPDATE whether it changes, then its new values; for INSERT and DELETE anything
-    write     does it, given the new values, then (except INSERT) the rowid
-    required  positions among the values that may not be NULL
-    shard_of  the shard, given a tuple of the row's number; None: the first
-    given     the arguments that a column is set to, if nothing but an assignment is made of them
+    table     the physical name
+    rowid     computes the rowid; a result that is not an int means that the statement fixes no row after all
+    key       the source of the rowid
+    select    finds the row; for UPDATE it returns whether the row changes, then the new values
+    write     writes the row, given the new values and then (except for INSERT) the rowid
+    required  the positions of the values that may not be NULL
+    shard_of  returns the shard for a tuple of the rowid; None for the first shard
+    given     the arguments that are assigned to columns, if they are used for nothing else
     """
 
     table: str
@@ -56,7 +57,7 @@ class PointWrite:
 
 @dataclass(frozen=True, slots=True)
 class SelectedRows:
-    """The rows of INSERT … SELECT: what is written, behind a column that counts them.
+    """The rows of INSERT … SELECT: a counter column, followed by the values to write.
 
     reads_target   the query reads the table that is written
     is_repeatable  it does, and running it twice gives the same rows and has no other effect
@@ -90,14 +91,14 @@ class ViewCheck:
 
 @dataclass(frozen=True, slots=True)
 class UpsertByRow:
-    """ON DUPLICATE KEY UPDATE as a lookup followed by an INSERT or an UPDATE: for triggers, which have to see both rows before
-    anything is written, and for updates that concern other shards.
+    """ON DUPLICATE KEY UPDATE as a lookup followed by an INSERT or an UPDATE: for triggers, which have to see both rows
+    before anything is written, and for updates that concern other shards.
 
-    finds    of each unique key, in the order in which they count: its columns, and what gives the rows that have its value
-    values   what is set: given the new row's values, and the number of the row that is there; a `RowQuery` where
-             subqueries may read other shards
-    target   how that one is then updated
-    returned what RETURNING gives of it, by its number; "": there is no RETURNING
+    finds     for each unique key, in order of precedence: its columns, and the query for rows with its value
+    values    computes the assigned values from the new row and the existing rowid; a `RowQuery` if subqueries may read other
+              shards
+    target    updates the existing row
+    returned  selects RETURNING by rowid; "" if there is no RETURNING
     """
 
     finds: tuple[tuple[tuple[str, ...], str], ...]
@@ -110,13 +111,13 @@ class UpsertByRow:
 class Upsert:
     """ON DUPLICATE KEY UPDATE.
 
-    sql       as `InsertPlan.insert`, with ON CONFLICT DO UPDATE.  It returns, after what RETURNING asks for, the AUTO_INCREMENT
-              column of a table that has one, and the rowid when there are `keys` or `parents`
-    params    behind the values of the row
-    keys      unique keys of which it sets columns, that have to be looked for on other shards
-    parents   foreign keys likewise, that are kept at the query node
-    order     all unique keys, the one first whose row is updated when several are taken; nothing where one shard sees to that
-    by_row    replaces `sql` where it is set
+    sql       like `InsertPlan.insert`, with ON CONFLICT DO UPDATE.  After the RETURNING values it returns the AUTO_INCREMENT
+              column, if any, and the rowid if there are `keys` or `parents`
+    params    follow the values of the row
+    keys      the updated unique keys that must be checked on other shards
+    parents   the updated foreign keys that are enforced above the engine
+    order     all unique keys, in the order that decides which conflicting row is updated; empty if one shard decides
+    by_row    replaces `sql` if set
     """
 
     sql: str
@@ -129,11 +130,11 @@ class Upsert:
 
 @dataclass(frozen=True, slots=True)
 class Replacement:
-    """REPLACE: how the rows go that stand in the way.
+    """The deletion of conflicting rows for REPLACE.
 
-    delete      may return of each whether it is the same as the new one; "" if a key has a generated column
-    positions   among the values, of its parameters
-    finds       the same row by row: see `UpsertByRow`
+    delete      may return for each row whether it equals the new one; "" if a key has a generated column
+    positions   the positions of its parameters among the values
+    finds       the row-by-row alternative: see `UpsertByRow`
     """
 
     delete: str
@@ -143,18 +144,18 @@ class Replacement:
 
 @dataclass(frozen=True, slots=True)
 class InsertPlan:
-    """INSERT and REPLACE.
+    """The plan of INSERT and REPLACE.
 
-    columns     written, in the order of the values
-    rows        of VALUES; selected: of a SELECT
-    insert      `INSERT INTO t(…) VALUES (?1 … ?n)`, with RETURNING when asked
-    auto        position of the AUTO_INCREMENT column among the values, or -1
-    place       None: the first shard
-    spread_keys   what has to be looked for on other shards; late_keys: whose columns the engine computes
-    parents, children   foreign keys that are kept here
-    numbers_rows  the hidden row id is one more parameter, right after the values: with several shards the node gives it
-    triggered     each row meets triggers; undefaulted: columns that are not given and have no default: NULL, or a
-                  number to come, unless a trigger sets them
+    columns       the written columns, in the order of the values
+    rows          the rows of VALUES; selected: those of a SELECT
+    insert        `INSERT INTO t(…) VALUES (?1 … ?n)`, with RETURNING if requested
+    auto          the position of the AUTO_INCREMENT column among the values, or -1
+    place         None for the first shard
+    spread_keys   unique keys to check on other shards; late_keys: those whose columns the engine computes
+    parents, children   foreign keys that are enforced above the engine
+    numbers_rows  the hidden row id is a parameter after the values; with several shards the instance assigns it
+    triggered     each row runs triggers
+    undefaulted   omitted columns without a default: NULL or a number yet to be generated, unless a trigger sets them
     """
 
     table: Table
@@ -187,8 +188,9 @@ class InsertPlan:
 
     @property
     def into(self) -> Into | None:
-        """What `insert` does, if it only writes a row, and nothing else is written between two: a function may, while it is asked
-        for the next."""
+        """Return the target of `insert` if it only writes a row and nothing else is written between rows, as a stored
+        function might while the next row is computed.
+        """
         if self.returning is not None or self.requirements.calls or any(column.secret for column in self.columns):
             return None
         names = [column.physical for column in self.columns]
@@ -196,7 +198,7 @@ class InsertPlan:
 
     @property
     def is_plain(self) -> bool:
-        """Whether it only inserts: no IGNORE, REPLACE, ON DUPLICATE KEY UPDATE, RETURNING, SELECT or triggers."""
+        """Return whether it only inserts: no IGNORE, REPLACE, ON DUPLICATE KEY UPDATE, RETURNING, SELECT or triggers."""
         special = self.upsert is not None or self.replacement is not None or self.selected is not None or self.triggered
         return not (self.ignore or special) and self.returning is None and self.view_check is None
 
@@ -228,13 +230,13 @@ class UpdatePlan:
 
 @dataclass(frozen=True, slots=True)
 class TargetUpdate:
-    """One table of an UPDATE by rowid.  The select gives, from column `first` on: rowid, new values of `columns`.
+    """A target table of an UPDATE by rowid.  From column `first` on, the select returns the rowid and the new `columns`.
 
-    place  where the rows are, as they were; its positions are in what the select gives; None: on the first shard
-    move   when columns of the shard key are set
-    spread_keys, parents, children   of which columns are set
-    triggered   each row meets triggers
-    values      computes a row's new values just before it is written; the select then gives the rowid alone
+    place       locates the rows before the update, by positions in the select's output; None for the first shard
+    move        set if shard key columns are assigned
+    spread_keys, parents, children   the keys whose columns are assigned
+    triggered   each row runs triggers
+    values      computes a row's new values just before it is written; the select then returns only the rowid
     """
 
     table: Table
@@ -255,7 +257,7 @@ class TargetUpdate:
 
 @dataclass(frozen=True, slots=True)
 class TargetDelete:
-    """One table of a DELETE by rowid, which the select gives at `position`."""
+    """A target table of a DELETE by rowid, which the select returns at `position`."""
 
     table: Table
     sql: str
@@ -269,9 +271,11 @@ class TargetDelete:
 class RowwiseUpdatePlan:
     """UPDATE of several tables, or with ORDER BY/LIMIT, subqueries or triggers: rows are found first, then written by rowid.
 
-    match  the rows of one table that are wanted, so that these alone are locked; None: whatever is read, unless
-    found_alone   the rows that `select` finds are all that has to be locked; if it `reads_others`, by a worker alone: that one
-                  waits for no other worker's rows"""
+    match        selects the matching rows of one table, so that only these are locked; with None all rows read are locked,
+                 unless `found_alone`
+    found_alone  only the rows that `select` finds need locks.  With `reads_others` this holds only for a worker, which waits
+                 for no other worker's rows
+    """
 
     select: ShardStatement
     targets: tuple[TargetUpdate, ...]
@@ -308,9 +312,9 @@ class DeletePlan:
 class RowwiseDeletePlan:
     """DELETE from several tables, or with ORDER BY/LIMIT or triggers: the select gives one rowid per target.
 
-    match, found_alone, reads_others   as above
-    returning    of a DELETE from one table; from `returned_from` on the rows have its values
-    limit_at     where the rows have the LIMIT, which counts only rows that IGNORE does not skip; -1: `select` applies it
+    match, found_alone, reads_others   as in `RowwiseUpdatePlan`
+    returning    RETURNING of a single-table DELETE; its values start at column `returned_from`
+    limit_at     the column with the LIMIT, which counts only rows that IGNORE does not skip; -1 if `select` applies it
     """
 
     select: ShardStatement
