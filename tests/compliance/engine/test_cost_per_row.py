@@ -39,7 +39,7 @@ def work_of(shard: SqliteShard, call: Callable[[], object]) -> int:
         nonlocal calls
         calls += event in ("call", "c_call")
 
-    shard.writer.noted.changes = Walked(shard.writer.noted.changes)
+    shard.writer.change_capture.changes = Walked(shard.writer.change_capture.changes)
     Walked.steps = 0
     sys.setprofile(count)
     try:

@@ -123,7 +123,7 @@ def test_plans_are_shared_unless_a_literal_decides(bench: Bench, first: str, sec
     bench.run(first)
     one, plan = bench.normalized(first)
     other, before = bench.normalized(second)
-    assert one.shape == other.shape
+    assert one.digest == other.digest
     assert plan is not None
     assert (before is plan) == shared
     bench.run(second)
