@@ -1,11 +1,13 @@
-"""Data for elsewhere: tables of text, JSON, workbooks, SQL statements, SQLite files.
+"""Export of data as delimited text, JSON, workbooks, SQL statements or SQLite files.
 
-What it is for: reading a database, of FaunaDB, MySQL or MariaDB, as of one moment, and writing it in forms that others read.
-What it is not for: copies to restore from, with history and proofs; those are backups (`fauna.backup`).
+The package reads a consistent snapshot of a FaunaDB, MySQL or MariaDB database and writes it in formats that other programs
+read.
+Backups, which include history and proofs, are in `fauna.backup`.
 
 Invariants
-  - What is exported comes back equal by `faunadb import`; a workbook does not tell an empty text from NULL.
-  - A file is there when it is complete, and not before.
-  - A text stays a text where a spreadsheet opens the file, unless asked otherwise.
-  - Memory is bounded by a row, or by a statement of rows.
+  - `faunadb import` reads exported data back unchanged, except that a workbook does not distinguish an empty string from
+    NULL.
+  - An output file appears only when it is complete.
+  - A spreadsheet does not evaluate exported text as a formula, unless the user asks for that.
+  - Memory use is bounded by one row or one INSERT statement.
 """

@@ -1,6 +1,6 @@
-"""Rows as CSV, as RFC 4180 has it, so that both people's spreadsheets and `faunadb import` read what was there.
+"""CSV output (RFC 4180) that both spreadsheets and `faunadb import` read without loss.
 
-NULL is an empty cell, an empty text is "".  Bytes that are no text are written in hexadecimal, 0x…
+NULL is an empty cell, and an empty string is "".  Bytes that are not text are written in hexadecimal (0x…).
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from fauna.exporting.snapshot import Column
 NULL: Final = r"\N"  # as SELECT … INTO OUTFILE and mariadb-dump --tab write it
 _UNSEEN: Final = r"[\s\x00-\x1f\x7f\ufeff\u200b-\u200f\u202a-\u202e\u2060-\u2069]"
 FORMULA: Final = re.compile(rf"'*(?:{_UNSEEN}*[=+\-@＝＋－＠]|[\t\r\n\x00])")
-"""What a spreadsheet may take for a formula, and what would be read as one that has its apostrophe already."""
+"""Text that a spreadsheet may evaluate as a formula, including such text that already has a leading apostrophe."""
 _INNER_FORMULA: Final = r"[;,\t][^\w;,\t]*[=+\-@＝＋－＠]"
 """A formula after a character that a spreadsheet in another locale takes for the delimiter."""
 _MOMENTS: Final = frozenset({"date", "datetime", "timestamp", "time"})
@@ -24,21 +24,24 @@ _HEX: Final = re.compile(r"0x(?:[0-9A-Fa-f]{2})*")
 
 @dataclass(frozen=True, slots=True)
 class Form:
-    """formulas  texts that a spreadsheet would run are left as they are"""
+    """CSV output options.
+
+    formulas  do not escape text that a spreadsheet would evaluate as a formula
+    """
 
     delimiter: str = ","
     formulas: bool = False
 
 
 def lines(columns: Sequence[Column], rows: Iterable[Sequence[Any]], form: Form) -> Iterator[str]:
-    """A line for the columns' names, and one for each row, or more where a value has some."""
+    """Yield the header record, then one record per row.  A record spans several lines if a value does."""
     special = re.compile(rf'["\r\n{re.escape(form.delimiter)}]|{_INNER_FORMULA}|\A\s|\s\Z|\A\Z|\A{re.escape(NULL)}\Z|\A#|\A`')
     writers = [_writer(column, form, special) for column in columns]
     yield form.delimiter.join([_cell(column.name, form, special) for column in columns]) + "\r\n"
     for row in rows:
         cells = ["" if value is None else write(value) for write, value in zip(writers, row, strict=True)]
         if not any(cells):
-            cells[0] = NULL  # a line without anything would be no row
+            cells[0] = NULL  # a blank line would not be read as a row
         yield form.delimiter.join(cells) + "\r\n"
 
 
@@ -63,7 +66,7 @@ def _writer(column: Column, form: Form, special: re.Pattern[str]) -> Any:
 
 
 def text_of(value: str | bytes, *, binary: bool) -> str:
-    """Bytes as a text if they are one, else in hexadecimal."""
+    """Return bytes as text if they are text, otherwise in hexadecimal."""
     if isinstance(value, bytes):
         try:
             text = value.decode("utf-8")

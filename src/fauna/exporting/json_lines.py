@@ -1,7 +1,7 @@
-"""Rows as JSON, one object on each line, alone or in an array.
+"""JSON output: one object per line, either as JSON Lines or inside an array.
 
-Whole numbers and floating point ones are numbers; DECIMAL, dates and times are texts, so that nothing is rounded; JSON is
-what it is; bytes that are no text are written in hexadecimal, 0x…
+Integers and floating-point values are JSON numbers.  DECIMAL values, dates and times are strings, so that nothing is rounded.
+JSON values are embedded unchanged.  Bytes that are not text are written in hexadecimal (0x…).
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""Where an export goes: standard output, or a file that is there when it is complete, packed as its name says."""
+"""Export destinations: standard output, or a file that appears atomically and is compressed according to its extension."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ class _Terminal(io.TextIOWrapper):
 def complete(path: Path, *, replace: bool) -> Iterator[Path]:
     """Yield an empty file that only its owner can read.  It becomes `path` on success and is removed otherwise."""
     if path.exists() and not replace:
-        raise InterfaceError(0, f"{path} is there already; --replace writes it anew")
+        raise InterfaceError(0, f"{path} already exists; use --replace to overwrite it")
     partial = path.with_name(f".{path.name}.{os.getpid()}.partial")
     partial.unlink(missing_ok=True)  # left by a killed process with the same id
     partial.touch(0o600, exist_ok=False)
@@ -49,7 +49,7 @@ def complete(path: Path, *, replace: bool) -> Iterator[Path]:
 
 @contextmanager
 def text_output(path: Path | None, *, replace: bool = False, encoding: str = "utf-8") -> Iterator[io.TextIOBase]:
-    """A stream of text, whose line ends stay as they are written; None: standard output."""
+    """Yield a text stream without newline translation that writes to `path`, or to standard output if it is None."""
     if path is None:
         sys.stdout.flush()
         wrapper = _Terminal if sys.stdout.isatty() else io.TextIOWrapper

@@ -45,7 +45,7 @@ def _portable_line(line: str) -> str:
 
 
 def _with_default_in_parentheses(line: str, mask: str, data_type: str) -> str:
-    """MySQL requires them around an expression, and around any default of a TEXT or BLOB column."""
+    """Parenthesize the default where MySQL requires it: an expression, or any default of a TEXT or BLOB column."""
     default = _DEFAULT.search(mask)
     if default is None:
         return line

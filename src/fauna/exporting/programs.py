@@ -1,4 +1,4 @@
-"""What a database runs: functions, procedures, triggers and events, each as a statement that makes it again."""
+"""Stored programs (functions, procedures, triggers and events) as CREATE statements."""
 
 from __future__ import annotations
 
@@ -16,7 +16,11 @@ _TRIGGER_HEAD: Final = re.compile(
 
 
 class Program(NamedTuple):
-    """what: as messages call it.  The settings are those that it was made with; `collation` is the connection's."""
+    """A stored program with the settings that it was created under.
+
+    what       the kind of program, as messages name it
+    collation  the connection collation
+    """
 
     what: str
     name: str
@@ -28,7 +32,7 @@ class Program(NamedTuple):
 
 
 def programs(source: Snapshot, left_out: list[str]) -> Iterator[Program]:
-    """Yield them in an order in which they can be created after the tables; add unreadable routines to `left_out`."""
+    """Yield the programs in an order in which they can be created after the tables; add unreadable ones to `left_out`."""
     schema = quote_for_any_mode(source.database)
     for kind in ("FUNCTION", "PROCEDURE"):
         names = source.strings(

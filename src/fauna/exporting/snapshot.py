@@ -1,4 +1,4 @@
-"""A database as of one moment, while others write to it: its definitions, and its rows as texts."""
+"""A consistent snapshot of a live database: its definitions, and its rows as text."""
 
 from __future__ import annotations
 
@@ -41,10 +41,13 @@ def is_generated(extra: str) -> bool:
 
 @dataclass(frozen=True, slots=True)
 class Column:
-    """data_type    MySQL's word, in small letters
-    column_type  with sizes and the like
-    is_json      which MariaDB keeps as a text with a check
-    generated    the table computes its values"""
+    """A column of a source table.
+
+    data_type    MySQL's type name in lower case
+    column_type  the full type, with sizes and attributes
+    is_json      the column is JSON, which MariaDB stores as text with a CHECK constraint
+    generated    the column is a generated column
+    """
 
     name: str
     data_type: str
@@ -54,7 +57,7 @@ class Column:
 
     @property
     def selected(self) -> str:
-        """As its text gives the value back."""
+        """Return the SELECT expression whose text result represents the value exactly."""
         name = quote_name(self.name)
         exact = {"float": f"CAST({name} AS DOUBLE)", "bit": f"{name} + 0", "vector": f"CAST({name} AS BINARY)"}
         return exact.get(self.data_type, name)
@@ -85,7 +88,7 @@ class Column:
 
 
 def is_mariadb(link: Link) -> bool:
-    """Tell MariaDB and FaunaDB from MySQL."""
+    """Return whether the server is MariaDB or FaunaDB rather than MySQL."""
     return "MariaDB" in str(next(iter(link.run("SELECT VERSION()").rows))[0])
 
 
@@ -94,7 +97,7 @@ def _is_json(data_type: str, checked: bool) -> bool:
 
 
 class Snapshot:
-    """One transaction on `link`, which must be nobody else's until it is closed."""
+    """A snapshot transaction, which needs exclusive use of `link` until it is closed."""
 
     def __init__(self, link: Link, database: str) -> None:
         self.link = link
@@ -103,13 +106,13 @@ class Snapshot:
         self.is_faunadb = "faunadb" in self.strings("SELECT CONCAT(VERSION(), @@version_comment)")[0].lower()
         link.run("SET sql_mode = '', time_zone = '+00:00'")
         with contextlib.suppress(Error):
-            link.run(f"SET net_write_timeout = {_WRITE_TIMEOUT_S}")  # it waits for whoever takes the rows
+            link.run(f"SET net_write_timeout = {_WRITE_TIMEOUT_S}")  # the server must wait for a slow consumer
         link.run("SET TRANSACTION ISOLATION LEVEL REPEATABLE READ")
         link.run("START TRANSACTION WITH CONSISTENT SNAPSHOT")
         link.run(f"USE {quote_name(database)}")
 
     def objects(self) -> dict[str, str]:
-        """Names and kinds: 'BASE TABLE', 'VIEW', 'SEQUENCE' …"""
+        """Return the type of each object by name: 'BASE TABLE', 'VIEW', 'SEQUENCE' …"""
         return {str(name): str(kind) for name, kind in self.link.run("SHOW FULL TABLES").rows}
 
     def versioned(self) -> list[str]:
@@ -146,7 +149,7 @@ class Snapshot:
                 self.link.run("SET character_set_results = utf8mb4")
 
     def definition(self, what: str, name: str, place: int = 1) -> str:
-        """The same without who has made it: whoever runs it does."""
+        """Return `shown` without the DEFINER clause, so that the account that runs the statement becomes the definer."""
         return _DEFINER.sub("", self.shown(what, name, place), count=1)
 
     def table_definition(self, table: str, notes: list[str]) -> str:
@@ -167,18 +170,18 @@ class Snapshot:
         return found
 
     def strings(self, sql: str) -> list[str]:
-        """The first column of an answer."""
+        """Return the first column of a query's result."""
         return [str(row[0]) for row in self.link.run(sql).rows]
 
     def sizes(self) -> dict[str, tuple[int, str]]:
-        """By table: about how many rows, and the engine."""
+        """Return the approximate row count and the storage engine of each table."""
         rows = self.link.run(
             "SELECT table_name, table_rows, engine FROM information_schema.tables WHERE table_schema = DATABASE()"
         ).rows
         return {str(table): (int(count or 0), str(engine or "").lower()) for table, count, engine in rows}
 
     def columns(self, table: str, *, computed: bool = False) -> list[Column]:
-        """computed: also those that are computed from others.  ROW START and ROW END cannot be, and are always included."""
+        """Return the table's columns; generated columns only if `computed`.  ROW START and ROW END are always included."""
         rows = self.link.run(
             "SELECT column_name, data_type, column_type, extra, generation_expression FROM information_schema.columns "
             f"WHERE table_schema = DATABASE() AND table_name = {quote_for_any_mode(table)} ORDER BY ordinal_position"
@@ -201,14 +204,16 @@ class Snapshot:
 
     @contextlib.contextmanager
     def rows(self, table: str, columns: list[Column]) -> Iterator[Iterator[tuple[Any, ...]]]:
-        """Its rows, each value a text, bytes or None.  Afterwards the table may be altered, though the transaction goes on."""
+        """Yield the table's rows, with values as str, bytes or None.  Afterwards the table may be altered, although the
+        transaction continues.
+        """
         self.link.run("SAVEPOINT before_table")
         selected = ", ".join(column.selected for column in columns)
         answer = self.link.run(f"SELECT {selected} FROM {quote_name(table)}", stream=True, as_text=True)
         try:
             yield iter(answer.rows)
         except BaseException:
-            with contextlib.suppress(Error):  # instead of reading all that is still to come
+            with contextlib.suppress(Error):  # avoids reading the remaining rows
                 self.link.interrupt()
                 answer.close()
             raise
@@ -217,7 +222,7 @@ class Snapshot:
 
 
 def short_float(text: str) -> str:
-    """The fewest digits that give the same FLOAT."""
+    """Return the shortest text that converts to the same FLOAT."""
     value = float(text)
     for digits in range(6, 9):
         short = f"{value:.{digits}g}"

@@ -26,7 +26,7 @@ _PLAIN_TYPES: Final = frozenset(
 
 
 def write_database(source: Snapshot, path: Path, progress: Callable[[str, int], None]) -> list[str]:
-    """Write all of the database to `path`, an empty file; returns what SQLite does not take."""
+    """Write the whole database to the empty file `path`; return the objects that could not be exported."""
     left_out: list[str] = []
     file = apsw.Connection(str(path))
     try:
@@ -45,7 +45,7 @@ def write_database(source: Snapshot, path: Path, progress: Callable[[str, int], 
         left_out += [f"{name}: a view that SQLite does not understand" for name in views]
         left_out += _programs(source)
     except apsw.Error as problem:
-        raise InterfaceError(0, f"SQLite does not take this: {problem}") from None
+        raise InterfaceError(0, f"cannot write the SQLite file: {problem}") from None
     finally:
         file.close()
     return left_out
@@ -175,7 +175,7 @@ def _column_definitions(source: Snapshot, table: str, columns: Sequence[Column],
 
 
 def _declared(column: Column) -> str:
-    """The type as SQLite writes it down; its first letters decide how values are stored."""
+    """Return the declared type for SQLite, which derives the column's affinity from it."""
     if column.is_binary:
         return "BLOB"
     if column.data_type in ("bit", "year"):
@@ -185,11 +185,11 @@ def _declared(column: Column) -> str:
     declared = column.column_type.upper().replace(" ZEROFILL", "")
     if column.data_type.endswith("int") and declared != "TINYINT(1)":
         return re.sub(r"\(\d+\)", "", declared)
-    return declared.replace(" UNSIGNED", "")  # which SQLite does not take behind sizes
+    return declared.replace(" UNSIGNED", "")  # SQLite does not accept UNSIGNED after a size
 
 
 def _keys(source: Snapshot, table: str) -> dict[str, tuple[bool, list[str]]]:
-    """By name: whether it is unique, and its columns."""
+    """Return the table's indexes by name, each as (is unique, columns)."""
     found: dict[str, tuple[bool, list[str]]] = {}
     for name, several, column in source.link.run(
         f"SELECT index_name, non_unique, column_name FROM information_schema.statistics WHERE {_of(table)} "

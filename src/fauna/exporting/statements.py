@@ -30,9 +30,10 @@ def statements(
     source: Snapshot, tables: Sequence[str] | None, *, rows: bool = True, progress: Callable[[str, int], None],
     left_out: list[str] | None = None,
 ) -> Iterator[str]:  # fmt: skip
-    """All of the database, or these tables; without rows their definitions alone.
+    """Yield the SQL for `tables`, or for the whole database; only the definitions if `rows` is false.
 
-    left_out  receives the definitions that the account may not read, and the tables whose history stays behind"""
+    left_out  receives the definitions that the account may not read, and the tables whose history is not exported
+    """
     left_out = [] if left_out is None else left_out
     objects, versioned = source.objects(), source.versioned()
     yield f"-- {_one_line(source.database)}, by faunadb export\n" + _HEAD
@@ -100,7 +101,7 @@ def _programs(source: Snapshot, left_out: list[str]) -> Iterator[str]:
 
 
 def _views(waiting: dict[str, str]) -> Iterator[str]:
-    """Those first that others read."""
+    """Yield the views in dependency order."""
     while waiting:
         ready = {
             name: text for name, text in waiting.items() if not any(other != name and _mentions(text, other) for other in waiting)

@@ -1,4 +1,4 @@
-"""Tables and answers as files of text, one for each; with all of a database goes `schema.sql`, which says what they are."""
+"""Export of tables and query results, one file each.  The export of a whole database also includes `schema.sql`."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ _FLOAT: Final = 4
 _BIT: Final = 16
 _SCALE_MAX: Final = 30  # a greater one means that none is declared
 Told = Callable[[str, int], None]
-# MySQL's type numbers, for answers: their columns have no types by name.
+# MySQL's type codes, because the columns of a query result have no type names.
 _TYPES: Final = {
     0: "decimal", 1: "tinyint", 2: "smallint", 3: "int", 4: "double", 5: "double", 8: "bigint", 9: "mediumint", 13: "year",
     7: "timestamp", 10: "date", 11: "time", 12: "datetime", 16: "bit", 245: "json", 246: "decimal", 255: "geometry",
@@ -31,8 +31,11 @@ _TYPES: Final = {
 
 @dataclass(frozen=True, slots=True)
 class Form:
-    """name      csv, tsv, json, jsonl or xlsx: the ending of files, too
-    encoding  Python's; utf-8-sig has a byte-order mark"""
+    """An output format.
+
+    name      csv, tsv, json, jsonl or xlsx; also the file extension
+    encoding  a Python codec name; utf-8-sig writes a byte-order mark
+    """
 
     name: str
     delimited: delimited.Form = delimited.Form()
@@ -49,7 +52,7 @@ def write_answer(source: Snapshot, sql: str, path: Path | None, form: Form, told
     """Write the rows of a SELECT; return what the file does not keep."""
     answer = source.link.run(sql, stream=True, as_text=True)
     if answer.shape is None:
-        raise InterfaceError(0, "this statement answers no rows")
+        raise InterfaceError(0, "this statement returns no result set to export")
     columns = [Column(each.name, _TYPES.get(each.type_code, "varchar"), "") for each in answer.shape.columns]
     rounded = [
         f"{each.name}: any digits of this FLOAT after the sixth, which the server does not send; CAST(… AS DOUBLE) keeps them"
@@ -110,7 +113,7 @@ def write_tables(source: Snapshot, tables: Sequence[str], directory: Path, form:
     left_out: list[str] = []
     directory.mkdir(0o700, parents=True, exist_ok=True)
     if any(directory.iterdir()) and not form.replace:
-        raise InterfaceError(0, f"{directory} is there already, and has files; --replace writes over them")
+        raise InterfaceError(0, f"{directory} already exists and is not empty; use --replace to overwrite its files")
     for table in tables or _all_tables(source):
         left_out += write_table(source, table, directory / f"{file_name(table)}.{form.name}", form, told)
     with text_output(directory / SCHEMA, replace=form.replace) as out:
@@ -133,7 +136,7 @@ def _all_tables(source: Snapshot) -> list[str]:
 
 
 def file_name(table: str) -> str:
-    """Of a table; what no file name can have is written %xx."""
+    """Return the file name for a table, with characters that a file name cannot have encoded as %xx."""
     return re.sub(r"[/%\0]|\A\.", lambda found: f"%{ord(found[0]):02X}", table)
 
 

@@ -1,9 +1,9 @@
-"""Data from elsewhere: tables of text, dumps, SQLite files, other servers.
+"""Import of data from delimited text, JSON, workbooks, dumps, SQLite files and other servers.
 
-What it is for: reading what people have, as it is, and writing it into a database through the SDK's links, like any client.
-What it is not for: the command line (`fauna.cli.import_`), and what leaves a database (`fauna.exporting`).
+The package reads a source as it is and writes it to a database through the client library, like any other client.
+The command line is in `fauna.cli.import_`, and export is in `fauna.exporting`.
 
 Invariants
-  - Memory is bounded, whatever the size of a source: by a line, a statement, or a batch of rows.
-  - Nothing is guessed in silence: what was recognised is told, and what could mean two things stops before anything is written.
+  - Memory use is bounded by one line, statement or batch of rows, whatever the size of the source.
+  - Every detected setting is reported, and ambiguous input stops the import before anything is written.
 """

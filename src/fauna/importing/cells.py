@@ -47,7 +47,7 @@ class Number(str):
 
 @dataclass(frozen=True, slots=True)
 class Malformed:
-    """The place of a row that cannot be split into cells."""
+    """A placeholder for a row that cannot be split into cells."""
 
     why: str
 
@@ -71,7 +71,7 @@ class Seen:
 
 
 class Notices:
-    """What was changed or skipped from line `first` on, counted by kind."""
+    """Counts, by kind, of the values changed or skipped from line `first` on."""
 
     def __init__(self, first: int = 0) -> None:
         self._first = first

@@ -1,7 +1,7 @@
-"""The evidence about a column's type, collected value by value.
+"""Column statistics for type inference, collected value by value.
 
-A column is of numbers, dates, times or truth values when all of its values are.  A few values that are not are named to the
-user, because they are typing errors or rows that do not belong to the table.  `inference` chooses the type.
+A column is numeric, date, time or boolean if all of its values are.  If only a few values do not match, they are reported to
+the user, because they are probably typing errors or stray rows.  `inference` chooses the type.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from fauna.importing.cells import Code, Document, JsonString, Number, Seen, Text
 RECENT_MAX: Final = 4096
 TEXT_CHARS: Final = 40  # a longer value that begins with no digit is a text
 MISSING: Final = frozenset({"null", "n/a", "na", "#n/a", "nan", "none", "nil", "-", "--", "?", "."})
-"""In columns of numbers, dates and truth values, these stand for NULL."""
+"""Markers that mean NULL in numeric, date and boolean columns."""
 TRUTH: Final = {"true": "1", "false": "0"}
 FORMULA_TEXT: Final = re.compile(
     r"'+[\s\x00-\x1f\x7f\ufeff\u200b-\u200f\u202a-\u202e\u2060-\u2069]*[=+\-@＝＋－＠]|'+[\t\r\n\x00]"
@@ -36,19 +36,20 @@ _ISO_DATE: Final = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2}(?:[T ][0-9]{2}:[0-9:.
 
 
 class Ask(Exception):
-    """Only the user can decide; the message names the option."""
+    """An ambiguity that only the user can resolve; the message names the option to use."""
 
 
 @dataclass(frozen=True, slots=True)
 class Conventions:
-    """What the user says about numbers and dates.
+    """The number and date conventions that the user specified.
 
     mark           the decimal mark, '.' or ','
-    order          of a date's numbers: a key of `dates.ORDERS`
-    marks, orders  the same for single columns, by their names in lower case
-    first_year     years of two digits fall in the hundred years from this one on
-    point          the file's format has decimal points, so that "1.234" in a string needs no question
-    day_zero       the date from which the file's numbers count days"""
+    order          the order of day, month and year: a key of `dates.ORDERS`
+    marks, orders  the same for individual columns, by lower-case name
+    first_year     two-digit years fall in the hundred years starting with this one
+    point          the file format uses decimal points, so "1.234" in a string is not ambiguous
+    day_zero       the epoch of the file's serial dates
+    """
 
     mark: str | None = None
     order: str | None = None
@@ -67,9 +68,10 @@ class Conventions:
 
 @dataclass(slots=True)
 class Notation:
-    """The dates of a column that have the same mark between their numbers.
+    """The dates of a column that use the same separator.
 
-    orders  those in which all of them can be read"""
+    orders  the field orders in which all of these dates are valid
+    """
 
     orders: frozenset[str] = frozenset(dates.ORDERS)
     seen: Seen = field(default_factory=Seen)
@@ -77,7 +79,7 @@ class Notation:
 
 @dataclass(slots=True)
 class Column:
-    """A column's values, as far as they have been seen."""
+    """Statistics of the values of one column that have been read so far."""
 
     name: str
     kinds: dict[str, Seen] = field(default_factory=lambda: {kind: Seen() for kind in _KINDS})
@@ -85,7 +87,7 @@ class Column:
     empty: Seen = field(default_factory=Seen)  # strings without a visible character, as opposed to empty cells
     error: Seen = field(default_factory=Seen)
     longest: int = 0
-    recent: dict[object, Seen] = field(default_factory=dict)  # where the values count that have been classified
+    recent: dict[object, Seen] = field(default_factory=dict)  # cache: the counter of each classified value
 
     # Texts.
     declared: Seen = field(default_factory=Seen)  # declared as text, though they read as something else
@@ -97,9 +99,9 @@ class Column:
 
     # Numbers.
     marks: dict[str, Seen] = field(default_factory=dict)  # by the form of `numbers.FORMS`
-    styled: Seen = field(default_factory=Seen)  # with something around them
+    styled: Seen = field(default_factory=Seen)  # with a unit, a sign or other decoration
     units: set[str] = field(default_factory=set)
-    bare: bool = False  # some have nothing around them
+    bare: bool = False  # some numbers have no decoration
     whole: int = 0  # digits before the decimal mark; 1,234 and 1.234 are not counted here
     fraction: int = 0
     cents: bool = False  # a fraction other than .0
@@ -170,7 +172,7 @@ class Column:
         return seen
 
     def _kind_of(self, line: int, value: str) -> Seen:
-        """Record what the value shows; return where it counts."""
+        """Classify the value and record its properties; return the counter for its kind."""
         if value.isdigit() and value.isascii() and value[0] != "0" and len(value) <= numbers.DOUBLE_DIGITS:
             self.whole, self.bare, self.like_code = max(self.whole, len(value)), True, False
             return self.kinds["number"]
@@ -270,18 +272,18 @@ class Column:
 
     @property
     def count(self) -> int:
-        """The number of values, without those that may stand for NULL."""
+        """Return the number of values, excluding NULL markers."""
         return sum(seen.count for seen in self.kinds.values()) + self.error.count + self.documents.count
 
     def kind(self) -> str:
-        """Return what most values are; 'text' when too many are not."""
+        """Return the kind of most values, or 'text' if too many are of another kind."""
         total = self.count
         best = max(_KINDS, key=lambda kind: self.kinds[kind].count)
         others = total - self.kinds[best].count
         return "text" if not total or others and (others * _FEW > total and others > 1 or total < 3) else best
 
     def is_nothing(self, number: int) -> bool:
-        """Whether it has neither a name nor a value: the file's table begins or ends beside it."""
+        """Return whether the column has neither a name nor a value, so that it is a margin beside the table."""
         return self.name == f"column_{number}" and not self.longest
 
     def slips(self, kind: str) -> list[Seen]:
@@ -302,6 +304,6 @@ def is_encoded(value: str) -> bool:
 
 
 def only_dashes(cells: Iterable[str | None]) -> bool:
-    """Whether several cells have a dash or a like sign, and no other has more."""
+    """Return whether several cells hold a dash or a similar NULL marker, and all others are empty."""
     given = [cell for cell in cells if cell]
     return len(given) > 1 and all(cell.lower() in MISSING and type(cell) is not JsonString for cell in given)

@@ -1,4 +1,4 @@
-"""Dates and times as people, programs and spreadsheets write them."""
+"""Parsing of dates and times in the formats that people, programs and spreadsheets use."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ _DURATION: Final = re.compile(
 )
 HOURS_MAX: Final = 838  # of a TIME column
 FIRST_YEAR: Final = 1970
-"""Years of two digits fall in the hundred years from this one on, as in MySQL."""
+"""The default start of the hundred years in which two-digit years fall, as in MySQL."""
 _MONTHS: Final = {name: number for number, name in enumerate("jan feb mar apr may jun jul aug sep oct nov dec".split(), 1)}
 _FULL_MONTHS: Final = "january february march april may june july august september october november december".split()
 SERIAL_ZERO: Final = datetime(1899, 12, 30)
@@ -37,14 +37,14 @@ SERIALS: Final = range(14_611, 73_051)
 
 
 class Moment:
-    """What a text says of a date, before it is known which number is the day.
+    """A parsed date whose order of day, month and year may still be ambiguous.
 
-    orders    in which its numbers can be read
-    mark      between its numbers, if their order is not fixed; else ""
-    has_time  it has a time of the day
-    zoned     it says how far from UTC it is
-    digits    of the second's fraction
-    short_year  its year has two digits
+    orders      the field orders in which the date is valid
+    mark        the separator if the order is not fixed, otherwise ""
+    has_time    the value includes a time of day
+    zoned       the value includes a UTC offset
+    digits      the number of fractional-second digits
+    short_year  the year has two digits
     """
 
     __slots__ = ("_match", "digits", "has_time", "mark", "orders", "short_year", "zoned")
@@ -80,7 +80,7 @@ class Moment:
             return None
 
     def literal(self, order: str, first_year: int = FIRST_YEAR) -> str:
-        """As SQL has it, in UTC when it says how far from it; ValueError when it is no date in that order."""
+        """Return the value in SQL format, converted to UTC if it has an offset; raise ValueError if it is invalid in `order`."""
         day = self._date(order if self._match["a"] is not None else "", first_year)
         if day is None:
             raise ValueError(self._match[0])
@@ -109,7 +109,7 @@ def _month(name: str) -> int:
 
 
 def may_begin(lowered: str) -> bool:
-    """Whether a text that begins with a letter may be a date."""
+    """Return whether a text that begins with a letter may be a date."""
     return lowered[:3] in _MONTHS
 
 
@@ -136,7 +136,7 @@ def _zone(text: str) -> timezone:
 
 @lru_cache(maxsize=1 << 14)
 def moment(value: str) -> Moment | None:
-    """What `value` says, if it is a date that there is, with or without a time."""
+    """Parse a date with an optional time; return None if `value` is not a valid date."""
     match = _MOMENT.fullmatch(value)
     if match is None:
         return None
@@ -167,12 +167,12 @@ def clock(value: str) -> str | None:
 
 
 def is_serial(value: str) -> bool:
-    """Whether it is a number in the range of `SERIALS`."""
+    """Return whether `value` is a number in the range of `SERIALS`."""
     return re.fullmatch(r"[0-9]{5}(?:\.[0-9]+)?", value) is not None and int(value[:5]) in SERIALS
 
 
 def of_serial(value: str, day_zero: datetime) -> str:
-    """The date, or date and time, that a spreadsheet stores as this number."""
+    """Convert a spreadsheet's serial number to a date, or a date and time."""
     passed = timedelta(days=float(value))
     found = day_zero + timedelta(seconds=round(passed.total_seconds()))
     return found.isoformat(" ") if "." in value else found.date().isoformat()

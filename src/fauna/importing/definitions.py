@@ -112,7 +112,7 @@ def _with_known_collation(definition: str, problem: Error) -> tuple[str, str] | 
     known = _nearest_collation(found[1]) if found else None
     if found is None or known is None:
         return None
-    return re.sub(rf"\b{found[1]}\b", known, definition), f"{found[1]} is {known} here"
+    return re.sub(rf"\b{found[1]}\b", known, definition), f"{found[1]} is replaced by {known}"
 
 
 def _nearest_collation(name: str) -> str | None:
@@ -175,7 +175,11 @@ def _with_indexes_added_later(run: Run, definition: str, problem: Error) -> list
 
 
 def in_any_order(statements: Mapping[str, str], run: Callable[[str], str]) -> dict[str, str]:
-    """Run statements that may need each other, such as views; `run` says why one failed, or ''.  Returns those that always do."""
+    """Run statements that may depend on each other, such as CREATE VIEW; return the errors of those that fail in every
+    order.
+
+    `run` returns an error message, or '' on success.
+    """
     waiting = dict(statements)
     while waiting:
         problems = {name: run(sql) for name, sql in waiting.items()}

@@ -1,7 +1,7 @@
-"""Text of rows and cells: CSV, TSV and their like, as RFC 4180 has them and as people do.
+"""A parser for CSV, TSV and similar formats, covering RFC 4180 and common deviations from it.
 
-Python's csv module does not tell an empty cell from an empty text in quotes, nor spaces around a cell from spaces in
-quotes; so the cells are taken apart here.
+Python's csv module is not enough: it distinguishes neither an empty cell from a quoted empty string, nor spaces around a cell
+from spaces inside quotes.
 """
 
 from __future__ import annotations
@@ -23,8 +23,9 @@ CELL_CHARS_MAX: Final = 1 << 26
 DELIMITERS: Final = {",": "comma", ";": "semicolon", "\t": "tab", "|": "vertical bar"}
 SAMPLE_LINES: Final = 400
 BACKSLASHES: Final = ("plain", "escape", "keep")
-"""What a backslash is: an ordinary character; an escape, as in MySQL's files; or, as in PHP's, an ordinary character after
-which a quote is not doubled."""
+"""The backslash modes: an ordinary character; an escape, as in MySQL's files; or, as in PHP's files, an ordinary character
+after which a quote is not doubled.
+"""
 _CONTENT: Final = {
     "plain": re.compile(r'(?:[^"]++|"")*+'),
     "escape": re.compile(r'(?:[^"\\]++|\\[\s\S]|"")*+'),
@@ -46,10 +47,13 @@ _SPANS_LINES: Final = "a cell in quotes spans several lines; --no-quotes reads q
 
 @dataclass(frozen=True, slots=True)
 class Format:
-    """backslashes  one of `BACKSLASHES`
-    guessed      `backslashes` was recognised, so a cell that contradicts it stops the import
-    told         the file's first line names the delimiter, as Excel wants it
-    quotes       False if quotes are ordinary characters"""
+    """The dialect of a delimited file.
+
+    backslashes  one of `BACKSLASHES`
+    guessed      `backslashes` was detected, so a cell that contradicts it stops the import
+    told         the first line names the delimiter (Excel's `sep=`)
+    quotes       False if quotes are ordinary characters
+    """
 
     delimiter: str
     backslashes: str = "plain"
@@ -59,7 +63,7 @@ class Format:
 
 
 def rows(lines: Iterable[str], form: Format, name: str, notices: Notices) -> Iterator[tuple[int, Cells | Malformed]]:
-    """Each row with the number of its first line; cells in quotes may go over several.  Lines without anything are none."""
+    """Yield each row with the number of its first line.  Quoted cells may span lines; blank lines are skipped."""
     numbered = enumerate(lines, 1)
     if form.told:
         next(numbered, None)
@@ -83,7 +87,7 @@ def rows(lines: Iterable[str], form: Format, name: str, notices: Notices) -> Ite
 
 
 def _simple(line: str, form: Format) -> Cells | None:
-    """The cells of a line that Python's csv module reads as we do, which is most of them, and quick."""
+    """Split a line with Python's csv module if that gives the same cells.  This is the fast path for most lines."""
     if form.backslashes != "plain" or '""' in line or NULL in line or line.count('"') % 2:
         return None
     try:
@@ -121,7 +125,7 @@ def _cell_by_cell(
             end = line.find(delimiter, at)
             between = line[at : end if end >= 0 else len(line)]
             if between.strip():
-                return Malformed(f"there is {between.strip()[:20]!r} behind a closing quote (--no-quotes ignores quotes)")
+                return Malformed(f"unexpected {between.strip()[:20]!r} after a closing quote (--no-quotes ignores quotes)")
         elif form.backslashes == "escape" and not form.guessed:
             cell, line, end = _unquoted(line, at, number, more, form, name)
             cells.append(_unescaped(cell, number, notices))
@@ -168,7 +172,7 @@ def _may_be_rows(cell: str, delimiter: str) -> bool:
 
 
 def _quoted(line: str, at: int, number: int, more: Iterator[tuple[int, str]], form: Format, name: str) -> tuple[str, str, int]:
-    """The undecoded cell whose quote has opened before `at`, the line that it ends on, and where."""
+    """Read a quoted cell that opened before `at`; return the undecoded cell, the line that it ends on, and the position there."""
     parts: list[str] = []
     size = 0
     content = _CONTENT[form.backslashes]
@@ -209,20 +213,20 @@ def _decoded(cell: str, number: int, form: Format, name: str, notices: Notices) 
 def recognised(
     lines: Iterable[str], name: str, delimiter: str | None = None, *, quotes: bool = True, backslashes: str | None = None
 ) -> Format:
-    """How the file is written, by its first lines.  delimiter, quotes, backslashes: what the user says."""
+    """Detect the file's dialect from its first lines.  `delimiter`, `quotes` and `backslashes` are the user's overrides."""
     sample = list(islice(lines, SAMPLE_LINES))
     first = _SEPARATOR_LINE.match(sample[0]) if sample else None
     if first:
         return _with_backslashes(sample[1:], Format(delimiter or first[1], quotes=quotes), name, backslashes, told=True)
     if delimiter is not None and len(delimiter) != 1 and (not delimiter or quotes and any('"' in line for line in sample)):
-        raise InterfaceError(0, f"--delimiter is one character, not {delimiter!r}")
+        raise InterfaceError(0, f"--delimiter must be one character, not {delimiter!r}")
     delimiters = [delimiter] if delimiter else [";"] if _is_one_column_of_numbers(sample) else list(DELIMITERS)
     forms = [_with_backslashes(sample, Format(each, quotes=quotes), name, backslashes) for each in delimiters]
     return max(forms, key=lambda form: _fitness(sample, form, name))
 
 
 def _is_one_column_of_numbers(sample: list[str]) -> bool:
-    """Whether one name stands above lines such as 1,5: then their commas belong to the numbers."""
+    """Return whether a single header is followed by lines such as 1,5, whose commas belong to the numbers."""
     lines = [line.strip() for line in sample if line.strip()]
     if len(lines) < 2 or any(delimiter in lines[0] for delimiter in DELIMITERS):
         return False
@@ -230,13 +234,13 @@ def _is_one_column_of_numbers(sample: list[str]) -> bool:
 
 
 def quotes_all(lines: Iterable[str], form: Format) -> bool:
-    """Whether each cell of the first lines is in quotes."""
+    """Return whether every cell in the first lines is quoted."""
     outside = _QUOTED.sub("", "".join(islice(lines, form.told, SAMPLE_LINES)))
     return not outside.replace(form.delimiter, "").split('"')[0].strip()
 
 
 def _with_backslashes(sample: list[str], form: Format, name: str, given: str | None, *, told: bool = False) -> Format:
-    """Whether `\\"` is a quote in a cell: only when the rows cannot be read otherwise."""
+    """Choose the backslash mode.  A backslash escapes a quote only if the rows cannot be parsed otherwise."""
     form = replace(form, told=told, backslashes=given or "plain")
     if given or not any('\\"' in line for line in sample):
         return form
@@ -245,7 +249,7 @@ def _with_backslashes(sample: list[str], form: Format, name: str, given: str | N
 
 
 def _sampled(sample: list[str], form: Format, name: str) -> Iterator[Cells | Malformed]:
-    """The rows of a sample, whose last one may be cut off."""
+    """Yield the rows of a sample, whose last row may be truncated."""
     try:
         for _, cells in rows(sample, replace(form, told=False, guessed=False), name, Notices()):
             yield cells
@@ -258,7 +262,7 @@ def _malformed(sample: list[str], form: Format, name: str) -> int:
 
 
 def _fitness(sample: list[str], form: Format, name: str) -> tuple[float, int]:
-    """How many of the rows have the same number of cells, and that number."""
+    """Return the share of rows that have the most common number of cells, and that number."""
     widths = Counter(
         0 if isinstance(cells, Malformed) else len(cells)
         for cells in _sampled(sample, form, name)

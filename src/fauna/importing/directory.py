@@ -1,4 +1,4 @@
-"""What `faunadb export -o NAME/` writes: schema.sql, and for each table a file of its rows."""
+"""Import of a directory written by `faunadb export -o NAME/`: schema.sql and one data file per table."""
 
 from __future__ import annotations
 
@@ -25,12 +25,13 @@ def import_directory(
     link: Link, directory: Path, name: str, into: str, *, delimiter: str | None, formulas: bool, add: bool,
     progress: Callable[[float, str], None],
 ) -> Report:  # fmt: skip
-    """All of it into the database `into`, which is new or empty.
+    """Import the directory into the database `into`, which must be new or empty.
 
-    delimiter, formulas: as they were given to the export"""
+    `delimiter` and `formulas` must match the options of the export.
+    """
     files = sorted(path for path in directory.iterdir() if path.suffix[1:] in _FORMS)
     if not (directory / SCHEMA).exists():
-        raise InterfaceError(0, f"{name} is a directory without {SCHEMA}: name one of its files")
+        raise InterfaceError(0, f"{name} is a directory without {SCHEMA}; import its files one at a time")
     databases = Databases(link, add=add)
     report = Report(name, "an exported directory", into)
     exact = TableOptions(

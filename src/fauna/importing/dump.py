@@ -1,4 +1,4 @@
-"""A dump: SQL statements that make tables and fill them, as mysqldump, mariadb-dump, phpMyAdmin and others write them."""
+"""Import of SQL dumps written by mysqldump, mariadb-dump, phpMyAdmin and similar tools."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ from fauna.link.interface import Link
 HEAD_BYTES: Final = 4096
 NO_SUCH_TABLE: Final = 1146
 COMMIT_BYTES: Final = 16 << 20
-# Of MySQL's warnings those that say that a value was changed.
+# MySQL's warnings that mean that a value was changed.
 _CHANGED_VALUES: Final = frozenset({1264, 1265, 1292, 1300, 1366, 1406})
 _BEFORE: Final = rb"(?:\s++|--[^\n]*+\n|#[^\n]*+\n|/\*(?!M?!)(?:[^*]++|\*(?!/))*+\*/|/\*M?!\d*+\s*+)*+"
 _NAME: Final = rb"(?:`(?P<quoted>(?:[^`]|``)+)`|(?P<plain>[^\s`;(/]+))"
@@ -40,24 +40,27 @@ _ABOUT_TABLES: Final = re.compile(
 _TABLE: Final = re.compile(_BEFORE + rb"(?P<verb>CREATE|ALTER)\s+TABLE\s+(?:IF\s+NOT\s+EXISTS\s+)?" + _NAME, re.IGNORECASE)
 _SEQUENCE: Final = re.compile(_BEFORE + rb"CREATE\s+SEQUENCE\s+(?:IF\s+NOT\s+EXISTS\s+)?" + _NAME, re.IGNORECASE)
 _SET: Final = re.compile(_BEFORE + rb"SET\s", re.IGNORECASE)
-# About the old server's log, not about data; only whoever replicates may set it.
+# Replication statements: they concern the old server's log, not the data, and need replication privileges.
 _REPLICATION: Final = re.compile(_BEFORE + rb"SET\s+@@GLOBAL\.GTID_PURGED|" + _BEFORE + rb"CHANGE\s+MASTER\s", re.IGNORECASE)
 _VIEW: Final = re.compile(_BEFORE + rb"CREATE\s[^`]*(?:`[^\n]*\n[^`]*)?\bVIEW\s+" + _NAME, re.IGNORECASE)
 _MYSQL_8: Final = re.compile(rb"-- Server version:?\s+(?:[89]|\d\d)\.(?![^\n]*MariaDB)")
 _VERSIONED: Final = re.compile(r"\bWITH\s+SYSTEM\s+VERSIONING\b", re.IGNORECASE)
 _FOREIGN: Final = {
-    b"PostgreSQL database dump": "PostgreSQL's, which MySQL's dialect does not read",
-    b"PRAGMA foreign_keys": "SQLite's; import the database file itself instead",
-    b"\nGO\r": "SQL Server's, which MySQL's dialect does not read",
+    b"PostgreSQL database dump": "from PostgreSQL, and only MySQL's SQL dialect is supported",
+    b"PRAGMA foreign_keys": "from SQLite; import the database file itself instead",
+    b"\nGO\r": "from SQL Server, and only MySQL's SQL dialect is supported",
 }
 
 
 @dataclass(frozen=True, slots=True)
 class Options:
-    """into      the database for a dump that names none, or that names another one
-    encoding  what the dump is in, whatever it says itself
-    add       to a database that holds something
-    skip_bad  go on behind statements that fail"""
+    """The options of a dump import.
+
+    into      the target database, if the dump names none or a different one
+    encoding  the dump's encoding, overriding what the dump declares
+    add       allow a database that is not empty
+    skip_bad  continue after statements that fail
+    """
 
     into: str | None = None
     encoding: str | None = None
@@ -72,7 +75,7 @@ class _Run:
     options: Options
     databases: Databases
     report: Report
-    renamed: str | None = None  # the dump's own database, in whose place `options.into` is
+    renamed: str | None = None  # the dump's own database, which `options.into` replaces
     database: str = ""
     rows: dict[str, int] = field(default_factory=dict)
     size: int = 0
@@ -91,7 +94,7 @@ class _Run:
 
     def statement(self, piece: Piece, splitter: Splitter) -> None:
         if _REPLICATION.match(piece.sql):
-            self.report.left_out.append(f"line {piece.line}: {_shown(piece)}, which is about replication")
+            self.report.left_out.append(f"line {piece.line}: {_shown(piece)}, a replication statement")
             return
         chosen = _DATABASE.match(piece.sql)
         if chosen is not None and not self._choose(chosen, piece):
@@ -100,7 +103,7 @@ class _Run:
             self._enter_current(piece)
         insert = _INSERT.match(piece.sql)
         if insert is not None and not self.link.in_transaction:
-            self.link.run("START TRANSACTION")  # a row alone is not worth a commit
+            self.link.run("START TRANSACTION")  # avoids one commit per row
         table = _TABLE.match(piece.sql)
         if table is not None:
             self._define(piece, _name(table), creates=table["verb"].upper() == b"CREATE")
@@ -116,21 +119,21 @@ class _Run:
             splitter.charset, splitter.backslash_escapes = self.link.text_rules()
 
     def _enter_current(self, piece: Piece) -> None:
-        """The dump names no database: it is the connection's."""
+        """Use the connection's current database, because the dump names none."""
         current = value_of(self.link, "SELECT DATABASE()")
         if current is None:
-            raise InterfaceError(0, f"{self.name}, line {piece.line}: into which database? --into NAME tells")
+            raise InterfaceError(0, f"{self.name}, line {piece.line}: no database is selected; name one with --into NAME")
         self.databases.enter(current)
         self.database = current
 
     def _choose(self, chosen: re.Match[bytes], piece: Piece) -> bool:
-        """Whether the statement, which names a database, is to be run."""
+        """Return whether to run a statement that names a database."""
         name = _name(chosen)
         if self.options.into is not None:
             if self.renamed not in (None, name):
                 raise InterfaceError(
-                    0, f"{self.name}, line {piece.line}: this dump is of several databases ({self.renamed}, {name}): "
-                    "leave out --into"
+                    0, f"{self.name}, line {piece.line}: this dump contains several databases ({self.renamed}, {name}); "
+                    "import it without --into"
                 )  # fmt: skip
             self.renamed = name
             return False
@@ -198,7 +201,7 @@ class _Run:
         return True
 
     def _look_at_warnings(self, piece: Piece) -> None:
-        """Outside of strict mode, in which most dumps are not, values that do not fit are changed."""
+        """Raise an error if the server changed a value to fit, as it does outside strict mode, which most dumps turn off."""
         for _, number, message in self.link.run("SHOW WARNINGS").rows:
             if int(number) in _CHANGED_VALUES:
                 raise Error(int(number), str(message))
@@ -208,7 +211,7 @@ class _Run:
         if problem.errno == NOT_SUPPORTED and not _INSERT.match(piece.sql) or self.options.skip_bad and self.link.open:
             self.report.left_out.append(f"{message} ({_shown(piece)})")
             return
-        hint = _other_encoding(piece) or "--skip-bad goes on behind such statements"
+        hint = _other_encoding(piece) or "--skip-bad skips statements that fail"
         cause = next((why for table, why in self.not_created.items() if f".{table}'" in problem.message), None)
         if problem.errno == NO_SUCH_TABLE and cause is not None:
             message = cause
@@ -223,7 +226,7 @@ def _name(found: re.Match[bytes]) -> str:
 
 
 def import_dump(link: Link, path: Path, name: str, options: Options, progress: Callable[[float, str], None]) -> Report:
-    """Run the statements of `path`.  All of them, or the databases are as before, unless `options` say otherwise."""
+    """Run the statements of `path`.  On failure, restore the databases to their previous state unless `options` say otherwise."""
     databases = Databases(link, add=options.add)
     run = _Run(link, name, options, databases, Report(name, "SQL statements"))
     try:
@@ -275,7 +278,7 @@ def _pieces(lines: Iterator[bytes], splitter: Splitter, name: str) -> Iterator[P
 
 
 def _other_encoding(piece: Piece) -> str:
-    """What to say of a statement that is not in UTF-8, though it may say so."""
+    """Return a hint for a statement that is not valid UTF-8, whatever it declares; otherwise ''."""
     try:
         piece.sql.decode("utf-8")
         return ""

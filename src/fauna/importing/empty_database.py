@@ -1,4 +1,4 @@
-"""Databases that an import may fill: new or empty ones, which are as before when it fails."""
+"""Target databases of an import.  They must be new or empty, so that a failed import can be undone."""
 
 from __future__ import annotations
 
@@ -9,19 +9,22 @@ from fauna.link.interface import Link
 
 
 class Databases:
-    """add: databases that hold something may be written to as well; then nothing is taken back."""
+    """The databases that an import writes to.
+
+    add  also allow databases that are not empty; changes to them are not undone
+    """
 
     def __init__(self, link: Link, *, add: bool) -> None:
         self._link = link
         self._add = add
-        self._made: dict[str, str | None] = {}  # how it was made before; None: it was not there
+        self._made: dict[str, str | None] = {}  # the original CREATE DATABASE; None if it did not exist
 
     @property
     def names(self) -> list[str]:
         return list(self._made)
 
     def enter(self, name: str) -> None:
-        """Whatever is done to this database from now on can be taken back.  InterfaceError when it holds something."""
+        """Record the database's state so that later changes can be undone; raise InterfaceError if it is not empty."""
         if name in self._made:
             return
         literal = quote_for_any_mode(name)
@@ -31,14 +34,14 @@ class Databases:
         inside = value_of(self._link, f"SELECT MIN(table_name) FROM information_schema.tables WHERE table_schema = {literal}")
         if inside is not None and not self._add:
             raise InterfaceError(
-                0, f"the database {name} is there already, and holds {inside}: drop it, or --add lets the import change it "
-                "(then an error leaves what was done before it)"
+                0, f"the database {name} already exists and contains {inside}; drop it, or use --add to import into it "
+                "(with --add, a failed import is not undone)"
             )  # fmt: skip
         if not self._add:
             self._made[name] = str(next(iter(self._link.run(f"SHOW CREATE DATABASE {quote_name(name)}").rows))[1])
 
     def take_back(self) -> None:
-        """As it was before; what cannot be done any more is left."""
+        """Restore the databases to their original state, as far as that is still possible."""
         for name, definition in self._made.items():
             try:
                 self._link.run(f"DROP DATABASE IF EXISTS {quote_name(name)}")

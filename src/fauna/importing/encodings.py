@@ -1,9 +1,9 @@
-"""Which character set a text is in that is not UTF-8.
+"""Character set detection for text that is not UTF-8.
 
-What is read in a wrong set is often valid, but looks wrong: Chinese of rare characters only, words full of accents, signs
-between letters.  That is looked at here; where it leaves several sets, charset-normalizer tells which of them reads as a
-language.  After that Windows-1252 goes first, as by far the most files have it.  Whoever asks tells the user what was
-taken.
+Text decoded with the wrong character set is often valid but implausible: only rare Chinese characters, words full of accents,
+or symbols between letters.  This module checks for those signs.  If several candidates remain, charset-normalizer picks those
+that read as a language, and Windows-1252 wins a tie because it is by far the most common.  The caller reports the choice to
+the user.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ _FREQUENT_SHARE: Final = 0.85
 _ODD_SHARE: Final = 0.1
 _ACCENTS_SHARE: Final = 0.6
 _PUNCTUATION: Final = frozenset("、。，：；！？「」『』（）《》“”‘’…—・ー～　【】")
-# By Python's codec: a standard that its everyday characters are in, and the first bytes that they have there.
+# For each Python codec: a standard that contains its common characters, and their lead bytes in that standard.
 _WIDE: Final = {
     "gb18030": ("gb2312", range(0xB0, 0xD8)),
     "big5hkscs": ("big5", range(0xA4, 0xC7)),
@@ -35,7 +35,7 @@ _ODD: Final = re.compile(
     r"[^\W\d_][\xa1-\xa9\xab-\xaf\xb1\xb4\xb6-\xb9\xbc-\xbf\xd7\xf7†‡ˆ‰•˜™¬√∂ƒ≈∆Ω∏∑]"
     r"|[\xa2-\xa9\xac-\xaf\xb4\xb6-\xb9\xbc-\xbe][^\W\d_]"
 )
-# A curly apostrophe and the letter behind it are a character of Japanese.
+# A curly apostrophe followed by a letter also decodes as a Japanese character.
 _AMONG_ASCII: Final = re.compile(r"[A-Za-z][\u3040-\U0003ffff]")
 _LATIN_ACCENT: Final = re.compile(r"[\xc0-\u024f]")
 # The letters beyond ASCII of languages in Latin script.  A text that is read in a wrong set mixes those of several.
@@ -106,7 +106,7 @@ def _wide_readings(sample: bytes) -> list[str]:
 
 
 def recognised(sample: bytes) -> str | None:
-    """Python's name of the set that these lines are in, which have more than ASCII."""
+    """Return the Python codec name for a sample of non-ASCII lines, or None if it is not recognised."""
     wide = {codec: share for codec in _WIDE if (share := _frequent_share(sample, codec)) >= _FREQUENT_SHARE}
     if wide:
         best = max(wide.values())
@@ -123,7 +123,7 @@ def _decoded(sample: bytes, codec: str) -> str | None:
 
 
 def _frequent_share(sample: bytes, codec: str) -> float:
-    """How many of the characters beyond ASCII are everyday ones; 0 when the text cannot be in `codec`."""
+    """Return the share of non-ASCII characters that are common ones; 0 if the text cannot be in `codec`."""
     text = _decoded(sample, codec) or ""
     characters = [char for char in text if char > "\x7f" and char not in _PUNCTUATION]
     if len(_AMONG_ASCII.findall(text)) * 3 > len(characters):
@@ -144,7 +144,7 @@ def _looks_right(sample: bytes, codec: str) -> bool:
 
 
 def _reads_best(sample: bytes, codecs: list[str]) -> str:
-    """The first, unless another one reads as a language and it does not."""
+    """Return the first codec, unless it does not read as a language and another one does."""
     if len(codecs) == 1:
         return codecs[0]
     matches = {match.encoding: match for match in from_bytes(sample, cp_isolation=codecs)}

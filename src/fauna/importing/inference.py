@@ -23,7 +23,7 @@ _NAMED_AS_DATE: Final = re.compile(
 
 
 def as_text(column: Column) -> str:
-    return f"--type '{column.name}=text' takes them as they are"
+    return f"--type '{column.name}=text' imports them as text"
 
 
 def kind_of(column: Column, given: Conventions) -> tuple[str, list[str]]:
@@ -94,16 +94,17 @@ def mark_of(column: Column, given: Conventions) -> str:
         return mark
     if len(shown) == 2:
         raise Ask(
-            f"{column.name} has decimal points and decimal commas ({shown['.']}; {shown[',']}): --decimal . or , tells "
-            f"which is meant; {as_text(column)}"
+            f"{column.name} has decimal points and decimal commas ({shown['.']}; {shown[',']}): choose one with "
+            f"--decimal . or --decimal ,; {as_text(column)}"
         )
     either = column.marks.get("either_comma") or (None if given.point else column.marks.get("either_point"))
     if shown or either is None:
         return next(iter(shown), ".")
     readings = " or ".join(numbers.number(either.value, mark) for mark in ".,")
     raise Ask(
-        f"{column.name}, line {either.line}: {either.value} can be {readings}: --decimal . or --decimal , tells which "
-        f"mark is the decimal one (for this column alone: --decimal '{column.name}=.')"
+        f"{column.name}, line {either.line}: {either.value} can be {readings}: choose the decimal mark with "
+        "--decimal . or "
+        f"--decimal , (for this column only: --decimal '{column.name}=.')"
     )
 
 
@@ -137,14 +138,14 @@ def check_serials(column: Column, given: Conventions) -> None:
     if _NAMED_AS_DATE.search(column.name) and column.whole == 5 and dates.is_serial(seen.value):
         raise Ask(
             f"{column.name} has numbers such as {seen.value} (line {seen.line}), as spreadsheets store dates; this would be "
-            f"{dates.of_serial(seen.value, given.day_zero)}: --type '{column.name}=date' reads them so, "
-            f"--type '{column.name}=number' leaves them"
+            f"{dates.of_serial(seen.value, given.day_zero)}: --type '{column.name}=date' reads them as dates, "
+            f"--type '{column.name}=number' keeps them as numbers"
         )
 
 
 def check_zones(column: Column, way_out: str) -> None:
     if column.zoned.count and column.unzoned.count:
-        raise Ask(f"{column.name} has times with their zone and times without ({column.zoned}; {column.unzoned}): {way_out}")
+        raise Ask(f"{column.name} has times with and without a time zone ({column.zoned}; {column.unzoned}): {way_out}")
 
 
 def check_second_digits(column: Column, sql_type: str) -> None:
@@ -173,7 +174,7 @@ def order_of(column: Column, given: Conventions) -> str:
         return order
     if len(column.orders) > 1:
         shown = "; ".join(f"{dates.ORDERS[order]}: {seen}" for order, seen in column.orders.items())
-        raise Ask(f"{column.name} has dates of several orders ({shown}): mend them, or {as_text(column)}")
+        raise Ask(f"{column.name} has dates in several orders ({shown}): correct them, or {as_text(column)}")
     for notation in column.notations.values():  # 05.03.2024 is no evidence about 1/2/2024
         if len(notation.orders) > 1:
             raise _which_order(column, notation.seen.line, notation.seen.value, notation.orders)
@@ -190,4 +191,4 @@ def _which_order(column: Column, line: int, value: str, possible: Container[str]
     orders = [order for order in found.orders if order in possible] or list(found.orders)
     readings = " or ".join(found.literal(order) for order in orders)
     options = " or ".join(f"--dates {order}" for order in orders)
-    return Ask(f"{column.name}, line {line}: {value} can be {readings}: {options} tells the order; {as_text(column)}")
+    return Ask(f"{column.name}, line {line}: {value} can be {readings}: choose the order with {options}; {as_text(column)}")

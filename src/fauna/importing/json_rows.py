@@ -16,7 +16,7 @@ from fauna.link.exceptions import InterfaceError
 ARRAY_CHARS_MAX: Final = 1 << 28
 NAMES_MAX: Final = 4096
 WHOLE: Final = "."
-"""As the path of the rows: the file's only object is the row."""
+"""The --rows path that imports the file's only object as a single row."""
 _DEPTH_MAX: Final = 31  # of values in a JSON column
 _WRAPPERS_MAX: Final = 3
 _BEGINNING: Final = re.compile(r'\{\s*(?:["}]|$)|\[\s*(?:[\[{"]|$)')
@@ -142,15 +142,17 @@ class Records:
                 for name in each:
                     found.setdefault(name, len(found))
             if len(found) > NAMES_MAX:
-                raise InterfaceError(0, f"{self._file.name}: its objects have more than {NAMES_MAX:,} names")
+                raise InterfaceError(0, f"{self._file.name}: its objects have more than {NAMES_MAX:,} distinct member names")
         if not found:
-            raise InterfaceError(0, f"{self._file.name}: there are no objects in it")
+            raise InterfaceError(0, f"{self._file.name}: the file contains no objects")
         if not _is_unicode("".join(found)):
-            raise InterfaceError(0, f"{self._file.name}: a name has half of a surrogate pair, which is no character")
+            raise InterfaceError(
+                0, f"{self._file.name}: a member name contains half of a surrogate pair, which is not valid Unicode"
+            )
         return found
 
     def rows(self, places: dict[str, int] | None, notices: Notices) -> Iterator[tuple[int, Cells | Malformed]]:
-        """places: from `names`; None for rows that are arrays"""
+        """Yield the numbered rows.  `places` comes from `names`, or is None if the rows are arrays."""
         for number, each in self._values(notices):
             try:
                 yield number, _cells(each, places, number, notices)
@@ -163,10 +165,10 @@ def _cells(row: Any, places: dict[str, int] | None, number: int, notices: Notice
         raise row
     if places is None:
         if not isinstance(row, list):
-            raise ValueError("this is no array, […]")
+            raise ValueError("expected a JSON array, […]")
         return [_cell(value, number, notices) for value in row]
     if not isinstance(row, dict):
-        raise ValueError("this is no object, {…}")
+        raise ValueError("expected a JSON object, {…}")
     _notice_repeated(row, number, notices)
     cells: Cells = [None] * len(places)
     for name, value in row.items():
@@ -230,7 +232,7 @@ def _cell(value: Any, number: int, notices: Notices) -> str | None:
         text = writer.text(value, 1)
         found = Document(text) if writer.valid else Text(text)
     if not _is_unicode(found):
-        raise ValueError("a string has half of a surrogate pair, which is no character")
+        raise ValueError("a string contains half of a surrogate pair, which is not valid Unicode")
     return found
 
 
@@ -239,7 +241,7 @@ def _is_unicode(text: str) -> bool:
 
 
 class _Writer:
-    """Serializes a nested value with its numbers as they were written; `valid` tells whether a JSON column accepts it."""
+    """A serializer for nested values that keeps numbers as written; `valid` says whether a JSON column accepts the result."""
 
     def __init__(self, number: int, notices: Notices) -> None:
         self._number = number

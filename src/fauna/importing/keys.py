@@ -55,7 +55,10 @@ def laid_out(decisions: list[Decided], columns: Sequence[Column], key: Sequence[
 def _place(name: str, names: dict[str, int], decisions: list[Decided]) -> int:
     if name.lower() not in names:
         there = ", ".join(decisions[place].name for place in names.values())
-        raise Ask(f"there is no column {name!r} for the key; there are {there}; --primary-key '{name}=auto' adds a numbered one")
+        raise Ask(
+            f"there is no column {name!r} for the key; the columns are {there}; --primary-key '{name}=auto' adds an "
+            "AUTO_INCREMENT column"
+        )
     return names[name.lower()]
 
 
@@ -63,7 +66,9 @@ def _fit_key(decisions: list[Decided], columns: Sequence[Column], places: list[i
     texts = [place for place in places if decisions[place].sql_type in ("VARCHAR(255)", "TEXT", "LONGTEXT")]
     lengths = key_chars([columns[place].longest for place in texts], len(places) - len(texts))
     if lengths is None:
-        raise Ask(f"a key holds {KEY_CHARS} characters, and these values are longer: --primary-key 'id=auto' adds a numbered one")
+        raise Ask(
+            f"a key holds {KEY_CHARS} characters, and these values are longer; --primary-key 'id=auto' adds an AUTO_INCREMENT key"
+        )
     for place, chars in zip(texts, lengths, strict=True):
         chars = chars if columns[place].longest > 255 else min(chars, 255)
         decisions[place] = replace(decisions[place], sql_type=f"VARCHAR({chars})")

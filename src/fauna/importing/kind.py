@@ -1,4 +1,4 @@
-"""What a file is, by its name where that says it, else by how it begins."""
+"""File type detection, by file name if possible and otherwise by content."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ _STATEMENT: Final = re.compile(
 
 
 def kind_of(path: Path, name: str) -> str:
-    """'sqlite', 'dump' or 'table'."""
+    """Return 'sqlite', 'dump' or 'table'."""
     if is_workbook(path):
         return "table"
     with path.open("rb") as file, reading(name):

@@ -1,4 +1,4 @@
-"""The position of the table in a file: people put titles above it, margins beside it, and empty rows anywhere."""
+"""Detection of the table within a file that may also have titles, margins and empty rows."""
 
 from __future__ import annotations
 
@@ -20,12 +20,15 @@ _COMMENT: Final = re.compile(r"# (?!of )")
 
 @dataclass(frozen=True, slots=True)
 class Layout:
-    """names    of the columns, each once
-    header   the line with them; 0: there is none
-    first    the line that the rows begin on
-    above    what stands above the table
-    fenced   it stands between lines of backquotes, as in Markdown
-    renamed  names that had to be changed, as "old is new\""""
+    """The position and column names of the table in a file.
+
+    names    the unique column names
+    header   the line of the header; 0 if there is none
+    first    the line of the first data row
+    above    the text above the table
+    fenced   the table is inside a Markdown code fence
+    renamed  the names that had to be changed, each as `old is new`
+    """
 
     names: tuple[str, ...]
     header: int
@@ -49,7 +52,7 @@ Numbered = Sequence[tuple[int, Cells | Malformed]]
 
 
 def filled(cells: Cells | Malformed) -> int:
-    """Cells up to the last one that has something in it."""
+    """Return the number of cells up to the last non-empty one."""
     if isinstance(cells, Malformed):
         return 0
     count = len(cells)
@@ -59,22 +62,23 @@ def filled(cells: Cells | Malformed) -> int:
 
 
 def is_fence(cells: Cells | Malformed) -> bool:
-    """The line that Markdown has around a block of text."""
+    """Return whether the row is a Markdown code fence."""
     return not isinstance(cells, Malformed) and filled(cells) == 1 and str(cells[0]).startswith(_FENCE)
 
 
 def recognised(sample: Numbered, name: str, *, header: bool | int | None = None, titles: bool = True) -> Layout:
     """Find the table in the first rows.
 
-    header  what the user says: whether there is a row of names, or its line
-    titles  the format allows lines above the table"""
+    header  the user's override: whether there is a header row, or its line number
+    titles  the format allows lines above the table
+    """
     full = [(line, cells) for line, cells in sample if not isinstance(cells, Malformed) and filled(cells)]
     fenced = bool(full) and is_fence(full[0][1])
     if fenced:
         full = [(line, cells) for line, cells in full if not is_fence(cells)]
     if not full:
         broken = next((f"; line {line}: {cells.why}" for line, cells in sample if isinstance(cells, Malformed)), "")
-        raise InterfaceError(0, f"{name}: there are no rows in it{broken}")
+        raise InterfaceError(0, f"{name}: the file contains no rows{broken}")
     rows = _Rows(full, name, no_header=header is False)
     top = rows.at_line(header) if header and header is not True else rows.top() if titles else 0
     line, cells = full[top]
@@ -93,10 +97,11 @@ def recognised(sample: Numbered, name: str, *, header: bool | int | None = None,
 
 
 class _Rows:
-    """The first rows that have something in them.
+    """The first non-empty rows of a file.
 
     usual  the most frequent position of a row's last value
-    left   the number of empty columns on the left of the table"""
+    left   the number of empty columns to the left of the table
+    """
 
     def __init__(self, rows: Sequence[tuple[int, Cells]], name: str, *, no_header: bool) -> None:
         self._lines = [line for line, _ in rows]
@@ -124,14 +129,14 @@ class _Rows:
         return _count(cells) * 2 > self.usual - self.left and not _is_comment(cells)
 
     def _is_certain_header(self, index: int) -> bool:
-        """Whether the row has names, and one of them stands above numbers or dates."""
+        """Return whether the row consists of names, one of which is above numbers or dates."""
         if not self.are_names(index):
             return False
         columns = [self._below(index, place) for place, cell in enumerate(self._rows[index]) if cell]
         return any(sum(map(_is_value, below)) * 2 > len(below) for below in columns)
 
     def _belongs(self, index: int) -> bool:
-        """Whether a row is the header or a row of the table that continues below it."""
+        """Return whether a row is the header or a data row of the table that continues below it."""
         cells, span = self._rows[index], self.usual - self.left
         count, texts = _count(cells), [cell for cell in cells if cell]
         if self._lines[index + 1] > self._lines[index] + 1 + sum(cell.count("\n") for cell in texts):
@@ -211,14 +216,14 @@ def _shape(cell: str) -> str | None:
 
 
 def _is_value(cell: str) -> bool:
-    """A number, a date or a truth value."""
+    """Return whether the cell is a number, a date or a boolean."""
     return numbers.FORMS.fullmatch(cell) is not None or dates.moment(cell) is not None or cell.lower() in ("true", "false")
 
 
 def named(cells: Cells, header: int = 0, first: int = 1, above: tuple[str, ...] = (), fenced: bool = False) -> Layout:
     """Make a layout whose names a server accepts: not empty, not too long, and each once."""
     if len(cells) > COLUMNS_MAX:
-        raise InterfaceError(0, f"the table has {len(cells):,} columns; there may be {COLUMNS_MAX:,}")
+        raise InterfaceError(0, f"the table has {len(cells):,} columns; the limit is {COLUMNS_MAX:,}")
     names: list[str] = []
     renamed: list[str] = []
     taken: set[str] = set()

@@ -78,8 +78,11 @@ def for_times(sql_type: str) -> Literal:
 
 
 def for_texts(sql_type: str, *, formulas: bool, decodes: bool) -> Literal:
-    """formulas  an apostrophe before a formula belongs to the text
-    decodes   a JSON column takes the object or array that a JSON string holds, instead of the string"""
+    """Return the converter for a string column.
+
+    formulas  keep an apostrophe before a formula as part of the text
+    decodes   store the object or array that a JSON string holds in a JSON column, instead of the string
+    """
     text = quote_plain if formulas else _without_apostrophe
     word, size, _ = _parts(sql_type)
     if family(sql_type) == "binary" or word in _GEOMETRIES:
@@ -139,7 +142,7 @@ def _float(literal: str) -> str:
 
 
 def _date(order: str, first_year: int, day_zero: datetime, digits: int | None, value: str) -> str:
-    """digits: of a second's fraction; None for a column without a time of day"""
+    """Convert a date.  `digits` is the fractional-second precision, or None for a column without a time of day."""
     found = dates.moment(value)
     if found is not None:
         text = found.literal(order, first_year)
@@ -183,21 +186,21 @@ def _without_apostrophe(value: str) -> str:
 
 
 def _spaces_kept(text: Literal, chars: int, value: str) -> str:
-    """Servers drop trailing spaces beyond a column's length without an error, and all of them in a CHAR column."""
+    """Raise Inexact if the server would silently drop trailing spaces: those beyond the length, or any in a CHAR column."""
     if value[-1:] == " " and len(value) > chars >= (len(value.rstrip(" ")) if chars else 0):
         raise Inexact(text(value))
     return text(value)
 
 
 def _spaces_fit(text: Literal, size: int, value: str) -> str:
-    """Servers also drop the trailing spaces beyond the `size` bytes of a TEXT column without an error."""
+    """Raise Inexact if the server would silently drop trailing spaces beyond the `size` bytes of a TEXT column."""
     if value[-1:] == " " and len(value.encode()) > size >= len(value.rstrip(" ")):
         raise Inexact(text(value))
     return text(value)
 
 
 def _member(text: Literal, sql_type: str, value: str) -> str:
-    """Servers take digits that are no member of an ENUM or SET for a position."""
+    """Refuse digits that are not a member of the ENUM or SET, because the server would read them as a position."""
     if value.isdigit() and f"'{value}'" not in sql_type:
         raise ValueError(value)
     return text(value)

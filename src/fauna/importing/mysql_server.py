@@ -1,4 +1,4 @@
-"""A database of a running MySQL or MariaDB, as of one moment, while others write to it."""
+"""Import of a consistent snapshot of a database from a running MySQL or MariaDB server."""
 
 from __future__ import annotations
 
@@ -24,17 +24,18 @@ from fauna.link.exceptions import Error, InterfaceError
 from fauna.link.interface import Link
 
 _TRANSACTIONAL: Final = frozenset({"innodb", "rocksdb", "tokudb", "ndbcluster", "xtradb", ""})
-_CHANGED: Final = 1412  # a table was altered behind the moment
+_CHANGED: Final = 1412  # a table was altered after the snapshot began
 
 
 def import_server(
     link: Link, source: Link, name: str, database: str, into: str, *, add: bool, progress: Callable[[float, str], None],
     warn: Callable[[str], None] | None = None,
 ) -> Report:  # fmt: skip
-    """Copy all of `database` on `source` into the database `into`, which is new or empty, and verify every table.
+    """Copy `database` from `source` into the database `into`, which must be new or empty, and verify every table.
 
-    name  what messages call the source server
-    warn  is told, before anything is copied, what the source account cannot see"""
+    name  the source server's name in messages
+    warn  is called, before copying starts, with the objects that the source account cannot see
+    """
     report = Report(f"{name}/{database}", "a server's database", into)
     databases = Databases(link, add=add)
     try:
@@ -54,7 +55,7 @@ def import_server(
             databases.take_back()
         if isinstance(problem, Error) and problem.errno == _CHANGED:
             raise InterfaceError(
-                0, f"{report.source}: a table was altered meanwhile; nothing is imported: run it again"
+                0, f"{report.source}: a table was altered during the import; nothing is imported; run the import again"
             ) from None
         raise
     return report
@@ -77,7 +78,9 @@ def _bring(link: Link, old: Snapshot, report: Report, progress: Callable[[float,
         link.run(f"SELECT SETVAL({quote_name(name)}, {old.next_number(name)}, 0)")
     for name in tables:
         if sizes[name][1] not in _TRANSACTIONAL:
-            report.notes.append(f"{name}: not of the same moment as the rest, for {sizes[name][1]} has no transactions")
+            report.notes.append(
+                f"{name}: may be inconsistent with the other tables, because {sizes[name][1]} has no transactions"
+            )
         if name in versioned:
             report.left_out.append(f"{name}: the history of its rows; the current rows are imported")
 
@@ -169,7 +172,7 @@ def _spatial_notes(old: Snapshot, table: str) -> list[str]:
 
 
 def _copy_rows(link: Link, old: Snapshot, name: str, report: Report, progress: Callable[[int], None], *, stable: bool) -> Table:
-    """stable: the table has transactions, so that a second read of the snapshot finds the same rows"""
+    """Copy and verify a table's rows.  `stable` means that the table is transactional, so a second read finds the same rows."""
     columns = sorted(_columns(link, old, name), key=lambda column: column.generated)
     stored = [column for column in columns if not column.generated]
     table, read = Table(name), Checksums(columns)
@@ -236,7 +239,7 @@ def _number(value: str | bytes) -> str:
 
 
 def _floating(value: str | bytes) -> str:
-    """Without an exponent, a literal is a DECIMAL, which has a limited number of digits."""
+    """Return a literal with an exponent; without one it would be a DECIMAL, which has a limited number of digits."""
     return f"{value}e0" if isinstance(value, str) and "e" not in value else _number(value)
 
 
@@ -245,7 +248,7 @@ def _literal(value: str | bytes) -> str:
 
 
 def _bring_programs(link: Link, old: Snapshot, report: Report) -> None:
-    """Functions, procedures, triggers and events, which are the importing user's from now on."""
+    """Copy the functions, procedures, triggers and events.  The importing account becomes their definer."""
     before = value_of(link, "SELECT @@sql_mode") or "", value_of(link, "SELECT @@time_zone") or "SYSTEM"
     for program in programs(old, report.left_out):
         _set(link, program.sql_mode, program.time_zone or before[1])
@@ -258,7 +261,7 @@ def _bring_programs(link: Link, old: Snapshot, report: Report) -> None:
 
 
 def _create_program(link: Link, program: Program) -> list[str]:
-    """Create it with its collations; its variables take the one that the database has at this moment."""
+    """Create the program with its original collations.  Its variables take the database's collation at creation time."""
     lost = _set_collation(link, program.collation)
     current = value_of(link, "SELECT default_collation_name FROM information_schema.schemata WHERE schema_name = DATABASE()")
     if current == program.database_collation:

@@ -1,4 +1,4 @@
-"""Numbers as people, programs and spreadsheets write them."""
+"""Parsing of numbers in the formats that people, programs and spreadsheets use."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from typing import Final
 
 PLAIN: Final = re.compile(r"-?(?:0|[1-9][0-9]*)(\.[0-9]+)?")
 _EXPONENT: Final = r"[Ee][+-]?[0-9]{1,3}"
-# By their form.  What 1,234 and 1.234 are, only other numbers can tell.
+# Number formats.  1,234 and 1.234 are ambiguous; only the column's other values can resolve them.
 FORMS: Final = re.compile(
     rf"""-?(?:
       (?P<whole>0|[1-9][0-9]*)
@@ -44,9 +44,10 @@ _NARROW: Final = {code: code - 0xFEE0 for code in range(0xFF01, 0xFF5F)} | str.m
 
 
 def stripped(value: str) -> tuple[str, str]:
-    """A number without what people write around it, and its unit; ("", "") for none.
+    """Return a number without its decoration, and its unit; ("", "") if `value` is not a number.
 
-    `(12.50)`, `12.5-`, `−3`, `+1.5`, `１２`, `$5`, `($8.00)`, `12 kg`"""
+    Examples: `(12.50)`, `12.5-`, `−3`, `+1.5`, `１２`, `$5`, `($8.00)`, `12 kg`
+    """
     if not value.isascii():
         value = value.translate(_NARROW)
     match = _UNIT.fullmatch(value)

@@ -1,4 +1,4 @@
-"""What an import has done, for people and for programs."""
+"""The report of an import, for users and for scripts."""
 
 from __future__ import annotations
 
@@ -8,8 +8,11 @@ from typing import Any
 
 @dataclass(slots=True)
 class Table:
-    """columns   name and type of each
-    verified  its row count and the checksum of each column were compared with the source's"""
+    """An imported table.
+
+    columns   the name and type of each column
+    verified  the row count and the column checksums were compared with the source's
+    """
 
     name: str
     rows: int = 0
@@ -19,10 +22,13 @@ class Table:
 
 @dataclass(slots=True)
 class Report:
-    """source      what was read
-    recognised  how it is written, by what was not told
-    notes       what the user should look at
-    left_out    rows and definitions that are not in the database, each with the reason"""
+    """The outcome of an import.
+
+    source      the name of the source
+    recognised  the format settings that were detected rather than specified
+    notes       points that the user should review
+    left_out    rows and definitions that were not imported, each with the reason
+    """
 
     source: str
     form: str

@@ -16,7 +16,7 @@ _DIFFERENT: Final = {
     "/": "/ keeps the fraction of whole numbers",
     "%": "% keeps the fractions of its operands",
     **dict.fromkeys("~&|", "bit operators have unsigned results"),
-    "like": "LIKE minds letter case unless the column is NOCASE",
+    "like": "LIKE is case-sensitive unless the column is NOCASE",
 }
 _SCALAR: Final = {"max": "greatest", "min": "least"}
 # Functions that both have, with different results for some arguments.

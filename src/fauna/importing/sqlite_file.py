@@ -1,4 +1,4 @@
-"""An SQLite database: its tables with rows, keys and AUTOINCREMENT, and its views, as of one moment."""
+"""Import of a snapshot of an SQLite database: tables, rows, keys, AUTOINCREMENT counters and views."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ _DUPLICATE: Final = 1062
 
 
 def import_sqlite(link: Link, path: Path, name: str, into: str, *, add: bool, progress: Callable[[float, str], None]) -> Report:
-    """All of the file into the database `into`, which is new or empty, or with `add` has no tables of the same names."""
+    """Import the file into the database `into`, which must be new or empty or, with `add`, have no tables of the same names."""
     file = SqliteFile(path, name)
     databases = Databases(link, add=add)
     report = Report(name, "SQLite database", into)

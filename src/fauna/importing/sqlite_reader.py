@@ -23,8 +23,11 @@ _ZERO_DATE: Final = re.compile(r"[0-9]{4}-(?:00-[0-9]{2}|[0-9]{2}-00)(?: 00:00:0
 
 @dataclass(frozen=True, slots=True)
 class Index:
-    """columns     None stands for an expression
-    collations  of each column, in upper case"""
+    """An index of an SQLite table.
+
+    columns     the column names; None stands for an expression
+    collations  the collation of each column, in upper case
+    """
 
     name: str
     unique: bool
@@ -54,7 +57,7 @@ def _temporal(value: Any) -> Any:
 
 
 class SqliteFile:
-    """objects: the type, name, table and SQL text of everything in the schema"""
+    """An SQLite file opened read-only.  `objects` holds the type, name, table and SQL text of each schema entry."""
 
     def __init__(self, path: Path, name: str) -> None:
         try:

@@ -17,7 +17,7 @@ from fauna.importing.target import value_of
 from fauna.link.exceptions import Error, InterfaceError
 from fauna.link.interface import Link
 
-# As SQLite compares: by case and accent, and spaces at the end count.
+# Compares like SQLite: case, accents and trailing spaces are significant.
 COLLATION: Final = "utf8mb4_nopad_bin"
 _COLLATIONS: Final = {"BINARY": "", "NOCASE": "utf8mb4_uca1400_nopad_as_ci", "RTRIM": "utf8mb4_bin"}
 _INVALID_DEFAULT: Final = frozenset({1067, 1101})
@@ -29,10 +29,14 @@ _LITERAL: Final = re.compile(
 
 @dataclass(slots=True)
 class Column:
-    """place      in SQLite's table, from 0
-    key_place  in the primary key, from 1
-    collation  SQLite's
-    generated  SQLite computes its values; computed: so does the target"""
+    """A column of an SQLite table.
+
+    place      the position in the SQLite table, from 0
+    key_place  the position in the primary key, from 1
+    collation  the SQLite collation
+    generated  the column is generated in SQLite
+    computed   the column is generated on the target too
+    """
 
     name: str
     declared: str
@@ -53,7 +57,7 @@ class Column:
 
 @dataclass(slots=True)
 class Table:
-    """key: the columns of the primary key on the target"""
+    """An SQLite table.  `key` lists the columns of its primary key on the target."""
 
     name: str
     columns: list[Column]
@@ -192,7 +196,7 @@ class Schema:
                 default = defaults.get(column.name)
                 if default and self._alter(table, f"MODIFY {self._column(table, column, default)}"):
                     self._report.left_out.append(
-                        f"{table.name}.{column.name}: its default {default}, which is no {column.sql_type}"
+                        f"{table.name}.{column.name}: its default {default}, which is not a valid {column.sql_type}"
                     )
 
     def _make(self, table: Table, definition: str) -> None:
@@ -225,7 +229,7 @@ class Schema:
         if column.default is None:
             return None
         default = column.default.strip()
-        if re.fullmatch(r'"(?:[^"]|"")*"', default):  # SQLite takes it for a text where it is no name
+        if re.fullmatch(r'"(?:[^"]|"")*"', default):  # SQLite reads an unknown quoted name as a string
             default = quote_plain(default[1:-1].replace('""', '"'))
         rounded = "INT" in column.sql_type and re.fullmatch(r"'?[-+]?[0-9]*\.0*[1-9][0-9]*'?", default)
         if _LITERAL.fullmatch(default) and not rounded:
@@ -307,7 +311,7 @@ class Schema:
         unique = [{column.name for column in parent.declared_key()}]
         unique += [{str(name) for name in index.columns} for index in parent.indexes if index.unique and not index.partial]
         if len(targets) != len(columns) or set(targets) not in unique:
-            return "the columns that it refers to are no unique key"
+            return "the referenced columns are not a unique key"
         if self._file.has_orphans(table.name, columns, parent.name, targets):
             return "some rows refer to rows that do not exist"
         actions = {"UPDATE": rows[0][5], "DELETE": rows[0][6]}

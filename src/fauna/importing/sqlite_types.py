@@ -1,4 +1,7 @@
-"""MySQL's type for a column of SQLite: the declared one, which binds nobody there, if all values fit, else one that they fit."""
+"""Choice of a MySQL type for an SQLite column.
+
+SQLite does not enforce the declared type, so that type is used only if all values fit it; otherwise the values decide.
+"""
 
 from __future__ import annotations
 
@@ -22,12 +25,13 @@ _TEXTS: Final = frozenset({"varchar", "char", "nvarchar", "nchar", "character", 
 
 @dataclass(frozen=True, slots=True)
 class Facts:
-    """What a column holds: how many values of each storage class, and their bounds.
+    """Statistics of a column: the number of values in each storage class, and their bounds.
 
-    moments  texts that are dates or times as ISO 8601 has them; days: without a time
-    zoned    those of them that name their zone
-    scale    the fewest decimals that keep each number; None: no few do
-    padded   a text ends with a space
+    moments        strings that are ISO 8601 dates or times
+    days           those without a time of day
+    zoned          those with a time zone
+    scale          the fewest decimals that keep every number; None if no small scale does
+    padded         a string ends with a space
     beyond_double  an integer has more digits than a DOUBLE keeps
     """
 
@@ -84,7 +88,7 @@ def type_note(declared: str, sql_type: str, facts: Facts) -> str | None:
 
 
 def type_of(declared: str, facts: Facts, *, in_key: bool) -> str:
-    """Which type keeps all values as they are.  Whole numbers in keys are all of one type, for foreign keys want that."""
+    """Return a type that holds all values unchanged.  All integer key columns get the same type, as foreign keys require."""
     match = _PARTS.fullmatch(declared)
     word = _word(declared)
     size, scale = (int(match[name] or 0) if match else 0 for name in ("size", "scale"))

@@ -1,4 +1,4 @@
-"""A file with a table in it into a table: read once to see what it holds, and once more to write it."""
+"""Import of a tabular file in two passes: the first infers the column types, and the second writes the rows."""
 
 from __future__ import annotations
 
@@ -43,20 +43,20 @@ Told = Callable[[int, str], None]
 
 @dataclass(frozen=True, slots=True)
 class TableOptions:
-    """What the user says of a file; None: it is recognised.
+    """The user's options for a tabular file.  None means that the setting is detected.
 
-    types     by column, as `typed.as_told` has them
-    skipped   lines whose rows are left out
-    sums      whether a row of sums or units is a row like others
-    skip_bad  rows that cannot be read are left out, instead of stopping
-    add       to a table that has rows already
-    formulas  an apostrophe before a formula belongs to the text
-    sheet     of a workbook
-    header    whether there is a row of names, or its line
-    rows      the member of a JSON object that holds the rows
-    quotes    False if quotes are ordinary characters
-    rounds    values that an existing column would round or cut are stored that way, instead of stopping
-    key       the columns of a new table's primary key; NAME=auto adds an AUTO_INCREMENT column
+    types        column types by name, as `typed.as_told` accepts them
+    skipped      lines whose rows are skipped
+    sums         whether a row of totals or units is imported like any other row
+    skip_bad     skip unreadable rows instead of stopping
+    add          allow a table that already has rows
+    formulas     keep an apostrophe before a formula as part of the text
+    sheet        the sheet of a workbook
+    header       whether there is a header row, or its line number
+    rows         the member of a JSON object that holds the rows
+    quotes       False if quotes are ordinary characters
+    rounds       let an existing column round or truncate values instead of stopping
+    key          the columns of a new table's primary key; NAME=auto adds an AUTO_INCREMENT column
     backslashes  one of `delimited.BACKSLASHES`
     """
 
@@ -107,19 +107,19 @@ class _Bad:
 def import_table(
     link: Link, path: Path, name: str, into: tuple[str | None, str], options: TableOptions, progress: Callable[[float, str], None]
 ) -> Report:
-    """Read `path` into the table `into` (database, table), which is made when there is none.  All of its rows, or nothing."""
+    """Import `path` atomically into the table `into` (database, table), creating the table if necessary."""
     source = opened(path, name, options.source())
     bad, notices = _Bad(), Notices(source.layout.first)
-    seen = _seen(source, options, bad, notices, lambda line: progress(0.0, f"{line:,} lines looked at"))
+    seen = _seen(source, options, bad, notices, lambda line: progress(0.0, f"{line:,} lines scanned"))
     set_modes(link)
     database, table = into[0] or value_of(link, "SELECT DATABASE()") or MAIN, into[1]
     known = _columns_of(link, database, table)
     decisions, notes, key = _planned(source, seen.columns, known, options)
     _report_slips(decisions, bad)
     if bad.count and not options.skip_bad:
-        bad.stop(name, "--skip-bad leaves these rows out, --type COLUMN=text takes a column as it is")
+        bad.stop(name, "--skip-bad leaves these rows out, --type COLUMN=text imports a column as text")
     if known and not options.add and value_of(link, f"SELECT 1 FROM {quote_name(database, table)} LIMIT 1") is not None:
-        raise InterfaceError(0, f"{database}.{table} has rows already; --add adds these to them")
+        raise InterfaceError(0, f"{database}.{table} has rows already; use --add to append to it")
     rows = _Rows(source, decisions, options, notices)
     with transaction(link) if known else _made(link, database, table, decisions, key) as made:
         count = _write(link, quote_name(database, made or table), rows, seen.rows, progress)
@@ -154,13 +154,13 @@ def _planned(
 
 @contextmanager
 def _made(link: Link, database: str, table: str, columns: list[Decided], key: list[str]) -> Iterator[str]:
-    """A name to write to, which becomes `table` when all went well.  Its database is made if there is none."""
+    """Yield the name of a staging table that is renamed to `table` on success.  Create the database if necessary."""
     new = make_database(link, database)
     partial = f"{table[:PARTIAL_CHARS]}~importing"
     target = quote_name(database, partial)
     parts = [*key, *(f"{quote_name(each.name)} {each.sql_type}" for each in columns if each.written)]
     try:
-        link.run(f"DROP TABLE IF EXISTS {target}")  # of an import that was killed
+        link.run(f"DROP TABLE IF EXISTS {target}")  # left by an import that was killed
         try:
             link.run(f"CREATE TABLE {target} ({', '.join(parts)})")
         except Error as problem:
@@ -183,13 +183,13 @@ class _Seen:
 
 
 def _seen(source: TableSource, options: TableOptions, bad: Told, notices: Notices, progress: Callable[[int], None]) -> _Seen:
-    """Each value is looked at; the first row may be one of units, the last one of sums."""
+    """Collect the column statistics, and check for a first row of units and a last row of totals."""
     guarded = not (options.formulas or source.declares)  # an export to CSV puts an apostrophe before a name like a formula
     columns = [Column(name[1:] if guarded and FORMULA_TEXT.match(name) else name) for name in source.layout.names]
     count, last = 0, (0, list[str | None]())
     for line, cells in source.rows(bad, notices):
         if not count and options.sums is None and only_dashes(cells):
-            raise _no_row(source, line, "nothing but dashes, as below the names of columns without units")
+            raise _no_row(source, line, "this row has only dashes and may be a row of units")
         for column, cell in zip(columns, cells, strict=True):
             if cell is not None:
                 column.see(line, cell)
@@ -227,13 +227,13 @@ def _new_columns(columns: list[Column], options: TableOptions, given: Convention
 def _must_be_there(columns: list[Column], told: Iterable[str]) -> None:
     unknown = set(told) - {column.name.lower() for column in columns}
     if unknown:
-        raise Ask(f"there is no column {unknown.pop()!r}; there are {', '.join(column.name for column in columns)}")
+        raise Ask(f"there is no column {unknown.pop()!r}; the columns are {', '.join(column.name for column in columns)}")
 
 
 def _known_columns(
     columns: list[Column], known: list[typed.Known], options: TableOptions, given: Conventions
 ) -> tuple[list[Decided], list[str]]:
-    """The table's columns, and what to tell of those that only one side has."""
+    """Match the file's columns to an existing table; also return notes on columns that only one side has."""
     told = {name.lower() for name in options.types}
     skipped = {name.lower() for name, sql_type in options.types.items() if sql_type == typed.SKIP}
     skipped |= {column.name for number, column in enumerate(columns, 1) if column.is_nothing(number)}
@@ -242,15 +242,15 @@ def _known_columns(
     absent = [each.name for each in known if each.name not in taken and not each.computed and not each.counted]
     more = [column.name for column in columns if column.name not in places and column.name.lower() not in skipped]
     if len(set(taken)) < len(taken):
-        raise Ask(f"two of its columns are the table's {max(taken, key=taken.count)!r}: --type 'NAME=skip' leaves one out")
+        raise Ask(f"two columns of the file match the table's {max(taken, key=taken.count)!r}: --type 'NAME=skip' leaves one out")
     if not taken:
         hint = "; no header was recognised, and --header takes the first row as one" if columns[0].name == "column_1" else ""
-        raise Ask(f"the table has none of its columns; it has {', '.join(each.name for each in known)}{hint}")
+        raise Ask(f"no column of the file matches the table, whose columns are {', '.join(each.name for each in known)}{hint}")
     if more and absent:
-        hint = f"rename it there, or --type '{more[0]}=skip' leaves it out"
-        raise Ask(f"the table has no column {more[0]!r}, and the file no {absent[0]!r}: {hint}")
-    notes = [f"left out, for the table has no such column: {', '.join(more)}"] if more else []
-    notes += [f"not in the file, so that they have their defaults: {', '.join(absent)}"] if absent else []
+        hint = f"rename the column in the file, or leave it out with --type '{more[0]}=skip'"
+        raise Ask(f"the table has no column {more[0]!r}, and the file has no column {absent[0]!r}: {hint}")
+    notes = [f"left out because the table has no such column: {', '.join(more)}"] if more else []
+    notes += [f"not in the file, so filled with their defaults: {', '.join(absent)}"] if absent else []
     return [
         typed.into(column, places[column.name], given, formulas=options.formulas, told=column.name.lower() in told)
         if column.name in places
@@ -260,7 +260,7 @@ def _known_columns(
 
 
 def _columns_of(link: Link, database: str, table: str) -> list[typed.Known]:
-    """Of a table that is there; those that compute their values are not written."""
+    """Return the columns of an existing table.  Generated columns are marked, because they are not written."""
     answer = link.run(
         "SELECT column_name, column_type, is_nullable, extra FROM information_schema.columns WHERE table_schema = ? AND "
         "table_name = ? "

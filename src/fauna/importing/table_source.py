@@ -1,4 +1,4 @@
-"""A file with a table in it, whatever its format: rows of cells, which can be read as often as needed."""
+"""A tabular file of any format, as rows of cells that can be read repeatedly."""
 
 from __future__ import annotations
 
@@ -22,14 +22,15 @@ Read = Callable[[Notices], Iterator[tuple[int, Cells | Malformed]]]
 
 @dataclass(frozen=True, slots=True)
 class SourceOptions:
-    """What the user says about a file's format; None is recognised.
+    """The user's options for a file's format.  None means that the setting is detected.
 
-    header   whether there is a row of names, or its line
-    skipped  lines whose rows are left out
-    sheet    of a workbook
-    rows     the member of a JSON object that holds the rows
-    quotes   False if quotes are ordinary characters
-    backslashes  one of `delimited.BACKSLASHES`"""
+    header       whether there is a header row, or its line number
+    skipped      lines whose rows are skipped
+    sheet        the sheet of a workbook
+    rows         the member of a JSON object that holds the rows
+    quotes       False if quotes are ordinary characters
+    backslashes  one of `delimited.BACKSLASHES`
+    """
 
     encoding: str | None = None
     delimiter: str | None = None
@@ -43,15 +44,17 @@ class SourceOptions:
 
 @dataclass(frozen=True, slots=True)
 class TableSource:
-    """read        gives all rows, with the number of the line that they begin on
-    recognised  how the file is written, for people
+    """An opened tabular file.
+
+    read        yields all rows, each with the number of its first line
+    recognised  the detected format, for the report
     declares    the format declares the types of its cells
-    skipped     lines whose rows are left out
-    quotes_all  each cell is in quotes: then an empty text and nothing look the same
-    cut_short   rows end at their last cell that has something
+    skipped     lines whose rows are skipped
+    quotes_all  every cell is quoted, so an empty string and NULL look the same
+    cut_short   rows end at their last non-empty cell
     left_out    parts of the file that are not imported
-    notes       doubts about how it was recognised
-    day_zero    the date from which its numbers count days
+    notes       doubts about the detected format
+    day_zero    the epoch of the file's serial dates
     """
 
     name: str
@@ -67,7 +70,7 @@ class TableSource:
     day_zero: datetime = dates.SERIAL_ZERO
 
     def rows(self, bad: Told, notices: Notices) -> Iterator[tuple[int, Cells]]:
-        """The table's rows, as wide as it is.  bad: is told of those that are not."""
+        """Yield the rows that have the table's width, and report the others to `bad`."""
         width, first, skipped, fenced = self.layout.width, self.layout.first, self.skipped, self.layout.fenced
         for line, cells in self.read(notices):
             if line < first or line in skipped:
@@ -87,7 +90,7 @@ class TableSource:
                 if self.cut_short:
                     cells = cells + [None] * (width - len(cells))
                 if layout.filled(cells) > width or len(cells) < width:
-                    bad(line, f"{len(cells)} cells, and not {width}")
+                    bad(line, f"{len(cells)} cells instead of {width}")
                     continue
                 cells = cells[:width]
             yield line, cells

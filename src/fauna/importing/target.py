@@ -1,6 +1,7 @@
-"""The table that rows go to, and writing them, each literal as SQL has it.
+"""Batched insertion of rows, given as SQL literals, into the target table.
 
-Into a table that nobody uses yet, each statement commits: a large transaction would hold up all other writers of the server.
+While the table is not yet in use, each statement commits separately, because a large transaction would block all other
+writers.
 """
 
 from __future__ import annotations
@@ -28,13 +29,13 @@ def value_of(link: Link, sql: str) -> str | None:
 
 
 def set_modes(link: Link, *, backslash_escapes: bool = False) -> None:
-    """backslash_escapes: for the output of SHOW CREATE, which escapes with backslashes"""
+    """Set the session modes for an import.  `backslash_escapes` is for running the output of SHOW CREATE."""
     mode = SQL_MODE.replace(",NO_BACKSLASH_ESCAPES", "") if backslash_escapes else SQL_MODE
     link.run(f"SET NAMES utf8mb4, sql_mode = '{mode}', time_zone = '+00:00'")
 
 
 def make_database(link: Link, database: str) -> bool:
-    """Whether there was none of that name."""
+    """Create the database unless it exists; return whether it was created."""
     literal = quote_for_any_mode(database)
     if value_of(link, f"SELECT 1 FROM information_schema.schemata WHERE schema_name = {literal}") is not None:
         return False
@@ -43,7 +44,7 @@ def make_database(link: Link, database: str) -> bool:
 
 
 class RefusedRow(Exception):
-    """The server does not take this one."""
+    """The server's refusal of one row."""
 
     def __init__(self, place: int, problem: Error) -> None:
         super().__init__(f"line {place}: {problem.message}")
@@ -64,9 +65,10 @@ def transaction(link: Link) -> Iterator[None]:
 
 
 def insert(link: Link, head: str, rows: Iterable[Row], refused: Callable[[RefusedRow], None] | None = None) -> Iterator[int]:
-    """Insert them with `head` (INSERT INTO … VALUES), and tell now and then how many there are.
+    """Insert the rows with `head` (INSERT INTO … VALUES), and yield the running count periodically.
 
-    refused: is told of rows that the server does not take; without it the first one is raised."""
+    refused  is called for each row that the server refuses; without it, the first refusal is raised
+    """
     batch: list[Row] = []
     size = count = 0
     for row in rows:
@@ -96,12 +98,12 @@ def _write(link: Link, head: str, batch: list[Row], refused: Callable[[RefusedRo
             raise bad
         refused(bad)
         return 0
-    half = len(batch) // 2  # a failed statement has left nothing
+    half = len(batch) // 2  # a failed statement has inserted nothing
     return _write(link, head, batch[:half], refused) + _write(link, head, batch[half:], refused)
 
 
 def _insert(link: Link, sql: str, attempts: int) -> None:
-    """Other writers may be in the way for a while."""
+    """Run the statement, and retry it if it conflicts with other writers."""
     for attempt in range(1, attempts + 1):
         try:
             link.run(sql)

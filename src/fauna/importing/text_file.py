@@ -1,4 +1,4 @@
-"""A file of text as lines, in whatever character set it is."""
+"""Line-by-line reading of a text file in any character set."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ _MARKS: Final = ((codecs.BOM_UTF8, "utf-8-sig"), *WIDE_MARKS)
 _NO_TEXT: Final = {
     b"SQLite format 3\0": "it is an SQLite database",
     b"%PDF": "it is a PDF document; a table in it must be copied into a spreadsheet first",
-    b"\xd0\xcf\x11\xe0": "it is a spreadsheet of an old office program; save it as CSV",
+    b"\xd0\xcf\x11\xe0": "it is a spreadsheet in an old Office format; save it as CSV",
     b"PAR1": "it is a Parquet file; write it as CSV first",
 }
 _SHOWN_CHARS: Final = 40
@@ -27,12 +27,12 @@ _SHOWN_CHARS: Final = 40
 
 @dataclass(frozen=True, slots=True)
 class TextFile:
-    """A file that can be read as often as needed.
+    """A text file that can be read repeatedly.
 
-    name      what messages call it
-    encoding  Python's name of its character set
-    why       how that is known, for people; "" where there is nothing to say
-    doubts    notes on other character sets that it may be in
+    name      the file's name in messages
+    encoding  the Python codec name
+    why       how the encoding was detected, for the report; may be empty
+    doubts    notes on other possible encodings
     """
 
     path: Path
@@ -42,7 +42,7 @@ class TextFile:
     doubts: tuple[str, ...] = ()
 
     def lines(self) -> Iterator[str]:
-        """With their ends, which are `\\n`, `\\r\\n` or `\\r`."""
+        """Yield the lines with their terminators: LF, CRLF or CR."""
         with self.path.open("rb") as file, reading(self.name):
             text = io.TextIOWrapper(unpacked(file, self.name), encoding=self.encoding, newline="")
             number = 0
@@ -53,13 +53,14 @@ class TextFile:
             except UnicodeDecodeError as problem:
                 raise InterfaceError(
                     0,
-                    f"{self.name}, after line {number}: this is not {self.encoding}: {problem.reason}; --encoding NAME "
-                    f"tells what it is",
+                    f"{self.name}, after line {number}: this is not {self.encoding}: {problem.reason}; specify the "
+                    "encoding "
+                    "with --encoding NAME",
                 ) from None
 
 
 def text_file(path: Path, name: str, encoding: str | None = None) -> TextFile:
-    """encoding: what the user says it is; without it, it is recognised."""
+    """Open a text file, and detect its encoding unless `encoding` is given."""
     if encoding is not None:
         try:
             return TextFile(path, name, codecs.lookup(encoding).name)
@@ -72,17 +73,17 @@ def text_file(path: Path, name: str, encoding: str | None = None) -> TextFile:
         head = content.peek()
         for mark, what in _NO_TEXT.items():
             if head.startswith(mark):
-                raise InterfaceError(0, f"{name}: this is no text: {what}")
+                raise InterfaceError(0, f"{name}: this is not a text file: {what}")
         for mark, marked in _MARKS:
             if head.startswith(mark):
-                return TextFile(path, name, marked, "" if marked == "utf-8-sig" else "as its first bytes say")
+                return TextFile(path, name, marked, "" if marked == "utf-8-sig" else "from its byte-order mark")
         if b"\0" in head[:2] and len(head) > 1:
             return TextFile(path, name, "utf-16-be" if head[0] == 0 else "utf-16-le", "by its zero bytes")
         return TextFile(path, name, *_by_content(content, name))
 
 
 def _by_content(content: io.BufferedReader, name: str) -> tuple[str, str, tuple[str, ...]]:
-    """UTF-8 when all lines are; else what those look like that have more than ASCII."""
+    """Choose UTF-8 if all lines are valid in it; otherwise detect the encoding from the non-ASCII lines."""
     sample: list[bytes] = []
     size = valid = number = first = 0
     while line := content.readline(LINE_BYTES_MAX):
@@ -102,19 +103,19 @@ def _by_content(content: io.BufferedReader, name: str) -> tuple[str, str, tuple[
     if valid > len(sample):
         raise InterfaceError(
             0,
-            f"{name}, line {first}: this is not UTF-8, but {valid:,} other lines are: mend the line, or tell with "
-            f"--encoding what all are",
+            f"{name}, line {first}: this is not UTF-8, but {valid:,} other lines are; correct the line, or specify "
+            "the file's encoding with --encoding NAME",
         )
     joined = b"".join(sample)[:SAMPLE_BYTES]
     found, certain = readings(joined[: joined.rfind(b"\n") + 1] if len(joined) == SAMPLE_BYTES and b"\n" in joined else joined)
     if not found:
         raise InterfaceError(
-            0, f"{name}, line {first}: this is not UTF-8, and looks like nothing else: --encoding NAME tells what it is"
+            0, f"{name}, line {first}: this is not UTF-8, and the encoding could not be detected; specify it with --encoding NAME"
         )
     if not certain:
         raise InterfaceError(0, f"{name}, line {first}: its character set is not certain: {_options(sample, found)}")
     doubts = (f"read as {found[0]}, but another character set is possible: {_options(sample, found)}",) if found[1:] else ()
-    return found[0], f"as line {first} looks: {_shown(sample[0], found[0])}", doubts
+    return found[0], f"detected from line {first}: {_shown(sample[0], found[0])}", doubts
 
 
 def _options(sample: list[bytes], names: list[str]) -> str:

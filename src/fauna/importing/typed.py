@@ -16,16 +16,16 @@ from fauna.importing.cells import Seen
 from fauna.importing.columns import Column, Conventions
 
 WORDS: Final = ("text", "number", "date", "time", "boolean")
-"""What a column can be said to be, beside MySQL's types."""
+"""The generic type names that --type accepts in addition to MySQL's types."""
 SKIP: Final = "skip"
-"""Said of a column that is left out."""
+"""The --type value that leaves a column out."""
 NOW: Final = "the current time"
 NEXT_NUMBER: Final = "the next AUTO_INCREMENT value"
 
 
 @dataclass(frozen=True, slots=True)
 class Known:
-    """A column of a table.  required: it has no NULL; computed: from others; counted: AUTO_INCREMENT."""
+    """A column of an existing table.  `required` means NOT NULL, `computed` generated, and `counted` AUTO_INCREMENT."""
 
     name: str
     sql_type: str
@@ -36,14 +36,17 @@ class Known:
 
 @dataclass(frozen=True, slots=True)
 class Decided:
-    """sql_type  of the column
-    literal   converts a cell
-    notes     what the user should know
+    """The import plan for one column.
+
+    sql_type  the column's type
+    literal   converts a cell to an SQL literal
+    notes     notes for the user
     nothing   the literal for an empty cell
-    written   False if the column is left out, or the table computes it
-    slips     cells that keep the column from having its inferred type, each with the reason
-    rounds    the user chose the type, so that values which it rounds are reported instead of refused
-    for_null  what the server stores instead of NULL without an error: `NOW` or `NEXT_NUMBER`, if anything"""
+    written   False if the column is skipped or generated
+    slips     cells that do not fit the inferred type, each with the reason
+    rounds    the user chose the type, so rounded values are reported instead of refused
+    for_null  what the server silently stores instead of NULL: `NOW` or `NEXT_NUMBER`, if anything
+    """
 
     name: str
     sql_type: str
@@ -103,16 +106,17 @@ def _type_for(word: str, column: Column, given: Conventions) -> str:
 
 
 def into(column: Column, known: Known, given: Conventions, *, formulas: bool, told: bool) -> Decided:
-    """Read the column for one that exists.  An empty cell is an empty text where there can be no NULL.
+    """Plan the import into an existing column.  An empty cell becomes an empty string if the column is NOT NULL.
 
-    told: the user named a type for it, and so accepts the loss of units and zones"""
+    told  the user specified a type, and so accepts the loss of units and time zones
+    """
     if known.computed:
         return replace(without(column), notes=(f"{known.name}: the table computes this column; the file's values are not used",))
     kind = literals.family(known.sql_type)
     if kind == "number" and not told:
-        inference.check_units(column, f"mend them; --type '{column.name}=number' drops the units")
+        inference.check_units(column, f"correct them, or drop the units with --type '{column.name}=number'")
     elif kind == "date" and not told:
-        inference.check_zones(column, f"mend them; --type '{column.name}=date' takes those without a zone as UTC")
+        inference.check_zones(column, f"correct them, or read those without a zone as UTC with --type '{column.name}=date'")
     nothing = "''" if known.required and kind in ("text", "binary") else "NULL"
     stamped = known.required and known.sql_type.lower().startswith("timestamp")
     for_null = NOW if stamped else NEXT_NUMBER if known.counted else ""
@@ -121,12 +125,12 @@ def into(column: Column, known: Known, given: Conventions, *, formulas: bool, to
 
 
 def without(column: Column) -> Decided:
-    """It is left out."""
+    """Return the plan for a column that is skipped."""
     return Decided(column.name, SKIP, quote_plain, written=False)
 
 
 def places(names: Sequence[str], known: Sequence[Known]) -> dict[str, Known]:
-    """Which of a table's columns these are, whatever their letter case, spaces and underscores."""
+    """Match names to a table's columns, ignoring letter case, spaces and underscores."""
     by_name = {_key(each.name): each for each in known} | {each.name.lower(): each for each in known}
     found = {name: by_name.get(name.lower()) or by_name.get(_key(name)) for name in names}
     return {name: each for name, each in found.items() if each is not None}
@@ -186,6 +190,6 @@ def _date_notes(column: Column, order: str, given: Conventions) -> Iterator[str]
 
 def _text_notes(column: Column, formulas: bool) -> Iterator[str]:
     if column.formula.count and not formulas:
-        yield f"without the apostrophe that keeps spreadsheets from running a text ({column.formula}); --formulas keeps it"
+        yield (f"without the apostrophe that stops spreadsheets from evaluating formulas ({column.formula}); --formulas keeps it")
     if column.hard_spaces.count:
-        yield f"with no-break spaces, as they are ({column.hard_spaces})"
+        yield f"no-break spaces are kept ({column.hard_spaces})"

@@ -47,11 +47,12 @@ def is_workbook(path: Path) -> bool:
 
 
 class Sheet:
-    """The sheet of that name; without one the first visible sheet that has a table: two rows and two columns.
+    """The named sheet or, by default, the first visible sheet with at least two rows and two columns.
 
     others       the other sheets that have values
-    attachments  what the sheet holds beside the values of its cells
-    day_zero     the date from which the workbook counts days"""
+    attachments  the sheet's content other than cell values
+    day_zero     the epoch of the workbook's serial dates
+    """
 
     def __init__(self, path: Path, name: str, sheet: str | None) -> None:
         self._path = path
@@ -62,7 +63,7 @@ class Sheet:
         with self._opened() as book:
             names = [each.title for each in book.worksheets]
             if sheet is not None and sheet not in names:
-                raise InterfaceError(0, f"{name}: there is no sheet {sheet!r}; there are {', '.join(names)}")
+                raise InterfaceError(0, f"{name}: there is no sheet {sheet!r}; the sheets are {', '.join(names)}")
             used = [each for each in book.worksheets if _has_rows(each, 1, 1)]
             visible = [each for each in used if each.sheet_state == "visible"]
             if sheet is None and not visible:
@@ -123,7 +124,7 @@ def _attachments(path: Path, sheet: PurePosixPath) -> list[str]:
 
 
 def _notice_units(row: Any, units: dict[int, Unit], line: int, notices: Notices) -> None:
-    """units: the unit of each column so far, which is added to"""
+    """Report columns that mix units.  `units` holds each column's unit so far, and is updated."""
     for cell in row:
         if not isinstance(cell.value, int | float) or not (unit := number_formats.unit_of(cell.number_format or "")).symbol:
             continue
@@ -143,7 +144,9 @@ def _notice_rounded_times(row: Any, written: Any, line: int, notices: Notices) -
 
 
 def _is_uncalculated(cell: Any, written: Any) -> bool:
-    """A formula whose result is the empty text has no value either, but the type of a text."""
+    """Return whether the cell is a formula without a saved result.  An empty string result has no value either, but is typed
+    as text.
+    """
     return written is not None and cell.value is None and cell.data_type == "n"
 
 
@@ -182,7 +185,7 @@ def _duration(value: datetime, day_zero: datetime) -> timedelta | None:
 
 
 def _unescaped(found: re.Match[str]) -> str:
-    """Workbooks write control characters as _x000D_; openpyxl leaves that to its caller."""
+    """Decode a control character written as _x000D_, which openpyxl leaves to its caller."""
     code = int(found[1], 16)
     return chr(code) if code < 0x20 or code in (0x5F, 0xFFFE, 0xFFFF) else found[0]
 
