@@ -109,7 +109,7 @@ def test_what_is_there_stays(here: Here) -> None:
     dump = "DROP DATABASE IF EXISTS shop; CREATE DATABASE shop; USE shop; CREATE TABLE t (a INT); INSERT INTO t VALUES (1);"
     assert here.bring(dump)[0] == 0
     code, err = here.bring(dump.replace("(1)", "(2)"))
-    assert code == 1 and "the database shop is there already, and holds t" in err and here.rows("SELECT a FROM shop.t") == [(1,)]
+    assert code == 1 and "the database shop already exists and contains t" in err and here.rows("SELECT a FROM shop.t") == [(1,)]
     assert here.bring(dump.replace("(1)", "(2)"), "--add")[0] == 0 and here.rows("SELECT a FROM shop.t") == [(2,)]
 
 
@@ -135,9 +135,9 @@ def test_triggers_come_with_their_table(here: Here) -> None:
 @pytest.mark.parametrize(
     ("text", "message"),
     [
-        ("--\n-- PostgreSQL database dump\n--\nSET lock_timeout = 0;", "PostgreSQL's"),
+        ("--\n-- PostgreSQL database dump\n--\nSET lock_timeout = 0;", "this dump is from PostgreSQL"),
         ("PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;", "import the database file itself"),
-        ("CREATE TABLE t (a INT);", "into which database? --into NAME tells"),
+        ("CREATE TABLE t (a INT);", "no database is selected; name one with --into NAME"),
     ],
 )
 def test_refused(text: str, message: str, here: Here) -> None:
@@ -211,7 +211,7 @@ SET @@SESSION.SQL_LOG_BIN = @MYSQLDUMP_TEMP_LOG_BIN;
 """
     code, err = here.bring(dump, "--into", "shop")
     assert code == 0 and here.rows("SELECT id, d FROM shop.o") == [(1, "\u4e2d\u6587"), (2, "ab")]
-    for told in ("GTID_PURGED", "utf8mb4_sv_0900_as_cs is utf8mb4_nopad_bin here"):
+    for told in ("GTID_PURGED", "utf8mb4_sv_0900_as_cs is replaced by utf8mb4_nopad_bin"):
         assert told in err
     assert here.rows("SELECT id FROM shop.o PARTITION (p0)") == [(1,), (2,)]
 
@@ -234,7 +234,7 @@ INSERT INTO `t` VALUES (-2,NULL,NULL,NULL,NULL);
 """
     code, err = here.bring(dump, "--into", "shop")
     assert code == 0 and err.count("left out: ") == 3
-    for told in ("SRID 4326 of the column `p`", "uniqueness is no longer enforced", "is utf8mb4_uca1400_as_ci here"):
+    for told in ("SRID 4326 of the column `p`", "uniqueness is no longer enforced", "is replaced by utf8mb4_uca1400_as_ci"):
         assert told in err
     assert "UNIQUE KEY `twice`" in here.rows("SHOW CREATE TABLE shop.t")[0][1]
 

@@ -67,7 +67,7 @@ def test_a_column(cells: str, options: str, sql_type: str, stored: str | None, t
         ("t.csv", "Al,,\nBo,y,1\n", "or a row (--no-header)"),
         ("t.json", '{"a": [{"x": 1}], "b": [{"x": 2}]}', "--rows a or --rows b"),
         ("t.json", '{"a": {"0": 1}, "b": {"0": 2}}', "orient='records'"),
-        ("t.jsonl", '{"a": "x"}\n{"a": "\\ud800"}\n', "line 2: a string has half of a surrogate pair"),
+        ("t.jsonl", '{"a": "x"}\n{"a": "\\ud800"}\n', "line 2: a string contains half of a surrogate pair"),
     ],
 )
 def test_refused(name: str, content: str | bytes, message: str, importer: Importer) -> None:

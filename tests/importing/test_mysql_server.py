@@ -97,7 +97,7 @@ def test_what_there_is_not_is_told(mariadb_server: Server, tmp_path: Path, capsy
         finally:
             db.execute("DROP DATABASE odd")
     err = capsys.readouterr().err
-    for told in ("m: not of the same moment", "the function broken: "):
+    for told in ("m: may be inconsistent with the other tables", "the function broken: "):
         assert told in err
     with database.connect(path=tmp_path / "data", database="odd") as here:
         assert here.query("SELECT v FROM t PARTITION (p0)")[0][0] == 7 and here.query("CALL p()")[0][0] == 5

@@ -130,7 +130,7 @@ def test_every_column_attribute_arrives(
     capsys.readouterr()
     assert main(["import", uri(source) if way == "live" else str(file), "--uri", uri(target, ""), "--into", "new", "--json"]) == 0
     report = json.loads(capsys.readouterr().out)
-    lost = [each for each in report["left_out"] if "about replication" not in each]
+    lost = [each for each in report["left_out"] if "a replication statement" not in each]
     expected = LOST[source.name]
     if (way, source.name) == ("live", "mariadb118"):
         expected = [*expected, "stamped: the history", "versioned: the history"]

@@ -139,8 +139,8 @@ def test_two_meanings(text: str, message: str, option: list[str], first: Any, br
         ("4,Tom,1999-01-01,about 5,true,", "line 6: price is 'about 5'"),
         ("4,Tom,1999-01-01,#DIV/0!,true,", "line 6: price is '#DIV/0!', a spreadsheet's error"),
         ("4,Tom,1999-02-30,5.00,true,", "line 6: born is '1999-02-30'"),
-        ("4,Tom,1999-01-01", "line 6: 3 cells, and not 6"),
-        ('4,"Tom" Thumb,1999-01-01,5.00,true,', "line 6: there is 'Thumb' behind a closing quote"),
+        ("4,Tom,1999-01-01", "line 6: 3 cells instead of 6"),
+        ('4,"Tom" Thumb,1999-01-01,5.00,true,', "line 6: unexpected 'Thumb' after a closing quote"),
     ],
 )
 def test_bad_rows(row: str, message: str, bring: Import, stored: Callable[..., Any]) -> None:
@@ -161,7 +161,7 @@ def test_sums_below(bring: Import, stored: Callable[..., Any]) -> None:
 
 
 def test_units_below_the_names(bring: Import) -> None:
-    with pytest.raises(Refused, match="line 2: nothing but dashes"):
+    with pytest.raises(Refused, match="line 2: this row has only dashes"):
         bring("name,weight,length\n,-,-\na,1,2\n")
     with pytest.raises(Refused, match="line 2: weight is 'kg'"):
         bring("name,weight,length\n,kg,m\na,1,2\nb,2,3\n")
@@ -186,7 +186,7 @@ def test_into_a_table_that_is_there(bring: Import, stored: Callable[..., Any]) -
         bring(PEOPLE)
     report = bring("NOTE,Name,ID\n007,x,4\n", "--add")
     assert stored()[3] == (4, "x", None, None, None, "007")
-    assert report["notes"] == ["not in the file, so that they have their defaults: born, price, active"]
+    assert report["notes"] == ["not in the file, so filled with their defaults: born, price, active"]
 
 
 def test_columns_of_one_side_only(tmp_path: Path, bring: Import, stored: Callable[..., Any]) -> None:
@@ -196,11 +196,11 @@ def test_columns_of_one_side_only(tmp_path: Path, bring: Import, stored: Callabl
         )
     report = bring("Price,First Name,remarks\n1.5,Ann,checked\n")
     assert stored() == [(1, "Ann", 3, Decimal("1.500"))] and "no such column: remarks" in report["notes"][0]
-    with pytest.raises(Refused, match="no column 'frist_name', and the file no 'first_name': rename it"):
+    with pytest.raises(Refused, match="no column 'frist_name', and the file has no column 'first_name': rename the column"):
         bring("price,frist_name\n2,Tom\n", "--add")
     bring("price,frist_name\n2,Tom\n", "--add", "--type", "frist_name=skip")
     assert stored()[1] == (2, None, 4, Decimal(2))
-    with pytest.raises(Refused, match="none of its columns"):
+    with pytest.raises(Refused, match="no column of the file matches the table"):
         bring("other\n1\n", "--add")
 
 

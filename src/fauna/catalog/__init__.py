@@ -1,20 +1,25 @@
-"""What exists: databases, tables, types, keys, views, sequences; as one value that never changes.
+"""The catalog: an immutable description of all databases, tables, types, keys, views and sequences.
 
-For      what every statement is bound against (`schema`), stored values as text and as Python objects (`values`), character sets
-         and collations by name (`charsets`), where rows are (`placement`, `shard_slots`, `slot_map`) and what they were
-         (`row_versions`), keeping the catalog in the shard's own file (`store`), and reading SQLite's complaints back into
-         MySQL's names (`violations`).
-Not for  changing it: the catalog after a DDL statement comes from `ddl`.  Parsing, binding expressions, running anything.
+schema                            the definitions that statements are bound against
+values                            stored values as text and as Python objects
+charsets                          character sets and collations by name
+placement, shard_slots, slot_map  the distribution of rows over shards
+sqlite.row_versions               the tables that hold earlier row versions
+sqlite.store                      storage of the catalog in a shard's file
+sqlite.violations                 translation of SQLite's constraint errors to MySQL's names
+
+The catalog that follows a DDL statement is computed in `ddl`.  This package does not parse, bind or execute statements.
 
 Invariants
-  - A Catalog never changes; each DDL statement makes one with the next version, which shares with it whatever stays.
-  - Physical names (t<id>, c<number>, i<id>_<n>, s<id>) are never used twice, so names change in the catalog alone: a rename
-    touches no row, no trigger and no plan of another table.
-  - Values that MySQL's comparison takes for equal have one hash slot, and a row's slot never changes.
-  - Foreign keys hold by the triggers of `foreign_keys`, which are made again whenever an id in them changes.
-  - Temporary tables are in no catalog: a session lays its own over it, with ids from 2**40 on.
+  - A Catalog never changes.  Each DDL statement creates the next version, which shares the unchanged parts.
+  - Physical names (t<id>, c<number>, i<id>_<n>, s<id>) are never reused, so a rename changes only the catalog: it touches no
+    row, no trigger and no plan of another table.
+  - Values that MySQL compares as equal have the same hash slot, and a row's slot never changes.
+  - Foreign keys are enforced by the triggers of `foreign_keys`, which are recreated whenever an id in them changes.
+  - Temporary tables are not in the shared catalog.  A session overlays its own, with ids from 2**40 on.
 
 Known limits
-  - Uniqueness of long columns is exact, where MariaDB's goes by a hash; both print USING HASH.
-  - UUID, INET4, INET6 and geometries are kept as another type with their own name beside it (`Column.declared`, sql.declared).
+  - Unique keys on long columns compare exactly, whereas MariaDB compares a hash; both print USING HASH.
+  - UUID, INET4, INET6 and geometries are stored as another type, along with their declared name (`Column.declared`,
+    `sql.runtime.declared`).
 """

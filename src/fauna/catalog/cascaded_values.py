@@ -1,4 +1,4 @@
-"""What ON UPDATE CASCADE may give a child column whose type differs from the parent's."""
+"""The values that ON UPDATE CASCADE may assign to a child column whose type differs from the parent's."""
 
 from __future__ import annotations
 

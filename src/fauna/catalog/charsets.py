@@ -23,9 +23,12 @@ SHOWN_BYTES: Final = 6  # of an unfit string, in messages
 
 @dataclass(frozen=True, slots=True)
 class Charset:
-    """codec  Python's, or the one of `encodings`
-    maxlen    bytes of the longest character
-    holds_all whether every Unicode character has a place in it"""
+    """A character set.
+
+    codec      the name of a Python codec, or of one in `encodings`
+    maxlen     the length of the longest character, in bytes
+    holds_all  the set contains every Unicode character
+    """
 
     name: str
     codec: str
@@ -37,7 +40,7 @@ class Charset:
 
 @dataclass(frozen=True, slots=True)
 class Collation:
-    """pad  trailing spaces do not count in comparisons (PAD SPACE)."""
+    """A collation.  `pad` means that comparisons ignore trailing spaces (PAD SPACE)."""
 
     name: str
     charset: str
@@ -255,20 +258,22 @@ def must_collation(name: str) -> Collation:
 
 @lru_cache(maxsize=512)
 def charset_of(collation: str) -> Charset:
-    """The character set of a collation; utf8mb4 for '' and for a name not known here."""
+    """Return the character set of a collation; utf8mb4 for '' or an unknown name."""
     found = find_collation(collation)
     return CHARSETS[found.charset if found is not None else "utf8mb4"]
 
 
 @lru_cache(maxsize=512)
 def string_codec(collation: str) -> str:
-    """The codec that makes a string of this collation its bytes.  What a byte string is as text is UTF-8."""
+    """Return the codec that encodes strings of this collation.  Binary strings are read as UTF-8."""
     return "utf-8" if collation in ("", "binary") else charset_of(collation).codec
 
 
 def unfit_bytes(charset: Charset, text: str, source_codec: str = "utf-8") -> tuple[str, bytes] | None:
-    """(the text with '?' for each character that the set lacks, the first such bytes for a message, as they came), or None when
-    the whole text fits."""
+    """Return None if the character set can hold the text.
+
+    Otherwise return the text with '?' for each missing character, and the first offending source bytes for the error message.
+    """
     fits = _fits(charset)
     for index, char in enumerate(text):
         if not fits(char):
@@ -279,7 +284,7 @@ def unfit_bytes(charset: Charset, text: str, source_codec: str = "utf-8") -> tup
 
 
 class _Fits:
-    """Whether a character is in a set."""
+    """A membership test for the characters of a character set."""
 
     def __init__(self, codec: str) -> None:
         self._encode = codecs.lookup(codec).encode

@@ -1,7 +1,7 @@
-"""What a DDL statement has changed: the relations that differ between two catalogs.
+"""The relations that differ between two catalogs.
 
-Snapshots share what has not changed, so a relation is the same object in both or another one.  Whoever acts on a definition
-looks at the difference, never at every table.
+Catalog versions share unchanged relations, so they are compared by identity.  Code that reacts to a DDL statement examines
+only the difference, never every table.
 """
 
 from __future__ import annotations
@@ -10,7 +10,7 @@ from fauna.catalog.schema import Catalog, Relation, Table
 
 
 def lost(before: Catalog, after: Catalog) -> list[Relation]:
-    """The relations of `before` that `after` has no more, or not as they were."""
+    """Return the relations of `before` that are missing or changed in `after`."""
     found: list[Relation] = []
     for name, database in before.databases.items():
         now = after.databases.get(name)
@@ -23,12 +23,12 @@ def lost(before: Catalog, after: Catalog) -> list[Relation]:
 
 
 def made(before: Catalog, after: Catalog) -> list[Relation]:
-    """The relations of `after` that are new, or not as they were."""
+    """Return the relations of `after` that are new or changed."""
     return lost(after, before)
 
 
 def lost_tables(before: Catalog, after: Catalog) -> list[Table]:
-    """The tables among what is lost; one that only has another name is among them."""
+    """Return the tables among `lost`, including those that were only renamed."""
     return [relation for relation in lost(before, after) if isinstance(relation, Table)]
 
 

@@ -1,4 +1,4 @@
-"""Events, as the catalog keeps them: statements that the server carries out at their time."""
+"""Catalog entries for events, the statements that the server runs on a schedule."""
 
 from __future__ import annotations
 
@@ -10,10 +10,12 @@ from fauna.parser.ast.events import Status
 
 @dataclass(frozen=True, slots=True)
 class Event:
-    """body           its text, parsed again when it runs, under the sql_mode it was made with
-    execute_at        of one that runs once; all times are 'YYYY-MM-DD HH:MM:SS' in UTC
-    interval, unit    EVERY: the value as it was written, and its unit
-    time_zone         of who made it: what a day is
+    """A scheduled event.
+
+    body            the statement text, parsed at each run under the sql_mode of its creation
+    execute_at      the time of a one-time event; all times are 'YYYY-MM-DD HH:MM:SS' in UTC
+    interval, unit  the value of EVERY as written, and its unit
+    time_zone       the creating session's time zone, which defines day boundaries
     """
 
     schema: str

@@ -1,4 +1,4 @@
-"""Looking into expression trees: which columns they name, and the same tree with other names."""
+"""Helpers that find, check and rename the column references in expression trees."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ _OPERATOR_CALLS: Final = frozenset({"DATE_ADD", "DATE_SUB"})
 
 
 def names_in(expr: ast.Expr) -> list[str]:
-    """The columns an expression names, in order, with repeats."""
+    """Return the columns that an expression names, in order and with repeats."""
     return [node.parts[-1] for node in walk(expr) if isinstance(node, ast.Name)]
 
 
@@ -23,7 +23,7 @@ def has_subquery(expr: ast.Expr) -> bool:
 
 
 def rename_columns(expr: ast.Expr, names: Mapping[str, str]) -> ast.Expr:
-    """The expression with columns renamed; `names` maps lower-case old names to new ones."""
+    """Return the expression with columns renamed; `names` maps lower-case old names to new ones."""
 
     def change(node: object) -> object:
         if isinstance(node, ast.Name):
@@ -36,33 +36,33 @@ def rename_columns(expr: ast.Expr, names: Mapping[str, str]) -> ast.Expr:
 
 
 def with_bare_columns(expr: ast.Expr) -> ast.Expr:
-    """An expression of a table with its columns' names alone: it holds whatever the table and its database are called."""
+    """Remove column qualifiers, so that the expression survives a rename of its table or database."""
     changed = rebuilt(expr, lambda node: ast.Name(node.parts[-1:]) if isinstance(node, ast.Name) else node)
     assert isinstance(changed, ast.Expr)
     return changed
 
 
 def check_home(expr: ast.Expr, schema: str, table: str, clause: str, name: str) -> None:
-    """Error 1901 for a column that is said to be of another table."""
+    """Raise error 1901 for a column that is qualified with another table."""
     for node in walk(expr):
         if isinstance(node, ast.Name) and node.parts[:-1] not in ((), (table,), (schema, table)):
             raise error("GENERATED_FUNCTION_NOT_ALLOWED", ".".join(node.parts), clause, f"`{name}`")
 
 
 def expression_default_text(expr: ast.Expr, deparsed: str) -> str:
-    """How DEFAULT prints an expression: a function call and a column bare, all else in parentheses."""
+    """Format an expression for DEFAULT: a function call or column as it is, anything else in parentheses."""
     bare = isinstance(expr, (ast.Name, ast.NextValue)) or isinstance(expr, ast.Call) and expr.name not in _OPERATOR_CALLS
     return deparsed if bare else f"({deparsed})"
 
 
 def check_names(expr: ast.Expr, columns: Mapping[str, object], clause: str) -> None:
-    """Error 1054 for a column that the table does not have."""
+    """Raise error 1054 for a column that the table does not have."""
     for name in names_in(expr):
         if name.lower() not in columns:
             raise error("BAD_FIELD", name, clause)
 
 
-# Functions whose value is not decided by their arguments: neither a generated column nor a CHECK may call them.
+# Nondeterministic functions, which neither a generated column nor a CHECK may call.
 _CHANGING: Final = frozenset(
     """
     RAND UUID UUID_SHORT SYS_GUID RANDOM_BYTES NOW CURRENT_TIMESTAMP LOCALTIME LOCALTIMESTAMP SYSDATE CURDATE
@@ -82,7 +82,7 @@ _CHANGING_NODES: Final = (
 
 
 def find_changing(expr: ast.Expr) -> ast.Expr | None:
-    """The first part of an expression that may give another value the next time."""
+    """Return the first nondeterministic part of an expression, or None."""
     for node in walk(expr):
         if isinstance(node, ast.Call) and (node.name in _CHANGING or (node.name == "UNIX_TIMESTAMP" and not node.args)):
             return node

@@ -1,21 +1,20 @@
-"""Foreign keys: how they read, who keeps them, and the triggers that enforce them (`ddl.foreign_keys` defines them).
+"""Foreign key enforcement with triggers, and the SQL text of foreign keys (`ddl.foreign_keys` defines them).
 
-SQLite's own foreign keys check at the end of a statement and know no other collation than the parent's; InnoDB's check
-row by row.  So each key is four triggers on physical tables, named fk<child id>_<number>_<which>:
+SQLite's own foreign keys are checked at the end of a statement and use only the parent's collation, whereas InnoDB checks row
+by row.  Each key is therefore four triggers on physical tables, named fk<child id>_<number>_<which>:
 
     ci, cu   child insert, child update: a parent row must exist (unless a column is NULL: MATCH SIMPLE)
     pd, pu   parent delete, parent update: RESTRICT, CASCADE or SET NULL
 
-All are guarded by the function fk_checks(), which each connection provides: 0 under foreign_key_checks=0; and by
-fauna_replaying(): a transaction that is done again brings what its triggers did.  fauna_hold(table, rowid) says that the
-transaction relies on the parent row.  Failure is
-RAISE(ABORT, 'fk:child:<child id>.<number>') or 'fk:parent:…'.  ids do not change with names, so that a rename leaves
-the triggers alone.  CASCADE to the same table needs PRAGMA recursive_triggers = ON.
+Two functions guard the triggers: fk_checks(), which returns 0 under foreign_key_checks=0, and fauna_replaying(), because a
+replayed transaction already contains the effects of its triggers.  fauna_hold(table, rowid) records that the transaction
+depends on the parent row.  A violation is RAISE(ABORT, 'fk:child:<child id>.<number>') or 'fk:parent:…'.  A rename changes no
+ids, so it leaves the triggers alone.  CASCADE to the same table needs PRAGMA recursive_triggers = ON.
 
-A key whose parent table does not exist (made under foreign_key_checks=0) lets nothing but NULLs in.
+A key whose parent table does not exist (created under foreign_key_checks=0) accepts only NULLs.
 
-With several shards the rows that a key is about may be on other shards, where no trigger sees them: then there are none, and the
-query node keeps the key (`at_query_node`, execute.references).
+With several shards, the related rows may be on shards that a trigger cannot see.  Such a key has no triggers, and the query
+node enforces it (`at_query_node`).
 """
 
 from __future__ import annotations
@@ -56,9 +55,10 @@ def _names(names: Iterable[str]) -> str:
 
 
 def definition_text(table: Table, key: ForeignKey, *, whole_parent: bool = False) -> str:
-    """CONSTRAINT … as SHOW CREATE TABLE and errors 1451 and 1452 print it.
+    """Return the CONSTRAINT clause as SHOW CREATE TABLE and errors 1451 and 1452 print it.
 
-    whole_parent: as error 1701 does, with the parent's database and without the actions."""
+    whole_parent  use the form of error 1701, with the parent's database and without the actions
+    """
     parent = quote_name(key.ref_table)
     if key.ref_schema != table.schema or whole_parent:
         parent = f"{quote_name(key.ref_schema)}.{parent}"
@@ -77,14 +77,16 @@ def constraint_text(table: Table, key: ForeignKey, *, whole_parent: bool = False
 
 
 def naming(problem: SqlError, table: Table, key: ForeignKey) -> SqlError:
-    """An error whose message has `constraint_text`."""
+    """Record on an error the two tables that its `constraint_text` names, and return the error."""
     problem.tables = (table.schema, table.name), (key.ref_schema, key.ref_table)
     return problem
 
 
 def at_query_node(catalog: Catalog, table: Table, key: ForeignKey) -> bool:
-    """Whether the query node keeps this key, not triggers: where child or parent are not on the first shard alone, or where what
-    it cascades to is such a key's business."""
+    """Return whether the query node, rather than triggers, enforces this key.
+
+    That is so if the child or the parent is not entirely on the first shard, or if the key cascades to such a key.
+    """
     if catalog.slots.shards == 1:
         return False
     seen: set[tuple[int, int]] = set()
@@ -105,7 +107,7 @@ def at_query_node(catalog: Catalog, table: Table, key: ForeignKey) -> bool:
 
 
 def triggers(catalog: Catalog) -> dict[str, str]:
-    """Every foreign key's triggers: name -> CREATE TRIGGER."""
+    """Return the CREATE TRIGGER statements of all foreign keys, by trigger name."""
     return _triggers_of(catalog, ((table, key) for table in catalog.tables() for key in table.foreign_keys))
 
 
@@ -140,7 +142,7 @@ def _touching(catalog: Catalog, changed: Iterable[tuple[str, str]]) -> list[tupl
 
 
 def trigger_changes(old: Catalog, new: Catalog) -> tuple[list[ScriptLine], list[ScriptLine]]:
-    """What to drop before and what to make after a script that leads from one catalog to the other."""
+    """Return the statements to run before (drops) and after (creates) the script that turns `old` into `new`."""
     changed = dict.fromkeys([(each.schema, each.name) for each in (*difference.lost(old, new), *difference.made(old, new))])
     keys = [*_touching(old, changed), *_touching(new, changed)]
     names = dict.fromkeys([*changed, *[(table.schema, table.name) for table, _ in keys]])
@@ -269,8 +271,12 @@ def _followed(parent: Table, column: Column, mine: Column, width: int) -> str:
 
 
 def _parent_action(table: Table, action: str, nothing: str, matching: str, label: str, following: str, also: str) -> str:
-    """nothing, following: what sets the child's columns to NULL, and to what the parent has now: "" when it is gone.
-    also: a further condition under which RESTRICT refuses."""
+    """Return the SQL of a referential action.
+
+    nothing    the assignments that set the child's columns to NULL
+    following  the assignments that copy the parent's new key; "" if the parent row is deleted
+    also       an additional condition under which RESTRICT refuses
+    """
     if action == "SET NULL":
         return f"UPDATE {table.physical} SET {nothing} WHERE {matching}"
     if action == "CASCADE" and not following:

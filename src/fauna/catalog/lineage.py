@@ -11,11 +11,12 @@ GrantLevel = Literal["", "DATABASE", "SERVER"]
 
 
 class Fate(NamedTuple):
-    """What has become of a table of the past.
+    """The present state of a table that existed in the past.
 
-    table  its definition today, or the last one if it was dropped
-    level  the lowest at which a grant is still about it: "DATABASE" if it was dropped and its name has been used again,
-           "SERVER" if its database was dropped too"""
+    table  its current definition, or its last one if it was dropped
+    level  the lowest grant level that still covers it: "DATABASE" if it was dropped and its name has been reused, "SERVER" if
+           its database was dropped too
+    """
 
     table: Table
     level: GrantLevel = ""

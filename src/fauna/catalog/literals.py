@@ -15,7 +15,7 @@ NAME_MAX: Final = 64
 
 
 def quote_name(*parts: str) -> str:
-    """`schema`.`name`, with backticks inside them doubled."""
+    """Return `schema`.`name`, with embedded backticks doubled."""
     return ".".join(["`" + part.replace("`", "``") + "`" for part in parts])
 
 
@@ -24,7 +24,7 @@ def quote_text(text: str) -> str:
 
 
 def quote_plain(text: str) -> str:
-    """For SQLite, and where sql_mode has NO_BACKSLASH_ESCAPES."""
+    """Return a string literal for SQLite, or for a session with NO_BACKSLASH_ESCAPES."""
     return "'" + text.replace("'", "''") + "'"
 
 
@@ -34,7 +34,7 @@ def quote_for_any_mode(text: str) -> str:
 
 
 def plain_text(value: Stored, sql_type: SqlType) -> str:
-    """A stored value (not NULL) in the characters a client would read, without quotes."""
+    """Return a non-NULL stored value as the text that a client would see, without quotes."""
     text = text_of(sql_type)(value)
     if isinstance(text, bytes):
         return text.decode("utf-8", "replace").replace("\ufffd", "?")
@@ -47,7 +47,7 @@ def bit_text(value: Stored) -> str:
 
 
 def constant_text(value: Stored, sql_type: SqlType) -> str:
-    """A stored constant as the DEFAULT clause prints it."""
+    """Format a stored constant as the DEFAULT clause prints it."""
     if value is None:
         return "NULL"
     if sql_type.kind is Kind.BIT:
@@ -67,7 +67,7 @@ def _is_utf8(value: bytes) -> bool:
 
 
 def sqlite_literal(value: Stored) -> str:
-    """A stored value as SQLite text."""
+    """Format a stored value as an SQLite literal."""
     if value is None:
         return "NULL"
     if isinstance(value, bytes):

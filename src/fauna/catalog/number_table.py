@@ -1,5 +1,7 @@
-"""`seq_1_to_10_step_3`: tables of numbers that are there in every database without being made, as MariaDB's engine SEQUENCE has
-them.  They are in no catalog; a table of that name in the catalog comes first."""
+"""Implicit number tables such as `seq_1_to_10_step_3`, as in MariaDB's SEQUENCE engine.
+
+They exist in every database without being in the catalog.  A real table with the same name takes precedence.
+"""
 
 from __future__ import annotations
 
@@ -17,7 +19,7 @@ _INDEXES: Final = (Index("PRIMARY", "PRIMARY", (IndexPart("seq"),)),)
 
 
 def numbers_of(schema: str, name: str) -> tuple[int, int, int] | None:
-    """First, last and step of the table of that name; None if it names no such table."""
+    """Return the first value, last value and step of a number table; None if the name is not one."""
     found = _NAME.fullmatch(name)
     if found is None or schema.lower() == "information_schema":
         return None
@@ -25,12 +27,12 @@ def numbers_of(schema: str, name: str) -> tuple[int, int, int] | None:
 
 
 def number_table(schema: str, name: str) -> Table | None:
-    """What is shown of the table of that name; None if it names no such table."""
+    """Return the definition of a number table; None if the name is not one."""
     if numbers_of(schema, name) is None:
         return None
     return Table(schema, name, 0, _COLUMNS, _INDEXES, engine=ENGINE)
 
 
 def is_fixed(schema: str, name: str) -> SqlError:
-    """The refusal of whatever would change such a table."""
+    """Return the error for an attempt to change a number table."""
     return error("ILLEGAL_HA", ENGINE, schema, name)

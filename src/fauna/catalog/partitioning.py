@@ -1,4 +1,4 @@
-"""What is known of the partitions of a table, and how the catalog keeps it; `partitions` says which rows are where."""
+"""Partition definitions and their stored form.  `partitions` maps rows to partitions."""
 
 from __future__ import annotations
 
@@ -17,7 +17,12 @@ class Subpartition(NamedTuple):
 
 
 class Subpartitioning(NamedTuple):
-    """method: HASH or KEY; subject: its expression or columns, as SHOW CREATE TABLE prints them; each: SUBPARTITIONS n, or 0."""
+    """A SUBPARTITION BY clause.
+
+    method   HASH or KEY
+    subject  the expression or columns, as SHOW CREATE TABLE prints them
+    each     the n of SUBPARTITIONS n, or 0
+    """
 
     method: str
     linear: bool
@@ -38,9 +43,12 @@ class Place(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Partition:
-    """values   of RANGE one, LESS THAN this; of LIST those that it has; each by columns, as SHOW CREATE TABLE prints them
-    rest     DEFAULT: what no other has
-    subs     its subpartitions, if they were written one by one"""
+    """A partition of a table.
+
+    values  the LESS THAN bound (RANGE) or the listed values (LIST), each by column, as SHOW CREATE TABLE prints it
+    rest    this is the DEFAULT partition
+    subs    the subpartitions, if they were listed individually
+    """
 
     name: str
     values: tuple[tuple[str, ...], ...] = ()
@@ -51,11 +59,15 @@ class Partition:
 
 @dataclass(frozen=True, slots=True)
 class Partitioning:
-    """method      RANGE, LIST, HASH, KEY; linear: LINEAR HASH, LINEAR KEY
-    expression  normalised; "": by `columns`
-    columns     those that it is about
-    named       partitions were written one by one
-    sub         the text of its `Subpartitioning`"""
+    """A table's PARTITION BY clause.
+
+    method      RANGE, LIST, HASH or KEY
+    linear      LINEAR HASH or LINEAR KEY
+    expression  the normalized expression; "" if partitioned by `columns`
+    columns     the columns that the partitioning uses
+    named       the partitions were listed individually
+    sub         the text of the `Subpartitioning`
+    """
 
     method: str
     expression: str
@@ -70,7 +82,7 @@ class Partitioning:
         return next((at for at, each in enumerate(self.partitions) if each.name.lower() == folded), None)
 
     def place(self, name: str) -> Place | None:
-        """Of a partition or a subpartition."""
+        """Return the position of the named partition or subpartition, or None."""
         if (at := self.find(name)) is not None:
             return Place(at)
         subs = ((Place(at, sub), one) for at, each in enumerate(self.partitions) for sub, one in enumerate(self.subs_of(each)))
@@ -90,14 +102,14 @@ class Partitioning:
 
     @property
     def refuses(self) -> bool:
-        """Whether there may be rows for which there is no partition."""
+        """Return whether some rows may belong to no partition."""
         if self.method == "RANGE":
             return any(bound != MAXVALUE for bound in self.partitions[-1].values[0])
         return self.method == "LIST" and not any(each.rest for each in self.partitions)
 
 
 def saved(by: Partitioning | None) -> dict[str, Any]:
-    """Among the fields of a table's definition."""
+    """Return the partitioning as fields of the stored table definition."""
     if by is None:
         return {}
     partitions = [[each.name, each.values, each.rest, each.comment, *each.subs] for each in by.partitions]
@@ -106,7 +118,7 @@ def saved(by: Partitioning | None) -> dict[str, Any]:
 
 
 def loaded(definition: dict[str, Any]) -> Partitioning | None:
-    """Takes the field out."""
+    """Remove the partitioning field from a stored table definition, and decode it."""
     found: Mapping[str, Any] | None = definition.pop("partitioning", None)
     if found is None:
         return None

@@ -1,10 +1,11 @@
-"""The partitions of a table in words: conditions, and SHOW CREATE TABLE.
+"""SQL text for partitions: row conditions, and the clause of SHOW CREATE TABLE.
 
-All rows of a table on a shard are in one table of the engine.  A partition is a condition on the row: it picks, counts and drops
-them.  An index on what it is about serves that (`ddl.sqlite.partitions`), so a month is dropped at the cost of its rows.
+All rows of a table on a shard are in one SQLite table.  A partition is only a condition that selects, counts or drops rows.
+An index on the partitioning columns (`ddl.sqlite.partitions`) makes the cost of dropping a partition proportional to its
+rows.
 
-Conditions are in the words of MySQL, over the table's columns.  Where the function of RANGE grows with its column (YEAR, TO_DAYS)
-they compare the column itself, which indexes serve.
+Conditions are MySQL text over the table's columns.  If a RANGE function is monotonic (YEAR, TO_DAYS), they compare the column
+itself, so that indexes can be used.
 """
 
 from __future__ import annotations
@@ -26,19 +27,19 @@ _LEAST: Final = -(1 << 63)  # what HASH takes NULL for
 
 
 def condition(by: Partitioning, positions: Iterable[int]) -> str:
-    """That a row is in one of these partitions."""
+    """Return the condition that a row is in one of these partitions."""
     return _any([_condition(by, at) for at in positions])
 
 
 def condition_of_places(by: Partitioning, places: Iterable[Place]) -> str:
-    """The same, where some may be subpartitions."""
+    """Return the condition that a row is in one of these partitions or subpartitions."""
     return _any([
         _condition(by, at) if sub is None else f"({_condition(by, at)}) and {sub_number(by)} = {sub}" for at, sub in places
     ])  # fmt: skip
 
 
 def _any(conditions: Sequence[str]) -> str:
-    """By halves: thousands of them are no deeper than a parser goes."""
+    """Join conditions with OR as a balanced tree, so that thousands stay within the parser's depth limit."""
     if len(conditions) < 2:
         return f"({conditions[0]})" if conditions else "false"
     half = len(conditions) // 2
@@ -46,14 +47,14 @@ def _any(conditions: Sequence[str]) -> str:
 
 
 def refused(by: Partitioning) -> str:
-    """That there is no partition for a row."""
+    """Return the condition that a row belongs to no partition."""
     if by.method == "RANGE":
         return f"not ({_below(by, len(by.partitions) - 1)})"
     return f"not coalesce({condition(by, range(len(by.partitions)))}, 0)"
 
 
 def number(by: Partitioning) -> str:
-    """The position of a row's partition; NULL for none."""
+    """Return the expression for the position of a row's partition, which is NULL if there is none."""
     if by.method == "RANGE":
         return _searched(by, 0, len(by.partitions))
     if by.method == "LIST":
@@ -62,7 +63,7 @@ def number(by: Partitioning) -> str:
 
 
 def _searched(by: Partitioning, first: int, last: int) -> str:
-    """By halves, among these positions; the one behind all partitions is none."""
+    """Return a binary search over these positions; the position after the last partition gives NULL."""
     if first == last:
         return str(first) if first < len(by.partitions) else "null"
     middle = (first + last) // 2
@@ -70,7 +71,7 @@ def _searched(by: Partitioning, first: int, last: int) -> str:
 
 
 def sub_number(by: Partitioning) -> str:
-    """The position of a row's subpartition in its partition."""
+    """Return the expression for the position of a row's subpartition within its partition."""
     sub = by.subpartitioning
     if sub is None:
         return "0"
@@ -93,7 +94,7 @@ def _condition(by: Partitioning, at: int) -> str:
 
 
 def _compared(by: Partitioning, *positions: int) -> tuple[Sequence[str], list[tuple[str, ...]]]:
-    """What is compared with the bounds of these partitions of RANGE, and those."""
+    """Return the expressions to compare and the bounds of these RANGE partitions."""
     bounds = [by.partitions[at].values[0] for at in positions]
     if not by.expression:
         return [quote_name(name) for name in by.columns], bounds
@@ -104,7 +105,7 @@ def _compared(by: Partitioning, *positions: int) -> tuple[Sequence[str], list[tu
 
 
 def _first_day(function: str, bound: str) -> str:
-    """The first for which the function gives no less; days before the calendar's first are less than every bound."""
+    """Return the first day for which the function reaches `bound`.  Days before year 1 are below every bound."""
     if bound == MAXVALUE:
         return bound
     try:
@@ -115,7 +116,7 @@ def _first_day(function: str, bound: str) -> str:
 
 
 def _below(by: Partitioning, at: int) -> str:
-    """That a row is below the bound of that partition.  NULL is less than all."""
+    """Return the condition that a row is below a partition's bound.  NULL is below every bound."""
     subject, (bound,) = _compared(by, at)
     return _less(subject, bound)
 
@@ -143,7 +144,7 @@ def _listed(by: Partitioning, at: int) -> str:
 
 
 def _hashed(by: Partitioning) -> str:
-    """MariaDB's for HASH; which partition a row of KEY is in is our own."""
+    """Return the partition expression for HASH, which matches MariaDB's, or for KEY, which does not."""
     return _by_hash(by.expression or _key_hash(shown_expression(by)), len(by.partitions), linear=by.linear)
 
 
@@ -163,7 +164,7 @@ def _by_hash(value: str, count: int, *, linear: bool) -> str:
 
 
 def clause(by: Partitioning) -> str:
-    """PARTITION BY … as SHOW CREATE TABLE prints it."""
+    """Return the PARTITION BY clause as SHOW CREATE TABLE prints it."""
     word = f"{'LINEAR ' if by.linear else ''}{by.method}"
     columns = "  COLUMNS" if not by.expression and by.method != "KEY" else " "
     text = f"\n PARTITION BY {word}{columns}({shown_expression(by)})"
@@ -203,7 +204,7 @@ def shown_expression(by: Partitioning) -> str:
 
 
 def description(by: Partitioning, partition: Partition) -> str | None:
-    """PARTITION_DESCRIPTION of `information_schema`."""
+    """Return PARTITION_DESCRIPTION for `information_schema`."""
     if partition.rest:
         return "DEFAULT"
     if not partition.values:

@@ -1,6 +1,6 @@
-"""Where a table's rows are: spread by the hash of a shard key, copied to every shard, or all on one.
+"""Table placement: rows are hashed by a shard key, copied to every shard, or all stored on one.
 
-HASH        PARTITION BY KEY (columns); without it the columns of the primary key, else the hidden row id
+HASH        PARTITION BY KEY (columns); by default the primary key, otherwise the hidden row id
 BROADCAST   on every shard
 SINGLE      on shard SINGLE_SHARD
 """
@@ -20,7 +20,7 @@ SINGLE_SHARD: Final = 0
 
 @dataclass(frozen=True, slots=True)
 class Placement:
-    """columns: the shard key, in its order; empty for the hidden row id, and without HASH."""
+    """A table's effective placement.  `columns` is the shard key; it is empty for the hidden row id, BROADCAST and SINGLE."""
 
     kind: OneOf["HASH", "BROADCAST", "SINGLE"]
     columns: tuple[Column, ...] = ()
@@ -34,8 +34,11 @@ def placement_of(table: Table) -> Placement:
 
 
 def _default_key(table: Table) -> tuple[str, ...]:
-    """The primary key, if equal keys are sure to have equal hashes: not if it holds a FLOAT, or a prefix of a column.  Nor is it
-    an encrypted one: where a row is would tell of it."""
+    """Return the primary key's columns if they can be the shard key.
+
+    Equal keys must have equal hashes, which excludes FLOAT columns and prefixes.  Encrypted columns are excluded because a
+    row's location would leak their values.
+    """
     key = table.primary_key
     if key is None or any(part.length is not None for part in key.parts):
         return ()
@@ -45,7 +48,7 @@ def _default_key(table: Table) -> tuple[str, ...]:
 
 
 def co_located(a: Table, b: Table) -> bool:
-    """Whether rows that are equal in all columns of the two shard keys, pairwise in their order, are on one shard."""
+    """Return whether rows with pairwise equal shard keys in the two tables are on the same shard."""
     here, there = placement_of(a), placement_of(b)
     if "BROADCAST" in (here.kind, there.kind):
         return True
@@ -58,7 +61,7 @@ def co_located(a: Table, b: Table) -> bool:
 
 
 def keeps_places(old: Table, new: Table) -> bool:
-    """Whether an ALTER from one to the other is sure to leave each row where it is.  Columns are known by their number."""
+    """Return whether altering `old` to `new` is certain to leave every row on its shard.  Columns are matched by number."""
     before, after = placement_of(old), placement_of(new)
     if before.kind != after.kind or len(before.columns) != len(after.columns):
         return False

@@ -10,9 +10,12 @@ from fauna.parser.ast.policies import Command
 
 @dataclass(frozen=True, slots=True)
 class Policy:
-    """using, check: MariaDB's normalised text; "" when the statement has none
-    to: users and hosts, the host of a role is ""; (): everybody
-    author: `user@host` of who last gave it a condition, whose DECRYPT right its subqueries have; "" in older catalogs"""
+    """A row policy.
+
+    using, check  MariaDB's normalized text; "" if the clause is absent
+    to            (user, host) pairs, with host "" for a role; () means PUBLIC
+    author        the `user@host` that last set a condition, whose DECRYPT privilege its subqueries use; "" in older catalogs
+    """
 
     name: str
     command: Command = "ALL"
@@ -29,10 +32,10 @@ class Policy:
 
 @dataclass(frozen=True, slots=True)
 class RowSecurity:
-    """Of a table.
+    """The row-level security settings of a table.
 
-    enabled  the policies hold
-    forced   for who may grant on the table, too
+    enabled  the policies are enforced
+    forced   they also apply to accounts that may grant on the table
     """
 
     policies: tuple[Policy, ...] = ()
@@ -41,14 +44,14 @@ class RowSecurity:
 
 
 def saved(security: RowSecurity) -> dict[str, Any]:
-    """As fields of the table; what is not there is the default."""
+    """Return the settings as fields of the stored table definition, omitting defaults."""
     policies = [{name: value for name, value in asdict(policy).items() if value} for policy in security.policies]
     fields = {"policies": policies, "row_security": security.enabled, "row_security_forced": security.forced}
     return {name: value for name, value in fields.items() if value}
 
 
 def loaded(table: dict[str, Any]) -> RowSecurity:
-    """Takes the fields out of the table's."""
+    """Remove the row security fields from a stored table definition, and decode them."""
     found = table.pop("policies", ())
     policies = tuple([Policy(**{**each, "to": tuple([(user, host) for user, host in each.get("to", ())])}) for each in found])
     return RowSecurity(policies, table.pop("row_security", False), table.pop("row_security_forced", False))

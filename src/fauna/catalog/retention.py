@@ -21,7 +21,7 @@ _LATE_YEARS: Final = 9_000  # more than any calendar here has
 
 
 def retention_of(written: str) -> str:
-    """What is kept of '<n> seconds|minutes|hours|days|weeks|months|years', or of 'forever' or ''.  Error 1231 for all else."""
+    """Normalize '<n> seconds|minutes|hours|days|weeks|months|years', 'forever' or ''; raise error 1231 for anything else."""
     if written.strip().lower() in ("", "forever"):
         return FOREVER
     found = _WRITTEN.fullmatch(written)

@@ -1,10 +1,10 @@
-"""What exists: databases, tables, columns, keys, views, sequences, as one value that never changes.
+"""The catalog's data structures: databases, tables, columns, keys, views and sequences.
 
-A `Catalog` is never changed; DDL makes the next one with a higher `version`.  Names are found without regard to case
-for columns and keys; database and table names are case-sensitive, as MySQL's on Linux (lower_case_table_names=0).
+A `Catalog` is immutable; DDL creates the next one with a higher `version`.  Column and key names are case-insensitive.
+Database and table names are case-sensitive, as in MySQL on Linux (lower_case_table_names=0).
 
-Physical names: table `t<id>`, column `c<number>`; numbers are never used twice within a table, so a rename changes the
-catalog alone.
+The physical name of a table is `t<id>`, and that of a column `c<number>`.  Numbers are never reused within a table, so a
+rename changes only the catalog.
 """
 
 from __future__ import annotations
@@ -24,22 +24,25 @@ from fauna.catalog.triggers import Trigger, Triggers
 from fauna.sqltypes import CHARS, DEFAULT_COLLATION, INTEGERS, Kind, SqlType, Stored
 
 FUNCTIONAL_PREFIX: Final = "!hidden!"
-"""How the names of the columns behind functional key parts begin."""
+"""The name prefix of the hidden columns behind functional key parts."""
 MASK: Final = "<secret>"
-"""What is shown in the place of a secret."""
-# How a column keeps what it is given; '' as it is.
+"""The text shown in place of a secret value."""
+# A column's protection attribute; '' for a plain column.
 Secret = OneOf["", "HASHED", "ENCRYPTED", "ENCRYPTED DETERMINISTIC"]
 
 
 @dataclass(frozen=True, slots=True)
 class Column:
-    """default       stored value of a constant default (None: NULL or no default; see has_default)
-    default_expr     text of a default expression, MariaDB's normalised form, e.g. 'current_timestamp(3)', 'uuid()'
-    default_text     as SHOW CREATE TABLE prints it ('' when there is no DEFAULT clause)
-    on_update_now    ON UPDATE CURRENT_TIMESTAMP
-    generated        text of the generating expression; stored: STORED/PERSISTENT rather than VIRTUAL
-    declared         'uuid', 'point' …: a type that is kept as another one (sql.declared), and printed as this
-    secret           the attribute as it is written: what was written is not what is stored, and who reads needs a right"""
+    """A table column.
+
+    default        the stored value of a constant default (None: NULL or no default; see has_default)
+    default_expr   a default expression in MariaDB's normalized form, e.g. 'current_timestamp(3)', 'uuid()'
+    default_text   the default as SHOW CREATE TABLE prints it; '' without a DEFAULT clause
+    on_update_now  ON UPDATE CURRENT_TIMESTAMP
+    generated      the generation expression; `stored` means STORED or PERSISTENT rather than VIRTUAL
+    declared       the printed name ('uuid', 'point' …) of a type that is stored as another (`sql.runtime.declared`)
+    secret         the HASHED or ENCRYPTED attribute: values are not stored as written, and reading them needs a privilege
+    """
 
     name: str
     number: int
@@ -65,7 +68,7 @@ class Column:
 
     @property
     def is_functional(self) -> bool:
-        """Whether it is the hidden column of a functional key part."""
+        """Return whether this is the hidden column of a functional key part."""
         return self.invisible and bool(self.generated) and self.name.startswith(FUNCTIONAL_PREFIX)
 
     @property
@@ -78,12 +81,12 @@ class Column:
 
     @property
     def is_deterministic(self) -> bool:
-        """Encrypted so that equal values are equal."""
+        """Return whether equal values have equal ciphertexts."""
         return self.secret == "ENCRYPTED DETERMINISTIC"
 
     @property
     def is_folded(self) -> bool:
-        """Whether it is one of text of which not only the same characters are equal."""
+        """Return whether this is a DETERMINISTIC text column whose collation treats different strings as equal."""
         collation = self.sql_type.collation
         return self.is_deterministic and self.sql_type.kind in CHARS and not collation.endswith("_nopad_bin")
 
@@ -97,7 +100,7 @@ class IndexPart:
 
 @dataclass(frozen=True, slots=True)
 class Index:
-    """kind PRIMARY has name 'PRIMARY'.  physical: name of the SQLite index, '' when the rowid itself is the key."""
+    """An index.  A primary key is named 'PRIMARY'.  `physical` is the SQLite index's name, or '' if the key is the rowid."""
 
     name: str
     kind: OneOf["PRIMARY", "UNIQUE", "INDEX", "FULLTEXT", "SPATIAL"]
@@ -105,8 +108,8 @@ class Index:
     physical: str = ""
     comment: str = ""
     using: str = ""
-    generated: bool = False  # came with a foreign key: goes when another index serves as well
-    words: str = ""  # of a FULLTEXT key: how texts are cut, see sql.fulltext.words.Rules
+    generated: bool = False  # created for a foreign key; dropped if another index can serve
+    words: str = ""  # the tokenizer of a FULLTEXT key; see sql.fulltext.words.Rules
     ignored: bool = False  # IGNORED: kept up to date, and not to be named in a hint
 
     @property
@@ -145,9 +148,12 @@ class Check:
 
 @dataclass(frozen=True, slots=True)
 class Table:
-    """rowid_column: name of the column that is the SQLite rowid (the one-column integer primary key), '' when hidden.
-    shard_key, placement: as declared; `placement.placement_of` says what they come to.  shard_key: columns of
-    PARTITION BY KEY, empty for the default (the primary key)."""
+    """A base table.
+
+    rowid_column          the column that is the SQLite rowid (a one-column integer primary key), if the rowid is not hidden
+    shard_key, placement  as declared; `placement.placement_of` returns the effective placement.  `shard_key` holds the
+                          columns of PARTITION BY KEY, and is empty for the default (the primary key).
+    """
 
     schema: str
     name: str
@@ -167,7 +173,7 @@ class Table:
     row_format: str = ""  # as written: 'DYNAMIC' …
     origin: int = 0  # its id before ALTER or TRUNCATE first changed it, to which its encrypted values are bound; 0: its own
     dropped_secrets: tuple[int, ...] = ()  # numbers of the columns that were secret when dropped: their past stays masked
-    retention: str = ""  # how long its changes are kept: '90 days', see catalog.retention; '' for good
+    retention: str = ""  # the history retention, e.g. '90 days'; '' is forever
     row_security: RowSecurity = RowSecurity()
     triggers: Triggers = ()
     partitioning: Partitioning | None = None
@@ -181,8 +187,7 @@ class Table:
         return f"t{self.id}"
 
     def secret_name(self, column: Column) -> str:
-        """What the keys of an encrypted column are known by, as long as there is the column; behind it the collation by which the
-        texts of a DETERMINISTIC one are equal."""
+        """Return the permanent name of an encrypted column's keys, followed by the collation if `column.is_folded`."""
         name = f"{self.origin or self.id}.{column.number}"
         return f"{name} {column.sql_type.collation}" if column.is_folded else name
 
@@ -234,13 +239,13 @@ class View:
     definer: str = "root@localhost"
     result_columns: tuple[Column, ...] = ()  # names and types, as of creation
     updatable: bool = True  # by its form: rows of it are rows of base tables
-    character_set_client: str = ""  # of who made it; '': it was made before that was kept
-    collation_connection: str = ""  # its literals have it
+    character_set_client: str = ""  # the creator's setting; '' in older catalogs
+    collation_connection: str = ""  # the collation of its literals
 
 
 @dataclass(frozen=True, slots=True)
 class Sequence:
-    """The next value itself lives beside the rows (physical table `s<id>`), not in the catalog."""
+    """A sequence.  Its next value is stored in the physical table `s<id>`, not in the catalog."""
 
     schema: str
     name: str
@@ -262,9 +267,12 @@ Relation = Table | View | Sequence
 
 @dataclass(frozen=True, slots=True)
 class Parameter:
-    """Of a routine; text is its type as written.  mode: 'IN', 'OUT' or 'INOUT'.
+    """A routine parameter.
 
-    type_of: [database.]table.column, whose type it has at each call; its own is then that of NULL."""
+    text     the type as written
+    mode     'IN', 'OUT' or 'INOUT'
+    type_of  the [database.]table.column whose type it takes at each call; `sql_type` is then the NULL type
+    """
 
     name: str
     sql_type: SqlType
@@ -274,7 +282,7 @@ class Parameter:
 
     @property
     def is_row(self) -> bool:
-        """ROW (…) or ROW TYPE OF: its own type is that of NULL too."""
+        """Return whether the type is ROW (…) or ROW TYPE OF; `sql_type` is then the NULL type."""
         return self.text[:3].upper() == "ROW"
 
 
@@ -297,9 +305,9 @@ class Procedure:
     parameter_list: str = ""
     deterministic: bool = False
     data_access: str = "CONTAINS SQL"
-    character_set_client: str = ""  # of who made it, and holds while it runs; '': it was made before that was kept
+    character_set_client: str = ""  # the creator's setting, applied at run time; '' in older catalogs
     collation_connection: str = ""
-    database_collation: str = ""  # as it was then
+    database_collation: str = ""  # at creation time
     returns: Parameter | None = None
     altered: str = ""  # UTC; '': never
 
@@ -310,9 +318,10 @@ class Procedure:
 
 @dataclass(frozen=True, slots=True)
 class Database:
-    """procedures, functions, events: by lower-case name.
+    """A database and its objects.  `procedures`, `functions` and `events` are keyed by lower-case name.
 
-    generation: the catalog version at which CREATE OR REPLACE made it, which tells it from the one that it replaced; else 0."""
+    generation  the catalog version at which CREATE OR REPLACE created it, which distinguishes it from its predecessor; else 0
+    """
 
     name: str
     collation: str = DEFAULT_COLLATION
@@ -328,8 +337,10 @@ class Database:
 
 
 class _Lookup:
-    """Tables by what names do not find: their id, and the parent of a foreign key.  As a catalog it is never changed, and the
-    next one is made of it: a DDL statement does not look at every table."""
+    """Secondary indexes over a catalog's tables: by id, and by foreign key parent.
+
+    Like a catalog it is immutable, and each version is derived from the previous one, so that DDL need not scan every table.
+    """
 
     __slots__ = ("by_id", "children", "key_owners", "secured")
 
@@ -351,7 +362,7 @@ class _Lookup:
         return found
 
     def exchanged(self, lost: Iterable[Relation | None], made: Relation | None = None) -> _Lookup:
-        """The next one: without what is lost, with what is made."""
+        """Return the next version, without `lost` and with `made`."""
         old = [relation for relation in lost if isinstance(relation, Table)]
         new = [made] if isinstance(made, Table) else []
         if not old and not new:
@@ -391,9 +402,10 @@ def _age(found: tuple[Table, ForeignKey]) -> tuple[int, int]:
 
 @dataclass(frozen=True, slots=True)
 class Catalog:
-    """slots: which shard has which rows of every table that is spread.
+    """An immutable version of all definitions.  `slots` maps the rows of sharded tables to shards.
 
-    `_lookup` goes from one snapshot to the next: what changes `databases` says what becomes of it."""
+    `_lookup` is carried from one version to the next, so code that changes `databases` must update it too.
+    """
 
     version: int = 0
     next_id: int = 1
@@ -413,7 +425,7 @@ class Catalog:
         return database.relations.get(name) if database else None
 
     def with_relation(self, relation: Relation) -> Catalog:
-        """The next version, with `relation` added or put in the place of the one of that name."""
+        """Return the next version, with `relation` added or replacing the one with the same name."""
         database = self.databases[relation.schema]
         old = database.relations.get(relation.name)
         changed = replace(database, relations={**database.relations, relation.name: relation})
@@ -439,7 +451,7 @@ class Catalog:
         return database.events.get(name.lower()) if database else None
 
     def trigger(self, schema: str, name: str) -> tuple[Table, Trigger] | None:
-        """With its table.  Names are case-sensitive, as those of tables."""
+        """Return the named trigger and its table.  Trigger names are case-sensitive, like table names."""
         database = self.databases.get(schema)
         for relation in database.relations.values() if database else ():
             if isinstance(relation, Table):
@@ -460,14 +472,14 @@ class Catalog:
         return replace(self, version=self.version + 1, databases=left, _lookup=lookup)
 
     def tables(self) -> Iterator[Table]:
-        """Every base table of every database."""
+        """Yield every base table of every database."""
         for database in self.databases.values():
             for relation in database.relations.values():
                 if isinstance(relation, Table):
                     yield relation
 
     def _found(self) -> _Lookup:
-        """Made for a catalog that was loaded, when it is first needed; those after it have theirs from it."""
+        """Return the lookup indexes.  A loaded catalog builds them on first use; later versions derive theirs."""
         lookup = self._lookup
         if lookup is None:
             lookup = _Lookup.of(self.databases)
@@ -478,7 +490,7 @@ class Catalog:
         return self._found().by_id.get(table_id)
 
     def owner_of_key(self, schema: str, name: str) -> str | None:
-        """The table that has the foreign key of this name, of which a database has one."""
+        """Return the table that has the named foreign key.  The name is unique within a database."""
         return self._found().key_owners.get((schema, name.lower()))
 
     @property
@@ -487,7 +499,7 @@ class Catalog:
 
     @property
     def is_secured(self) -> bool:
-        """Whether row policies hold on any table."""
+        """Return whether any table has row-level security enabled."""
         return bool(self._found().secured)
 
     def secured_tables(self) -> list[Table]:
@@ -495,11 +507,11 @@ class Catalog:
         return [lookup.by_id[number] for number in sorted(lookup.secured)]
 
     def references_to(self, schema: str, name: str) -> Sequence_[tuple[Table, ForeignKey]]:
-        """The foreign keys that name this table as their parent, with their child tables."""
+        """Return the foreign keys that reference this table, with their child tables."""
         return self._found().children.get((schema, name), ())
 
     def with_temporaries(self, temporaries: Mapping[tuple[str, str], Table]) -> Catalog:
-        """This catalog as one session sees it: its temporary tables hide base tables of the same name."""
+        """Return a session's view of the catalog, in which its temporary tables hide base tables of the same name."""
         databases = dict(self.databases)
         for (schema, name), table in temporaries.items():
             if schema in databases:
@@ -520,5 +532,5 @@ RESERVED_DATABASES: Final = frozenset({"information_schema", "mysql", "performan
 
 
 def is_reserved(database: str) -> bool:
-    """information_schema is found in any case, as in MySQL."""
+    """Return whether this is a system database.  As in MySQL, the name information_schema is case-insensitive."""
     return database in RESERVED_DATABASES or database.lower() == "information_schema"

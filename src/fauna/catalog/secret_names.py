@@ -1,4 +1,4 @@
-"""Names by which a statement is known that may hold the value of a HASHED or ENCRYPTED column."""
+"""The names whose presence marks a statement that may contain the value of a HASHED or ENCRYPTED column."""
 
 from __future__ import annotations
 

@@ -1,20 +1,20 @@
-"""From the stored values of a shard key to its hash slot.
+"""The hash function that maps the stored values of a shard key to a slot.
 
     >>> slot = slot_function([table.column("user_id")], casefold_key)
     >>> slot_map.owners[slot((42,))]
 
-Values that MySQL's comparison takes for equal have one slot: 'a' and 'A ' under a case-insensitive collation, 1.5 and
-1.50, a date and its midnight.  That holds between columns of one `comparison_class` too, so that two tables may share
-a shard key.  Two steps:
+Values that MySQL compares as equal have the same slot: 'a' and 'A ' under a case-insensitive collation, 1.5 and 1.50, a date
+and its midnight.  This also holds between columns of one `comparison_class`, so that two tables can share a shard key.  There
+are two steps:
 
-    canonical form   of a value among those it equals: a whole number, or bytes
+    canonical form   one representative of all equal values: an integer or bytes
     mix              to 64 bits, of which the upper SLOT_BITS are the slot
 
-The slot is on disk by way of where rows are: neither step may ever change without another slot_map.HASH_FORMAT.  That
-includes the weights of collations.  Nothing here depends on the process, the platform or Python's own hash().
+Slots determine where rows are stored, so neither step, nor any collation weight, may change without a new
+slot_map.HASH_FORMAT.  Nothing here depends on the process, the platform or Python's hash().
 
-Collations are known above the catalog, hence `fold_of` (sql.collation.casefold_key): a collation's name -> a function
-that is equal exactly for equal strings.
+Collations are implemented in a higher layer, hence `fold_of` (sql.runtime.collation.casefold_key): it maps a collation name
+to a function whose results are equal exactly for equal strings.
 """
 
 from __future__ import annotations
@@ -41,12 +41,12 @@ _NULL: Final = 0x6A09E667F3BCC908
 
 
 def may_be_hashed(sql_type: SqlType) -> bool:
-    """Whether a shard key may have a column of this type: one with exact equality and bounded values."""
+    """Return whether a shard key column may have this type, which needs exact equality and bounded values."""
     return sql_type.kind not in TEXTS | BLOBS | FLOATS | {Kind.JSON, Kind.NULL}
 
 
 def comparison_class(column: Column) -> tuple[str, ...]:
-    """Columns of one class: where values are equal by MySQL's comparison, so are their hashes."""
+    """Return the column's comparison class.  Within a class, values that MySQL compares as equal have equal hashes."""
     kind = column.sql_type.kind
     if column.declared:
         return ("declared", column.declared)
@@ -62,7 +62,7 @@ def comparison_class(column: Column) -> tuple[str, ...]:
 
 
 def slot_function(columns: Sequence[Column], fold_of: Callable[[str], Fold]) -> Slot:
-    """The slot of a row, given the stored values of these columns; of a hidden row id when there are none."""
+    """Return a function from the stored values of these columns, or from the hidden row id if there are none, to a slot."""
     if not columns or (len(columns) == 1 and _is_plain_integer(columns[0].sql_type)):
         return _slot_of_integer
     hashes = [_hash_of(column.sql_type, fold_of) for column in columns]
@@ -149,19 +149,19 @@ def _decimal_hash(scale: int) -> Hash:
 
 
 def _hash_whole(value: int) -> int:
-    """As an integer column's where one could hold it."""
+    """Hash an integer as an integer column would, if one could hold it."""
     return _mix_integer(value) if -(1 << 63) <= value <= _MASK else _mix_bytes(str(value).encode())
 
 
 def _hash_fraction(scaled: int, scale: int) -> int:
-    """Without the zeros at its end: 1.50 is 1.5."""
+    """Hash a decimal without its trailing zeros, so that 1.50 equals 1.5."""
     while scaled % 10 == 0:
         scaled, scale = scaled // 10, scale - 1
     return _mix_integer(_hash_whole(scaled) ^ scale)
 
 
 def _hash_datetime(value: str) -> int:
-    """Without a fraction of zeros, and without midnight."""
+    """Hash a datetime without a zero fraction or a midnight time."""
     if "." in value:
         value = value.rstrip("0").rstrip(".")
     return _mix_bytes(value.removesuffix(" 00:00:00").encode())
@@ -173,7 +173,7 @@ def _text_hash(fold: Fold) -> Callable[[str], int]:
 
 
 def _string_hash(sql_type: SqlType, of_text: Callable[[str], int]) -> Hash:
-    """ENUM and SET by their text, so that it does not matter where a member stands."""
+    """Return the hash function of a string type.  ENUM and SET hash their text, so member order does not matter."""
     members = sql_type.members
     if sql_type.kind is Kind.ENUM:
         return (of_text(""), *map(of_text, members)).__getitem__

@@ -1,4 +1,4 @@
-"""Which shard has which hash slot.
+"""The slot map, which assigns hash slots to shards.
 
     >>> slots = SlotMap.even(4)
     >>> slots.owners[5000]
@@ -6,7 +6,7 @@
     >>> slots.grown(5).moved(range(4096, 4200), 4).owned_by(1)
     (range(4200, 8192),)
 
-A row's slot never changes (`shard_slots`); resharding gives slots to other shards, one version of the map after another.
+A row's slot never changes (`shard_slots`).  Resharding reassigns slots in successive versions of the map.
 """
 
 from __future__ import annotations
@@ -27,9 +27,12 @@ HASH_FORMAT: Final = 1  # which function from keys to slots (`shard_slots`) the 
 
 @dataclass(frozen=True, slots=True)
 class SlotMap:
-    """shards   how many there are, numbered from 0; one may own no slot
-    owners      the shard of each slot
-    version     one higher with each change"""
+    """An immutable assignment of slots to shards.
+
+    shards   the number of shards, which are numbered from 0; a shard may own no slot
+    owners   the shard of each slot
+    version  increases by one with each change
+    """
 
     shards: int
     owners: tuple[int, ...] = field(repr=False)
@@ -45,17 +48,17 @@ class SlotMap:
 
     @classmethod
     def even(cls, shards: int) -> SlotMap:
-        """The first map: each shard has one run of slots, and none has two more than another."""
+        """Return the initial map: one run of slots per shard, with sizes that differ by at most one."""
         return cls(shards, tuple([slot * shards // SLOTS for slot in range(SLOTS)]))
 
     def grown(self, shards: int) -> SlotMap:
-        """With further shards, which own nothing yet."""
+        """Return the map with additional shards, which own no slots yet."""
         if shards < self.shards:
             raise error("UNKNOWN_ERROR", f"There are {self.shards} shards already")
         return SlotMap(shards, self.owners, self.version + 1)
 
     def moved(self, slots: Iterable[int], to: int) -> SlotMap:
-        """With these slots at the shard `to`."""
+        """Return the map with these slots assigned to the shard `to`."""
         self.must_have(to)
         owners = list(self.owners)
         for slot in slots:
@@ -65,22 +68,22 @@ class SlotMap:
         return SlotMap(self.shards, tuple(owners), self.version + 1)
 
     def must_have(self, shard: int) -> None:
-        """Error 1105 when there is no such shard."""
+        """Raise error 1105 if the shard does not exist."""
         if not 0 <= shard < self.shards:
             raise error("UNKNOWN_ERROR", f"There is no shard {shard}: they are numbered from 0 to {self.shards - 1}")
 
     def owned_by(self, shard: int) -> tuple[range, ...]:
-        """A shard's slots, as runs in ascending order."""
+        """Return a shard's slots as ascending ranges."""
         return tuple(run for run, owner in self.runs() if owner == shard)
 
     def runs(self) -> tuple[tuple[range, int], ...]:
-        """All slots as runs of one owner each."""
+        """Return all slots as ranges, each with its owner."""
         grouped = [(owner, len(list(slots))) for owner, slots in groupby(self.owners)]
         ends = accumulate(size for _, size in grouped)
         return tuple((range(end - size, end), owner) for (owner, size), end in zip(grouped, ends, strict=True))
 
     def to_json(self) -> dict[str, Any]:
-        """runs: [first slot, shard] of each run, which goes on to the next one's first slot."""
+        """Return the stored form, in which `runs` lists [first slot, shard]; a run ends where the next begins."""
         runs = [[run.start, owner] for run, owner in self.runs()]
         return {"hash": HASH_FORMAT, "slots": SLOTS, "version": self.version, "shards": self.shards, "runs": runs}
 
@@ -97,7 +100,7 @@ class SlotMap:
 
 
 def _covers(runs: list[list[int]]) -> bool:
-    """Whether each slot is in one run."""
+    """Return whether every slot is in exactly one run."""
     starts = [first for first, _ in runs]
     return starts[:1] == [0] and starts == sorted({*starts}) and starts[-1] < SLOTS
 

@@ -1,4 +1,4 @@
-"""Triggers of a table, as the catalog keeps them: with the table, which takes them along wherever it goes."""
+"""Catalog entries for triggers, which are stored with their table and move with it."""
 
 from __future__ import annotations
 
@@ -11,9 +11,11 @@ from fauna.parser.ast.triggers import RowEvent, Time
 
 @dataclass(frozen=True, slots=True)
 class Trigger:
-    """lead, table, tail   the definition as it was written: from TRIGGER to the table's name, that name, from there to the body
-    body                   its text, parsed again when it runs, under the sql_mode it was made with
-    created                in UTC, with hundredths of a second
+    """A trigger.
+
+    lead, table, tail  the definition as written: from TRIGGER to the table's name, that name, and from there to the body
+    body               the body text, parsed at each run under the sql_mode of its creation
+    created            in UTC, with hundredths of a second
     """
 
     name: str
@@ -32,12 +34,12 @@ class Trigger:
 
     @property
     def definition(self) -> str:
-        """As SHOW CREATE TRIGGER has it, behind CREATE DEFINER=…"""
+        """Return the text that follows CREATE DEFINER=… in SHOW CREATE TRIGGER."""
         return f"{self.lead}{self.table}{self.tail}{self.body}"
 
 
 Triggers = tuple[Trigger, ...]
-"""Of a table, in the order in which those of one time and event are carried out."""
+"""A table's triggers.  Those with the same time and event are in execution order."""
 
 
 def of(triggers: Triggers, time: Time, event: RowEvent) -> Triggers:
@@ -45,23 +47,23 @@ def of(triggers: Triggers, time: Time, event: RowEvent) -> Triggers:
 
 
 def in_turn(triggers: Triggers) -> Iterator[tuple[int, Trigger]]:
-    """As they are listed, each with its number among those of its time and event."""
+    """Yield the triggers in listing order, each with its number among those of the same time and event."""
     for event in ("INSERT", "UPDATE", "DELETE"):
         for time in ("BEFORE", "AFTER"):
             yield from enumerate(of(triggers, time, event), 1)
 
 
 def on_table(triggers: Iterable[Trigger], name: str) -> Triggers:
-    """Their definitions say on which table they are.  name: as it is to be written there"""
+    """Return the triggers with `name`, as it is to be printed, as the table in their definitions."""
     return tuple([replace(each, table=name) for each in triggers])
 
 
 def saved(triggers: Triggers) -> dict[str, Any]:
-    """As a field of the table."""
+    """Return the triggers as a field of the stored table definition."""
     found = [{name: value for name, value in asdict(each).items() if value} for each in triggers]
     return {"triggers": found} if found else {}
 
 
 def loaded(table: dict[str, Any]) -> Triggers:
-    """Takes the field out of the table's."""
+    """Remove the triggers field from a stored table definition, and decode it."""
     return tuple([Trigger(**{"tail": "", "body": "", **each}) for each in table.pop("triggers", ())])

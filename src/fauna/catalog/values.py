@@ -149,7 +149,7 @@ def _same(value: Any) -> Any:
 
 
 def text_of(sql_type: SqlType) -> Callable[[Any], str | bytes]:
-    """What the text protocol sends for a value of this type: str for characters and numbers, bytes for byte strings."""
+    """Return the text protocol's formatter for a type: it gives str for characters and numbers, and bytes for binary strings."""
     plain = _plain_text(sql_type)
     return _zerofilled(sql_type, plain) if sql_type.zerofill else plain
 
@@ -227,7 +227,7 @@ def _zerofilled(sql_type: SqlType, plain: Text) -> Text:
 
 
 def to_python(sql_type: SqlType) -> Callable[[Any], Any]:
-    """The Python object for a value of this type, the one PyMySQL would give."""
+    """Return a function that converts values of this type to the Python objects that PyMySQL would give."""
     kind = sql_type.kind
     if kind is Kind.DECIMAL:
         return _decimal_object(sql_type.scale)
@@ -356,7 +356,7 @@ def column_type_text(column: Column) -> str:
 
 
 ESCAPES: Final = str.maketrans({"'": "''", "\\": "\\\\", "\n": "\\n", "\r": "\\r", "\0": "\\0", "\x1a": "\\Z"})
-"""What stands in the quotes of a text in SHOW CREATE TABLE."""
+"""The escapes for string literals in SHOW CREATE TABLE."""
 
 
 def type_text(sql_type: SqlType) -> str:
@@ -397,7 +397,7 @@ def has_own_text(sql_type: SqlType) -> bool:
 
 
 def keeps_values(old: SqlType, new: SqlType) -> bool:
-    """Whether every stored value of one type is a stored value of the other, with the same meaning."""
+    """Return whether every stored value of `old` is a stored value of `new` with the same meaning."""
     if old == new:
         return True
     if old.kind in INTEGERS and new.kind in INTEGERS:
@@ -421,7 +421,7 @@ _DECLARED_ZEROS: Final = {"uuid": "00000000-0000-0000-0000-000000000000", "inet4
 
 
 def implicit_default(column: Column) -> Stored:
-    """What a NOT NULL column without a DEFAULT holds when a statement gives it nothing and that is let pass."""
+    """Return the implicit default: the value of a NOT NULL column without DEFAULT when a statement may omit it."""
     sql_type = column.sql_type
     if column.declared in _DECLARED_ZEROS:
         return _DECLARED_ZEROS[column.declared]

@@ -1,7 +1,7 @@
-"""Which databases the text of a view names.
+"""Database qualifiers in the text of a view.
 
-It is kept, and shown to who uses the view's own database, without that database's name as long as it reads no other: so its dump
-can be loaded under another name.  In all other cases every table and column is told with its database, as in MariaDB.
+If a view reads only its own database, its text is stored without that database's name, and shown so to sessions that use that
+database, so that a dump can be loaded under another name.  Otherwise every table and column is qualified, as in MariaDB.
 """
 
 from __future__ import annotations
@@ -15,12 +15,12 @@ from fauna.parser.trees import walk
 
 
 def kept(query: ast.Query, schema: str, catalog: Catalog) -> ast.Query:
-    """As the catalog keeps the query of a view of that database."""
+    """Return the query in the form that the catalog stores for a view in `schema`."""
     return without_database(query, schema) or with_databases(query, schema, catalog)
 
 
 def without_database(query: ast.Query, schema: str) -> ast.Query | None:
-    """The query without the name of its own database; None when it reads another one, too."""
+    """Return the query without its own database's name; None if it also reads another database."""
     if any(isinstance(node, ast.TableName) and node.schema not in (None, schema) for node in walk(query)):
         return None
     changed = _rewritten(query, _Own(schema), {})
@@ -29,18 +29,18 @@ def without_database(query: ast.Query, schema: str) -> ast.Query | None:
 
 
 def with_databases(query: ast.Query, schema: str, catalog: Catalog) -> ast.Query:
-    """The query with the database of each table, and of the columns of base tables."""
+    """Return the query with every table, and every column of a base table, qualified by its database."""
     ctes = frozenset(node.name.lower() for node in walk(query) if isinstance(node, ast.Cte))
     changed = _rewritten(query, _All(schema, ctes, catalog), {})
     assert isinstance(changed, ast.Query)
     return changed
 
 
-_Homes = Mapping[str, str]  # the databases of the base tables in sight, by name; "": of what has an alias, or is none
+_Homes = Mapping[str, str]  # the database of each base table in scope; "" for aliases and other sources
 
 
 class _Own:
-    """Takes the one database's name away."""
+    """A rewriter that removes one database's name."""
 
     def __init__(self, schema: str) -> None:
         self._schema = schema
@@ -56,7 +56,7 @@ class _Own:
 
 
 class _All:
-    """Gives every table its database, and every column that of its table."""
+    """A rewriter that qualifies every table and column with its database."""
 
     def __init__(self, schema: str, ctes: frozenset[str], catalog: Catalog) -> None:
         self._schema = schema
@@ -64,7 +64,7 @@ class _All:
         self._ctes = ctes
 
     def homes(self, source: ast.TableRef | None) -> _Homes:
-        """An alias hides a table of that name further out."""
+        """Return the databases of the tables in `source`.  An alias hides an outer table of the same name."""
         if isinstance(source, ast.Join):
             return {**self.homes(source.left), **self.homes(source.right)}
         if isinstance(source, ast.NamedTable):

@@ -1,21 +1,21 @@
-"""DDL: a CREATE, ALTER, DROP or RENAME -> the next catalog and what each shard runs to get there.
+"""DDL planning: turns CREATE, ALTER, DROP or RENAME into the next catalog and the script that each shard runs.
 
-For      `plan_ddl.plan_ddl`: pure, nothing runs here.  What a statement does is in the module of its noun.  What planning needs
-         of the layers above (an expression as SQLite's text, the names of a query's columns) is handed in as functions.
-Not for  what exists (`catalog`), running the script on all shards or none (`session.ddl`, `shard.atomic_ddl`).
+The entry point is `plan_ddl.plan_ddl`, which executes nothing.  Each kind of object has its own module.  Services of higher
+layers, such as compiling an expression or naming a query's columns, are passed in as functions.  The definitions themselves
+are in `catalog`; `session.ddl` and `shard.atomic_ddl` run the script atomically on all shards.
 
 Invariants
-  - The script and the rows that store the new catalog run in one transaction: a crash leaves either all of it or nothing.
-  - A catalog is never changed; the next one shares with it whatever stays.
-  - What an ALTER can do without touching rows it does so (`rebuild`); all else copies them, each value converted as a strict
-    assignment would.  A column that becomes NOT NULL is checked on the way, and the first row with a NULL is named.
+  - The script and the rows that store the new catalog run in one transaction, so a crash leaves all of the change or none.
+  - A catalog is immutable; the next version shares the unchanged parts.
+  - ALTER TABLE works in place where possible (`sqlite.rebuild`).  Otherwise it copies the rows, converting each value as a
+    strict assignment would.  A column that becomes NOT NULL is checked during the copy, and the error names the first row
+    with a NULL.
 
 Known limits
-  - Another placement for a table that is there is error 1235.
-  - Generated columns and CHECKs may not call functions that give other values each time, not even VIRTUAL ones: SQLite forbids
-    it.
-  - Keys on prefixes of CHAR, VARCHAR, BINARY and VARBINARY that are not unique hold whole values.
-  - DROP TABLE of several tables drops all or none, and may drop a parent with its child.
-  - A primary key that a foreign key refers to is not dropped: 1553, where MariaDB says 1025 with the name of a temporary file.
-  - ON UPDATE CASCADE and SET NULL within one table act as RESTRICT, as InnoDB's do where they would recurse.
+  - Changing the placement of an existing table is error 1235.
+  - Generated columns, even VIRTUAL ones, and CHECK constraints cannot call nondeterministic functions: SQLite forbids it.
+  - Non-unique prefix indexes on CHAR, VARCHAR, BINARY and VARBINARY columns hold whole values.
+  - DROP TABLE of several tables drops all or none, and may drop a parent together with its child.
+  - Dropping a primary key that a foreign key refers to is error 1553; MariaDB reports 1025 with the name of a temporary file.
+  - Self-referencing ON UPDATE CASCADE and SET NULL act as RESTRICT, as in InnoDB where they would recurse.
 """

@@ -1,4 +1,4 @@
-"""What ALTER TABLE does to partitions, with MariaDB's errors."""
+"""Partition operations of ALTER TABLE, with MariaDB's errors."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ _BY_VALUES: Final = ("RANGE", "LIST")
 
 
 def altered(work: DdlWork, table: Table, action: ast.PartitionAction) -> Table:
-    """After the table has been changed otherwise: with what is done to its partitions; what is done to rows is in the script."""
+    """Apply a partition action after the other changes to the table.  Changes to rows are added to the script."""
     if table.shard_key and isinstance(action, RemovePartitioning):
         raise unsupported("ALTER TABLE REMOVE")
     if table.partitioning is None:
@@ -57,7 +57,7 @@ def _place(table: Table, by: Partitioning, name: str) -> Place:
 
 
 def _count(work: DdlWork, table: Table, where: str = "true") -> None:
-    """The answer says that these rows were copied."""
+    """Report the matching rows as copied in the statement's result."""
     work.count_rows = f"SELECT count(*) FROM {table.physical} WHERE {compiled(table, where, work.context)}"
 
 
@@ -75,7 +75,7 @@ def _add(work: DdlWork, table: Table, by: Partitioning, action: AddPartitions) -
 
 
 def _new(work: DdlWork, table: Table, by: Partitioning, definitions: Sequence[PartitionDef]) -> tuple[Partition, ...]:
-    """Subpartitions have names in all partitions, or in none."""
+    """Define new partitions.  Either all partitions name their subpartitions or none does."""
     made = defined(table, definitions, by.method, by.expression, by.columns, work.context)
     if any(len(each.subs) not in (0, len(by.subs_of(by.partitions[0]))) for each in made):
         raise error("ADD_PARTITION_SUBPART")
@@ -83,7 +83,7 @@ def _new(work: DdlWork, table: Table, by: Partitioning, definitions: Sequence[Pa
 
 
 def _with(work: DdlWork, table: Table, by: Partitioning, made: Sequence[Partition], at: int) -> Table:
-    """With `made` before the partition at that position."""
+    """Return the table with `made` inserted before the partition at position `at`."""
     by = replace(by, partitions=(*by.partitions[:at], *made, *by.partitions[at:]))
     sub = by.subpartitioning
     if sub is not None and any(each.subs for each in made):
@@ -151,14 +151,14 @@ def _remove(work: DdlWork, table: Table, by: Partitioning, action: RemovePartiti
 
 
 def _rebuild(work: DdlWork, table: Table, by: Partitioning, action: RebuildPartitions) -> Table:
-    """There is no file of a partition that could be written anew."""
+    """Only count the rows, because a partition has no file of its own to rebuild."""
     positions = _positions(by, action.names)
     _count(work, table, condition(by, positions) if positions else "true")
     return table
 
 
 def _exchange(work: DdlWork, table: Table, by: Partitioning, action: ExchangePartition) -> Table:
-    """The rows of the partition, and those of a table like this one, change places."""
+    """Swap the rows of a partition with those of a table that has the same structure."""
     place = _place(table, by, action.name)
     other = partition_rows.must_be_alike(work, table, action.table)
     if by.sub and place.sub is None:
@@ -172,7 +172,7 @@ def _exchange(work: DdlWork, table: Table, by: Partitioning, action: ExchangePar
 
 
 def _to_table(work: DdlWork, table: Table, by: Partitioning, action: PartitionToTable) -> Table:
-    """The partition is dropped, and its rows are a new table."""
+    """Move a partition's rows to a new table, and drop the partition."""
     _must_convert(by)
     gone = _positions(by, [action.name])
     if len(by.partitions) == 1:
@@ -190,7 +190,7 @@ def _to_table(work: DdlWork, table: Table, by: Partitioning, action: PartitionTo
 
 
 def _to_partition(work: DdlWork, table: Table, by: Partitioning, action: TableToPartition) -> Table:
-    """The table is dropped, and its rows are a new partition."""
+    """Move a table's rows to a new partition, and drop the table."""
     _must_convert(by)
     other = partition_rows.must_be_alike(work, table, action.table)
     new = _with(work, table, by, _new(work, table, by, [action.definition]), len(by.partitions))

@@ -1,8 +1,8 @@
 """ALTER TABLE and RENAME TABLE.
 
-The actions change a draft of the table, in the order MariaDB takes them (drops, changes, additions, names); the draft
-is checked as a whole; then `rebuild` says what must happen in SQLite.  Names in actions are those before the statement,
-except after AFTER.
+The actions change a draft of the table in MariaDB's order: drops, changes, additions, renames.  The draft is then validated
+as a whole, and `sqlite.rebuild` plans the changes in SQLite.  Actions use the names from before the statement, except in
+AFTER.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ from fauna.sqltypes import BYTES_MAX, CHARS, TEXTS, Kind, SqlType
 
 
 class Alteration:
-    """One ALTER TABLE while its actions are applied."""
+    """The state of an ALTER TABLE while its actions are applied."""
 
     def __init__(self, work: DdlWork, table: Table) -> None:
         self.work = work
@@ -52,7 +52,7 @@ class Alteration:
         self.rebuilds = False
 
     def position(self, name: str) -> int | None:
-        """Where the column with this name before the statement, or added by it, now stands."""
+        """Return the current position of the column that had this name before the statement, or that the statement added."""
         column = self.old.column(name)
         if column is None:
             return self.draft.find(name)
@@ -65,7 +65,7 @@ class Alteration:
         return at
 
     def place(self, *, first: bool, after: str | None) -> int:
-        """Where FIRST or AFTER puts a column."""
+        """Return the position that FIRST or AFTER gives a column."""
         if first:
             return 0
         if after is None:
@@ -286,7 +286,7 @@ def _convert_charset(alteration: Alteration, action: ast.ConvertCharset) -> None
 
 
 def _converted(sql_type: SqlType, collation: str) -> SqlType:
-    """The type in another collation; a TEXT grows where the same characters need more bytes."""
+    """Return the type in another collation.  A TEXT type is widened if the same characters need more bytes."""
     if sql_type.kind not in CHARS and sql_type.kind not in (Kind.ENUM, Kind.SET):
         return sql_type
     kind = sql_type.kind
@@ -301,7 +301,7 @@ def _set_options(alteration: Alteration, action: ast.SetTableOptions) -> None:
     options = action.options
     draft = alteration.draft
     if options.policies:
-        raise unsupported("POLICY in ALTER TABLE; CREATE POLICY makes one")
+        raise unsupported("POLICY in ALTER TABLE; use CREATE POLICY")
     if options.row_security is not None or options.row_security_forced is not None:
         alteration.work.context.definer_privileges.must_govern(alteration.old)
     draft.table = policies.with_options(with_options(draft.table, options), options, alteration.work.context)
@@ -318,7 +318,7 @@ def _rename_to(alteration: Alteration, action: ast.RenameTableTo) -> None:
 
 
 def _order(alteration: Alteration, action: ast.OrderTable) -> None:
-    """InnoDB keeps rows in key order whatever is asked here, and so do we."""
+    """Ignore ORDER BY with a warning.  InnoDB also keeps rows in key order regardless."""
     alteration.work.count_rows = f"SELECT count(*) FROM {alteration.old.physical}"
     if any(key.kind == "PRIMARY" for key in alteration.draft.keys):
         text = f"ORDER BY ignored as there is a user-defined clustered index in the table '{alteration.old.name}'"
@@ -378,7 +378,7 @@ def alter_table(work: DdlWork, statement: ast.AlterTable) -> None:
         policies.qualify_names(work, statement.table)
     old = work.must_get_table(statement.table)
     if old.row_security.enabled:
-        work.context.definer_privileges.must_govern(old)  # it works on all rows, and its errors show values of theirs
+        work.context.definer_privileges.must_govern(old)  # ALTER reads all rows, and its errors can quote their values
     alteration = Alteration(work, old)
     alteration.added_names = {each.column.name.lower() for each in statement.actions if isinstance(each, ast.AddColumn)}
     for action in sorted(statement.actions, key=lambda each: _ORDER_SHARED.get(type(each), _ORDER[type(each)])):
@@ -413,7 +413,7 @@ def alter_table(work: DdlWork, statement: ast.AlterTable) -> None:
 
 
 def _drop_lonely_checks(alteration: Alteration) -> None:
-    """A CHECK goes with its columns when all of them are dropped."""
+    """Drop each CHECK constraint whose columns are all dropped."""
     dropped = {column.name.lower() for column in alteration.dropped_columns}
     if not dropped:
         return
@@ -443,7 +443,7 @@ def _install(work: DdlWork, alteration: Alteration, new: Table, *, ignore: bool)
 
 
 def _partitioned(work: DdlWork, alteration: Alteration, new: Table) -> Table:
-    """What is said of partitions comes last, of the rows as they are by then."""
+    """Apply the partition clauses.  They come last, and see the rows as the other actions left them."""
     for action in alteration.partitions:
         new = alter_partitions.altered(work, new, action)
     by = alteration.placement.partition_by if alteration.placement is not None else None
@@ -456,7 +456,7 @@ def _partitioned(work: DdlWork, alteration: Alteration, new: Table) -> Table:
 
 
 def _apply_renames(alteration: Alteration) -> None:
-    """Keys, foreign keys and the expressions of before, in the columns' new names."""
+    """Update the existing keys, foreign keys and expressions with the new column names."""
     names = alteration.renames
     if not names:
         return
@@ -564,7 +564,7 @@ def rename_table(work: DdlWork, old: ast.TableName, new: ast.TableName) -> None:
         raise work.missing(old)
     schema = work.writable_schema(new)
     work.check_name(new.name)
-    temporary = isinstance(relation, Table) and relation.temporary  # it may hide a lasting table, and the other way round
+    temporary = isinstance(relation, Table) and relation.temporary  # a temporary and a permanent table may share a name
     if (schema, new.name) in work.temporaries if temporary else work.is_taken(schema, new.name):
         raise error("TABLE_EXISTS", new.name)
     work.remove(relation)

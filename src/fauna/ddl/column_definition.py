@@ -1,4 +1,4 @@
-"""A column as written -> a column of the catalog: MySQL's types with their limits, defaults and attributes."""
+"""Conversion of a column definition to a catalog column: MySQL's types with their limits, defaults and attributes."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def define_type(name: ast.TypeName, column: str, table_collation: str, context: 
 
 
 def define_column(definition: ast.ColumnDef, number: int, table_collation: str, context: DdlContext, notes: Notes) -> Column:
-    """The column that a definition asks for.  What depends on other columns (keys, expressions) is checked later."""
+    """Return the column for a definition.  Keys and expressions, which depend on other columns, are checked later."""
     check_column_name(definition.name)
     if definition.secret.startswith("ENCRYPTED"):
         context.definer_privileges.must_have_master_key()
@@ -76,7 +76,7 @@ def define_column(definition: ast.ColumnDef, number: int, table_collation: str, 
 
 
 def with_default(column: Column, default: ast.Expr | None, context: DdlContext) -> Column:
-    """The column with another DEFAULT clause; None: no clause."""
+    """Return the column with a new DEFAULT clause, or without one if `default` is None."""
     if column.auto_increment:
         if default is not None and not _is_null(default):
             raise error("INVALID_DEFAULT", column.name)
@@ -128,7 +128,7 @@ def is_now(expr: ast.Expr | None) -> bool:
 
 
 def now_scale(expr: ast.Expr, default: int) -> int:
-    """The digits of a second that NOW(n) asks for; `default` without n."""
+    """Return the precision n of NOW(n), or `default` if there is no argument."""
     assert isinstance(expr, ast.Call)
     if expr.args and isinstance(expr.args[0], ast.Literal) and isinstance(expr.args[0].value, int):
         return expr.args[0].value

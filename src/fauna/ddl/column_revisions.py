@@ -1,4 +1,4 @@
-"""Which revision of a collation's weights a new or redefined column gets; see catalog.collation_revisions."""
+"""Choice of the collation revision for a new or redefined column; see `catalog.collation_revisions`."""
 
 from __future__ import annotations
 

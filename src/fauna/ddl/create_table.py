@@ -30,7 +30,7 @@ from fauna.sql.column_types import sized_text
 from fauna.sql.runtime.declared import DECLARED
 from fauna.sqltypes import BYTES, BYTES_MAX, CHARS, DEFAULT_COLLATION, Kind, SqlType, decimal_type
 
-# What other engines' names are taken for: tables are ours in any case, and SHOW CREATE TABLE says what was asked for.
+# Accepted engine names.  They do not affect storage; SHOW CREATE TABLE prints the one that was specified.
 ENGINES: Final = {"innodb": "InnoDB", "myisam": "MyISAM", "aria": "Aria", "memory": "MEMORY", "heap": "MEMORY"}
 TABLE_COMMENT_MAX: Final = 2048
 _CURRENT_TIME: Final = re.compile(r"current_timestamp\(\d?\)")
@@ -66,7 +66,7 @@ def _check_replacement(work: DdlWork, statement: ast.CreateTable, schema: str) -
 
 
 def _make_room(work: DdlWork, statement: ast.CreateTable, schema: str) -> bool:
-    """Whether to go on: nothing of that name is left in the way."""
+    """Handle an existing relation with the same name; return whether the table should be created."""
     name = statement.table.name
     existing = work.temporaries.get((schema, name)) if statement.temporary else work.catalog.relation(schema, name)
     if existing is None and (statement.temporary or not work.is_taken(schema, name)):
@@ -92,7 +92,7 @@ def _like(work: DdlWork, statement: ast.CreateTable, schema: str) -> Table:
 
 
 def like(work: DdlWork, model: Table, schema: str, name: str, *, temporary: bool = False) -> Table:
-    """A new table with the columns and keys of another."""
+    """Return a new table with the columns and keys of `model`."""
     number = work.new_id(temporary=temporary)
     indexes = tuple(
         replace(index, physical=f"i{number}_{at}" if index.physical else "") for at, index in enumerate(model.indexes, 1)
@@ -142,7 +142,7 @@ def _defined(work: DdlWork, statement: ast.CreateTable, schema: str) -> tuple[Ta
 
 
 def with_options(table: Table, options: ast.TableOptions) -> Table:
-    """The table with what its options say, but for AUTO_INCREMENT, character sets and placement."""
+    """Apply the table options, except AUTO_INCREMENT, character sets and placement."""
     changes: dict[str, object] = {}
     if options.engine is not None:
         changes["engine"] = engine_name(options.engine)
@@ -154,7 +154,7 @@ def with_options(table: Table, options: ast.TableOptions) -> Table:
         changes["row_format"] = "" if options.row_format.upper() == "DEFAULT" else options.row_format.upper()
     if options.retention is not None:
         if table.temporary:
-            raise unsupported("SYSTEM_VERSIONING_RETENTION of a temporary table, which has no past")
+            raise unsupported("SYSTEM_VERSIONING_RETENTION of a temporary table, which has no history")
         changes["retention"] = retention_of(options.retention)
     return replace(table, **changes) if changes else table  # type: ignore[arg-type]
 
@@ -199,7 +199,7 @@ def add_attributes(work: DdlWork, draft: Draft, definition: ast.ColumnDef) -> No
 
 
 def column_checks(work: DdlWork, definition: ast.ColumnDef) -> list[Check]:
-    """A column's own CHECK; JSON brings one along unless another is given."""
+    """Return a column's CHECK constraints.  A JSON column without one gets an implicit validity check."""
     checks = [Check(definition.name, work.context.deparse(c.expr), definition.name, c.enforced) for c in definition.checks]
     if definition.type.name == "JSON" and not checks and definition.generated is None:
         checks.append(Check(definition.name, json_check(definition.name), definition.name))
@@ -216,7 +216,7 @@ def add_foreign_key(draft: Draft, definition: ast.ForeignKeyDef) -> None:
 
 
 def _add_selected(work: DdlWork, draft: Draft, statement: ast.CreateTable) -> None:
-    """The columns of the SELECT, after those that are only defined; and the INSERT that fills the table."""
+    """Add the SELECT's columns after those that are only declared, and plan the INSERT that fills the table."""
     assert statement.query is not None
     selected = work.context.select_columns(statement.query)
     names = [name for name, *_ in selected]
@@ -272,7 +272,7 @@ def with_implicit_default(column: Column) -> Column:
 
 
 def selected_column(name: str, number: int, sql_type: SqlType, nullable: bool, form: str) -> Column:
-    """A column that holds an expression's values.  form: see `sql.bind.forms`."""
+    """Return a column that holds an expression's values.  For `form`, see `sql.bind.forms`."""
     if len(name) > NAME_MAX:
         raise error("WRONG_COLUMN_NAME", name)
     if form in (HASHED, HASH):
@@ -293,7 +293,7 @@ def selected_column(name: str, number: int, sql_type: SqlType, nullable: bool, f
     elif sql_type.kind is Kind.DECIMAL:
         sql_type = decimal_type(sql_type.length, sql_type.scale, unsigned=sql_type.unsigned)
     elif sql_type.kind is Kind.VARBINARY:
-        sql_type = sql_type.with_(unsigned=False)  # of a literal it says that it may be a number
+        sql_type = sql_type.with_(unsigned=False)  # on a literal, the flag marks a possible number
     elif sql_type.kind in (Kind.TEXT, Kind.BLOB) and sql_type.length > BYTES_MAX[sql_type.kind]:  # of GROUP_CONCAT
         kind = Kind.MEDIUMTEXT if sql_type.kind is Kind.TEXT else Kind.MEDIUMBLOB
         sql_type = SqlType(kind, BYTES_MAX[kind], collation=sql_type.collation)

@@ -15,7 +15,7 @@ from fauna.parser import ast
 
 
 class DdlWork:
-    """Collects what a plan needs; `finish` adds the foreign keys' triggers."""
+    """The mutable state of a DDL plan.  `finish` adds the foreign key triggers and returns the plan."""
 
     def __init__(self, catalog: Catalog, context: DdlContext) -> None:
         self.before = catalog
@@ -27,7 +27,7 @@ class DdlWork:
         self.temporaries = dict(context.temporaries)
         self.fill: ast.Insert | None = None
         self.commits = True
-        self._lasts = False  # something changes that is not the session's own
+        self._lasts = False  # a permanent object changes
         self.database = context.database
         self.affected_rows = 0
         self.count_rows = ""
@@ -45,7 +45,7 @@ class DdlWork:
         return schema
 
     def writable_schema(self, name: ast.TableName) -> str:
-        """The database to create something in; it exists and is not a system database."""
+        """Return the database in which to create `name`; it must exist and not be a system database."""
         schema = self.schema_of(name)
         if self.context.of_server and self.catalog.database(schema) is None:
             self.catalog = self.catalog.with_database(Database(schema))
@@ -68,11 +68,11 @@ class DdlWork:
         return self.temporaries.get((schema, name.name)) or self.catalog.relation(schema, name.name)
 
     def is_taken(self, schema: str, name: str) -> bool:
-        """Whether a lasting relation has the name, or none may."""
+        """Return whether a permanent relation has the name, or the name is reserved."""
         return self.catalog.relation(schema, name) is not None or numbers_of(schema, name) is not None
 
     def missing(self, name: ast.TableName) -> SqlError:
-        """The error that the relation to be changed is not in the catalog."""
+        """Return the error for a relation that is not in the catalog."""
         schema = self.schema_of(name)
         return is_fixed(schema, name.name) if numbers_of(schema, name.name) else error("NO_SUCH_TABLE", schema, name.name)
 
@@ -123,7 +123,7 @@ class DdlWork:
 
     def finish(self) -> DdlPlan:
         catalog = self.catalog
-        # Plans are kept by the catalog's version: a temporary table that changed or went must not be found in them.
+        # Plans are cached by catalog version, so a changed or dropped temporary table needs a new version.
         stale = any(self.temporaries.get(name) is not table for name, table in self.context.temporaries.items())
         if catalog is not self.before or stale:
             catalog = replace(catalog, version=self.before.version + 1)

@@ -1,4 +1,4 @@
-"""A table being defined: what CREATE TABLE and ALTER TABLE fill in, and the checks that make it a Table."""
+"""The mutable table definition that CREATE TABLE and ALTER TABLE fill in, and its validation."""
 
 from __future__ import annotations
 
@@ -34,10 +34,13 @@ _QUALIFIED: Final = "`.`"  # in the text of an expression that names a table
 
 @dataclass(slots=True)
 class Draft:
-    """table      everything else: name, id, options; its columns, indexes … are put in by `finish`
-    keys          existing and new ones, in order
-    foreign_keys  existing and new; new ones may have no name yet
-    checks        existing and new; new ones may have no name yet"""
+    """A table definition under construction.
+
+    table         the name, id and options; `finish` adds the columns, indexes and constraints
+    keys          existing and new keys, in order
+    foreign_keys  existing and new foreign keys; new ones may be unnamed
+    checks        existing and new checks; new ones may be unnamed
+    """
 
     table: Table
     columns: list[Column] = field(default_factory=list)
@@ -46,7 +49,7 @@ class Draft:
     checks: list[Check] = field(default_factory=list)
 
     def find(self, name: str) -> int | None:
-        """Position of a column."""
+        """Return the position of a column, or None."""
         folded = name.lower()
         return next((at for at, column in enumerate(self.columns) if column.name.lower() == folded), None)
 
@@ -58,7 +61,7 @@ class Draft:
 
 
 def finish(draft: Draft, catalog: Catalog, context: DdlContext, notes: Notes) -> Table:
-    """The table, checked as a whole.  catalog: for the parents of foreign keys."""
+    """Validate the draft as a whole and return the table.  `catalog` supplies the parents of foreign keys."""
     _check_columns(draft)
     number = draft.next_number()
     draft.columns, draft.keys = functional_keys.with_hidden_columns(draft.table, draft.columns, draft.keys, number, context)
@@ -103,7 +106,7 @@ def _check_columns(draft: Draft) -> None:
 
 
 def _name_columns_alone(draft: Draft, checks: list[Check], context: DdlContext) -> list[Check]:
-    """Expressions keep no table's name; gives the checks."""
+    """Remove table qualifiers from the draft's expressions; return the updated checks."""
 
     def bare(text: str, clause: str, name: str) -> tuple[ast.Expr, str]:
         expr = context.parse_expression(text)
@@ -136,7 +139,7 @@ def _primary_columns_not_null(draft: Draft, named: list[Key]) -> None:
 
 
 def _name_checks(draft: Draft, named: list[Key]) -> list[Check]:
-    """CONSTRAINT_<n> for table checks without a name; error 1826 for a name used twice."""
+    """Name unnamed table checks CONSTRAINT_<n>; raise error 1826 for a duplicate name."""
     taken: set[str] = set()
     uniques = {key.name.lower() for key in named if key.kind == "UNIQUE"}
     for check in draft.checks:
@@ -186,7 +189,7 @@ def _check_functions(expr: ast.Expr, clause: str, name: str) -> None:
 
 
 def _check_unchanging(expr: ast.Expr, clause: str, name: str, context: DdlContext) -> None:
-    """Error 1901 for what may change under the same arguments.  MariaDB lets VIRTUAL columns do so; SQLite does not."""
+    """Raise error 1901 for a nondeterministic function.  MariaDB allows them in VIRTUAL columns; SQLite does not."""
     found = find_changing(expr)
     if found is not None:
         raise error("GENERATED_FUNCTION_NOT_ALLOWED", context.deparse(found), clause, f"`{name}`")
@@ -223,7 +226,7 @@ def _check_check(expr: ast.Expr, check: Check, columns: Mapping[str, Column]) ->
 
 
 def _indexes(table: Table, resolved: list[Key], words: Callable[[], Rules]) -> tuple[Index, ...]:
-    """Indexes with their SQLite names: those of before keep theirs; the rowid as a key has none."""
+    """Return the indexes with physical names.  Existing indexes keep theirs, and a key that is the rowid has none."""
     bare = replace(table, indexes=tuple(keys.to_index(key, "") for key in resolved))
     by_rowid = bare.rowid_column is not None
     prefix = f"i{table.id}_"

@@ -17,7 +17,7 @@ from fauna.parser import ast
 
 
 def check_unreferenced(work: DdlWork, table: Table, leaving: Iterable[Relation]) -> None:
-    """Error 1451 when a table that stays needs this one; not under foreign_key_checks=0."""
+    """Raise error 1451 if a remaining table references this one, unless foreign_key_checks is 0."""
     if not work.context.foreign_key_checks or table.temporary:
         return
     gone = {relation.id for relation in leaving if isinstance(relation, Table)}
@@ -38,7 +38,7 @@ def drop_tables(work: DdlWork, statement: ast.DropTable) -> None:
             if isinstance(base, View):
                 raise error("IT_IS_A_VIEW", f"{schema}.{name.name}")
             if base is None and numbers_of(schema, name.name) is not None:
-                continue  # it is there, and stays
+                continue  # a built-in number table cannot be dropped
             if base is None:
                 missing.append(f"{schema}.{name.name}")
             elif base not in found:
@@ -61,7 +61,7 @@ def drop_tables(work: DdlWork, statement: ast.DropTable) -> None:
 
 
 def truncate_table(work: DdlWork, statement: ast.TruncateTable) -> None:
-    """An empty table of the same definition, under a new id: no row is visited."""
+    """Replace the table by an empty one with a new id, without visiting any row."""
     relation = work.find(statement.table)
     if relation is None:
         raise work.missing(statement.table)
@@ -77,7 +77,7 @@ def truncate_table(work: DdlWork, statement: ast.TruncateTable) -> None:
 
 
 def with_new_id(table: Table, number: int) -> Table:
-    """The same table under another id, its indexes renamed along."""
+    """Return the table with another id and correspondingly renamed indexes."""
     old, new = f"i{table.id}_", f"i{number}_"
     indexes = tuple(replace(index, physical=index.physical.replace(old, new, 1)) for index in table.indexes)
     return replace(table, id=number, indexes=indexes)

@@ -1,4 +1,4 @@
-"""What does not go with ENCRYPTED columns: whatever must know their values where they are ciphertext, or keeps them elsewhere."""
+"""DDL restrictions on ENCRYPTED columns: features that need their plaintext values or would copy them elsewhere."""
 
 from __future__ import annotations
 
@@ -111,7 +111,7 @@ def _expressions(table: Table, context: DdlContext) -> set[_Expression]:
 
 
 def check(table: Table, catalog: Catalog, context: DdlContext) -> None:
-    """Error 1235 for what does not go together."""
+    """Raise error 1235 for a feature that is incompatible with the table's ENCRYPTED columns."""
     secret = {column.name.lower(): column for column in table.columns if column.is_encrypted}
     if secret:
         _check_columns(table, secret, context)
@@ -125,7 +125,9 @@ def check(table: Table, catalog: Catalog, context: DdlContext) -> None:
         for name, other in zip(key.columns, referred, strict=False):
             if other is not None and other.is_encrypted != (name.lower() in secret):
                 plain, hidden = (name, other.name) if other.is_encrypted else (other.name, name)
-                told = f"'{plain}' would keep in plain text what '{hidden}' holds, which is ENCRYPTED; make both DETERMINISTIC"
+                told = (
+                    f"'{plain}' would store the values of the ENCRYPTED column '{hidden}' in plain text; make both DETERMINISTIC"
+                )
                 raise unsupported(f"this foreign key: {told}")
 
 
@@ -158,7 +160,7 @@ def _must_not_name(column: Column, secret: dict[str, Column], context: DdlContex
     for name in names_in(context.parse_expression(column.generated)):
         found = secret.get(name.lower())
         if found is not None:
-            told = f"'{column.name}' would keep in plain text what '{found.name}' holds, which is {found.secret}; use a view"
+            told = f"'{column.name}' would store the values of the {found.secret} column '{found.name}' in plain text; use a view"
             raise unsupported(f"this generated column: {told}")
 
 

@@ -107,7 +107,7 @@ def _scheduled(times: Times) -> dict[str, Any]:
 
 
 def _made(work: DdlWork, database: Database) -> dict[str, Any]:
-    """The session that has defined it last."""
+    """Return the fields that record when, and with which session settings, the event was last defined."""
     context = work.context
     return {
         "altered": context.now_utc[:19], "sql_mode": in_order(context.sql_mode),

@@ -1,4 +1,4 @@
-"""Foreign keys as definitions have them: named, checked, renamed with what they refer to (`catalog.foreign_keys` keeps them)."""
+"""Foreign keys in DDL: naming, validation and following renames.  `catalog.foreign_keys` enforces them."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ DUPLICATE: Final = (121, "Duplicate key on write or update")
 
 
 def define_foreign_key(definition: ast.ForeignKeyDef, schema: str) -> ForeignKey:
-    """The key as written, its parent not looked at yet, its name perhaps empty."""
+    """Return the foreign key as written, with its parent unchecked and its name possibly empty."""
     name = definition.name or definition.index_name or ""
     reference = definition.reference
     if len(reference.columns) != len(definition.columns) and reference.columns:
@@ -39,14 +39,15 @@ def _action(written: str) -> Action:
 
 
 def key_for(foreign_key: ForeignKey, name: str) -> Key:
-    """The index that a foreign key brings along."""
+    """Return the index that is created implicitly for a foreign key."""
     return Key("INDEX", name, tuple(IndexPart(column) for column in foreign_key.columns), generated=True)
 
 
 def name_foreign_keys(keys: Sequence[ForeignKey], table: str, existing: Iterable[ForeignKey] = ()) -> list[ForeignKey]:
-    """Names `<table>_ibfk_<n>` for those without one, and numbers.
+    """Number the foreign keys, and name unnamed ones `<table>_ibfk_<n>`.
 
-    existing  the table's keys before the statement, dropped ones included: a new number marks a key whose rows need checking"""
+    existing  the table's keys before the statement, dropped ones included: a new number marks a key whose rows need checking
+    """
     taken = list(existing)
     prefix = f"{table}_ibfk_"
     used = [int(key.name[len(prefix) :]) for key in taken if key.name.startswith(prefix) and key.name[len(prefix) :].isdigit()]
@@ -63,7 +64,7 @@ def name_foreign_keys(keys: Sequence[ForeignKey], table: str, existing: Iterable
 
 
 def check_foreign_key(table: Table, key: ForeignKey, catalog: Catalog, *, parent_required: bool) -> ForeignKey:
-    """The key with its columns as the tables spell them; error 1005 (150) when it cannot be enforced."""
+    """Return the key with column names as the tables spell them; raise error 1005 (150) if it cannot be enforced."""
     malformed = error("CANT_CREATE_TABLE", table.schema, table.name, *MALFORMED)
     columns = [_must_get_column(table, name) for name in key.columns]
     if "SET NULL" in (key.on_delete, key.on_update) and any(not column.nullable for column in columns):
@@ -102,7 +103,7 @@ def _virtual(column: Column) -> bool:
 
 
 def _compatible(child: SqlType, parent: SqlType) -> bool:
-    """InnoDB wants the same storage: equal types and signs; strings may differ in length but not in collation."""
+    """Apply InnoDB's rule: types and signs must be equal; strings may differ in length but not in collation."""
     if child.kind in CHARS and parent.kind in CHARS:
         return child.collation == parent.collation and child.kind not in TEXTS and parent.kind not in TEXTS
     if child.kind is not parent.kind or child.unsigned != parent.unsigned or child.kind in BLOBS:
@@ -113,7 +114,7 @@ def _compatible(child: SqlType, parent: SqlType) -> bool:
 
 
 def has_index_on(table: Table, columns: Sequence[str], without: str | None = None) -> bool:
-    """Whether an index (other than `without`) begins with these columns, whole, in any order."""
+    """Return whether an index other than `without` begins with these whole columns, in any order."""
     wanted = sorted(column.lower() for column in columns)
     return any(
         index.name != without
@@ -124,7 +125,7 @@ def has_index_on(table: Table, columns: Sequence[str], without: str | None = Non
 
 
 def other_references(catalog: Catalog, table: Table) -> list[tuple[Table, ForeignKey]]:
-    """Foreign keys of other tables that need this one, by name."""
+    """Return the foreign keys of other tables that reference this one, sorted by name."""
     found = [(child, key) for child, key in catalog.references_to(table.schema, table.name) if child.id != table.id]
     return sorted(found, key=lambda each: (each[0].schema, each[1].name))
 
@@ -132,9 +133,10 @@ def other_references(catalog: Catalog, table: Table) -> list[tuple[Table, Foreig
 def rename_in_references(
     catalog: Catalog, old: tuple[str, str], new: tuple[str, str], columns: Mapping[str, str] | None = None
 ) -> Catalog:
-    """The catalog with foreign keys that named parent `old` naming `new`, and its columns by their new names.
+    """Return the catalog with the foreign keys that reference `old` pointing to `new` and to its renamed columns.
 
-    columns: lower-case old name -> new name."""
+    `columns` maps lower-case old names to new names.
+    """
     columns = columns or {}
     for child in {child.id: child for child, _ in catalog.references_to(*old)}.values():
         keys = tuple(

@@ -1,4 +1,4 @@
-"""HASHED columns in definitions: of which types they can be, and what cannot be made of hashes."""
+"""DDL rules for HASHED columns: the allowed types, and the features that cannot work on hashes."""
 
 from __future__ import annotations
 
@@ -17,14 +17,14 @@ _TYPES: Final = frozenset({Kind.CHAR, Kind.VARCHAR}) | TEXTS
 _PASSWORD_NAMES: Final = frozenset(
     {"password", "passwd", "pwd", "pass", "passphrase", "passcode", "user_password", "user_passwd", "user_pwd", "userpassword"}
 )
-"""What columns are called that keep passwords as they are; one that keeps hashes already is rather a `password_hash`."""
+"""Column names that suggest a plaintext password.  A column of hashes is more often called `password_hash`."""
 
 
 def with_room(column: Column, notes: Notes) -> Column:
-    """The column, wide enough for a hash; its own length would be that of the text, of which nothing is kept."""
+    """Widen the column to hold a hash.  The declared length describes the plaintext, which is not stored."""
     sql_type = column.sql_type
     if sql_type.kind not in _TYPES or column.declared or column.declared_json:
-        raise unsupported(f"a HASHED column of another type than CHAR, VARCHAR or TEXT, as {column.name} is")
+        raise unsupported(f"a HASHED column ({column.name}) of a type other than CHAR, VARCHAR or TEXT")
     if sql_type.kind in TEXTS or sql_type.length >= LENGTH_MAX:
         return column
     notes.add("HASH_NEEDS_ROOM", column.name, sql_type.length, LENGTH_MAX)
@@ -32,7 +32,7 @@ def with_room(column: Column, notes: Notes) -> Column:
 
 
 def check(columns: Mapping[str, Column], key_columns: Iterable[str], checks: Sequence[Check], context: DdlContext) -> None:
-    """Error 1235 for what would work on the hashes as if they were the texts.  columns: by lower-case name."""
+    """Raise error 1235 for a feature that would treat hashes as plaintext.  `columns` is keyed by lower-case name."""
     hashed = {name for name, column in columns.items() if column.is_hashed}
     if not hashed:
         return
@@ -42,7 +42,7 @@ def check(columns: Mapping[str, Column], key_columns: Iterable[str], checks: Seq
     for column in columns.values():
         own = column.name.lower() in hashed
         if own and (column.generated or column.default_expr or column.default not in (None, "")):
-            raise unsupported(f"a value for the HASHED column {column.name} that its definition tells")
+            raise unsupported(f"a default or generated value for the HASHED column {column.name}")
         _must_not_name(hashed, column.generated or column.default_expr, f"the definition of {column.name}", context)
     for each in checks:
         _must_not_name(hashed, each.text, "a CHECK", context)
@@ -54,13 +54,15 @@ def _must_not_name(hashed: set[str], text: str, where: str, context: DdlContext)
 
 
 def must_stay(old: Column, new: Column) -> None:
-    """Error 1235 for a HASHED column that would no longer be one."""
+    """Raise error 1235 if a column would stop being HASHED."""
     if old.is_hashed and not new.is_hashed:
-        raise unsupported(f"ALTER TABLE to {old.name} without HASHED: what was hashed cannot be had back; say HASHED, or drop it")
+        raise unsupported(
+            f"ALTER TABLE to {old.name} without HASHED: hashing cannot be reversed; keep HASHED, or drop the column"
+        )
 
 
 def note_passwords(columns: Sequence[Column], notes: Notes) -> None:
-    """A Note on columns that look as if they were to keep passwords as they are."""
+    """Add a note for each column that appears to store plaintext passwords."""
     for column in columns:
         if not column.secret and column.name.lower() in _PASSWORD_NAMES and column.sql_type.kind in _TYPES:
             notes.add("PLAIN_PASSWORD", column.name)

@@ -1,6 +1,6 @@
-"""Keys as written -> indexes of the catalog: names, order, prefix lengths, limits.
+"""Conversion of key definitions to catalog indexes: names, order, prefix lengths and limits.
 
-Order is MariaDB's: PRIMARY, unique keys without nullable parts, other unique keys, the rest; as written within each.
+The order is MariaDB's: PRIMARY, unique keys without nullable parts, other unique keys, then the rest, each group as written.
 """
 
 from __future__ import annotations
@@ -22,16 +22,19 @@ KEY_BYTES_MAX: Final = 3072
 KEYS_MAX: Final = 64
 PARTS_MAX: Final = 32
 COMMENT_MAX: Final = 1024
-SPATIAL_BYTES: Final = 32  # that a rectangle takes
+SPATIAL_BYTES: Final = 32  # the size of a bounding rectangle
 Kinds = Literal["PRIMARY", "UNIQUE", "INDEX", "FULLTEXT", "SPATIAL"]
 
 
 @dataclass(frozen=True, slots=True)
 class Key:
-    """A key being defined.  generated: made for a foreign key, and dropped when another key serves as well.
-    previous: the index of the table being altered that this one stands for.
-    parser: of a FULLTEXT key, what cuts its texts where it is not the usual one.
-    expressions: for each part, the expression of a functional one; see `functional_keys`."""
+    """A key being defined.
+
+    generated    the key was created for a foreign key, and is dropped if another key can serve instead
+    previous     the corresponding index of the table being altered
+    parser       the tokenizer of a FULLTEXT key, if it is not the default
+    expressions  the expression of each functional part; see `functional_keys`
+    """
 
     kind: Kinds
     name: str
@@ -46,7 +49,7 @@ class Key:
 
 
 def define_key(key: ast.KeyDef, notes: Notes) -> Key:
-    """The key as written, without a look at the table.  An empty name is chosen later."""
+    """Return the key as written, without checking it against the table.  A missing name is chosen later."""
     if key.parser and key.parser.lower() != "ngram":
         raise error("FUNCTION_NOT_DEFINED", key.parser)
     if len(key.comment) > COMMENT_MAX:
@@ -70,7 +73,7 @@ def define_key(key: ast.KeyDef, notes: Notes) -> Key:
 
 
 def column_key(definition: ast.ColumnDef) -> list[Key]:
-    """The keys that a column's own attributes ask for."""
+    """Return the keys that a column's attributes declare."""
     parts = (IndexPart(definition.name),)
     keys = []
     if definition.primary_key:
@@ -81,7 +84,7 @@ def column_key(definition: ast.ColumnDef) -> list[Key]:
 
 
 def drop_redundant(keys: Sequence[Key]) -> list[Key]:
-    """Without the keys made for foreign keys that another key begins with."""
+    """Remove the implicit foreign key indexes that are a prefix of another key."""
     left: list[Key | None] = []
     for key in keys:
         current: Key | None = key
@@ -97,7 +100,7 @@ def drop_redundant(keys: Sequence[Key]) -> list[Key]:
 
 
 def _is_prefix(one: Key, other: Key) -> bool:
-    """Whether the generated (or the shorter) of two keys is the beginning of the other."""
+    """Return whether the generated (or the shorter) of two keys is a prefix of the other."""
     short, long = (one, other) if one.generated else (other, one)
     if short.generated and long.generated and len(short.parts) > len(long.parts):
         short, long = long, short
@@ -109,7 +112,7 @@ def _is_prefix(one: Key, other: Key) -> bool:
 
 
 def name_keys(keys: Sequence[Key]) -> list[Key]:
-    """Every key with a name: the first column's, then with _2, _3 …; error 1061 for one given twice."""
+    """Name unnamed keys after their first column, adding _2, _3 … as needed; raise error 1061 for a duplicate name."""
     named: list[Key] = []
     taken: set[str] = set()
     for key in keys:
@@ -133,7 +136,7 @@ def _free_name(column: str, taken: set[str]) -> str:
 
 
 def resolve_keys(keys: Sequence[Key], columns: Mapping[str, Column], notes: Notes) -> list[Key]:
-    """Keys checked against the columns: they exist, may be keys, and are not too long.  columns: by lower-case name."""
+    """Check that the keys' columns exist, can be indexed and are not too long.  `columns` is keyed by lower-case name."""
     if len(keys) > KEYS_MAX:
         raise error("TOO_MANY_KEYS", KEYS_MAX)
     return sort_keys([_resolve(key, columns, notes) for key in keys], columns)
@@ -173,7 +176,7 @@ def _resolve(key: Key, columns: Mapping[str, Column], notes: Notes) -> Key:
 
 
 def resolve_spatial(key: Key, columns: Mapping[str, Column]) -> Key:
-    """The key checked against its column.  columns: by lower-case name."""
+    """Check a SPATIAL key against its column.  `columns` is keyed by lower-case name."""
     found = [columns.get(part.column.lower()) for part in key.parts]
     for part, column in zip(key.parts, found, strict=True):
         if column is None:
@@ -189,7 +192,7 @@ def resolve_spatial(key: Key, columns: Mapping[str, Column]) -> Key:
 
 
 def resolve_fulltext(key: Key, columns: Mapping[str, Column]) -> Key:
-    """The key checked against its columns.  A length is ignored, as in MariaDB.  columns: by lower-case name."""
+    """Check a FULLTEXT key against `columns`, keyed by lower-case name.  A prefix length is ignored, as in MariaDB."""
     parts: list[IndexPart] = []
     collation = ""
     for part in key.parts:
@@ -210,7 +213,7 @@ def resolve_fulltext(key: Key, columns: Mapping[str, Column]) -> Key:
 
 
 def _resolve_part(key: Key, part: IndexPart, column: Column, notes: Notes) -> tuple[IndexPart, int, bool]:
-    """The part with its prefix length settled, its bytes, and whether a unique key needs hashing to hold it."""
+    """Return the part with its final prefix length, its size in bytes, and whether a unique key must hash it."""
     kind = column.sql_type.kind
     is_string = kind in CHARS or kind in BYTES
     name = column.name
@@ -266,7 +269,7 @@ def sort_keys(keys: Iterable[Key], columns: Mapping[str, Column]) -> list[Key]:
 
 
 def check_auto_column(columns: Sequence[Column], keys: Sequence[Key]) -> None:
-    """Error 1075 unless there is at most one AUTO_INCREMENT column and it begins a key."""
+    """Raise error 1075 unless there is at most one AUTO_INCREMENT column and it begins a key."""
     autos = [column for column in columns if column.auto_increment]
     if not autos:
         return
@@ -276,7 +279,7 @@ def check_auto_column(columns: Sequence[Column], keys: Sequence[Key]) -> None:
 
 
 def note_duplicates(keys: Sequence[Key], notes: Notes) -> None:
-    """A Note for each key that repeats an earlier one."""
+    """Add a note for each key that duplicates an earlier one."""
     for position, key in enumerate(keys):
         if key.previous is None and any(_same(key, other) for other in keys[:position]):
             notes.add("DUP_INDEX", key.name)
@@ -298,7 +301,7 @@ def of_index(index: Index) -> Key:
 
 
 def row_bytes(column: Column) -> int:
-    """What a column takes of MySQL's 65,535 bytes for a row."""
+    """Return the bytes that a column counts against MySQL's row size limit of 65,535."""
     sql_type = column.sql_type
     if sql_type.kind in (Kind.CHAR, Kind.VARCHAR):
         size = sql_type.length * bytes_per_character(sql_type.collation)

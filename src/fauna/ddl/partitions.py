@@ -1,4 +1,4 @@
-"""PARTITION BY and the definitions of partitions: read into a Table and checked, with MariaDB's errors."""
+"""Validation of PARTITION BY and partition definitions, with MariaDB's errors."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ _BIGINT: Final = SqlType(Kind.BIGINT, 20)
 
 
 def partitioned(table: Table, by: PartitionBy, context: DdlContext) -> Table:
-    """The table, which is finished but for this."""
+    """Add the partitioning to an otherwise complete table."""
     if by.method == "KEY" and by.count in (None, 1) and not by.definitions:
         return replace(table, partitioning=None)  # it only names the shard key
     expression, columns = _subject(table, by, context)
@@ -62,7 +62,7 @@ def _sub_columns(by: Partitioning, context: DdlContext) -> list[str]:
 
 
 def _subject(table: Table, by: PartitionBy, context: DdlContext) -> tuple[str, tuple[str, ...]]:
-    """The normalised expression, and the columns that it is about."""
+    """Return the normalized partitioning expression and the columns that it uses."""
     if by.expression is None:
         names = by.columns or _own_key(table)
         columns = [_column(table, name) for name in names]
@@ -82,7 +82,7 @@ def _subject(table: Table, by: PartitionBy, context: DdlContext) -> tuple[str, t
 
 
 def _check_expression(table: Table, expression: ast.Expr, context: DdlContext) -> None:
-    """It gives a whole number, which is the same in every time zone."""
+    """Check that the expression returns an integer that does not depend on the time zone."""
     moments = [name for name in names_in(expression) if _column(table, name).sql_type.kind is Kind.TIMESTAMP]
     calls = [node for node in walk(expression) if isinstance(node, ast.Call) and node.name == "UNIX_TIMESTAMP"]
     counted = [call.args[0].parts[-1] for call in calls if isinstance(call.args[0], ast.Name)]
@@ -127,7 +127,7 @@ def _check_secret(column: Column) -> None:
 
 
 def check(table: Table, context: DdlContext) -> None:
-    """What the other parts of a definition must keep to."""
+    """Check the rest of the table definition against its partitioning."""
     by = table.partitioning
     if by is None:
         return
@@ -149,7 +149,7 @@ def check(table: Table, context: DdlContext) -> None:
 
 
 def check_names(by: Partitioning) -> None:
-    """Partitions and subpartitions are not too many, and each has a name of its own."""
+    """Check the number of partitions and subpartitions, and that their names are unique."""
     sub = by.subpartitioning
     if len(by.partitions) * max(sub.each if sub is not None else 1, len(by.partitions[0].subs), 1) > PARTITIONS_MAX:
         raise error("TOO_MANY_PARTITIONS")
@@ -161,7 +161,7 @@ def check_names(by: Partitioning) -> None:
 
 
 def check_types(old: Table, new: Table, context: DdlContext) -> None:
-    """Columns that partitions are about, and that have another type, still fit the expression and the values."""
+    """Check that partitioning columns whose type changed still fit the expression and the partition values."""
     by, before = new.partitioning, {column.number: column.sql_type for column in old.columns}
     if by is None or all(before.get(column.number) == column.sql_type for column in [_column(new, name) for name in by.columns]):
         return
@@ -176,7 +176,7 @@ def check_types(old: Table, new: Table, context: DdlContext) -> None:
 
 
 def renamed(table: Table, names: dict[str, str], context: DdlContext) -> Table:
-    """With columns that have new names."""
+    """Return the table with renamed columns updated in its partitioning."""
     by = table.partitioning
     if by is None or not names:
         return table
@@ -202,7 +202,7 @@ def numbered(first: int, count: int) -> tuple[Partition, ...]:
 
 
 def types_of(table: Table, expression: str, columns: Sequence[str]) -> list[SqlType]:
-    """Of the values that partitions have."""
+    """Return the types of the partition values."""
     return [_BIGINT] if expression else [_column(table, name).sql_type for name in columns]
 
 
@@ -239,7 +239,7 @@ def _partition(each: PartitionDef, method: str, types: list[SqlType], expression
 
 
 def _whole(each: PartitionDef, expr: ast.Expr | None, context: DdlContext) -> str:
-    """A value for the expression of RANGE and LIST, which is a whole number."""
+    """Evaluate a partition value for a RANGE or LIST expression, which must be an integer."""
     if expr is None:
         return MAXVALUE
     sql_type, value = context.evaluate(expr)
@@ -253,7 +253,7 @@ def _whole(each: PartitionDef, expr: ast.Expr | None, context: DdlContext) -> st
 
 
 def _shown(expr: ast.Expr | None, sql_type: SqlType, context: DdlContext) -> str:
-    """A value for a column, as it is written."""
+    """Return the SQL text of a partition value for a column."""
     if expr is None:
         return MAXVALUE
     given, value = context.evaluate(expr)
@@ -270,7 +270,7 @@ def _shown(expr: ast.Expr | None, sql_type: SqlType, context: DdlContext) -> str
 
 
 def check_values(method: str, partitions: Sequence[Partition], types: Sequence[SqlType], context: DdlContext) -> None:
-    """RANGE grows, and LIST has each value once."""
+    """Check that RANGE bounds increase and that LIST values are unique."""
     keys = [[_key(row, types, context) for row in each.values] for each in partitions]
     if method == "RANGE":
         for at, (each, following) in enumerate(zip(keys, keys[1:], strict=False)):
@@ -285,7 +285,7 @@ def check_values(method: str, partitions: Sequence[Partition], types: Sequence[S
 
 
 def _key(row: Sequence[str], types: Sequence[SqlType], context: DdlContext) -> tuple[tuple[int, Any], ...]:
-    """Sorts as the values do: NULL first, MAXVALUE last."""
+    """Return a sort key for partition values, with NULL first and MAXVALUE last."""
     found: list[tuple[int, Any]] = []
     for value, sql_type in zip(row, types, strict=True):
         if value in ("NULL", MAXVALUE):

@@ -1,7 +1,7 @@
-"""PARTITION BY KEY (…), BROADCAST and SINGLE of CREATE TABLE and ALTER TABLE: read into a Table, and checked.
+"""The placement clauses of CREATE TABLE and ALTER TABLE: PARTITION BY KEY (…), BROADCAST and SINGLE.
 
-Errors are MariaDB's for PARTITION BY KEY.  Two of its rules are not ours: that every unique key contains the shard key,
-and that there are no foreign keys.  Both kinds of keys hold across shards.
+The errors are those of MariaDB's PARTITION BY KEY.  Unlike MariaDB, FaunaDB allows unique keys that do not contain the shard
+key, and foreign keys; both are enforced across shards.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ def place(draft: Draft, options: ast.TableOptions) -> None:
 
 
 def _check_temporary(table: Table, options: ast.TableOptions) -> None:
-    """One session's tables are on no shard."""
+    """Refuse a placement for a temporary table, which is not stored on a shard."""
     if table.temporary and options.shard_key is not None:
         raise error("FEATURE_NOT_SUPPORTED_WITH_PARTITIONING", "CREATE TEMPORARY TABLE")
     if table.temporary and options.placement:
@@ -42,7 +42,7 @@ def _check_temporary(table: Table, options: ast.TableOptions) -> None:
 
 
 def _own_key(draft: Draft) -> tuple[str, ...]:
-    """KEY (): the primary key's columns, else those of the first unique key without NULLs, as in MySQL."""
+    """Return the columns for KEY (): the primary key, otherwise the first unique key without NULLs, as in MySQL."""
     columns = draft.by_name()
     for kind in ("PRIMARY", "UNIQUE"):
         for key in draft.keys:
@@ -54,7 +54,7 @@ def _own_key(draft: Draft) -> tuple[str, ...]:
 
 
 def check_shard_key(columns: Mapping[str, Column], shard_key: tuple[str, ...]) -> tuple[str, ...]:
-    """The shard key as the columns spell their names: it names columns of the table, each once, that may be hashed."""
+    """Check that the shard key names distinct, hashable columns; return their names as the table spells them."""
     names: list[str] = []
     for name in shard_key:
         column = columns.get(name.lower())
@@ -79,7 +79,7 @@ def _check_column(column: Column) -> None:
 
 
 def place_again(draft: Draft, options: ast.TableOptions) -> None:
-    """ALTER TABLE with a placement: only the one that the table has."""
+    """Accept a placement clause in ALTER TABLE only if it matches the current placement."""
     old = draft.table
     if options.shard_key is None and not options.placement and not old.shard_key:
         return  # partitions alone: a row stays where it is
@@ -89,6 +89,6 @@ def place_again(draft: Draft, options: ast.TableOptions) -> None:
 
 
 def check_keeps_places(catalog: Catalog, old: Table, new: Table, *, renamed: bool) -> None:
-    """Rows that an ALTER sends to other shards are looked for by the table's name, which must stay."""
+    """Refuse a rename together with a new shard key: the rows that move to other shards are found by the table's name."""
     if catalog.slots.shards > 1 and not new.temporary and renamed and not keeps_places(old, new):
         raise unsupported("with several shards, ALTER TABLE to another shard key and another name at once")

@@ -1,13 +1,13 @@
-"""DDL statements -> the next catalog and the SQLite script that leads to it.  Pure: nothing runs here.
+"""The entry point of DDL planning, which computes the next catalog and its SQLite script but executes nothing.
 
     plan = plan_ddl(statement, catalog, context)
 
-`plan.script` runs in one transaction on each shard together with the rows that store the new catalog
-(store.save_statements), so that a crash leaves either all of it or nothing.  What each statement does is in the module
-of its noun: create_table, alter, drop, views, sequences, databases.
+On each shard, `plan.script` runs in one transaction with the rows that store the new catalog (`store.save_statements`), so a
+crash leaves all of the change or none.  The statements are planned in create_table, alter_table, drop, views, sequences,
+databases and so on.
 
-Differences from MariaDB, chosen: a DROP TABLE of several tables, one of which does not exist, drops none; parents and
-children may be dropped by one statement.
+Deliberate differences from MariaDB: DROP TABLE of several tables drops none if one does not exist, and one statement may drop
+parents and their children.
 """
 
 from __future__ import annotations
@@ -56,7 +56,7 @@ DDL_STATEMENTS: Final = tuple(_PLANNERS)
 
 
 def plan_ddl(statement: ast.Statement, catalog: Catalog, context: DdlContext) -> DdlPlan:
-    """The plan for a DDL statement; raises MySQL's error when it may not or cannot be done."""
+    """Return the plan for a DDL statement, or raise MySQL's error if it is not allowed or not possible."""
     planner = _PLANNERS.get(type(statement))
     if planner is None:
         raise unsupported(type(statement).__name__)

@@ -1,4 +1,4 @@
-"""What planning a DDL statement is given and what it gives."""
+"""The inputs and outputs of DDL planning."""
 
 from __future__ import annotations
 
@@ -20,9 +20,11 @@ STRICT_MODES = frozenset({"STRICT_TRANS_TABLES", "STRICT_ALL_TABLES"})
 
 
 class SelectedColumn(NamedTuple):
-    """form    see `sql.bind.forms`
-    secret  of a table's ENCRYPTED column: a copy is not to have in plain text what was encrypted
-    origin  the table's column, if that is what is selected
+    """A result column of the query in CREATE TABLE … SELECT or CREATE VIEW.
+
+    form    see `sql.bind.forms`
+    secret  the encryption of the selected column, so that a copy does not store its values in plain text
+    origin  the table column, if the item is a plain column reference
     """
 
     name: str
@@ -35,12 +37,12 @@ class SelectedColumn(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class DefinerPrivileges:
-    """What the session may do to a table besides changing it, and who it may name.
+    """Callbacks for the privilege checks and account lookups that DDL planning needs.
 
-    must_govern         raises for who may not decide about the row policies of a table
-    grantee             the account or the role that a policy's TO names, which exists
-    must_have_master_key  raises when there is none to encrypt a column with
-    may_decrypt         whether the session may see what a column holds, given its database, table and name
+    must_govern           raises an error unless the session may manage the table's row policies
+    grantee               resolves a name in a policy's TO clause to an existing account or role
+    must_have_master_key  raises an error if there is no master key for column encryption
+    may_decrypt           tells whether the session may read a column's plaintext, given its database, table and name
     """
 
     must_govern: Callable[[Table], None] = lambda table: None
@@ -50,7 +52,7 @@ class DefinerPrivileges:
 
 
 class HiddenRowIds(Protocol):
-    """See `execute.row_ids.RowIds`."""
+    """An allocator of hidden row ids; see `execute.row_ids.RowIds`."""
 
     def take_for_rows(self, table: Table, of: Table) -> int | None: ...
     def go_past(self, table: Table, other: Table) -> None: ...
@@ -62,32 +64,28 @@ def _no_value(expr: ast.Expr) -> tuple[SqlType, Stored]:
 
 @dataclass(frozen=True, slots=True)
 class DdlContext:
-    """What planning may know of the session, and the functions of the SQL layer that it needs (the catalog is below
-    that layer, so they are handed in).
+    """The session state and the SQL-layer functions that DDL planning needs.
 
-    compile_expression  (table, expr) -> SQLite text over the table's physical column names, and its type; only
-                        deterministic expressions
-    deparse             MariaDB's normalised text of an expression
-    parse_expression    the way back
-    convert_constant    stored form of a constant as a value of a column of that type and name; raises when it does not fit
-    store_expression    (source type, target type, SQLite text, column) -> SQLite text that converts, raising as an
-                        assignment in strict mode does
-    select_columns      of a query
-    evaluate            type and value of an expression that names no column
-    character_set_client, collation_connection  which views and procedures keep
-    time_zone           the session's
+    compile_expression  (table, deterministic expr) -> SQLite text over physical column names, and its type
+    deparse             returns MariaDB's normalized text of an expression
+    parse_expression    the inverse of `deparse`
+    convert_constant    returns the stored value of a constant for a column type and name; raises if it does not fit
+    store_expression    (source type, target type, SQLite text, column) -> SQLite text that converts like a strict assignment
+    select_columns      returns the columns of a query
+    evaluate            returns the type and value of an expression without column references
+    character_set_client, collation_connection  the settings that views and procedures record
+    time_zone           the session's time zone
     auto_increment      the session's auto_increment_increment and auto_increment_offset
-    compile_instant     as compile_expression, for a TIMESTAMP column: a value of that type is in UTC
+    compile_instant     like compile_expression, for a TIMESTAMP column, whose values are in UTC
     compile_default     (table, default, for a TIMESTAMP column) -> text that fills existing rows; NOW() becomes a constant
     now_utc, now_local  'YYYY-MM-DD HH:MM:SS.ffffff'
     temporaries         the session's temporary tables
-    temporary_id        a number for a new one, from TEMPORARY_IDS: unlike other ids it is in no catalog
-    is_cheap_to_copy    whether a table's rows are so few, and definitions so many, that a copy costs less than what SQLite does
-                        to add a column: it reads every definition there is again
-    must_be_setting     error 1193 for a name that no system variable has
-    words               how new full-text indexes cut texts; ngram: for those WITH PARSER ngram
-    row_ids             who numbers the rows of tables that are on several shards
-    of_server           it is the server itself that defines: also in the databases that are its own
+    temporary_id        returns an id for a new temporary table from TEMPORARY_IDS, which no catalog contains
+    is_cheap_to_copy    tells whether copying a table costs less than SQLite's ADD COLUMN, which rereads the whole schema
+    must_be_setting     raises error 1193 for an unknown system variable
+    words               the tokenizer rules for new full-text indexes; ngram: for those WITH PARSER ngram
+    row_ids             allocates row ids for tables that span several shards
+    of_server           the server itself issues the statement, and may change system databases
     """
 
     database: str | None
@@ -128,7 +126,7 @@ class DdlContext:
 
 @dataclass(frozen=True, slots=True)
 class OrderedCopy:
-    """`old` is copied to the table with the id `copy`.  The order matters if a row meets `condition`, which is SQLite text."""
+    """A copy of `old` to the table with the id `copy`, whose order matters if a row meets the SQLite `condition`."""
 
     old: Table
     copy: int
@@ -137,16 +135,18 @@ class OrderedCopy:
 
 @dataclass(frozen=True, slots=True)
 class DdlPlan:
-    """catalog      the next catalog; the same object when nothing changes (IF NOT EXISTS)
-    script          SQLite statements, to run in order in one transaction on each shard
-    warnings        for the session's list
-    fill            CREATE TABLE … SELECT: the INSERT to run after the script, in the same transaction
-    temporaries     the session's temporary tables afterwards
-    commits         whether the statement commits the open transaction (not for temporary tables)
-    database        what USE should become: None after the current database was dropped
-    affected_rows   for the client; when count_rows is not empty, what that query gives after the script has run
-    hashes          the script hashes what is in a column
-    ordered_copy    the script copies a table with a result that depends on the order of its rows
+    """The plan of a DDL statement.
+
+    catalog        the next catalog; the same object if nothing changes (IF NOT EXISTS)
+    script         SQLite statements to run in order, in one transaction on each shard
+    warnings       warnings to add to the session
+    fill           for CREATE TABLE … SELECT, the INSERT to run after the script in the same transaction
+    temporaries    the session's temporary tables afterwards
+    commits        whether the statement commits the open transaction (not for temporary tables)
+    database       the new current database; None if it was dropped
+    affected_rows  the count for the client; if count_rows is set, that query supplies it after the script
+    hashes         the script hashes a column's values
+    ordered_copy   the script copies a table with a result that depends on the order of its rows
     """
 
     catalog: Catalog

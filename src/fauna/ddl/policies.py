@@ -93,12 +93,12 @@ def with_policies(table: Table, policies: tuple[Policy, ...]) -> Table:
 def _table(work: DdlWork, name: ast.TableName) -> Table:
     table = work.must_get_table(name)
     if table.temporary:
-        raise unsupported("a row policy on a temporary table, which is its session's own")
+        raise unsupported("a row policy on a temporary table, which only its own session can see")
     return table
 
 
 def _placed(work: DdlWork, table: Table, statement: _Defining) -> _Defining:
-    """With the database of the tables that it reads, where that is not the table's own."""
+    """Qualify the tables that the policy reads if the current database is not the table's."""
     database = work.context.database
     if database in (None, table.schema):
         return statement
@@ -128,7 +128,7 @@ def _must_find(table: Table, name: str) -> Policy:
 
 
 def _of_options(table: Table, options: Iterable[ast.Statement], context: DdlContext) -> tuple[Policy, ...]:
-    """Those that SHOW CREATE TABLE has: of a table that may be there before those that they read, and before the accounts."""
+    """Return the policies in table options, as SHOW CREATE TABLE prints them.  Their tables and accounts need not exist yet."""
     found = []
     for each in options:
         assert isinstance(each, CreatePolicy)
@@ -138,12 +138,12 @@ def _of_options(table: Table, options: Iterable[ast.Statement], context: DdlCont
 
 
 def with_options(table: Table, options: ast.TableOptions, context: DdlContext) -> Table:
-    """The table with what its options say of its policies."""
+    """Apply the table options that concern row policies."""
     enabled, forced = options.row_security, options.row_security_forced
     if enabled is None and forced is None and not options.policies:
         return table
     if table.temporary:
-        raise unsupported("ROW LEVEL SECURITY of a temporary table, which is its session's own")
+        raise unsupported("ROW LEVEL SECURITY of a temporary table, which only its own session can see")
     before = table.row_security
     table = replace(table, row_security=RowSecurity(
         (*before.policies, *_of_options(table, options.policies, context)),
@@ -159,13 +159,13 @@ def _defined(table: Table, statement: CreatePolicy, to: tuple[tuple[str, str], .
     if len(table.row_security.policies) >= POLICIES_MAX:
         raise error("UNKNOWN_ERROR", f"A table has at most {POLICIES_MAX} row policies")
     if statement.command == "INSERT" and statement.using is not None:
-        raise error("WRONG_USAGE", "FOR INSERT", "USING: a new row has WITH CHECK alone")
+        raise error("WRONG_USAGE", "FOR INSERT", "USING: new rows are checked only by WITH CHECK")
     if statement.command in ("SELECT", "DELETE") and statement.check is not None:
         raise error("WRONG_USAGE", f"FOR {statement.command}", "WITH CHECK: it writes no new row")
     using, check = _text(table, statement.using, context), _text(table, statement.check, context)
     policy = Policy(statement.name, statement.command, to, using, check, statement.restrictive, "@".join(context.user))
     if not fits_comment(policy):
-        raise unsupported("a row policy with the marks of a comment in a name")
+        raise unsupported("a row policy with comment delimiters in a name")
     return policy
 
 
@@ -175,13 +175,13 @@ def _check_name(name: str) -> None:
 
 
 def _grantees(work: DdlWork, to: Iterable[AccountName]) -> tuple[tuple[str, str], ...]:
-    """() for everybody."""
+    """Resolve the TO list; return () for PUBLIC."""
     found = tuple([work.context.definer_privileges.grantee(name) for name in to])
     return () if ("PUBLIC", "") in found else found
 
 
 def _text(table: Table, expr: ast.Expr | None, context: DdlContext) -> str:
-    """As the catalog keeps it: the table's own columns go by their names alone, but in subqueries."""
+    """Return a condition's catalog text, in which the table's columns are unqualified except in subqueries."""
     if expr is None:
         return ""
 
@@ -200,7 +200,7 @@ def _text(table: Table, expr: ast.Expr | None, context: DdlContext) -> str:
 
 
 def _must_be_usable(work: DdlWork, table: Table, policy: Policy) -> None:
-    """All that it names is there, and it does not read its own table."""
+    """Check that everything the policy names exists, and that the policy does not read its own table."""
     check_columns(with_policies(table, (policy,)), work.context)
     for text in policy.texts:
         expr = work.context.parse_expression(text)
@@ -212,7 +212,7 @@ def _must_be_usable(work: DdlWork, table: Table, policy: Policy) -> None:
 
 
 def _read(node: object, schema: str, catalog: Catalog, context: DdlContext, seen: set[str]) -> Iterator[Table]:
-    """The tables that an expression of a database reads: itself, by its views, and by the policies of others."""
+    """Yield the tables that an expression reads directly, through views, or through other tables' policies."""
     for each in walk(node):
         if not isinstance(each, ast.NamedTable):
             continue
@@ -248,7 +248,7 @@ def _with_qualified_names(work: DdlWork, table: Table, policies: Iterable[Policy
 
 
 def check_columns(table: Table, context: DdlContext) -> None:
-    """Error 1054 for a column that the table does not have."""
+    """Raise error 1054 if a policy names a column that the table does not have."""
     for policy in table.row_security.policies:
         for text in policy.texts:
             for node in walk(context.parse_expression(text), without=(ast.Query,)):
@@ -257,7 +257,7 @@ def check_columns(table: Table, context: DdlContext) -> None:
 
 
 def check_dropped(table: Table, columns: Iterable[Column], context: DdlContext) -> None:
-    """A column goes after the policies that need it."""
+    """Refuse to drop a column that a policy uses."""
     gone = {column.name.lower() for column in columns}
     for policy in table.row_security.policies if gone else ():
         for text in policy.texts:
@@ -267,14 +267,17 @@ def check_dropped(table: Table, columns: Iterable[Column], context: DdlContext) 
 
 
 def _may_mean(table: Table, expr: ast.Expr) -> Iterator[ast.Name]:
-    """The names that are, or in a subquery may be, the table's columns."""
+    """Yield the names that refer to the table's columns or, in a subquery, may do so."""
     for node in walk(expr):
         if isinstance(node, ast.Name) and (len(node.parts) == 1 or node.parts[-2] == table.name):
             yield node
 
 
 def with_renamed_columns(table: Table, names: Mapping[str, str], context: DdlContext) -> tuple[Policy, ...]:
-    """names: by lower-case old ones.  An error for a bare name in a subquery, which may be another table's column."""
+    """Rename columns in the policies; `names` is keyed by lower-case old name.
+
+    A bare name in a subquery is an error, because it may be another table's column.
+    """
 
     def rename(node: object) -> object | None:
         if isinstance(node, ast.Query):
@@ -293,7 +296,7 @@ def with_renamed_columns(table: Table, names: Mapping[str, str], context: DdlCon
 
 
 def check_move(table: Table, catalog: Catalog, context: DdlContext) -> None:
-    """Moving a table to another database changes which tables and functions its policies name, so it needs the same rights."""
+    """Require the privilege to manage policies if a move to another database changes the tables or functions that they name."""
     conditions = tuple([context.parse_expression(text) for policy in table.row_security.policies for text in policy.texts])
     if table.row_security.enabled and any(_is_in_database(node, table.schema, catalog) for node in walk(conditions)):
         context.definer_privileges.must_govern(table)
@@ -306,7 +309,7 @@ def _is_in_database(node: object, schema: str, catalog: Catalog) -> bool:
 
 
 def with_renamed_table(table: Table, new_name: str, context: DdlContext) -> tuple[Policy, ...]:
-    """Subqueries may say that a column is the table's."""
+    """Update the table's name where the policies' subqueries use it to qualify a column."""
 
     def rename(node: object) -> object:
         if isinstance(node, ast.Name) and len(node.parts) > 1 and node.parts[-2] == table.name:

@@ -1,4 +1,4 @@
-"""Qualifies the column names in a row policy's subqueries.
+"""Qualification of the column names in a row policy's subqueries.
 
 A bare name means the innermost table that has such a column.  If it were stored bare, adding, dropping or renaming a column
 could make it mean another table's, and `k IN (SELECT k FROM members)` would then hold for every row.
@@ -16,14 +16,18 @@ from fauna.parser.trees import replaced
 
 
 class _Source(NamedTuple):
-    """columns: their lower-case names; None: they are not known."""
+    """A table in FROM.  `columns` holds the lower-case column names, or None if they are unknown."""
 
     name: str
     columns: frozenset[str] | None
 
 
 class _Scope(NamedTuple):
-    """levels: the sources of each enclosing SELECT, innermost first.  aliases: select items that a bare name may mean."""
+    """The names that are visible at a point in a query.
+
+    levels   the sources of each enclosing SELECT, innermost first
+    aliases  the select items that a bare name may mean
+    """
 
     levels: tuple[tuple[_Source, ...], ...]
     ctes: tuple[ast.Cte, ...] = ()

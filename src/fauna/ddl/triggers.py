@@ -48,7 +48,7 @@ def create_trigger(work: DdlWork, statement: CreateTrigger) -> None:
 
 
 def _table(work: DdlWork, statement: CreateTrigger) -> Table:
-    """The one that it is for, in the trigger's own database."""
+    """Return the trigger's table, which must be in the trigger's database."""
     schema = statement.trigger.schema or statement.table.schema or work.schema_of(statement.table)
     if schema == "mysql" or statement.table.schema == "mysql":
         raise error("NO_TRIGGERS_ON_SYSTEM_SCHEMA")
@@ -68,7 +68,7 @@ def _table(work: DdlWork, statement: CreateTrigger) -> Table:
 
 
 def _in_order(others: Triggers, trigger: Trigger, order: tuple[str, str] | None) -> Triggers:
-    """With the new one last, or beside the one that it names."""
+    """Insert the trigger last, or next to the one that FOLLOWS or PRECEDES names."""
     if order is None:
         return (*others, trigger)
     side, name = order
@@ -93,7 +93,7 @@ def drop_trigger(work: DdlWork, statement: DropTrigger) -> None:
 
 
 def with_renamed_table(table: Table, schema: str, name: str) -> Table:
-    """Its triggers go along within the database, and nowhere else."""
+    """Update the triggers of a renamed table.  A table with triggers cannot move to another database."""
     if not table.triggers:
         return table
     if schema != table.schema:

@@ -1,5 +1,8 @@
-"""The SELECT of a view as it is kept: what `*` means, which table a column is of and which database a table is in are
-settled when the view is made, as MySQL does, so that later changes of the tables do not change what it says."""
+"""The stored text of a view's SELECT.
+
+As in MySQL, `*` is expanded and columns and tables are qualified when the view is created, so that later changes to the
+tables do not change its meaning.
+"""
 
 from __future__ import annotations
 
@@ -14,8 +17,7 @@ SelectColumns = Callable[[ast.Query], Sequence[SelectedColumn]]
 
 
 def settled(query: ast.Query, select_columns: SelectColumns, schema: str | None) -> ast.Query:
-    """The query with its stars spelled out and columns told their tables.  schema: what tables without a database get;
-    None: nothing."""
+    """Expand the query's stars and qualify its columns.  Unqualified tables get `schema`, unless it is None."""
     query = _settled(query, select_columns)
     if schema is None:
         return query
@@ -33,7 +35,7 @@ def settled(query: ast.Query, select_columns: SelectColumns, schema: str | None)
 
 
 def with_names(query: ast.Query, names: Sequence[str]) -> ast.Query | None:
-    """The query with its columns called `names`; None when they cannot be given in its text."""
+    """Return the query with `names` as column aliases; None if its text cannot express them."""
     if isinstance(query, ast.SetOperation):
         left = with_names(query.left, names)
         return replace(query, left=left) if left is not None else None
@@ -72,7 +74,7 @@ def _settled(query: ast.Query, select_columns: SelectColumns) -> ast.Query:
 
 
 def _sources(ref: ast.TableRef) -> list[str] | None:
-    """The names that FROM's items go by, in order; None when one has no name or two have the same."""
+    """Return the names of the FROM items in order; None if one is unnamed or two have the same name."""
     if isinstance(ref, ast.NamedTable):
         return [ref.alias or ref.table.name]
     if isinstance(ref, (ast.DerivedTable, ast.JsonTable)):
@@ -85,7 +87,7 @@ def _sources(ref: ast.TableRef) -> list[str] | None:
 
 
 def _merges(ref: ast.TableRef) -> bool:
-    """Whether NATURAL or USING makes one column of two."""
+    """Return whether NATURAL or USING merges two columns into one."""
     return isinstance(ref, ast.Join) and (ref.natural or bool(ref.using) or _merges(ref.left) or _merges(ref.right))
 
 
@@ -106,7 +108,7 @@ def _items(item: ast.SelectItem, known: dict[str, list[str]]) -> list[ast.Select
 
 
 def _qualified(query: ast.Select, known: dict[str, list[str]], aliases: set[str]) -> ast.Select:
-    """Bare columns with the one source they can be of; subqueries, and names that may be aliases, are left alone."""
+    """Qualify each bare column that has only one possible source.  Subqueries and possible aliases are skipped."""
     homes: dict[str, list[tuple[str, str]]] = {}
     for alias, names in known.items():
         for name in names:

@@ -85,7 +85,7 @@ def _has_base_table(work: DdlWork, query: ast.Query) -> bool:
 
 
 def _shown(column: Column, sql_type: SqlType, form: str) -> Column:
-    """With the type of the expression itself, unless that has a form that decides."""
+    """Give the column the expression's own type, unless its form determines the type."""
     return column if column.declared or form == "long" else replace(column, sql_type=sql_type)
 
 
@@ -113,12 +113,12 @@ def _distinct_names(query: ast.Query, selected: list[str]) -> tuple[str, ...]:
 
 
 def _column_name(at: int, name: str) -> str:
-    """An expression's text as a name, or MariaDB's stand-in where that cannot be one."""
+    """Return an expression's text as a column name, or MariaDB's substitute if it is not a valid name."""
     return name if 0 < len(name) <= NAME_MAX and not name.endswith(" ") else f"Name_exp_{at}"
 
 
 def _check_query(work: DdlWork, query: ast.Query) -> None:
-    """A view stands for itself: no variables, no markers, no tables that end with the session."""
+    """Refuse variables, parameter markers and temporary tables in a view."""
     for node in walk(query):
         if isinstance(node, (ast.UserVariable, ast.SystemVariable, ast.Marker, ast.AssignVariable)):
             raise error("VIEW_SELECT_VARIABLE")

@@ -1,4 +1,4 @@
-"""How SQLite stores a column: its class, its collation, and the hidden number of a row (`ddl.sqlite.tables` makes the tables)."""
+"""The SQLite storage class and collation of a column, and the hidden row id (`ddl.sqlite.tables` creates the tables)."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ SAME_SECRET: Final = "same_secret"
 
 
 def storage_class(sql_type: SqlType) -> str:
-    """The STRICT column type that holds a type's stored values."""
+    """Return the STRICT column type that holds a type's stored values."""
     kind = sql_type.kind
     if sql_type.is_big_unsigned:
         return "ANY"
@@ -27,14 +27,14 @@ def storage_class(sql_type: SqlType) -> str:
 
 
 def column_class(column: Column) -> str:
-    """The same, of a column."""
+    """Return the STRICT column type of a column, which may be encrypted."""
     if column.is_folded:
         return "TEXT"
     return "BLOB" if column.is_encrypted else storage_class(column.sql_type)
 
 
 def column_collation(column: Column) -> str:
-    """` COLLATE x` of a column of text."""
+    """Return the ` COLLATE x` clause of a text column."""
     if column.is_folded:
         return f" COLLATE {SAME_SECRET}"
     return "" if column.is_encrypted else collate_clause(column.sql_type)

@@ -1,18 +1,19 @@
-"""Encrypted columns in SQLite's text: a value is encrypted on its way into a row, so that rows, indexes and blocks have no other.
+"""SQLite expressions for encrypted columns.  Values are encrypted on write, so rows, indexes and blocks hold only
+ciphertext.
 
-    encrypt_(value, name, column, key…)     for the row of that primary key
-    encrypt_again_(before, value, …)        the same for a row that is there, with its own key; before: what the column holds
-    encrypt_moved_(before, value, …)        the same for a row that had another primary key
-    encrypt_same_(value, name, column)      of a DETERMINISTIC column
-    decrypt_(value, column, key…)      for what compares or copies rows
-    find_(value, column)               what a DETERMINISTIC column holds for a value that is looked for
-    refer_(stored, column, other)      what `other` holds for the value that a DETERMINISTIC column holds
-    reveal_(value, mask, database, table, name, column, key…)   decrypted, for whoever may see it
-    shown_(value, is_text, database, table, name)   what was plain when it was written, likewise
+    encrypt_(value, name, column, key…)     encrypts for the row with that primary key
+    encrypt_again_(before, value, …)        the same for an existing row with an unchanged key; before: the stored value
+    encrypt_moved_(before, value, …)        the same for a row whose primary key changed
+    encrypt_same_(value, name, column)      encrypts for a DETERMINISTIC column
+    decrypt_(value, column, key…)           decrypts in order to compare or copy rows
+    find_(value, column)                    the ciphertext of a search value in a DETERMINISTIC column
+    refer_(stored, column, other)           converts a DETERMINISTIC column's ciphertext to that of `other`
+    reveal_(value, mask, database, table, name, column, key…)   decrypts for a session that may see the value
+    shown_(value, is_text, database, table, name)   the same for a value that was plain when it was written
     granted_(value, authority, database, table, name)   the value, if the session or that account may see it; else error 1227
-    json_(value, name, schema, table)  the value, which must be JSON: no CHECK could see it later
+    json_(value, name, schema, table)       validates JSON, which no CHECK could do after encryption
 
-The functions are those of `access.secrets.column_secrets` and `sql.runtime.statement_callbacks`.
+The functions are defined in `access.secrets.column_secrets` and `sql.runtime.statement_callbacks`.
 """
 
 from __future__ import annotations
@@ -28,8 +29,11 @@ KeyText = Callable[[Column], str]
 
 
 def encrypted(table: Table, column: Column, value: str, key: KeyText, function: str = "encrypt_(") -> str:
-    """What the column gets for `value`.  key: the text for a column of the row's primary key, its value or what it holds;
-    function: what encrypts what is not DETERMINISTIC, with its first arguments."""
+    """Return the SQL that encrypts `value` for the column.
+
+    key       returns the SQL for a primary key column: its new or its stored value
+    function  the function for a column that is not DETERMINISTIC, with its first arguments
+    """
     if not column.is_encrypted:
         return value
     if is_json(table, column):
@@ -41,9 +45,10 @@ def encrypted(table: Table, column: Column, value: str, key: KeyText, function: 
 
 
 def assignments(table: Table, values: Mapping[str, str], source: str = "") -> str:
-    """The SET clause of an UPDATE; values: by the columns' physical names.  source: the row's alias, with its dot.
+    """Return the SET clause of an UPDATE.  `values` is keyed by physical name; `source` is the row's alias with its dot.
 
-    What is encrypted is bound to the row's primary key: where that changes it is encrypted anew."""
+    Ciphertext is bound to the row's primary key, so it is re-encrypted when that key changes.
+    """
 
     def key(part: Column) -> str:
         return values.get(part.physical, source + part.physical)
@@ -62,7 +67,7 @@ def assignments(table: Table, values: Mapping[str, str], source: str = "") -> st
 
 
 def decrypted(table: Table, column: Column, source: str = "") -> str:
-    """What the column of a row holds; source: the row's alias, with its dot."""
+    """Return the SQL for a column's plaintext.  `source` is the row's alias with its dot."""
     text = source + column.physical
     if not column.is_encrypted:
         return text
@@ -70,7 +75,7 @@ def decrypted(table: Table, column: Column, source: str = "") -> str:
 
 
 def revealed(table: Table, column: Column, source: str) -> str:
-    """What the column of a row holds, as text that compares as the column would; source: the row's alias, with its dot."""
+    """Return the SQL for a column's plaintext or mask, in the column's collation.  `source` is the row's alias with its dot."""
     bound = place(table, column, lambda part: source + part.physical)
     mask = MASK if column.sql_type.kind in CHARS else None
     shown = ", ".join([str(sqlite_literal(value)) for value in (mask, table.schema, table.name, column.name)])
@@ -78,24 +83,24 @@ def revealed(table: Table, column: Column, source: str) -> str:
 
 
 def granted(table: Table, column: Column, source: str, authority: str) -> str:
-    """Return the same for a condition that reads the column on the authority of that account."""
+    """Return the SQL for a column's plaintext in a condition that reads it with the privileges of the account `authority`."""
     whose = ", ".join([str(sqlite_literal(value)) for value in (authority, table.schema, table.name, column.name)])
     return f"granted_({decrypted(table, column, source)}, {whose}){collate_clause(column.sql_type)}"
 
 
 def looked_for(table: Table, column: Column, value: str) -> str:
-    """What `column` is compared with to find a value."""
+    """Return the SQL that the stored `column` is compared with to find `value`."""
     return f"find_({value}, '{table.secret_name(column)}')" if column.is_deterministic else value
 
 
 def held(source: tuple[Table, Column], stored: str) -> str:
-    """The value that a column of a foreign key holds as `stored`."""
+    """Return the SQL for the plaintext of a foreign key column whose stored value is `stored`."""
     table, column = source
     return f"decrypt_({stored}, '{table.secret_name(column)}')" if column.is_encrypted else stored
 
 
 def referred(source: tuple[Table, Column], value: str, target: tuple[Table, Column]) -> str:
-    """What the column `target` of a foreign key holds where `source`, the other one, holds `value`."""
+    """Return the SQL for the stored value of `target` that matches the stored `value` of `source` in a foreign key."""
     if not source[1].is_encrypted:
         return value
     names = source[0].secret_name(source[1]), target[0].secret_name(target[1])
@@ -103,22 +108,22 @@ def referred(source: tuple[Table, Column], value: str, target: tuple[Table, Colu
 
 
 def place(table: Table, column: Column, key: KeyText) -> str:
-    """Arguments that say to what a value is bound; key: the text for what a column of the primary key holds."""
+    """Return the arguments that a ciphertext is bound to.  `key` returns the SQL for a primary key column."""
     parts = [] if column.is_deterministic else [key(part) for part in key_columns(table)]
     return ", ".join([f"'{table.secret_name(column)}'", *parts])
 
 
 def key_columns(table: Table) -> Sequence[Column]:
-    """To which the values of a row are bound."""
+    """Return the columns to which a row's encrypted values are bound."""
     key = table.primary_key
     return [table.by_name[part.column.lower()] for part in key.parts] if key is not None else []
 
 
 def is_json(table: Table, column: Column) -> bool:
-    """Whether it may hold nothing but JSON."""
+    """Return whether the column accepts only JSON."""
     return any(check.column.lower() == column.name.lower() and check.text == json_check(column.name) for check in table.checks)
 
 
 def json_check(name: str) -> str:
-    """The CHECK that a JSON column brings along."""
+    """Return the implicit CHECK of a JSON column."""
     return f"json_valid({quote_name(name)})"

@@ -79,7 +79,7 @@ _DELETE: Final = "DELETE FROM catalog_entries WHERE kind = ? AND schema = ? AND 
 
 
 def save_statements(old: Catalog, new: Catalog) -> tuple[ScriptLine, ...]:
-    """What to run so that the stored catalog, which is `old`, becomes `new`."""
+    """Return the statements that change the stored catalog from `old` to `new`."""
     if old is new:
         return ()
     script: list[ScriptLine] = []
@@ -201,7 +201,7 @@ def _fields(value: object, names: Iterable[str]) -> dict[str, Any]:
 
 
 def _brief(value: object, names: Iterable[str]) -> dict[str, Any]:
-    """The fields that say something: what is empty, zero or false is the default."""
+    """Return the fields that differ from the default, which is empty, zero or false."""
     return {name: field for name, field in _fields(value, names).items() if field}
 
 
@@ -255,7 +255,7 @@ def _foreign_key_json(key: ForeignKey) -> dict[str, Any]:
 
 
 def load(meta: tuple[int, int], rows: Iterable[tuple[str, str, str, str]]) -> Catalog:
-    """The catalog from the rows of LOAD_META and LOAD_ENTRIES."""
+    """Build the catalog from the rows of LOAD_META and LOAD_ENTRIES."""
     databases: dict[str, tuple[dict[str, Any], dict[str, Relation]]] = {}
     relations: list[Relation] = []
     of_databases: dict[str, dict[str, Event]] = {}
@@ -294,7 +294,7 @@ def load(meta: tuple[int, int], rows: Iterable[tuple[str, str, str, str]]) -> Ca
 
 
 def load_table(schema: str, name: str, definition: str) -> Table:
-    """One table, from its row of LOAD_ENTRIES."""
+    """Build a table from its row of LOAD_ENTRIES."""
     return _table(schema, name, _parsed("table", schema, name, definition))
 
 
@@ -335,7 +335,7 @@ def _table(schema: str, name: str, saved: dict[str, Any]) -> Table:
 
 
 def _forget_table_names(saved: dict[str, Any]) -> None:
-    """Expressions of a column or a check once kept the names of table and database that they were written with."""
+    """Remove the table and database qualifiers that older releases stored in column and check expressions."""
     for key in ("generated", "default_expr", "text"):
         if "`.`" in saved.get(key, ""):
             expr = with_bare_columns(parse_expression(saved[key]))

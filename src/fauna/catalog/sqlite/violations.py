@@ -1,4 +1,4 @@
-"""From SQLite's message about a broken constraint back to MySQL's names."""
+"""Translation of SQLite's constraint violation messages to MySQL's names and errors."""
 
 from __future__ import annotations
 
@@ -26,10 +26,13 @@ _INCORRECT: Final = re.compile(r"Incorrect (integer|decimal|double|float) value:
 
 @dataclass(frozen=True, slots=True)
 class Violation:
-    """kind    'unique', 'null', 'check', 'child' (no parent row) or 'parent' (a child row exists)
-    index, column, check, foreign_key   the one that fits the kind
-    row        of a NULL that ALTER TABLE met
-    value      for which there is no partition"""
+    """A constraint violation.
+
+    kind   'unique', 'null', 'check', 'child' (no parent row), 'parent' (a child row exists) or 'partition'
+    index, column, check, foreign_key   the violated object, depending on the kind
+    row    the row in which ALTER TABLE found a NULL
+    value  the value for which there is no partition
+    """
 
     kind: Literal["unique", "null", "check", "child", "parent", "partition"]
     table: Table
@@ -41,8 +44,11 @@ class Violation:
     value: str = ""
 
     def to_error(self, values: Sequence[Stored] = (), *, altering: bool = False) -> SqlError:
-        """MySQL's error.  values: of the index's columns in the offending row, for 1062.  altering: the rows were being
-        copied by ALTER TABLE, which says 1265 where INSERT says 1048."""
+        """Return MySQL's error.
+
+        values    the index columns of the offending row, for error 1062
+        altering  ALTER TABLE was copying the rows; it reports 1265 where INSERT reports 1048
+        """
         if self.index is not None:
             return error("DUP_ENTRY", entry_text(self.table, self.index, values), self.index.name)
         if self.column is not None:
@@ -61,7 +67,7 @@ class Violation:
 
 
 def explain_violation(catalog: Catalog, message: str) -> Violation | None:
-    """What constraint an SQLITE_CONSTRAINT message speaks of; None for a message of another kind."""
+    """Identify the constraint in an SQLITE_CONSTRAINT message; return None for any other message."""
     found = _FOREIGN.search(message)
     if found is not None:
         return _foreign(catalog, "child" if found[1] == "child" else "parent", int(found[2]), int(found[3]))
@@ -146,7 +152,7 @@ def entry_text(table: Table, index: Index, values: Sequence[Stored]) -> str:
 
 
 def find_duplicate(table: Table, index: Index) -> str:
-    """SQLite text that finds the key columns of one entry that occurs twice, when a unique index cannot be built."""
+    """Return an SQLite query for the key values of one duplicate entry, for use when a unique index cannot be built."""
     parts = [column for part in index.parts if (column := table.column(part.column)) is not None]
     columns = [column.physical for column in parts]
     shown = [revealed(table, column, "") if column.is_encrypted else column.physical for column in parts]
@@ -161,8 +167,11 @@ def find_duplicate(table: Table, index: Index) -> str:
 
 
 def duplicate_queries(violation: Violation, before: Catalog) -> list[tuple[str, Violation]]:
-    """What to ask, in turn, for the values of error 1062 after a DDL script failed: the table as the script left it,
-    then the table it was copied from.  Each query comes with the violation in the column types of its table."""
+    """Return the queries to try in turn for the values of error 1062 after a DDL script failed.
+
+    They read the table as the script left it, then the table it was copied from.  Each query comes with the violation in the
+    column types of its table.
+    """
     if violation.index is None:
         return []
     queries = [(find_duplicate(violation.table, violation.index), violation)]
@@ -178,7 +187,7 @@ def duplicate_queries(violation: Violation, before: Catalog) -> list[tuple[str, 
 
 
 def altering_error(problem: SqlError) -> SqlError:
-    """What MariaDB says of a value that does not fit its column's new type, where an INSERT would say otherwise."""
+    """Convert INSERT's error for a value that does not fit to the one that MariaDB's ALTER TABLE reports."""
     if problem.errno == 1406:
         found = _QUOTED.search(problem.message)
         return error("WARN_DATA_TRUNCATED", found[1], found[2]) if found is not None else problem

@@ -1,9 +1,9 @@
-"""What SQLite keeps for a FULLTEXT key.
+"""The SQLite objects behind a FULLTEXT key.
 
-    i<id>_<n>                       an FTS5 table of words, whose rows have the numbers of the table's
-    i<id>_<n>i, …d, …u              triggers on the table, which keep it
+    i<id>_<n>                       an FTS5 table of words, keyed by the table's row ids
+    i<id>_<n>i, …d, …u              triggers on the table that maintain it
 
-It is made by statements that the chain has, and its rows are in no block: whoever repeats the statements has the same index.
+The chain records the statements that create the index, but not its rows: replaying the statements rebuilds it.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from fauna.sql.fulltext.words import Rules
 
 
 def with_rules(index: Index, table: Table, rules: Rules) -> Index:
-    """An index of `table` with how it cuts texts."""
+    """Return the index with its tokenizer rules."""
     column = table.column(index.parts[0].column)
     assert column is not None
     rules = replace(rules, collation=column.sql_type.collation, columns=len(index.parts))
@@ -25,7 +25,7 @@ def with_rules(index: Index, table: Table, rules: Rules) -> Index:
 
 
 def create(table: Table, index: Index) -> list[ScriptLine]:
-    """What makes the index, with the words of the rows that are there."""
+    """Return the statements that create the index and fill it from the existing rows."""
     name = index.physical
 
     def words(row: str) -> str:
@@ -49,10 +49,10 @@ def create(table: Table, index: Index) -> list[ScriptLine]:
 
 
 def drop(index: Index) -> list[ScriptLine]:
-    """Of a table that stays."""
+    """Return the statements that drop the index and its triggers from a table that remains."""
     return [*((f"DROP TRIGGER {index.physical}{event}", ()) for event in "idu"), *drop_words(index)]
 
 
 def drop_words(index: Index) -> list[ScriptLine]:
-    """Of a table that is dropped, which takes its triggers along."""
+    """Return the statement that drops the index of a dropped table, whose triggers go with it."""
     return [(f"DROP TABLE IF EXISTS {index.physical}", ())]

@@ -1,7 +1,8 @@
-"""The rows of a partition that are deleted, or go to and come from a table like theirs: lines of the script.
+"""Script statements that delete a partition's rows, or move rows between a partition and a table.
 
-A row stays on its shard, so both tables must have one placement.  Rows that leave keep their hidden ids, since the table that
-they go to has no others.  Those that come get new ones, which the shards take in turns.  Conditions are in MySQL's words.
+Rows stay on their shards, so both tables must have the same placement.  Rows that leave a partition keep their hidden ids,
+because the receiving table has no other rows.  Rows that enter get new ids, interleaved across the shards.  Conditions are
+MySQL text.
 """
 
 from __future__ import annotations
@@ -20,7 +21,7 @@ _SHARD = "(SELECT CAST(value AS INTEGER) FROM fauna_meta WHERE key = 'shard')"
 
 
 def must_be_alike(work: DdlWork, table: Table, name: ast.TableName) -> Table:
-    """The table of that name, whose rows could be those of a partition."""
+    """Return the named table after checking that its rows could be those of a partition."""
     other = work.must_get_table(name)
     if other.temporary:
         raise error("PARTITION_EXCHANGE_TEMP_TABLE", other.name)
@@ -33,7 +34,7 @@ def must_be_alike(work: DdlWork, table: Table, name: ast.TableName) -> Table:
     if _form(table) != _form(other):
         raise error("TABLES_DIFFERENT_METADATA")
     if work.catalog.slots.shards > 1 and _placed(table) != _placed(other):
-        raise unsupported("with several shards, rows that go between a partition and a table of another placement")
+        raise unsupported("with several shards, moving rows between a partition and a table of another placement")
     for each in (table, other):
         must_be_movable(each)
         if each.row_security.enabled:
@@ -42,9 +43,9 @@ def must_be_alike(work: DdlWork, table: Table, name: ast.TableName) -> Table:
 
 
 def must_be_movable(table: Table) -> None:
-    """What is encrypted is bound to its table."""
+    """Refuse a table with ENCRYPTED columns, because ciphertext is bound to its table."""
     if any(column.is_encrypted for column in table.columns):
-        raise unsupported("rows with ENCRYPTED columns that go between a partition and a table")
+        raise unsupported("moving rows with ENCRYPTED columns between a partition and a table")
 
 
 def _form(table: Table) -> object:
@@ -58,7 +59,7 @@ def _placed(table: Table) -> tuple[str, list[str]]:
 
 
 def must_fit(work: DdlWork, table: Table, condition: str) -> None:
-    """Error 1737 for a row of which the condition does not hold."""
+    """Make the script fail with error 1737 if a row does not meet the condition."""
     wrong = compiled(table, f"not coalesce({condition}, 0)", work.context)
     work.late_script += guard(f"x{table.id}", "'partition:row'", f"SELECT 1 FROM {table.physical} WHERE {wrong} LIMIT 1")
 
@@ -82,7 +83,7 @@ def exchange(work: DdlWork, table: Table, condition: str, other: Table) -> None:
 
 
 def move_out(work: DdlWork, table: Table, condition: str, made: Table) -> None:
-    """Into a table that is new."""
+    """Move the matching rows into the new table `made`."""
     rows = f"SELECT {_with_id(table)} FROM {table.physical} WHERE {compiled(table, condition, work.context)}"
     _run(work, f"INSERT INTO {made.physical}({_with_id(made)}) {rows}")
     delete(work, table, condition)
@@ -90,7 +91,7 @@ def move_out(work: DdlWork, table: Table, condition: str, made: Table) -> None:
 
 
 def move_in(work: DdlWork, table: Table, other: Table) -> None:
-    """All rows of the other table are copied."""
+    """Copy all rows of `other` into `table`."""
     targets, values = _columns(table), _columns(other)
     if (row_id := _new_row_id(work, table, other)) is not None:
         targets, values = f"{targets}, {ROWID}", f"{values}, {row_id}"
@@ -99,7 +100,7 @@ def move_in(work: DdlWork, table: Table, other: Table) -> None:
 
 
 def _new_row_id(work: DdlWork, table: Table, other: Table) -> str | None:
-    """None: the engine's own numbers will do."""
+    """Return the SQL for an incoming row's id, or None if SQLite's own numbering suffices."""
     shards, placement = work.catalog.slots.shards, placement_of(table)
     if shards == 1 or table.rowid_column is not None or placement.kind == "SINGLE" or work.context.row_ids is None:
         return None
@@ -108,8 +109,8 @@ def _new_row_id(work: DdlWork, table: Table, other: Table) -> str | None:
         return None
     if placement.kind == "BROADCAST":
         return f"{first} + row_number() OVER (ORDER BY rowid)"
-    if not placement.columns:  # the id says on which shard a row is
-        raise unsupported("with several shards, rows that come into a partition of a table without a primary key")
+    if not placement.columns:  # the id determines the row's shard
+        raise unsupported("with several shards, moving rows into a partition of a table without a primary key")
     return f"{first} + row_number() OVER (ORDER BY rowid) * {shards} + {_SHARD}"
 
 

@@ -1,6 +1,6 @@
-"""What goes with the partitions of a table in the engine.
+"""The SQLite objects behind a table's partitions.
 
-p<id>        an index on what RANGE, LIST and HASH are about, where no index of the table begins with it
+p<id>        an index on the RANGE, LIST or HASH columns, unless an index of the table begins with them
 p<id>_i, _u  triggers that refuse a row for which there is no partition
 """
 
@@ -20,13 +20,13 @@ def compiled(table: Table, text: str, context: DdlContext) -> str:
 
 
 def number_of(table: Table, context: DdlContext) -> str:
-    """SQLite's text for the position of a row's partition."""
+    """Return the SQLite expression for the position of a row's partition."""
     assert table.partitioning is not None
     return compiled(table, number(table.partitioning), context)
 
 
 def must_have_partitions(table: Table, context: DdlContext) -> list[ScriptLine]:
-    """Error 1526 when a row of the table has none."""
+    """Return statements that fail with error 1526 if a row belongs to no partition."""
     by = table.partitioning
     if by is None or not by.refuses:
         return []
@@ -50,7 +50,7 @@ def guard(name: str, message: str, wrong: str) -> list[ScriptLine]:
 
 
 def changes(old: Catalog, new: Catalog, context: DdlContext) -> tuple[list[ScriptLine], list[ScriptLine]]:
-    """What to drop before and to make after a script that leads from one catalog to the other."""
+    """Return the statements to run before (drops) and after (creates) the script that turns `old` into `new`."""
     before = _objects(difference.lost(old, new), context)
     after = _objects(difference.made(old, new), context)
     drops: list[ScriptLine] = [
@@ -77,7 +77,7 @@ def _objects_of(table: Table, by: Partitioning, context: DdlContext) -> dict[str
     if by.refuses:
         new = ", ".join([f"NEW.{c.physical} AS {c.physical}" for c in columns])
         found = f"SELECT {_value(table, by, context)} AS value FROM (SELECT {new}) WHERE NOT fauna_replaying()"
-        wrong = f"(SELECT {compiled(table, refused(by), context)} FROM (SELECT {new}))"  # all that is asked of other rows
+        wrong = f"(SELECT {compiled(table, refused(by), context)} FROM (SELECT {new}))"  # the only work for a row that fits
         body = f"WHEN {wrong} BEGIN SELECT RAISE(ABORT, 'partition:{table.id}:' || value) FROM ({found}); END"
         set_ = ", ".join([c.physical for c in columns])
         made[f"p{table.id}_i"] = f"CREATE TRIGGER p{table.id}_i AFTER INSERT ON {table.physical} {body}"
@@ -86,7 +86,7 @@ def _objects_of(table: Table, by: Partitioning, context: DdlContext) -> dict[str
 
 
 def _is_indexed(table: Table, columns: Sequence[str]) -> bool:
-    """Whether an index of the user's begins with these."""
+    """Return whether a user-defined index begins with these columns."""
     wanted = [name.lower() for name in columns]
     if table.rowid_column is not None and wanted == [table.rowid_column.name.lower()]:
         return True

@@ -1,8 +1,8 @@
-"""How SQLite gets from one form of a table to another: in place where that is possible, else by a copy.
+"""Execution of ALTER TABLE in SQLite: in place where possible, otherwise by copying the table.
 
-In place: names, defaults, comments and order (the catalog alone); columns added at the end of the SQLite table, if it has many
-rows; indexes; types whose stored values are the same.  All else makes t<new id>, copies the rows with their values converted as
-strict assignment does, and drops the old one.
+In-place changes are: names, defaults, comments and column order (catalog only); columns appended to an SQLite table with many
+rows; indexes; and type changes that keep the stored values.  Any other change creates t<new id>, copies the rows with the
+conversions of a strict assignment, and drops the old table.
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ def apply(
     ignore: bool,
     force: bool = False,
 ) -> Table:
-    """Add to the script what makes SQLite's table fit `new`; gives `new` with the id it ends up with."""
+    """Add the statements that change the SQLite table to match `new`; return `new` with its final id."""
     # IGNORE drops the rows that break a new key.  A parent's rows are never dropped.
     ignore = ignore and not work.catalog.references_to(old.schema, old.name)
     skips = ignore and not _unique_keys(new) <= _unique_keys(old)
@@ -113,7 +113,7 @@ def _numbered(work: DdlWork, old: Table, value: str) -> str:
 
 
 def _keeps_types(old: Table, new: Table) -> bool:
-    """Whether MariaDB makes the table anew in place, and says 0 rows: for a primary key, NULL, defaults, checks and indexes."""
+    """Return whether MariaDB rebuilds in place and reports 0 rows, as for a primary key, NULL, defaults, checks and indexes."""
     before = {column.number: column for column in old.columns}
     for column in new.columns:
         previous = before.get(column.number)
@@ -127,7 +127,7 @@ def _keeps_types(old: Table, new: Table) -> bool:
 
 
 def _retyped(old: Table, new: Table) -> bool:
-    """Whether a column changed in a way for which MariaDB copies the table, and says how many rows that were."""
+    """Return whether a column change makes MariaDB copy the table and report the row count."""
     before = {column.number: column.sql_type for column in old.columns}
     return any(_copied(before[column.number], column.sql_type) for column in new.columns if column.number in before)
 
@@ -172,7 +172,7 @@ def added_checks(old: Table, new: Table) -> list[Check]:
 
 
 def _keeps_places(old: Table, new: Table) -> bool:
-    """Whether encrypted values stay bound to what they are bound to."""
+    """Return whether the key columns to which encrypted values are bound stay the same."""
     if not any(column.is_encrypted and not column.is_deterministic for column in old.columns):
         return True
     before, after = key_columns(old), key_columns(new)
@@ -218,7 +218,7 @@ def _renamed(work: DdlWork, text: str, renames: Mapping[str, str]) -> str:
 
 
 def _same_checks(work: DdlWork, old: Table, new: Table, renames: Mapping[str, str]) -> bool:
-    """Table checks and those of old columns are as they were; a new column brings its own."""
+    """Return whether the table checks and the checks of existing columns are unchanged."""
     numbers = {column.number for column in old.columns}
 
     def key(table: Table, check: Check, text: str) -> tuple[object, str, bool]:
@@ -248,7 +248,7 @@ def _change_in_place(work: DdlWork, old: Table, new: Table) -> None:
 
 
 def _value_for_old_rows(work: DdlWork, column: Column) -> int | float | str | bytes | None:
-    """What an added column holds in the rows that are there."""
+    """Return the value that an added column has in existing rows."""
     if _is_now(column):
         return _now(work, column)
     if column.has_default and not column.default_expr:
@@ -266,7 +266,7 @@ def _now(work: DdlWork, column: Column) -> str:
 
 
 def _hashed(column: Column, value: Stored) -> Stored:
-    """The value, or its hash if the column has those."""
+    """Return the value, hashed if the column is HASHED."""
     return hash_of(str(value), Cost()) if column.is_hashed and value is not None else value
 
 
@@ -295,7 +295,7 @@ def _copy(work: DdlWork, old: Table, new: Table, *, ignore: bool) -> None:
 
 
 def _order(old: Table) -> str:
-    """Rows are numbered and checked in the order InnoDB would read them: by the primary key."""
+    """Return ORDER BY the primary key, so that rows are numbered and checked in InnoDB's order."""
     key = old.primary_key
     if key is None or old.rowid_column is not None:
         return " ORDER BY rowid"
@@ -332,7 +332,7 @@ def _null_guard(work: DdlWork, old: Table, new: Table, before: Mapping[int, Colu
 
 
 def _encrypted_value(work: DdlWork, old: Table, new: Table, column: Column, before: Mapping[int, Column]) -> str:
-    """As it is, or, if it has to be encrypted anew, by way of its value."""
+    """Return the SQL that copies a ciphertext, or re-encrypts the value if necessary."""
     previous = before.get(column.number)
     if previous is not None and previous.is_encrypted and previous.secret == column.secret:
         same = old.secret_name(previous) == new.secret_name(column) if column.is_deterministic else _keeps_places(old, new)
@@ -350,7 +350,7 @@ def _copied_value(work: DdlWork, old: Table, new: Table, column: Column, previou
     is_parsed = column.declared in TEXTUAL and source.kind in BYTES  # `declared` reads the bytes of a UUID or an address
     if not is_parsed and not keeps_values(source if previous.declared else previous.sql_type, column.sql_type):
         text = stored_value(work.context, source, text, column)
-    if column.is_hashed and not previous.is_hashed:  # values that are hashes already are taken for those of its passwords
+    if column.is_hashed and not previous.is_hashed:  # existing hashes are kept as password hashes
         text = f"hash_of({text}, {sqlite_literal(quote_name(column.name))}, 1)"
         work.hashes = True
     if column.declared and column.declared != previous.declared:
@@ -419,9 +419,10 @@ def _over_new_row(work: DdlWork, old: Table, new: Table, text: str, column: Colu
 
 
 def check_new_foreign_keys(work: DdlWork, old: Table, new: Table) -> None:
-    """After the triggers are made: fail with the trigger's own message when a row has no parent.
+    """Make the script fail, after the triggers are created, with the trigger's own message if a row has no parent.
 
-    RAISE exists in triggers only, hence the one-row table with a trigger of its own."""
+    RAISE exists only in triggers, hence the one-row table with a trigger of its own.
+    """
     if not work.context.foreign_key_checks:
         return
     had = {key.number for key in old.foreign_keys}

@@ -1,9 +1,9 @@
-"""What SQLite keeps for a SPATIAL key.
+"""The SQLite objects behind a SPATIAL key.
 
-    i<id>_<n>                       an R*Tree of the rectangles around the shapes, by the numbers of the table's rows
-    i<id>_<n>i, …d, …u              triggers on the table, which keep it
+    i<id>_<n>                       an R*Tree of bounding rectangles, keyed by the table's row ids
+    i<id>_<n>i, …d, …u              triggers on the table that maintain it
 
-It is as a FULLTEXT key's index (see `fulltext_keys`): made by statements that the chain has, and in no block itself.
+As with `fulltext_keys`, the chain records the statements that create the index, but not its rows.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ _BOUNDS = ("x0", "x1", "y0", "y1")
 
 
 def create(table: Table, index: Index) -> list[ScriptLine]:
-    """What makes the index, with the shapes that are there.  An empty one is nowhere."""
+    """Return the statements that create the index and fill it from the existing rows.  Empty geometries are not indexed."""
     name, column = index.physical, table.by_name[index.parts[0].column.lower()].physical
 
     def rectangle(row: str) -> str:

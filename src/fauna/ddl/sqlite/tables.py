@@ -28,7 +28,7 @@ _KEPT_BY_TRIGGERS: Final = ("FULLTEXT", "SPATIAL")
 
 
 def column_text(table: Table, column: Column, context: DdlContext, checks: Sequence[Check] = ()) -> str:
-    """One column of a CREATE TABLE, with the checks that belong to it."""
+    """Return one column definition of a CREATE TABLE, with its checks."""
     text = f"{column.physical} {column_class(column)}"
     if column is table.rowid_column:
         text += " PRIMARY KEY"
@@ -50,7 +50,9 @@ def check_name(table: Table, check: Check) -> str:
 
 
 def check_text(table: Table, check: Check, context: DdlContext) -> str:
-    """Of what is encrypted it is asked while rows are written, and never again: the key may not be there."""
+    """Return a CHECK clause.  One on encrypted columns is evaluated only when rows are written, as the key may be absent
+    later.
+    """
     expr = context.parse_expression(check.text)
     sql, _ = context.compile_expression(table, expr)
     if not check.enforced:
@@ -61,7 +63,7 @@ def check_text(table: Table, check: Check, context: DdlContext) -> str:
 
 
 def _is_of_encrypted(table: Table, check: Check) -> bool:
-    """That it is JSON is checked before it is encrypted."""
+    """Return whether this is the JSON check of an encrypted column, which is done before encryption."""
     column = table.column(check.column) if check.column else None
     return column is not None and column.is_encrypted and check.text == json_check(column.name)
 
@@ -99,15 +101,14 @@ def _part_text(table: Table, index: Index, part: IndexPart, *, by_sort_key: bool
 
 
 def _cut(index: Index, part: IndexPart, column: Column) -> bool:
-    """Whether the index holds only the prefix: a unique key must; another may as well serve lookups of the whole value,
-    as long as values are short."""
+    """Return whether the index holds only the prefix.  A unique key must; others index short values whole, to serve lookups."""
     if part.length is None:
         return False
     return index.unique or column.sql_type.kind in TEXTS or column.sql_type.kind in BLOBS
 
 
 def create_indexes(table: Table) -> list[ScriptLine]:
-    """Last first: SQLite checks the index made last before the others, MySQL the first."""
+    """Return the CREATE INDEX statements in reverse order: SQLite checks the last index first, and MySQL the first."""
     return [line for index in reversed(table.indexes) if index.physical for line in create_index(table, index)]
 
 
@@ -152,7 +153,7 @@ def drop_table(table: Table) -> list[ScriptLine]:
 
 
 def create_whole(table: Table, context: DdlContext, first: int = 1) -> list[ScriptLine]:
-    """A new table with its indexes and AUTO_INCREMENT counter; foreign keys are the caller's."""
+    """Return the statements that create a table, its indexes and its AUTO_INCREMENT counter, but not its foreign keys."""
     return [create_table(table, context), *create_indexes(table), *start_auto_increment(table, first)]
 
 
