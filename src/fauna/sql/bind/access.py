@@ -1,6 +1,7 @@
-"""What a bound query reads: tables, and rowid ranges where its conditions fix them.
+"""The read set of a bound query: its tables, and rowid ranges where its conditions fix them.
 
-Conflict detection and, later, routing to shards read this."""
+Conflict detection and shard routing use it.
+"""
 
 from __future__ import annotations
 
@@ -33,7 +34,7 @@ _Bounds = tuple[Slot | Const | SessionValue | None, Slot | Const | SessionValue 
 
 
 def access_rules(query: BoundQuery) -> list[AccessRule]:
-    """One rule for every mention of a table as it is: what was does not change any more."""
+    """Return one rule for each reference to a table's current rows; history is immutable and needs none."""
     return list(_rules(query))
 
 
@@ -75,7 +76,7 @@ def _source_rules(source: Source, terms: list[Typed]) -> Iterator[AccessRule]:
 
 
 def _bounds(source: TableSource, terms: list[Typed]) -> _Bounds:
-    """Rowid bounds from `key = ?`, `key BETWEEN ? AND ?`, `key >= ?` …"""
+    """Derive rowid bounds from `key = ?`, `key BETWEEN ? AND ?`, `key >= ?` …"""
     key = source.table.rowid_column
     low: Slot | Const | SessionValue | None = None
     high: Slot | Const | SessionValue | None = None

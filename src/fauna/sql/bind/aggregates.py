@@ -40,7 +40,7 @@ COUNT_TYPE = SqlType(Kind.BIGINT, 21)
 
 
 def bind_aggregate(binder: Binder, node: ast.AggregateCall, args: list[Typed], order: tuple[OrderKey, ...]) -> Typed:
-    """The typed form of an aggregate over bound arguments."""
+    """Return the typed form of an aggregate over bound arguments."""
     context, name = binder.context, node.name
     if name == "COUNT":
         return _count(context, node, args)
@@ -103,7 +103,7 @@ def _average(context: BindContext, node: ast.AggregateCall, arg: Typed) -> Typed
 
 
 def _summand(arg: Typed) -> Typed:
-    """As dec_sum takes it."""
+    """Return the argument in the form that dec_sum takes."""
     return arg if arg.type.is_big_unsigned else wide_of(arg)
 
 
@@ -188,7 +188,7 @@ def _group_concat(binder: Binder, node: ast.AggregateCall, args: list[Typed], or
         rows = [_row_count(binder.scalar(part)) for part in parts]
     separator = node.separator if node.separator is not None else ","
     kind = Kind.BLOB if binary else Kind.TEXT
-    # group_concat_max_len, in the bytes of the longest characters twice over: what MariaDB says
+    # MariaDB reports group_concat_max_len multiplied twice by the bytes of the longest character.
     result = SqlType(kind, 1_048_576 if binary else 4_194_304, collation="binary" if binary else collation)
     instants = [instant for a in args if node.distinct and (instant := instant_of(binder.context, a)) is not None]
     joined = GroupConcat(separator, node.distinct, None if binary else collation, bool(rows), len(instants))

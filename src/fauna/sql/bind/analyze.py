@@ -1,8 +1,7 @@
-"""A query that counts the rows that it reads, for ANALYZE: of each table of its FROM how many there were, and how many were
-left by its conditions.
+"""Row counting for ANALYZE: for each table in FROM, the rows read and the rows left by its conditions.
 
-The engine tells neither, so both are counted by conditions that are always true, before and behind all others.  The second names
-the columns that the others name: it is asked when they have been.
+The engine reports neither, so always-true conditions before and after all others count them.  The second names the same
+columns as the others, so that it is evaluated after them.
 """
 
 from __future__ import annotations
@@ -31,7 +30,7 @@ from fauna.sqltypes import BOOL_TYPE, varchar
 
 
 def measured(query: BoundQuery) -> BoundQuery:
-    """The same, counting in `StatementContext.scratch` under (READ or LEFT, the table's SQL alias)."""
+    """Return the query with counters in `StatementContext.scratch`, under (READ or LEFT, the table's SQL alias)."""
     if isinstance(query, BoundSetOperation):
         return replace(query, left=measured(query.left), right=measured(query.right))
     if not isinstance(query, BoundSelect) or query.source is None:

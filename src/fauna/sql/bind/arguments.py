@@ -1,4 +1,4 @@
-"""A function's arguments: in the form that it wants, and what its type rule may ask of them."""
+"""Function arguments: conversion to the required form, and the information that type rules use."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ DATE_SUMS: Final = frozenset({"DATE_ADD", "DATE_SUB", "ADDDATE", "SUBDATE", "TIM
 
 
 def info_of(node: Typed, syntax: ast.Expr | None = None, binder: Binder | None = None, *, keeps_type: bool = False) -> ArgInfo:
-    """What a type rule may ask about an argument.  keeps_type: the function returns the argument as it is."""
+    """Describe an argument for a type rule.  keeps_type: the function returns the argument unchanged."""
 
     def constant() -> Any:
         if isinstance(node, Const):
@@ -79,7 +79,7 @@ def must_not_be_rows(binder: Binder, operation: str, operands: Sequence[ast.Expr
 
 
 def plain_value(node: Const) -> Any:
-    """A constant as the value a function sees."""
+    """Return a constant as the Python value that a function sees."""
     value, kind = node.value, node.type.kind
     if value is None:
         return None
@@ -91,7 +91,7 @@ def plain_value(node: Const) -> Any:
 
 
 def argument(context: BindContext, node: Typed, form: Arg, collation: str, bytes_too: bool) -> Typed:
-    """`node` in the form a library function wants."""
+    """Convert `node` to the form that a library function requires."""
     kind = node.type.kind
     if kind is Kind.NULL or form is Arg.KEYWORD:
         return node
@@ -143,7 +143,7 @@ def _any_argument(context: BindContext, node: Typed, collation: str, form: Arg) 
 
 
 def _decimal_argument(node: Typed) -> Typed:
-    """A DECIMAL as a marked text that the wrapper turns into decimal.Decimal."""
+    """Pass a DECIMAL as a marked text that the wrapper turns into decimal.Decimal."""
     if node.type.kind in FLOATS:
         return node
     if node.type.kind in INTEGERS or node.type.kind in (Kind.BIT, Kind.YEAR):

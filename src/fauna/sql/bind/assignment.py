@@ -1,4 +1,4 @@
-"""What an assignment to a column makes of a value, with its errors and warnings."""
+"""Conversion of values that are assigned to a column, with its errors and warnings."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ from fauna.sqltypes import BLOBS, BYTES, FLOATS, INTEGERS, NUMERIC, TEXTS, Kind,
 
 
 def stored(context: BindContext, node: Typed, table: Table, column: Column, *, insert: bool = False) -> Typed:
-    """`node` converted as an assignment to `column` converts, with that assignment's errors and warnings."""
+    """Convert `node` for assignment to `column`, with that assignment's errors and warnings."""
     if column.is_hashed:
         return _hashed(context, node, table, column, insert=insert)
     given = node = unrounded(with_all_decimals(node) if column.sql_type.kind in FLOATS else node)
@@ -44,7 +44,7 @@ def stored(context: BindContext, node: Typed, table: Table, column: Column, *, i
     if target.kind in BYTES:
         node = in_bytes(node)
     if column.declared in TEXTUAL and node.type.kind in BYTES:
-        node = retyped(node, target)  # the bytes of such a value, which are no text
+        node = retyped(node, target)  # the type's binary form, not its text
     elif node.type.kind is not Kind.NULL:
         convert = store_conversion(node.type, target, label)
         if convert is not None:
@@ -78,12 +78,12 @@ def as_selected(value: Typed, origin: Typed) -> Typed:
 
 
 def is_stored_as_shown(source: SqlType, target: SqlType) -> bool:
-    """Of a column or a variable: a FLOAT is 61.3 in a TEXT, and 61.29999923706055 in a VARCHAR."""
+    """Return whether a column's or variable's displayed text is stored: FLOAT 61.3 is 61.29999923706055 in VARCHAR, not TEXT."""
     return (has_own_text(source) or source.kind is Kind.BIT) and (target.kind in TEXTS or target.kind in BLOBS)
 
 
 def _unchanged(given: SqlType, column: Column, steps: int) -> Unchanged | None:
-    """Of arguments of that type."""
+    """Return the arguments of type `given` that the column's conversions leave unchanged."""
     target = column.sql_type
     if column.declared or not steps:
         return None
@@ -101,7 +101,7 @@ def _hashed(context: BindContext, node: Typed, table: Table, column: Column, *, 
 
 
 def assigned(context: BindContext, node: Typed, table: Table, column: Column) -> Typed:
-    """As `stored`, of SET: a constant that does not fit is an error only when there is a row to write it to."""
+    """Convert like `stored`, for SET: a constant that does not fit is an error only if a row is written."""
     is_instant = column.sql_type.kind is Kind.TIMESTAMP and instant_to_store(context, node) is not None
     if column.is_hashed or is_instant or not isinstance(node, (Slot, Const, SessionValue)):
         return stored(context, node, table, column)
@@ -136,7 +136,7 @@ def _now_for_null(context: BindContext, node: Typed, column: Column) -> Typed:
 
 
 def _never_null(node: Typed, column: Column, *, insert: bool) -> Typed:
-    """`node` with error 1048 for NULL, or a warning and the type's zero outside strict mode."""
+    """Make NULL raise error 1048, or outside strict mode give a warning and the type's zero."""
     if isinstance(node, Const):
         if node.value is not None:
             return node
@@ -167,12 +167,12 @@ def _not_null(column: Column) -> Any:
 
 
 def holds_numbers(column: Column) -> bool:
-    """Whether it holds numbers; a BIT column takes bytes as they are."""
+    """Return whether the column holds numbers; a BIT column takes bytes unchanged."""
     return column.sql_type.kind in NUMERIC and column.sql_type.kind is not Kind.BIT
 
 
 def with_on_update(context: BindContext, table: Table, sets: list[tuple[Column, Typed]]) -> list[tuple[Column, Typed]]:
-    """`sets` with the ON UPDATE CURRENT_TIMESTAMP columns that are not assigned."""
+    """Return `sets` plus the ON UPDATE CURRENT_TIMESTAMP columns that are not assigned."""
     assigned = {c.name for c, _ in sets}
     out = list(sets)
     for column in table.columns:

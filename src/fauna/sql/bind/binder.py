@@ -1,4 +1,4 @@
-"""What binding a piece of syntax may ask of the binder of expressions around it."""
+"""The binder interface that the functions for each kind of syntax use."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ BindQuery = Callable[[ast.Query, Scope | None], BoundQuery]
 
 
 class Binder(Protocol):
-    """See `expressions.ExpressionBinder`, which it is; the functions that it calls are below it."""
+    """The protocol of `expressions.ExpressionBinder`, for the lower-level functions that it calls."""
 
     context: BindContext
     scope: Scope

@@ -1,8 +1,8 @@
-"""Bringing an operand into the form an operator needs.
+"""Type coercion: conversion of an operand to the form that an operator needs.
 
-Constants (slots, literals, session values) are converted in Python before the engine sees them, so that
-an index on the other operand stays usable; everything else is converted by the engine's own means where those are exact, and
-else by the rules of `sql.convert`.
+Constants (slots, literals, session values) are converted in Python before the engine sees them, so that an index on the other
+operand stays usable.  Everything else is converted by the engine where that is exact, and otherwise by the rules of
+`sql.convert`.
 """
 
 from __future__ import annotations
@@ -70,22 +70,22 @@ Constant = (Slot, Const, SessionValue)
 
 
 def retyped(node: Typed, sql_type: SqlType) -> Typed:
-    """The same value under another type of the same stored form."""
+    """Return the same value under another type with the same stored form."""
     return node if node.type == sql_type else replace(node, type=sql_type)
 
 
 def mapped(node: Typed, sql_type: SqlType, convert: Convert, name: str, operation: Operation, *, extra: int = 0) -> Typed:
-    """`node` passed through a conversion: in Python when its value is known at the start, else by the engine."""
+    """Apply a conversion to `node`: in Python if its value is known at the start, otherwise in the engine."""
     if isinstance(node, Slot):
-        # What only this function converts is converted once, whether a row wants it or not.
+        # A conversion that exists only in Python runs once, whether or not a row needs the value.
         conditional = node.conditional and operation is not SAME
         return replace(node, type=sql_type, convert=(*node.convert, convert), conditional=conditional)
     if isinstance(node, SessionValue):
         return replace(node, type=sql_type, convert=(*node.convert, convert))
     if isinstance(node, Const):
-        # What does not fit 64 bits is found out again when the statement runs, which binds it anew in wide decimals.
+        # An overflow of 64 bits recurs at run time, and the statement is then bound again with wide decimals.
         with contextlib.suppress(NarrowOverflow):
-            if operation is SAME:  # nothing but this function converts it
+            if operation is SAME:  # the conversion exists only in Python
                 if not current().muted:
                     with contextlib.suppress(SqlError, _TimeMatters):
                         return Const(sql_type, node.nullable, _converted_now(node.value, convert))
@@ -98,12 +98,12 @@ def mapped(node: Typed, sql_type: SqlType, convert: Convert, name: str, operatio
 
 
 def _given(value: Stored, nothing: Stored) -> Stored:
-    """A constant as what the session supplies: what is said of its conversion is said at each run."""
+    """Return a constant as if it were a session value, so that its conversion warns on each run."""
     return value
 
 
 class _TimeMatters(Exception):
-    """The value, or what is said of it, belongs to the run of a statement."""
+    """The signal that a conversion's result or warnings depend on the statement's run."""
 
 
 def _time_matters() -> str:
@@ -111,7 +111,7 @@ def _time_matters() -> str:
 
 
 def _converted_now(value: Stored, convert: Convert) -> Stored:
-    """A constant's conversion, if nothing is said of it under any sql_mode, at any time; else it is the running statement's."""
+    """Convert a constant now if it gives no warning under any sql_mode at any time; otherwise leave it to run time."""
     if value is None:
         return None
     strictest = StatementContext(storing=True, dates=DateModes(True, True), session=SessionCalls(_time_matters))
@@ -123,7 +123,7 @@ def _converted_now(value: Stored, convert: Convert) -> Stored:
 
 
 def converted(node: Typed, target: SqlType, mode: Mode = Mode.IMPLICIT) -> Typed:
-    """`node` as a value of `target`, by MySQL's conversion rules; the node itself when nothing changes."""
+    """Convert `node` to `target` by MySQL's rules; return the node itself if nothing changes."""
     if target.kind in STRINGS and has_varying_fraction(node):
         node = without_zero_fraction(node, SqlType(Kind.VARCHAR, display_length(node.type), collation="utf8mb4_bin"))
     if is_hex(node) and target.kind in NUMERIC:
@@ -159,7 +159,7 @@ _TIME_ARITHMETIC: Final = frozenset({"ADDTIME", "SUBTIME"})
 
 
 def _is_temporal_text(node: Typed) -> bool:
-    """Whether `node` is date arithmetic over a text: its type is a text, but as a number it is that of a date or a time."""
+    """Return whether `node` is date arithmetic on a text: it has a text type, but converts to a number as a date or time does."""
     return node.type.kind is Kind.CHAR and isinstance(node, Op) and node.name in _DATE_ARITHMETIC | _TIME_ARITHMETIC
 
 
@@ -168,7 +168,7 @@ def _null_safe(function: Callable[[Stored], Stored]) -> Convert:
 
 
 def _native(source: SqlType, target: SqlType, mode: Mode) -> Operation | None:
-    """A conversion that an engine can do exactly as MySQL, without knowing its rules."""
+    """Return the engine's own conversion if it matches MySQL's exactly, otherwise None."""
     ints = INTEGERS | {Kind.YEAR}
     if source.kind in ints and not source.is_big_unsigned:
         if target.kind is Kind.DOUBLE and mode is Mode.IMPLICIT:
@@ -197,7 +197,7 @@ SHOWN: Final = "SHOWN"
 
 
 def shown(node: Typed) -> Typed:
-    """A DECIMAL rounded to its declared scale: what a client or a text conversion sees."""
+    """Round a DECIMAL to its declared scale, as a client or a text conversion sees it."""
     extra = extra_scale(node)
     if not extra:
         return node
@@ -206,7 +206,7 @@ def shown(node: Typed) -> Typed:
 
 
 def unrounded(node: Typed) -> Typed:
-    """A DECIMAL with all the digits that a division has computed: what a variable or a column is given."""
+    """Return a DECIMAL with all the digits that a division has computed, as a variable or a column receives it."""
     if not extra_scale(node):
         return node
     scale = min(runtime_scale(node), DECIMAL_SCALE_MAX)
@@ -215,7 +215,7 @@ def unrounded(node: Typed) -> Typed:
 
 
 def rescaled(node: Typed, scale: int, target: SqlType) -> Typed:
-    """An exact number as a DECIMAL with `scale` digits, rounded half away from zero; integers too."""
+    """Convert an integer or DECIMAL to a DECIMAL with `scale` digits, rounded half away from zero."""
     source = node.type
     at = runtime_scale(node)
     wide = target.wide or source.wide
@@ -241,7 +241,7 @@ def _narrow_up(factor: int) -> Convert:
 
 
 def round_scaled(value: int, digits: int) -> int:
-    """`value` without its last `digits` decimal digits, rounded half away from zero."""
+    """Drop the last `digits` decimal digits of `value`, rounding half away from zero."""
     factor = int(10**digits)
     quotient, rest = divmod(abs(value), factor)
     if 2 * rest >= factor:
@@ -277,7 +277,7 @@ def to_real(node: Typed) -> Typed:
 
 
 def to_integer(node: Typed) -> Typed:
-    """An int64, or the 8-byte form for what is unsigned and large."""
+    """Convert to an int64, or to the 8-byte form for large unsigned values."""
     kind = node.type.kind
     if is_hex(node):
         return hex_number(node)
@@ -289,7 +289,7 @@ def to_integer(node: Typed) -> Typed:
 
 
 def to_bits(node: Typed) -> Typed:
-    """As `to_integer`, for operands whose bits count: numbers up to 2^64 are what they are."""
+    """Convert like `to_integer`, for bit operations: numbers up to 2^64 keep their value."""
     kind = node.type.kind
     if is_hex(node) or kind in INTEGERS or kind in (Kind.YEAR, Kind.BIT, Kind.NULL):
         return to_integer(node)
@@ -299,7 +299,7 @@ def to_bits(node: Typed) -> Typed:
 
 
 def exact_number(node: Typed) -> Typed:
-    """An integer or a DECIMAL: strings and floats become what MySQL takes them for; temporal values their digits."""
+    """Convert to an integer or DECIMAL: strings and floats by MySQL's rules, temporal values to their digits."""
     kind = node.type.kind
     if kind in INTEGERS or kind in (Kind.DECIMAL, Kind.YEAR, Kind.BIT):
         return node
@@ -316,12 +316,12 @@ def exact_number(node: Typed) -> Typed:
 
 
 def is_hex(node: Typed) -> bool:
-    """Whether `node` is 0x31 or b'110001', a byte string that counts as a number among numbers."""
+    """Return whether `node` is 0x31 or b'110001', a byte string that counts as a number among numbers."""
     return node.type.kind is Kind.VARBINARY and node.type.unsigned and isinstance(node, Constant)
 
 
 def is_never_negative(node: Typed) -> bool:
-    """Whether an integer is unsigned, or a literal without a minus sign."""
+    """Return whether an integer is unsigned, or a literal without a minus sign."""
     if isinstance(node, Const):
         return isinstance(node.value, int) and node.value >= 0 or node.type.unsigned
     return node.type.unsigned or node.type.kind is Kind.YEAR or isinstance(node, Slot) and node.literal and not node.convert
@@ -333,7 +333,7 @@ def hex_number(node: Typed) -> Typed:
 
 
 def hex_to_store(node: Typed) -> Typed:
-    """0x31 or b'110001' for a column of numbers; all of its digits, lest what is too large be cut to what fits."""
+    """Convert 0x31 or b'110001' for a numeric column, keeping all digits so that an overflow is detected."""
     return mapped(node, decimal_type(65, 0, wide=True), _all_bytes_number, "HEX", SAME)
 
 
@@ -346,7 +346,7 @@ def _bytes_number(value: Stored) -> Stored:
 
 
 def numeric_operand(node: Typed) -> Typed:
-    """An operand of arithmetic: exact where the type is exact, else a double (strings are doubles in MySQL)."""
+    """Convert an operand of arithmetic: exact types stay exact, and others, including strings, become doubles."""
     if node.type.kind is Kind.NULL:
         return Const(DOUBLE_TYPE, True, None)
     sql_type = value_type(node)
@@ -354,7 +354,7 @@ def numeric_operand(node: Typed) -> Typed:
 
 
 def to_text(node: Typed, collation: str) -> Typed:
-    """A character string; byte strings stay byte strings."""
+    """Convert to a character string; byte strings stay byte strings."""
     kind = node.type.kind
     if kind in CHARS or kind in BYTES:
         return node
@@ -362,7 +362,7 @@ def to_text(node: Typed, collation: str) -> Typed:
 
 
 def to_bytes(node: Typed) -> Typed:
-    """A byte string; a character string gives the bytes of its own character set."""
+    """Convert to a byte string; a character string gives the bytes of its own character set."""
     if node.type.kind in BYTES:
         return node
     if node.type.kind is Kind.BIT:
@@ -375,7 +375,7 @@ def to_bytes(node: Typed) -> Typed:
 
 
 def coercible_as_text(nodes: Sequence[Typed]) -> list[Typed]:
-    """Byte strings that are mere constants give way to character strings that are not: they are read in those' character set."""
+    """Read constant byte strings as text in the character set of the non-constant character strings beside them."""
     given = list(nodes)
     if not any(node.type.kind in BYTES for node in given):
         return given
@@ -391,28 +391,28 @@ def coercible_as_text(nodes: Sequence[Typed]) -> list[Typed]:
 
 
 def read_as(node: Typed, collation: str) -> Typed:
-    """A byte string as the characters that its bytes are in the collation's set."""
+    """Decode a byte string in the collation's character set."""
     charset = charset_of(collation)
     target = SqlType(Kind.VARCHAR, node.type.length, collation=collation)
     if isinstance(node, RawText) or isinstance(node, Slot) and not node.literal:
-        # Bytes that are no text are equal to none; only those that were written as bytes are refused.
+        # Invalid bytes equal no text; they are refused only if they were written as bytes.
         return mapped(node, target, partial(_text_or_bytes, codec=charset.codec), "CONVERT", SAME)
     if isinstance(node, Constant):
         return mapped(node, target, partial(read_text, charset=charset), "CONVERT", SAME)
-    # What a function made is not refused either: REPLACE(name, CHAR(160), ' ') looks for that byte.
+    # A function result is not refused either: REPLACE(name, CHAR(160), ' ') looks for that byte.
     return Op(target, node.nullable, MAYBE_TEXT, (node,), Ours("read_", (charset.codec,)))
 
 
-MAYBE_TEXT = "MAYBE TEXT"  # an Op whose value is text, or bytes that are none
+MAYBE_TEXT = "MAYBE TEXT"  # an Op whose value is text, or bytes that are not valid text
 
 
 def may_be_bytes(node: Typed) -> bool:
-    """Whether its value may be bytes that are no text, though its type is a text's."""
+    """Return whether the value may be invalid bytes although it has a text type."""
     return isinstance(node, Op) and node.name == MAYBE_TEXT or _has_unread_bytes(node)
 
 
 def _has_unread_bytes(node: Typed) -> bool:
-    """Whether it is a text that is made of a parameter whose bytes may be none."""
+    """Return whether the text comes from a parameter that may hold invalid bytes."""
     if isinstance(node, Const):
         return node.type.kind in CHARS and isinstance(node.value, bytes)
     if isinstance(node, Slot):
@@ -428,7 +428,7 @@ def _text_or_bytes(value: Stored, codec: str) -> Stored:
 
 
 def is_utf8(sql_type: SqlType) -> bool:
-    """Whether a character string's bytes are those that SQLite holds."""
+    """Return whether a character string is encoded as SQLite stores it, in UTF-8."""
     return string_codec(sql_type.collation) == "utf-8"
 
 
@@ -455,7 +455,7 @@ def to_time(node: Typed, scale: int | None = None) -> Typed:
 
 
 def to_boolean(node: Typed) -> Typed:
-    """Something SQLite's WHERE, AND, OR and NOT treat as MySQL would."""
+    """Convert to a truth value that SQLite's WHERE, AND, OR and NOT treat as MySQL would."""
     if is_hex(node):
         node = hex_number(node)
     if isinstance(node, Op) and isinstance(node.operation, Searched):
@@ -491,7 +491,7 @@ def _is_assignment(node: Typed) -> bool:
 
 
 def wide_of(node: Typed) -> Typed:
-    """A DECIMAL in its 28-byte form, scale unchanged."""
+    """Convert a DECIMAL to its 28-byte form, with the same scale."""
     if node.type.kind is Kind.DECIMAL and node.type.wide:
         return node
     scale = runtime_scale(node)

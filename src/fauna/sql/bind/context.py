@@ -1,4 +1,4 @@
-"""All that binding may know of its surroundings."""
+"""The bind context: everything that binding may know about the catalog and the session."""
 
 from __future__ import annotations
 
@@ -24,10 +24,11 @@ class SessionScope:
     """The part of a session's state that decides what a statement means; a plan is valid for one such scope.
 
     time_zone  canonical: 'UTC' whenever the zone never differs from it
-    as_of      system_versioning_asof is set; to what, is an argument of the plan
+    as_of      whether system_versioning_asof is set; its value is an argument of the plan
     client     character_set_client
     functions  the variables that functions depend on
-    subject     who reads, as long as there are row policies"""
+    subject    the reader, if there are row policies
+    """
 
     database: str | None = None
     sql_mode: frozenset[str] = frozenset()
@@ -47,13 +48,14 @@ class SessionScope:
 
 
 class ListOutOfPlace(Exception):
-    """A list was lifted as one literal, and each of its constants matters: the text has to be read as it is."""
+    """The signal that a list was normalized into one literal but each constant matters, so the text must be parsed in full."""
 
 
 class SlotTypes:
-    """Types of a statement's arguments: lifted literals by index, then markers.
+    """The types of a statement's arguments: normalized literals by index, then markers.
 
-    lists: the literals that are whole lists.  exposed: see `literal_widths`."""
+    lists: the literals that are whole lists.  exposed: see `literal_widths`.
+    """
 
     __slots__ = ("exposed", "lists", "literals", "markers", "pinned", "used")
 
@@ -71,7 +73,9 @@ class SlotTypes:
 
 @dataclass(frozen=True, slots=True)
 class RowPolicies:
-    """subject    whose rows are read: of who runs the statement, in a view of its definer; None: all
+    """The row policy state of binding.
+
+    subject   the current user, or the definer inside a view; None sees all rows
     applying  ids of the tables whose row policies are being bound
     """
 
@@ -96,11 +100,11 @@ class DeferredCheck:
 
 @dataclass(frozen=True, slots=True)
 class RebindOptions:
-    """What a run of the first plan has shown to be necessary.
+    """Options for binding again, which a run of the first plan has shown to be necessary.
 
-    wide              decimals are computed in 28 bytes from the start, because an int overflowed before
-    constants_by_row  assigned constants, and those in CASE, IF and COALESCE, are converted where a row gets them: there is
-                      something to say of one of them
+    wide              decimals are computed in 28 bytes from the start, because 64 bits overflowed
+    constants_by_row  assigned constants, and those in CASE, IF and COALESCE, are converted per row, because one of them gives
+                      a warning or an error
     """
 
     wide: bool = False
@@ -109,24 +113,26 @@ class RebindOptions:
 
 @dataclass(slots=True)
 class BindContext:
-    """catalog        a snapshot
+    """The inputs of binding one statement, and the information collected meanwhile.
+
+    catalog          a snapshot
     scope            see SessionScope
-    slots            what the statement's arguments are
-    parse_view       text of a view -> its query (the parser is handed in by the caller)
+    slots            the statement's arguments
+    parse_view       parses a view's text into its query; supplied by the caller
     info_tables      information_schema and fauna tables: (schema, name) -> columns
     users, system    user variables and system variables
-    times            what tables are read as of
-    compiler         the engine's, which writes what is planned
-    again             see RebindOptions
-    conditionals     how many CASE, IF and COALESCE are around what is bound now
-    statement        what is bound; None for an expression on its own
+    times            the times that tables are read as of
+    compiler         the engine's SQL compiler
+    again            see RebindOptions
+    conditionals     the number of CASE, IF and COALESCE around the current expression
+    statement        the statement being bound; None for a standalone expression
     tables           filled while binding: SQL alias -> table and the name that the statement gives it
-    notes            filled while binding: warnings of each run, conditions with what they name
-    needed           filled while binding: what a run needs of who runs it
+    notes            filled while binding: warnings for each run, as conditions with their arguments
+    needed           filled while binding: the required privileges
     policies         see RowPolicies
     program          functions of the program that embeds the database, by upper-case name
     evaluate         computes an expression of literals and variables; None without a session
-    guards           filled while binding: how many conditions of row policies there are
+    guards           filled while binding: the number of row policy conditions
     deferred_checks  filled while binding: see DeferredCheck
     locking          filled while binding: see LockingParts
     searched         filled while binding: see SearchedColumns

@@ -1,4 +1,4 @@
-"""Values of types that are kept as other types, beside texts: a UUID is found, and is equal, however it is written."""
+"""Declared types that are stored as other types, mixed with texts: a UUID compares equal however it is written."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from fauna.sqltypes import BYTES, CHARS, Kind, SqlType
 
 
 def in_declared_form(nodes: list[Typed]) -> list[Typed]:
-    """The operands of a comparison, texts in the form of the declared type that one of them is of."""
+    """Convert the text operands of a comparison to the declared type of another operand."""
     word = compared_word(nodes)
     if not word:
         return nodes
@@ -34,8 +34,9 @@ def compared_word(nodes: Sequence[Typed]) -> str:
 
 
 def common_word(nodes: Sequence[Typed], forms: Sequence[str], operation: str) -> str:
-    """The declared type that values of one column or expression have in common, because one of them is of it and the others are
-    texts; '' when none is.  Error 4078 for a value of another kind."""
+    """Return the common declared type of values of which one has that type and the others are texts; '' if none has one.
+    Raise error 4078 for a value of another kind.
+    """
     word = next((form for form in forms if form in TEXTUAL), "")
     if not word:
         return ""
@@ -48,7 +49,7 @@ def common_word(nodes: Sequence[Typed], forms: Sequence[str], operation: str) ->
 
 
 def as_declared(node: Typed, word: str, *, quiet: bool = False) -> Typed:
-    """A value, of that declared type or a text, as one of the type; NULL for what is none, with a warning unless `quiet`."""
+    """Convert a value to the declared type; an invalid text becomes NULL, with a warning unless `quiet`."""
     target = DECLARED[word.upper()]
     if node.type.kind is Kind.NULL:
         return Const(target, True, None)
@@ -59,7 +60,7 @@ def as_declared(node: Typed, word: str, *, quiet: bool = False) -> Typed:
 
 
 def in_bytes(node: Typed) -> Typed:
-    """A value of such a type as the bytes that it has in MariaDB; any other as it is."""
+    """Return a value of a declared type as its bytes in MariaDB; any other value unchanged."""
     word = form_of(node)
     if word not in TEXTUAL:
         return node

@@ -1,4 +1,4 @@
-"""What is asked of a row when all else is known of it: whether a hash is of a text, which takes as long as a login."""
+"""Deferred predicates: hash comparisons, which each cost as much as a login, are evaluated last."""
 
 from __future__ import annotations
 
@@ -12,8 +12,9 @@ from fauna.sqltypes import BOOL_TYPE
 
 
 def asked_last(context: BindContext, where: Typed | None, source: Source | None) -> Typed | None:
-    """WHERE with its comparisons of hashes behind all that is cheaper: also in a join, where an engine would ask as soon as it
-    has the row that they are about."""
+    """Move the hash comparisons of WHERE after all cheaper terms, even in a join, where the engine would evaluate them as
+    soon as it has their row.
+    """
     if where is None or not context.needed.hashes.compared:
         return where
     terms = conjuncts(where)

@@ -1,4 +1,4 @@
-"""DELETE as a plan."""
+"""Binding and planning of DELETE."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ from fauna.sqltypes import ResultColumn
 
 
 def bind_delete(context: BindContext, statement: ast.Delete) -> Plan:
-    """In one SQLite statement where one table's rows go as they are found, else rows first, then deletes by rowid."""
+    """Plan a DELETE as one SQLite statement if possible, otherwise as a SELECT followed by deletes by rowid."""
     statement = with_rownum_as_limit(context, statement)
     queries, ctes = QueryBinder(context).bind_ctes(statement.with_ or ast.With(()), None)
     if isinstance(statement.source, ast.NamedTable):
@@ -62,7 +62,7 @@ def bind_delete(context: BindContext, statement: ast.Delete) -> Plan:
         match = compiler.statement(Matching(source, where, deletes=True))
         point = None if statement.returning else point_delete(context, source, where, match)
         spread = spread_of(context.catalog, source.table)
-        # With several shards a subquery cannot be asked on the shard where a row is; nor the past by who writes.
+        # With several shards a subquery cannot run on the row's shard, and a writing connection cannot read history.
         apart = bool(context.catalog.slots.shards > 1 or context.times.moments or statement.ignore) and has_query(where)
         # Hashes are compared before anything is locked for long.
         apart = apart or context.needed.hashes.any and not statement.returning

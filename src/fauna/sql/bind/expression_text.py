@@ -1,7 +1,7 @@
-"""The text of an expression for error 1690, as MariaDB prints it: `shop`.`item`.`price` * 1000; and of a function's call.
+"""Expression text for error 1690, as MariaDB prints it (`shop`.`item`.`price` * 1000), and the text of function calls.
 
-A plan serves every text of its shape, so arguments are marked (`\\x01integer:0\\x02`) and filled in by `with_arguments` when
-the error has happened.
+A plan serves every statement with its digest, so arguments are marked (`\\x01integer:0\\x02`) and filled in by
+`with_arguments` when the error has happened.
 """
 
 from __future__ import annotations
@@ -31,10 +31,11 @@ _OUT_OF_RANGE: Final = 1690
 
 
 def told_apart(bound: Typed, node: ast.Expr, scope: Scope, slots: SlotTypes) -> Typed:
-    """`bound`, made from `node`, with its text for error 1690, if it may raise that and has none yet.
+    """Attach the text of `node` to `bound`, if it may raise error 1690 and has no text yet.
 
-    ROUND of an integer, say, is that integer, and has the text of that.  Expressions of a table are kept in its definition, where
-    names would grow old."""
+    ROUND of an integer, for example, is that integer and keeps its text.  Expressions in a table's definition get none,
+    because the names would become outdated.
+    """
     if scope.clause == STORED_CLAUSE:
         return bound
     operation = bound.operation if isinstance(bound, Op) else None
@@ -45,7 +46,7 @@ def told_apart(bound: Typed, node: ast.Expr, scope: Scope, slots: SlotTypes) -> 
 
 
 def _is_long_chain(node: ast.Expr) -> bool:
-    """Whether so many operators follow one another that the text of each, with all before it, would cost too much."""
+    """Return whether an operator chain is so long that building the text of each prefix would cost too much."""
     length = 0
     while isinstance(node, ast.Binary) and length < CHAIN_MAX:
         node = node.left
@@ -54,7 +55,7 @@ def _is_long_chain(node: ast.Expr) -> bool:
 
 
 def _shown(node: object, scope: Scope, slots: SlotTypes) -> object:
-    """The tree with columns by their full names and arguments as marks."""
+    """Return the tree with fully qualified columns and marked arguments."""
 
     def change(part: object) -> object | None:
         if isinstance(part, ast.Name):
@@ -84,7 +85,7 @@ def _full_name(node: ast.Name, scope: Scope) -> ast.Name:
 
 
 def with_arguments(problem: SqlError, arguments: Callable[[], Sequence[Stored]], types: Sequence[SqlType] = ()) -> SqlError:
-    """A 1690 with the statement's arguments in the places of their marks, any other error as it is; types: of the markers."""
+    """Fill the statement's arguments into an error 1690; return other errors unchanged.  types: those of the markers."""
     if problem.errno != _OUT_OF_RANGE:
         return problem
     args = arguments()
@@ -102,15 +103,16 @@ def with_arguments(problem: SqlError, arguments: Callable[[], Sequence[Stored]],
 
 
 def with_names(problem: SqlError, names: Sequence[str]) -> SqlError:
-    """Likewise with the names of a body's variables in the places of the markers."""
+    """Fill the names of a routine's variables into an error 1690, in place of the markers."""
     if problem.errno != _OUT_OF_RANGE:
         return problem
     return SqlError(problem.errno, problem.sqlstate, _ARGUMENT.sub(lambda found: names[int(found[2])], problem.message))
 
 
 def call_text(node: ast.Call, slots: SlotTypes) -> str:
-    """As errors name the value of a stored function.  It has no literal of the text that was planned, which may be another
-    session's: one that is an argument is marked for `with_values`, one inside of an argument is a `?`."""
+    """Return the text by which errors name a stored function call.  It omits the planned statement's literals, which may be
+    another session's: a literal argument is marked for `with_values`, and one inside an argument becomes `?`.
+    """
 
     def is_normalized(part: object) -> bool:
         return isinstance(part, ast.Literal) and part.index is not None and bool(slots.literals)
@@ -125,7 +127,7 @@ def call_text(node: ast.Call, slots: SlotTypes) -> str:
 
 
 def with_values(call: str, values: Sequence[Stored], types: Sequence[SqlType]) -> str:
-    """A `call_text` with the function's arguments."""
+    """Fill the function's arguments into a `call_text`."""
 
     def shown(match: re.Match[str]) -> str:
         place = int(match[2])

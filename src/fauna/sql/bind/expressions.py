@@ -1,4 +1,4 @@
-"""Expressions: what binds each kind of syntax, found by its class."""
+"""The expression binder, which dispatches on the class of the syntax node."""
 
 from __future__ import annotations
 
@@ -36,13 +36,13 @@ from fauna.sqltypes import Kind, Stored
 
 
 class ExpressionBinder:
-    """Binds expressions within one scope.
+    """The binder for expressions within one scope.
 
-    context       of the statement
-    scope         names in sight
+    context       the statement's bind context
+    scope         the visible names
     bind_query    binds a subquery inside a scope
     aliases       columns of the SELECT that may be named (ORDER BY, GROUP BY) where FROM has no such column
-    aggregates    None: aggregates are refused here (1111); else the list that collects them
+    aggregates    the list that collects aggregates; None refuses them (1111)
     """
 
     def __init__(
@@ -65,7 +65,7 @@ class ExpressionBinder:
         self.default_of: Callable[[str], Typed] | None = None
 
     def scalar(self, node: ast.Expr) -> Typed:
-        """The typed form of `node`, which is one value; SqlError for whatever is wrong with it."""
+        """Bind `node`, which must be a single value; raise SqlError if it is invalid."""
         bind: Callable[[Any, Any], Typed] | None = SYNTAX.get(type(node))
         if bind is None:
             raise unsupported(type(node).__name__)
@@ -75,7 +75,7 @@ class ExpressionBinder:
         return indexed_expression(self, node, bound) if self.scope.clause in SEARCHING_CLAUSES else bound
 
     def constant(self, node: ast.Expr) -> Stored:
-        """The value of a literal, pinning it; None when `node` is not a literal."""
+        """Return the value of a literal and pin it; None if `node` is not a literal."""
         if isinstance(node, ast.Unary) and node.op == "-":
             value = self.constant(node.operand)
             return -value if isinstance(value, (int, float)) else None
@@ -95,7 +95,7 @@ class ExpressionBinder:
             self.context.slots.pinned.add(node.index)
 
     def conditional(self, nodes: Iterable[ast.Expr]) -> list[Typed]:
-        """Expressions of which not all may be wanted."""
+        """Bind expressions that may not all be evaluated."""
         self.context.conditionals += 1
         try:
             return [self.scalar(node) for node in nodes]
@@ -211,7 +211,7 @@ def _no_subquery(*_: object) -> Any:
 
 
 def default_value(context: BindContext, table: Table, column: Column, row: Sequence[tuple[str, Typed]] = ()) -> Typed | None:
-    """The value of DEFAULT; None when the column has none and must be given.  row: the columns that it may name."""
+    """Return the column's DEFAULT, or None if it has none and must be given.  row: the columns that it may name."""
     if column.default_expr:
         query = context.parse_view(f"SELECT {column.default_expr}")
         assert isinstance(query, ast.Select)

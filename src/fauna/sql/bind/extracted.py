@@ -1,4 +1,4 @@
-"""What JSON_EXTRACT finds where a number or a string is wanted: the scalar itself, not the JSON that it is written in."""
+"""Results of JSON_EXTRACT in a numeric or string context, where they count as the scalar and not as its JSON text."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ def unquoted(node: Typed) -> Typed:
 
 
 def read_as_number(node: Typed, target: SqlType, mode: Mode) -> Typed:
-    """A string's text, and 1 for true; CAST AS SIGNED alone reads the JSON."""
+    """Prepare a JSON scalar for use as a number: a string gives its text, and true 1.  Only CAST AS SIGNED reads the JSON."""
     if mode is Mode.CAST and target.kind in INTEGERS and not is_json_typed(node):
         return node
     if target.kind in FLOATS:
@@ -56,7 +56,7 @@ def read_as_number(node: Typed, target: SqlType, mode: Mode) -> Typed:
 
 
 def beside(left: Typed, right: Typed, *, both_json: bool) -> tuple[Typed, Typed]:
-    """The operands of a comparison: beside a string it is a string; two of them compare as they are."""
+    """Prepare the operands of a comparison: a JSON scalar beside a string is a string; two JSON values compare unchanged."""
     if both_json and (is_json_typed(left) or is_json_typed(right)):
         return left, right
     out = []

@@ -1,7 +1,7 @@
-"""Whether a query may be run in C, from its arguments to the packets of its rows.
+"""Eligibility for the C fast path, which runs a query from its arguments to its result packets.
 
-It may when everything in it is known here to be harmless there: it reads tables as they are, has no effect, and no row policy and
-no secret column is near.  What is new in `ir.expressions` is not known, and so stays with Python until it is added.
+A query is eligible if every part of it is on an allow list: it reads current rows, has no side effect, and involves no row
+policy or secret column.  New nodes in `ir.expressions` stay in Python until they are added here.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ from fauna.sql.bind.context import BindContext
 
 
 def may_run_in_c(context: BindContext, query: BoundQuery) -> bool:
-    """Of a query that is bound."""
+    """Return whether a bound query may run in the C fast path."""
     if context.guards or context.times.moments or context.users.assignments:
         return False
     return isinstance(query, BoundSelect) and query.source is not None and _is_known(query)

@@ -1,4 +1,4 @@
-"""What the values of an expression are beyond their type: JSON in a text, a point in bytes, a UUID in letters."""
+"""Forms: what a value means beyond its type, such as JSON in a text, a point in bytes or a UUID in characters."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ _CHOOSERS: Final = frozenset({
     "COALESCE", "IF", "NULLIF", "NVL2", "CASE", "MAX", "MIN", "ANY_VALUE", "FIRST_VALUE", "LAST_VALUE", "NTH_VALUE", "LAG",
     "LEAD",
 })  # fmt: skip
-"""They give one of their arguments as it is."""
+"""Functions that return one of their arguments unchanged."""
 _UNIFIERS: Final = frozenset({"COALESCE", "IF", "CASE"})
 IN_FORM: Final = "FORM "
 _AS_COLUMN: Final = "COLUMN "
@@ -35,7 +35,7 @@ _AS_COLUMN: Final = "COLUMN "
 HASHED: Final = "hashed"
 """The form of a HASHED column; clients are not told."""
 HASH: Final = "hash"
-"""Of a text that may be a hash, because an expression has chosen it."""
+"""The form of a text that may be a hash, because an expression has chosen it."""
 JSON_TYPED: Final = "JSON"
 """The form of JSON that has MySQL's JSON type and so compares by value, and the name of the Op that gives it that form.
 It starts at `->` and CAST AS JSON.  Clients are told 'json'."""
@@ -45,8 +45,7 @@ does.  Otherwise it counts as 'json'."""
 
 
 def form_of(node: Typed) -> str:
-    """'json', or the word of a type that is kept as another one ('uuid', 'point' …, see `sql.runtime.declared`); '' for
-    neither."""
+    """Return 'json', the name of a declared type ('uuid', 'point' …, see `sql.runtime.declared`), or '' for neither."""
     return plain_form(exact_form(node))
 
 
@@ -121,12 +120,12 @@ def _form_of(node: Typed) -> str:
 
 
 def _one_json(forms: set[str]) -> set[str]:
-    """JSON text beside a value of the JSON type takes that type."""
+    """Merge JSON text and the JSON type into the JSON type."""
     return forms - {"json"} if JSON_TYPED in forms else forms
 
 
 def _one_geometry(forms: set[str]) -> set[str]:
-    """Geometries of several kinds are geometries."""
+    """Merge different geometry types into 'geometry'."""
     return {"geometry"} if len(forms) > 1 and all(form.upper() in declared.GEOMETRIES for form in forms) else set()
 
 
@@ -151,7 +150,7 @@ def _is_long(node: Typed) -> bool:
 
 
 def common_form(outputs: Iterable[OutputColumn]) -> str:
-    """Of a column of a UNION: all of its members must agree."""
+    """Return the form of a UNION column, on which all members must agree."""
     forms = _one_json({output_form(each) for each in outputs if each.expr.type.kind is not Kind.NULL})
     if not forms.isdisjoint((HASHED, HASH)):
         return HASH
@@ -160,7 +159,7 @@ def common_form(outputs: Iterable[OutputColumn]) -> str:
 
 
 def column_form(table: Table | None, column: Column) -> str:
-    """A text is JSON by its check: dumps write a JSON column so."""
+    """Return a column's form.  A text with a JSON check counts as JSON, because dumps write JSON columns that way."""
     if column.is_hashed:
         return HASHED
     if column.declared or column.declared_json or table is None or column.sql_type.kind not in CHARS:

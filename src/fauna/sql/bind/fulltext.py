@@ -1,4 +1,4 @@
-"""MATCH (a, b) AGAINST (…): which key answers, and what a row that matches is worth."""
+"""MATCH (a, b) AGAINST (…): choice of the FULLTEXT key, and relevance."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ _MODES: Final = {
 
 
 def match(binder: Binder, node: ast.Match) -> Typed:
-    """The relevance of a row, 0 where it does not match."""
+    """Bind MATCH as the relevance of a row, 0 if it does not match."""
     columns, mode = _columns(binder, node), _MODES[node.mode]
     origins = [origin for column in columns if (origin := binder.context.searched.origin_of(column)) is not None]
     of_one_row = len(origins) == len(columns) and len({origin.number for origin in origins}) == 1
@@ -75,7 +75,7 @@ def _against(binder: Binder, node: ast.Match, rules: Rules) -> Typed:
 
 
 def _key_of(table: Table, columns: set[str]) -> Index | None:
-    """The FULLTEXT key of exactly these columns, in any order."""
+    """Return the FULLTEXT key on exactly these columns, in any order."""
     return next(
         (
             index for index in table.indexes
@@ -86,7 +86,7 @@ def _key_of(table: Table, columns: set[str]) -> Index | None:
 
 
 def _without_key(binder: Binder, node: ast.Match, columns: list[ColumnRef], origins: list[Origin]) -> Typed:
-    """Error 1191, unless each row may be read."""
+    """Bind a search without an index where a scan is allowed; otherwise raise error 1191."""
     may = _MODES[node.mode] == "BOOLEAN" and all(origin.table.engine in _SEARCH_WITHOUT_KEY for origin in origins)
     if not may or any(column.type.kind not in CHARS or column.column is not None and column.column.secret for column in columns):
         raise error("FT_MATCHING_KEY_NOT_FOUND")
@@ -97,10 +97,11 @@ def _without_key(binder: Binder, node: ast.Match, columns: list[ColumnRef], orig
 
 
 def _expanded(binder: Binder, node: ast.Match, table: Table, index: Index, against: Typed) -> Typed:
-    """What is looked for, and all words of the rows that have it: a subquery like any other, so it reads all shards, and of their
-    rows those that row policies allow."""
+    """Expand the search with all words of the matching rows.  This is an ordinary subquery, so it reads all shards and obeys
+    row policies.
+    """
     if not index.physical:
-        raise unsupported("WITH QUERY EXPANSION in the past")
+        raise unsupported("WITH QUERY EXPANSION together with FOR SYSTEM_TIME")
     names = tuple([ast.Name((part.column,)) for part in index.parts])
     items = tuple([ast.SelectItem(name, None, name.parts[0]) for name in names])
     source = ast.NamedTable(ast.TableName(table.name, table.schema))
@@ -118,7 +119,7 @@ def _names_columns(node: Typed) -> bool:
 
 
 def most_relevant_first(select: BoundSelect) -> BoundSelect:
-    """Rows that a search finds come in the order of their relevance, unless another one is asked for."""
+    """Order the rows of a full-text search by relevance, unless the query has another order."""
     if select.where is None or select.order_by or select.aggregate or select.distinct:
         return select
     for term in conjuncts(select.where):

@@ -127,12 +127,12 @@ CoreBinder = Callable[["Binder", list[Typed], ast.Call], Typed]
 
 
 def is_native(name: str) -> bool:
-    """Whether the server has a function of that name, in upper case, of its own."""
+    """Return whether the server has a built-in function of that upper-case name."""
     return name in _CORE or name in FUNCTIONS
 
 
 def bind_call(binder: Binder, node: ast.Call) -> Typed:
-    """A function call, core or library; error 1305 for an unknown function."""
+    """Bind a call of a core or library function; raise error 1305 for an unknown function."""
     if _has_clauses(node):
         return _json_value(binder, node)
     core = _CORE.get(node.name) if node.schema is None else None
@@ -172,7 +172,7 @@ def bind_call(binder: Binder, node: ast.Call) -> Typed:
         args.append(Const(varchar(len(arg.name)), False, arg.name) if isinstance(arg, ast.UnitArg) else binder.scalar(arg))
     if entry.of_shapes:
         _must_be_shapes(entry, args)
-        if entry.null_aware and any(arg.type.kind is Kind.NULL for arg in args):  # of a geometry that is made of others
+        if entry.null_aware and any(arg.type.kind is Kind.NULL for arg in args):  # a geometry constructed from others
             raise error("ILLEGAL_VALUE_FOR_TYPE", "non geometric", "NULL")
     if node.name == "FIND_IN_SET" and (position := _position_in_set(binder, node, args[0], args[1])) is not None:
         return position
@@ -203,7 +203,7 @@ def _position_in_set(binder: Binder, node: ast.Call, wanted: Typed, column: Type
 
 
 def _has_clauses(node: ast.Call) -> bool:
-    """Whether a call is JSON_VALUE with RETURNING, ON EMPTY or ON ERROR."""
+    """Return whether a call is JSON_VALUE with RETURNING, ON EMPTY or ON ERROR."""
     return node.name == "JSON_VALUE" and len(node.args) == 7 and isinstance(node.args[3], ast.UnitArg)
 
 
@@ -233,7 +233,7 @@ def _must_be_shapes(entry: Function, args: list[Typed]) -> None:
 
 
 def must_be_native(node: ast.Call, clause: str, column: str) -> None:
-    """Error 1901 where a definition calls a function that is not the server's own, 1582 for a wrong number of arguments."""
+    """Raise error 1901 if a definition calls a function that is not built in, or 1582 for a wrong number of arguments."""
     core, entry = _CORE.get(node.name), FUNCTIONS.get(node.name)
     if node.schema or core is None and entry is None:
         name = ".".join([quote_name(each) for each in (node.schema, node.written or node.name.lower()) if each])
@@ -246,7 +246,7 @@ def must_be_native(node: ast.Call, clause: str, column: str) -> None:
 
 
 def call(context: BindContext, name: str, args: list[Typed], nodes: list[ast.Expr], binder: Binder) -> Typed:
-    """A library function over bound arguments; `nodes` are their syntax, for rules that need a constant's value."""
+    """Bind a library function over bound arguments; `nodes` are their syntax, for rules that need a constant's value."""
     entry = FUNCTIONS[name]
     if not entry.takes(len(args)):
         raise error("WRONG_PARAMCOUNT_TO_NATIVE_FCT", name)
@@ -293,10 +293,10 @@ _AS_GIVEN: Final = frozenset({"ANY_VALUE", "NAME_CONST"})
 _OF_TIMES: Final = frozenset(
     {"DATE_ADD", "DATE_SUB", "ADDDATE", "SUBDATE", "TIMESTAMPADD", "ADDTIME", "SUBTIME", "TIMEDIFF", "TIMESTAMP"}
 )
-"""These functions read dates and times from arguments of any type."""
+"""Functions that read dates and times from arguments of any type."""
 _WITH_INTERVAL: Final = frozenset({"DATE_ADD", "DATE_SUB", "ADDDATE", "SUBDATE"})
 _OF_TIME_OF_DAY: Final = frozenset({"TIME", "TIME_TO_SEC", "TIME_FORMAT", "EXTRACT", "ADDTIME", "SUBTIME"})
-"""These functions would read the text '2024-01-02' as the time 00:20:24."""
+"""Functions that would read the text '2024-01-02' as the time 00:20:24."""
 _ALL_DIGITS: Final = frozenset({Arg.REAL, Arg.INTEGER, Arg.BITS, Arg.DECIMAL})
 _LOCAL_NAME_FACTOR: Final = 4  # no locale has a name that is so many times as long as the English one can be
 _NATIVE_CONCAT_MAX: Final = 1 << 18
@@ -334,12 +334,12 @@ def _interval_amount(value: Typed, unit: Typed | None) -> Typed:
 
 
 def _json_text(node: Typed) -> Typed:
-    """JSON is UTF-8, and so are byte strings for its functions."""
+    """Decode a byte string as UTF-8, as JSON functions do."""
     return Op(varchar(node.type.length, "utf8mb4_bin"), node.nullable, "CONVERT", (node,), Ours("decode_", ("utf8mb4",)))
 
 
 def _strings_as_text(args: list[Typed], forms: list[Arg]) -> list[Typed]:
-    """The arguments, those that are strings in one form: text, or bytes if one of them is bytes that do not give way."""
+    """Bring the string arguments into one form: text, or bytes if one is a byte string that is not coercible."""
     places = [i for i, form in enumerate(forms) if form in _STRING_FORMS and args[i].type.kind in STRINGS]
     if len(places) > 1:
         args, together = list(args), coercible_as_text([args[i] for i in places])
@@ -351,7 +351,7 @@ def _strings_as_text(args: list[Typed], forms: list[Arg]) -> list[Typed]:
 
 
 def _result_collation(context: BindContext, entry: Function, args: list[Typed], collation: str) -> str:
-    """Of a text.  What is taken out of a document compares as that does: letter by letter, if it is of type JSON."""
+    """Return the collation of a text result.  A value extracted from a document has the document's: binary for type JSON."""
     if entry.name in ("JSON_QUOTE", "JSON_UNQUOTE"):
         return "utf8mb4_bin"
     if entry.name in OWN_LETTERS:
@@ -458,7 +458,7 @@ def _nvl2(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
 
 
 def _last_value(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
-    """LAST_VALUE(a, …, z) evaluates all its arguments and returns the last one."""
+    """Bind LAST_VALUE(a, …, z), which evaluates all its arguments and returns the last one."""
     value = args[-1]
     return Op(value.type, value.nullable, "LAST ARGUMENT", tuple(args), Ours("last_argument"), extra_scale(value))
 
@@ -542,7 +542,7 @@ def _sign(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
 
 
 def _round(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
-    """ROUND and TRUNCATE."""
+    """Bind ROUND or TRUNCATE."""
     truncate = node.name == "TRUNCATE"
     name = "truncate" if truncate else "round"
     digits = constant_digits(binder, node.args[1], args[1]) if len(args) > 1 else 0
@@ -609,7 +609,7 @@ def _round_decimal(binder: Binder, value: Typed, args: list[Typed], digits: int 
 
 
 def _ceil(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
-    """CEIL and FLOOR."""
+    """Bind CEIL or FLOOR."""
     up = node.name in ("CEIL", "CEILING")
     if args[0].type.kind in ROUNDED_KINDS:
         return _round_temporal(args[0], Const(BIGINT_TYPE, False, 0), 0, "CEILING" if up else "FLOOR")
@@ -654,7 +654,7 @@ def _last_insert_id(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
 
 
 def _ord(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
-    """The bytes of the first character, in its own character set, as a number."""
+    """Bind ORD: the bytes of the first character, in its own character set, as a number."""
     value = args[0]
     if value.type.kind not in CHARACTERS or is_utf8(value.type):
         return call(binder.context, "ORD", args, list(node.args), binder)
@@ -707,7 +707,7 @@ _CORE: dict[str, tuple[int, int, CoreBinder]] = {
 
 
 def cast_type(context: BindContext, to: ast.TypeName, operand: Typed) -> SqlType:
-    """The type a CAST names."""
+    """Return the type that a CAST names."""
     name = to.name
     if name in ("BIGINT", "INT", "SIGNED"):
         return _cast_integer_type(operand, to.unsigned)
@@ -785,7 +785,7 @@ def _cast_to_json(context: BindContext, operand: Typed, target: SqlType) -> Type
 
 
 def cast(context: BindContext, operand: Typed, to: ast.TypeName) -> Typed:
-    """CAST(operand AS to)."""
+    """Bind CAST(operand AS to)."""
     if to.name in DECLARED:
         value = as_declared(operand, to.name.lower())
         return Op(value.type, value.nullable, to.name, (value,), SAME)
@@ -818,12 +818,12 @@ def cast(context: BindContext, operand: Typed, to: ast.TypeName) -> Typed:
 
 
 def as_binary(node: Typed) -> Typed:
-    """A byte string that stays one beside character strings."""
+    """Mark a byte string so that it stays binary beside character strings."""
     return Op(node.type, True, AS_BINARY, (node,), SAME)
 
 
 def convert_using(context: BindContext, operand: Typed, charset: str) -> Typed:
-    """CONVERT(operand USING charset)."""
+    """Bind CONVERT(operand USING charset)."""
     return with_implicit_collation(_in_charset(context, operand, charset))
 
 
@@ -848,7 +848,7 @@ def _recoded(text: Typed, result: SqlType) -> Typed:
 
 
 def collate(context: BindContext, operand: Typed, collation: str) -> Typed:
-    """operand COLLATE collation; errors 1273 and 1253."""
+    """Bind `operand COLLATE collation`; may raise errors 1273 and 1253."""
     text = to_text(shown(operand), context.scope.collation)
     known = collation_named(in_charset(collation, charset_of(text.type.collation).name))
     if text.type.kind in BYTES:
@@ -868,7 +868,7 @@ _RANKS: Final = frozenset({"ROW_NUMBER", "RANK", "DENSE_RANK"})
 
 
 def window_function(binder: Binder, node: ast.Call) -> Typed:
-    """A function that exists only with OVER."""
+    """Bind a function that exists only with OVER."""
     name = node.name
     args = [binder.scalar(a) for a in node.args]
     if name in _RANKS:

@@ -1,11 +1,11 @@
 """HASHED columns in expressions.
 
-A column is the hash itself where it stays among rows: in a derived table, a view, a column that is HASHED too.  What leaves
-that, for a client or a function, is `HASHED(column)`: the hash for who may see it, else a mask.  `=` with a text asks whether the
-hash is of it; any other use would compare or compute with the hash as if it were the text, and is error 1235 (`check_uses`).
+A column is the raw hash while it stays in rows: in a derived table, a view or another HASHED column.  For a client or a
+function it becomes `HASHED(column)`: the hash for an account that may see it, otherwise a mask.  `=` with a text verifies the
+text against the hash.  Any other use would treat the hash as if it were the text, and is error 1235 (`check_uses`).
 
-The unmasked hash enters an expression only as a result of IF, CASE or COALESCE (`_with_hashes`) that goes straight into a HASHED
-column or into the verifying comparison.
+The unmasked hash enters an expression only as a result of IF, CASE or COALESCE (`_with_hashes`) that goes straight into a
+HASHED column or into the verifying comparison.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ _SHOWN: Final = "HASHED"
 _COMPARED: Final = "IS HASH OF"
 _EQUALITIES: Final = frozenset({"=", "<>", "<=>", "IN"})
 _MAY_CHOOSE: Final = frozenset({"IF", "IFNULL", "NVL", "COALESCE", "ISNULL"})
-"""Functions that give an argument as it is, or ask for NULL alone."""
+"""Functions that return an argument unchanged, or only test for NULL."""
 _NEW: Final = Ours("masked_hash")
 _MAY_HAVE: Final = frozenset({
     "IS NULL", "ISNULL", "COUNT", ":=", "SAVE", "FIRST_VALUE", "LAST_VALUE", "NTH_VALUE", "LAG", "LEAD", "ANY_VALUE",
@@ -39,13 +39,13 @@ _MAY_HAVE: Final = frozenset({
 
 
 def exposed(node: Typed) -> Typed:
-    """A column as an expression has it."""
+    """Return a column as an expression sees it, masking a HASHED one."""
     return carried(node, node) if isinstance(node, ColumnRef) and form_of(node) == HASHED else node
 
 
 def carried(value: Typed, column: Typed) -> Typed:
     """Return `value`, which holds the unmasked hash of `column`, as an expression has it."""
-    place = ("", "", "")  # of a derived table nobody knows here whose it is: only who may see all hashes sees them
+    place = ("", "", "")  # a derived column's origin is unknown here, so only accounts that may see all hashes see it
     if isinstance(column, ColumnRef) and column.table is not None:
         place = (column.table.schema, column.table.name, column.name)
     return Op(value.type, value.nullable, _SHOWN, (value,), Ours("shown_hash", place))
@@ -64,7 +64,7 @@ def hidden(node: Typed) -> Typed | None:
 
 
 def _given(node: Typed) -> Typed | None:
-    """What a HASHED column is to get, if an expression is that."""
+    """Return the value being assigned to a HASHED column, if the expression is one."""
     return node.args[0] if isinstance(node, Op) and _calls(node, _NEW.name) else None
 
 
@@ -73,7 +73,7 @@ def _calls(node: Op, function: str) -> bool:
 
 
 def kept(query: BoundQuery) -> BoundQuery:
-    """A query whose rows stay among rows."""
+    """Return a query with raw hashes in its outputs, for rows that do not leave the statement."""
     if not isinstance(query, BoundSelect) or all(hidden(output.expr) is None for output in query.outputs):
         return query
     stored = [(output, hidden(output.expr)) for output in query.outputs]
@@ -81,12 +81,12 @@ def kept(query: BoundQuery) -> BoundQuery:
 
 
 def refused(node: Typed) -> bool:
-    """Whether an operator or a function that looks at its operand may not have it."""
+    """Return whether the value is a hash, which operators and functions may not inspect."""
     return form_of(node) in (HASHED, HASH)
 
 
 def must_not_have(what: str, nodes: Sequence[Typed]) -> None:
-    """Error 1235 when one of the operands is a hash."""
+    """Raise error 1235 if one of the operands is a hash."""
     if any(refused(node) for node in nodes):
         raise error_of(what)
 
@@ -98,7 +98,7 @@ def error_of(what: str) -> SqlError:
 
 
 def check_call(name: str, node: Typed) -> Typed:
-    """What a function call has become, unless a hash is among its arguments."""
+    """Return a bound call; raise error 1235 if it has a hash among its arguments."""
     if name not in _MAY_CHOOSE and isinstance(node, (Op, AggregateOp)) and any(_holds(argument) for argument in node.args):
         raise error_of(name)
     return node
@@ -132,12 +132,12 @@ def _results(node: Typed) -> Iterator[Typed]:
 
 
 def _is_as_shown(node: Typed) -> bool:
-    """Tell whether a value may be a hash as the session sees it, which is the mask without the DECRYPT right."""
+    """Tell whether a value may be a hash as the session sees it, which is the mask without the DECRYPT privilege."""
     return refused(node) and hidden(node) is None and _given(node) is None
 
 
 def compares(node: Typed) -> bool:
-    """Whether a hash is compared within it."""
+    """Return whether the expression contains a hash comparison."""
     return isinstance(node, Op) and (node.name == _COMPARED or any(compares(each) for each in node.args))
 
 
@@ -173,7 +173,7 @@ def compared(context: BindContext, op: str, left: Typed, right: Typed) -> Typed 
 
 
 def _advice(column: ColumnRef) -> str:
-    """Which condition, or which index, would leave fewer rows."""
+    """Suggest a condition or an index that would leave fewer rows."""
     table = column.table
     if table is None:
         return "add a condition that leaves fewer rows"
@@ -190,7 +190,7 @@ def _advice(column: ColumnRef) -> str:
 
 
 def plain(node: Typed) -> Typed:
-    """A value as the text that is hashed, whatever its type is."""
+    """Convert a value of any type to the text that is hashed."""
     return to_text(shown(node), "utf8mb4_bin")
 
 
@@ -198,8 +198,9 @@ def plain(node: Typed) -> Typed:
 
 
 def stored_hash(context: BindContext, node: Typed, table: Table, column: Column, *, each_row: bool) -> Typed:
-    """What a HASHED column takes of a value: its hash, or the hash that it is already.  each_row: a constant is hashed for each
-    row anew, in the engine."""
+    """Return the value to store in a HASHED column: its hash, unless it is one already.  each_row: the engine hashes a
+    constant separately for each row.
+    """
     if node.type.kind is Kind.NULL or isinstance(node, Const) and node.value is None:
         return Const(column.sql_type, True, None)
     context.needed.hashes.written = True

@@ -102,9 +102,9 @@ def _negation(context: BindContext, test: Op) -> Typed:
 
 @dataclass(frozen=True, slots=True)
 class _Inverse:
-    """The way back from a value that a converted column is compared with, to the column's stored values.
+    """The inverse of a column conversion, from a compared value back to the column's stored values.
 
-    suffix    what the conversion appended to the column's text
+    suffix    the text that the conversion appended to the column's
     function  gives the bounds, see `sql.runtime.index_bounds`; constants: its arguments between the value and the side
     exact     the two bounds are one value, and comparing the column with it is the whole test
     discrete  an equal value of the column is one of the two bounds
@@ -127,7 +127,7 @@ class _Inverse:
         return Op(self.column.type, value.nullable, "BOUND", (value,), Ours(self.function, (*self.constants, side)))
 
     def listed_bounds(self, values: ValueList, side: int) -> Typed:
-        """Return the same for each constant of a long list."""
+        """Return `bound` for each constant of a long list."""
 
         def bound(value: Stored) -> Stored:
             value = value.removesuffix(self.suffix) if isinstance(value, str) else value
@@ -482,7 +482,7 @@ def _with_prefix_check(context: BindContext, pattern: Typed, collation: str) -> 
 
 
 def _can_be_planned_again(statement: ast.Statement | None) -> bool:
-    """The value of a SET or a DO is computed in the middle of a statement, which does not start over."""
+    """Return whether the statement can restart.  The value of SET or DO is computed in mid-statement, so it cannot."""
     if isinstance(statement, ast.QueryStatement):
         return not statement.is_value
     return isinstance(statement, (ast.Insert, ast.Update, ast.Delete))

@@ -1,8 +1,8 @@
-"""Tables of information_schema, and conditions on names there in a form that its virtual tables are told of, too.
+"""Name lookups in information_schema: conditions rewritten so that its virtual tables receive them.
 
-`TABLE_NAME = 'users'` is a look-up of that name in MariaDB, letter for letter, as long as it is one of the terms of WHERE and the
-other side is the same for all rows; in any other place it is a comparison by the column's collation.  `TABLE_NAME LIKE 'a%'`
-means the same everywhere, and SQLite would not tell of it.
+In MariaDB, `TABLE_NAME = 'users'` is an exact lookup if it is a term of WHERE and the other side is the same for all rows;
+elsewhere it compares by the column's collation.  `TABLE_NAME LIKE 'a%'` means the same everywhere, but SQLite would not pass
+it to the virtual table.
 """
 
 from __future__ import annotations
@@ -19,14 +19,14 @@ from fauna.sqltypes import BOOL_TYPE
 
 
 def info_source(name: str, alias: str, columns: tuple[str, ...], definer: str) -> InfoSource:
-    """A mention of a table of information_schema or of `fauna`."""
+    """Return the row source for a table of information_schema or of `fauna`."""
     if name not in fauna_schema.COLUMNS:
         return InfoSource(name, alias, columns, "TABLE", definer)
     return InfoSource(name, alias, columns, "STREAM" if name in fauna_schema.STREAMED else "LIST", definer)
 
 
 def with_lookups(where: Typed, source: Source | None) -> Typed:
-    """`where`, of a query over `source`, with what it says of names."""
+    """Return `where` with lookup terms for its conditions on names in `source`."""
     tables = dict(_info_tables(source)) if source is not None else {}
     if not tables:
         return where

@@ -1,4 +1,4 @@
-"""What locks the rows of those parts of a statement that have a locking clause, before the statement runs."""
+"""Locks for subqueries with a locking clause, which are taken before the statement runs."""
 
 from __future__ import annotations
 
@@ -29,10 +29,10 @@ from fauna.sql.distribute.pushdown import distribute, mentions_of
 
 
 def inner_locks(context: BindContext) -> tuple[InnerLock, ...]:
-    """Of the statement that has been bound."""
+    """Return the inner locks of the statement that has been bound."""
     parts = context.locking.selects
     if context.locking.is_asked and context.times.moments:
-        raise unsupported("FOR UPDATE and FOR SHARE of rows as they were")
+        raise unsupported("FOR UPDATE and FOR SHARE together with FOR SYSTEM_TIME")
     return tuple([lock for select, locking in parts for lock in _locks(context, select, locking)])
 
 
@@ -58,7 +58,7 @@ def _lock(context: BindContext, select: BoundSelect, locking: ast.Locking) -> In
 
 
 def _locks(context: BindContext, select: BoundSelect, locking: ast.Locking) -> list[InnerLock]:
-    """Of a part without the statement around it.  One that is asked for each row of that locks all that it may find for any."""
+    """Plan the locks of one subquery in isolation.  A correlated one locks every row that it could find for any outer row."""
     check_names(select, locking.of)
     whole = _with_ctes(context, select)
     if not _looks_outside(whole):
@@ -77,7 +77,7 @@ def _is_of(table: TableSource, term: Typed) -> bool:
 
 
 def _with_ctes(context: BindContext, select: BoundSelect) -> BoundSelect:
-    """With the common table expressions of the statement that it reads, and those that these read."""
+    """Attach the statement's common table expressions that the SELECT reads, directly or indirectly."""
     known = context.locking.ctes
     wanted = _ctes_missed(select)
     for name in reversed(known):  # each reads only those before it
@@ -100,13 +100,13 @@ def _looks_outside(select: BoundSelect) -> bool:
 
 
 def locks_found_alone(context: BindContext, targets: list[TableSource]) -> bool:
-    """Of an UPDATE or DELETE: whether its rows can be found first and locked then.  After a wait they are found again."""
+    """Return whether an UPDATE or DELETE can find its rows first and lock them afterwards.  After a wait it finds them again."""
     needed = context.needed
     return len(targets) == 1 and not (context.users.assignments or needed.hashes.any or needed.functions or needed.sequences)
 
 
 def reads_others(context: BindContext, select: BoundQuery, targets: list[TableSource]) -> bool:
-    """Whether it finds them by rows that others may change: of tables that neither it writes nor a part of it locks."""
+    """Return whether the search depends on tables that others may change: those neither written nor locked by a subquery."""
     locked = {table.alias for part, _ in context.locking.selects for table, _ in mentions_of(_with_ctes(context, part))}
     locked.update([target.alias for target in targets])
     return any(table.alias not in locked and not table.table.temporary for table, _ in mentions_of(select))

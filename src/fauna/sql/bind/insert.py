@@ -1,4 +1,4 @@
-"""INSERT and REPLACE: typed, with every value converted for the column that takes it."""
+"""Binding of INSERT and REPLACE, with every value converted for its column."""
 
 from __future__ import annotations
 
@@ -68,7 +68,7 @@ Constant = (Slot, Const, SessionValue)
 
 
 class InsertBinder:
-    """Binds one INSERT or REPLACE."""
+    """The binder of one INSERT or REPLACE."""
 
     def __init__(self, context: BindContext, statement: ast.Insert) -> None:
         self.context = context
@@ -201,7 +201,7 @@ class InsertBinder:
         source = ScopeSource(self.target.name, self.target.schema, "", [])
         may_name_columns = not all(isinstance(expr, (ast.Literal, ast.Marker)) for expr in row)
         for name, column in self.target.columns.items():
-            if may_name_columns and not column.is_hashed:  # whose value is no hash yet
+            if may_name_columns and not column.is_hashed:  # its value is not hashed yet
                 held = read_as_column(self._placeholder(column), self.table, column)
                 source.columns.append((name, in_session_zone(self.context, held)))
         scope.add(source)
@@ -235,14 +235,14 @@ class InsertBinder:
         return [(c, values.get(c.name) or self._placeholder(c)) for c in self.table.columns if not c.generated]
 
     def _default_of(self, name: str, row: Given) -> Typed:
-        """DEFAULT(name)."""
+        """Bind DEFAULT(name)."""
         column = self.target.column(name)
         if column is None:
             raise error("BAD_FIELD", name, "VALUES")
         return Const(column.sql_type, False, 0) if column.auto_increment else self._default(column, asked=True, row=row)
 
     def _placeholder(self, column: Column) -> Typed:
-        """What a column means inside VALUES before it has been given: its default."""
+        """Return the value of a column that VALUES names before assigning it: its default."""
         if column.has_default and not column.default_expr:
             return Const(column.sql_type, column.nullable, column.default)
         return Const(column.sql_type, column.nullable, None if column.nullable else implicit_default(column))
@@ -288,7 +288,7 @@ class InsertBinder:
         return RowProgram(None, self.context.compiler.statement(row), distribute(self.context, row), reads_target, assigns)
 
     def _checked(self, written: list[Column], row: BoundSelect, first: int) -> BoundSelect:
-        """With the defaults that name other columns, and what row policies ask of the values from number `first` on."""
+        """Add the defaults that name other columns, and the row policy checks of the values from number `first` on."""
         statement = self.statement
         row = with_row_defaults(self.context, self.table, written, row, self._pending, first=first)
         self._pending.clear()
@@ -363,7 +363,7 @@ class InsertBinder:
         check_written(self.context, values, self.table, [column])
 
     def _with_extras(self, query: ast.Query) -> tuple[ast.Query, list[tuple[str, ...]]]:
-        """`query` giving also the columns of its own tables that ON DUPLICATE KEY UPDATE names."""
+        """Add to `query` the columns of its own tables that ON DUPLICATE KEY UPDATE names."""
         if not isinstance(query, ast.Select) or query.group_by or query.distinct:
             return query, []
         named: dict[tuple[str, ...], ast.Name] = {}
@@ -378,7 +378,7 @@ class InsertBinder:
         return replace(query, items=query.items + items), list(named)
 
     def _must_be_of_one(self, name: ast.Name, source: ast.TableRef) -> None:
-        """Error 1052 for a column of the table that FROM has, too."""
+        """Raise error 1052 for a column of the target table that FROM also has."""
         scope = Scope()
         QueryBinder(replace(self.context, tables={})).source(source, scope)
         if any(each.find(name.parts[0]) is not None for each in scope.sources):
@@ -396,7 +396,7 @@ class InsertBinder:
                 raise error("BAD_FIELD", name, "field list")
             return ColumnRef(
                 column.sql_type, column.nullable, "excluded", column.physical, column.name, table.name, table, column,
-                unwritten=True, unmasked=True,  # who runs the statement has given it
+                unwritten=True, unmasked=True,  # the current user supplied the value
             )  # fmt: skip
 
         if self.statement.row_alias:
@@ -516,10 +516,11 @@ class InsertBinder:
         return assigned(self.context, value, self.table, as_given(self.table, column, "UPDATE"))
 
     def _replacement(self, written: list[Column]) -> Replacement | None:
-        """Of the rows that share a unique key with the new one; None without such keys.
+        """Plan the deletion of rows that share a unique key with the new one; None without such keys.
 
-        Deleting returns of each whether it is the new one already, where MariaDB counts such a row as not deleted: in a table
-        with one unique key that no foreign key refers to."""
+        In a table with one unique key that no foreign key refers to, MariaDB does not count a row identical to the new one as
+        deleted.  There the deletion returns for each row whether it is identical.
+        """
         table = self.table
         positions = {column.name.lower(): i for i, column in enumerate(written)}
         keys = tuple(_unique_keys(table))
@@ -539,7 +540,7 @@ class InsertBinder:
 
 
 def _hex_as_numbers(query: BoundQuery, columns: list[Column]) -> BoundQuery:
-    """SELECT 0x31 for a column of numbers selects 49."""
+    """Convert hex literals for numeric columns, so that SELECT 0x31 selects 49."""
     if not isinstance(query, BoundSelect) or not any(is_hex(output.expr) for output in query.outputs):
         return query
     outputs = [
@@ -550,7 +551,7 @@ def _hex_as_numbers(query: BoundQuery, columns: list[Column]) -> BoundQuery:
 
 
 def _names_in(node: Any) -> list[ast.Name]:
-    """The columns an expression names, VALUES(…), DEFAULT(…) and subqueries left out."""
+    """Return the columns that an expression names, outside VALUES(…), DEFAULT(…) and subqueries."""
     parts = walk(node, without=(ast.InsertedValue, ast.DefaultValue, ast.Query))
     return [part for part in parts if isinstance(part, ast.Name)]
 
@@ -572,7 +573,7 @@ def _not_yet_encrypted(node: object) -> Typed | None:
 
 
 def _is_itself(column: Column, value: Typed) -> bool:
-    """Whether an assignment leaves a column as it is: `id = id`, `id = LAST_INSERT_ID(id)`."""
+    """Return whether an assignment leaves a column unchanged: `id = id`, `id = LAST_INSERT_ID(id)`."""
     if isinstance(value, Op) and value.args:
         return _is_itself(column, value.args[0]) if value.name in ("LAST_INSERT_ID", "CONVERT", "STORE", "NOT NULL") else False
     return isinstance(value, ColumnRef) and value.source == "a0" and value.physical == column.physical

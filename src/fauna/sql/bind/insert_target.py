@@ -17,7 +17,9 @@ from fauna.sql.bind.view_writes import MergedView, ViewMerger, WrittenTable, cha
 
 
 class InsertTarget:
-    """`table` is the base table.  `schema`, `name` and the names of `columns` are those that the statement uses."""
+    """The target of an insert.  `table` is the base table; `schema`, `name` and the keys of `columns` are the statement's
+    names.
+    """
 
     def __init__(self, context: BindContext, statement: ast.Insert) -> None:
         privileges = _privileges(statement)

@@ -202,7 +202,7 @@ def instant_keys(context: BindContext, keys: Sequence[OrderKey]) -> tuple[OrderK
 
 
 def _distinct_as_groups(context: BindContext, select: BoundSelect) -> BoundSelect:
-    """DISTINCT would compare the local times; GROUP BY can compare what is not an output."""
+    """Rewrite DISTINCT, which would compare local times, as GROUP BY, which can compare values that are not outputs."""
     exprs = [output.expr for output in select.outputs]
     if not select.distinct or select.aggregate or has_window(select):
         return select
@@ -260,7 +260,7 @@ def _converted_last(context: BindContext, query: BoundSelect | BoundSetOperation
     named = {column.physical: column for column in columns}
 
     def qualified(part: object) -> Typed | None:
-        """An expression of ORDER BY names the outputs without a row source."""
+        """Qualify an output column in ORDER BY, which names it without a row source."""
         if not isinstance(part, ColumnRef) or part.source:
             return None
         return with_outer(named[part.physical], (alias,), part.outer) if part.physical in named else None

@@ -117,7 +117,7 @@ def _has_key(join: _Join, place: int, known: set[int]) -> bool:
 
 @dataclass(frozen=True, slots=True)
 class _Condition:
-    """Decides whether a condition gives an index range of the table at `place`, once the `known` tables are joined."""
+    """A test of whether a condition gives an index range on the table at `place`, once the `known` tables are joined."""
 
     names: Names
     place: int

@@ -1,6 +1,6 @@
-"""Types of lifted literals that are valid for every text which a cached plan serves.
+"""Types of normalized literals that are valid for every text which a cached plan serves.
 
-A literal's type includes its length, which the statement's shape does not.  A literal that can decide the type of a result
+A literal's type includes its length, which the statement's digest does not.  A literal that can decide the type of a result
 column is *exposed*: it keeps its exact type, and the plan is cached for that width only.  Every other literal gets the widest
 type of its class, so one plan serves all widths.
 """

@@ -136,7 +136,7 @@ def known(binder: Binder, node: ast.Known) -> Typed:
 
 
 def literal_value(node: ast.Literal, scope: SessionScope) -> tuple[SqlType, Stored]:
-    """Type and stored value of a number, string, hex or bit literal."""
+    """Return the type and stored value of a number, string, hex or bit literal."""
     value = node.value
     if node.kind is ast.LiteralKind.INTEGER:
         assert isinstance(value, int)
@@ -167,7 +167,7 @@ def literal_value(node: ast.Literal, scope: SessionScope) -> tuple[SqlType, Stor
 
 
 def _counts_as_number(node: ast.Literal) -> bool:
-    """Whether the bytes are a number where one is wanted (0x31 is 49), not the text of one (x'31' is 1)."""
+    """Return whether the bytes count as a number (0x31 is 49) rather than as its text (x'31' is 1)."""
     return node.kind is not ast.LiteralKind.BYTES and not node.charset
 
 
@@ -179,8 +179,9 @@ def _string_type(node: ast.Literal, text: str, scope: SessionScope) -> SqlType:
 
 
 def _string_value(node: ast.Literal, sql_type: SqlType, scope: SessionScope) -> Callable[[str], Stored]:
-    """What the literal's text is as a value of its type: bytes, and bytes that an introducer gives another character set, are
-    those that the client sent."""
+    """Return the conversion from the literal's text to its value.  Byte strings, and strings with an introducer for another
+    character set, keep the bytes that the client sent.
+    """
     sent = must_charset(scope.client).codec if scope.client != "binary" and (node.as_sent or not node.charset) else "utf-8"
     if sql_type.kind is Kind.VARBINARY:
         return lambda text: raw(text, sent)
@@ -220,18 +221,18 @@ def decimal_text_value(text: str, sql_type: SqlType) -> int | bytes:
 
 
 def _wide_literal(scaled: int) -> bytes:
-    """As MySQL reads a literal of more digits than a DECIMAL has: the largest one."""
+    """Encode a wide DECIMAL literal, clamped to the largest DECIMAL as in MySQL."""
     return to_wide(max(-DECIMAL_LARGEST, min(scaled, DECIMAL_LARGEST)))
 
 
 def _raw_literal(text: str, sql_type: SqlType) -> RawText:
-    """A string with bytes that are no characters of its set: SQLite has no such text, so it is a byte string."""
+    """Represent a string that is invalid in its character set as a byte string, because SQLite cannot hold it as text."""
     data = raw(text, string_codec(sql_type.collation))
     return RawText(varbinary(len(data)), False, data)
 
 
 def literal_convert(node: ast.Literal, sql_type: SqlType, scope: SessionScope) -> tuple[Convert, ...]:
-    """What turns a lifted literal of this class into its stored form."""
+    """Return the conversions from a normalized literal of this class to its stored form."""
     if node.kind is ast.LiteralKind.DECIMAL:
         if sql_type.wide:
             return (lambda value: decimal_text_value(str(value), sql_type),)

@@ -1,4 +1,4 @@
-"""Which rows FOR UPDATE and FOR SHARE lock: those of the tables in FROM that the answer is made of."""
+"""The rows that FOR UPDATE and FOR SHARE lock: those of the tables in FROM that the result comes from."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ from fauna.sqltypes import BIGINT_TYPE
 
 
 def passing_over(select: BoundSelect, of: Names) -> BoundSelect:
-    """SKIP LOCKED: without the rows that others have locked."""
+    """Exclude the rows that other transactions have locked, for SKIP LOCKED."""
     return with_rows_tested(select, of, _free)
 
 
@@ -37,8 +37,9 @@ def _free(source: TableSource) -> Typed:
 
 
 def locked_rows(context: BindContext, select: BoundSelect, of: Names) -> tuple[tuple[LockedRows, ...], Distribution | None]:
-    """By table; empty where they cannot be told, and all that is read is locked.  With several shards one statement finds those
-    of all tables, and the second value says how."""
+    """Return the rows to lock, by table; empty if they cannot be determined, so that all rows read are locked.  With several
+    shards one statement finds those of all tables, and the second value is its distribution.
+    """
     tables = locked_tables(select, of)
     if has_untold_rows(select, of) or not tables:
         return (), None
@@ -63,7 +64,7 @@ def check_names(select: BoundSelect, of: Names) -> None:
 
 
 def row_numbers(select: BoundSelect, tables: Sequence[TableSource]) -> BoundSelect:
-    """The rowids of the tables' rows that are locked, also those before OFFSET; NULL where an outer join has none."""
+    """Select the rowids of the locked rows, including those before OFFSET; NULL where an outer join has none."""
     source, numbers = select.source, list[OutputColumn]()
     assert source is not None
     for at, table in enumerate(tables):
@@ -80,5 +81,5 @@ def row_numbers(select: BoundSelect, tables: Sequence[TableSource]) -> BoundSele
 
 
 def _lets_some_through(select: BoundSelect) -> bool:
-    """Whether LIMIT says which rows are locked: not where a row of the result is not one of the tables."""
+    """Return whether LIMIT restricts the locked rows, which requires each result row to be a row of FROM."""
     return select.limit is not None and is_row_by_row(select)

@@ -1,4 +1,4 @@
-"""The tables that a locking clause is about: those of its FROM, also behind views.  A derived table needs its own."""
+"""The tables that a locking clause covers: those in its FROM, also behind views.  A derived table needs its own clause."""
 
 from __future__ import annotations
 
@@ -23,11 +23,11 @@ from fauna.sqltypes import BIGINT_TYPE, BOOL_TYPE
 
 RowTest = Callable[[TableSource], Typed]
 Names = tuple[str, ...]
-"""Of FOR UPDATE OF; none: all tables."""
+"""The names in FOR UPDATE OF; empty for all tables."""
 
 
 def sources_of(source: Source | None) -> list[Source]:
-    """What FROM names."""
+    """Return the row sources in FROM."""
     if isinstance(source, JoinSource):
         return [*sources_of(source.left), *sources_of(source.right)]
     return [source] if source is not None else []
@@ -44,13 +44,13 @@ def locked_tables(select: BoundSelect, of: Names) -> list[TableSource]:
 
 
 def has_untold_rows(select: BoundSelect, of: Names) -> bool:
-    """Whether it reads a view of which it cannot be told what rows each of its own is made of."""
+    """Return whether the SELECT reads a view whose rows cannot be traced to base table rows."""
     views = [_plain_view(source, of) for source in sources_of(select.source) if _is_view(source, of)]
     return any(view is None or has_untold_rows(view, ()) for view in views)
 
 
 def is_row_by_row(select: BoundSelect) -> bool:
-    """Whether each row of its answer is one of its FROM."""
+    """Return whether each result row corresponds to one row of FROM."""
     return not (select.group_by or select.having is not None or select.distinct or select.aggregate or has_window(select))
 
 
@@ -68,7 +68,7 @@ def _plain_view(source: Source, of: Names) -> BoundSelect | None:
 
 
 def with_rows_tested(select: BoundSelect, of: Names, test: RowTest) -> BoundSelect:
-    """As if the tables that are locked had no rows but those that pass."""
+    """Restrict the locked tables to the rows that pass `test`."""
     if select.source is None:
         return select
     source, tests = _tested(select.source, of, test)
@@ -76,7 +76,7 @@ def with_rows_tested(select: BoundSelect, of: Names, test: RowTest) -> BoundSele
 
 
 def _tested(source: Source, of: Names, test: RowTest) -> tuple[Source, list[Typed]]:
-    """What is asked of its rows; where an outer join may have none, ON asks it."""
+    """Return the source and the tests for its rows; on the nullable side of an outer join they go into ON."""
     if isinstance(source, TableSource):
         return source, [test(source)] if _is_locked(source, of) else []
     if isinstance(source, DerivedSource) and (view := _plain_view(source, of)) is not None:
@@ -95,7 +95,7 @@ def _all(condition: Typed | None, tests: list[Typed]) -> Typed | None:
 
 
 def with_rowid(source: Source, table: TableSource) -> tuple[Source, Typed | None]:
-    """FROM with views that give the number of a row of `table`, and what reads it; None: it has no such table."""
+    """Return FROM with views that expose the rowid of `table`, and the expression for it, or None if the table is absent."""
     if isinstance(source, TableSource) and source.alias == table.alias:
         return source, ColumnRef(BIGINT_TYPE, True, table.alias, "_rowid_", "_rowid_")
     if isinstance(source, JoinSource):

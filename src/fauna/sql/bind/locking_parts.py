@@ -1,6 +1,6 @@
-"""SELECTs with a locking clause that are parts of a statement: derived tables, subqueries, members of a UNION, what is inserted.
+"""Nested SELECTs with a locking clause: derived tables, subqueries, UNION members and the source of an INSERT.
 
-They are collected while the statement is bound.  One with SKIP LOCKED reads the rows that were taken for it, by their numbers.
+They are collected while the statement is bound.  A SELECT with SKIP LOCKED reads the rows locked for it, by rowid.
 """
 
 from __future__ import annotations
@@ -17,11 +17,13 @@ from fauna.sqltypes import BIGINT_TYPE, BOOL_TYPE, NULL_TYPE
 
 @dataclass(slots=True)
 class LockingParts:
-    """collects   whether the statement has a plan, by which they are locked
-    is_asked   whether any SELECT of it has a locking clause
-    outermost  the clause of a statement that is locked as it is run; None: it has none, or is dealt with as a part
-    selects    as they are without their clause, the innermost first
-    ctes       all of the statement, by their SQL names: a part may read them
+    """The locking SELECTs of a statement.
+
+    collects   whether the statement has a plan that takes their locks
+    is_asked   whether any SELECT in it has a locking clause
+    outermost  the clause of a statement that locks as it runs; None if it has none, or is treated as a nested one
+    selects    the SELECTs without their clause, innermost first
+    ctes       all CTEs of the statement, by SQL name, which a nested SELECT may read
     """
 
     collects: bool = False
@@ -31,7 +33,7 @@ class LockingParts:
     ctes: dict[str, BoundCte] = field(default_factory=dict)
 
     def met(self, select: BoundSelect, locking: ast.Locking, *, ties: bool, assigns: bool) -> BoundSelect:
-        """What the statement reads in its place.  ties: its LIMIT is WITH TIES.  assigns: it may set user variables."""
+        """Record a locking SELECT and return its replacement.  ties: it has WITH TIES.  assigns: it may set user variables."""
         self.is_asked = True
         if locking is self.outermost:
             if not ties and not assigns:

@@ -10,7 +10,7 @@ from fauna.sqltypes import DOUBLE_TYPE
 
 @dataclass(frozen=True, slots=True)
 class LongDecimal(Const):
-    """real: the double nearest to what was written."""
+    """A literal with too many decimals.  real: the double nearest to the written value."""
 
     real: float = 0.0
 

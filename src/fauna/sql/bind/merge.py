@@ -43,7 +43,7 @@ NOT_FIXED: Final = 31
 
 
 def display_length(sql_type: SqlType) -> int:
-    """Characters that a value of the type needs as text."""
+    """Return the number of characters that a value of the type needs as text."""
     kind = sql_type.kind
     if kind in INTEGERS:
         return sql_type.length or INT_WIDTHS[kind][sql_type.unsigned]
@@ -85,7 +85,7 @@ def value_type(node: Typed) -> SqlType:
 
 
 def _is_declared(node: Typed) -> bool:
-    """Whether the length of an integer comes from a declaration, and not from the digits that its values can have."""
+    """Return whether an integer's length comes from a declaration rather than from the digits of its possible values."""
     if is_column(node):
         return _is_integer_column(node)
     if isinstance(node, Slot):
@@ -108,21 +108,21 @@ _SAME_TYPE: Final = frozenset({
 
 
 def operand_length(node: Typed) -> int:
-    """Characters of an operand; an integer column has those of its type, whatever width it is shown with."""
+    """Return an operand's length in characters; an integer column has that of its type, whatever its display width."""
     if _is_integer_column(node):
         return INT_WIDTHS[node.type.kind][node.type.unsigned]
     return node.type.length if node.type.kind is Kind.BIT else display_length(value_type(node))
 
 
 def operand_precision(node: Typed) -> int:
-    """Decimal digits of an exact operand."""
+    """Return the decimal digits of an exact operand."""
     if _is_integer_column(node):
         return precision_of(node.type.with_(length=0))
     return node.type.length if node.type.kind is Kind.BIT else precision_of(node.type)
 
 
 def _is_integer_column(node: Typed) -> bool:
-    """Not an ENUM or SET column that is taken for its number."""
+    """Return whether the node is an integer column, and not an ENUM or SET column used as a number."""
     if isinstance(node, Op):
         return is_column(node) and node.type.kind in INTEGERS and node.args[0].type.kind in INTEGERS
     return (
@@ -133,7 +133,7 @@ def _is_integer_column(node: Typed) -> bool:
 
 
 def precision_of(sql_type: SqlType) -> int:
-    """Decimal digits of an exact type."""
+    """Return the decimal digits of an exact type."""
     if sql_type.kind is Kind.DECIMAL:
         return sql_type.length
     if sql_type.kind is Kind.BIT:
@@ -147,7 +147,7 @@ def precision_of(sql_type: SqlType) -> int:
 
 
 def merge_types(types: Sequence[SqlType], collation: str) -> SqlType:
-    """The common type; `collation` is used when it is a character string."""
+    """Return the common type; `collation` is used if it is a character string."""
     merged = types[0]
     for sql_type in types[1:]:
         merged = _merge_two(merged, sql_type, collation)
@@ -239,7 +239,7 @@ _MAKE_BYTES = frozenset(
     "AES_DECRYPT AES_ENCRYPT CHAR COMPRESS DECODE ENCODE FROM_BASE64 INET6_ATON RANDOM_BYTES UNCOMPRESS UNHEX".split()
 )
 AS_BINARY = "BINARY"  # BINARY x and CAST(x AS BINARY): a byte string on purpose
-# Functions whose results are digits and letters of their own, whatever they are given.
+# Functions whose result's collation does not depend on their arguments.
 OWN_LETTERS = frozenset({"HEX", "MD5", "SHA", "SHA1", "SHA2", "TO_BASE64", "CONV", "JSON_TYPE"})
 _COERCIBILITY_NAMES = {0: "EXPLICIT", 1: "NONE", 2: "IMPLICIT", 3: "SYSCONST", 4: "COERCIBLE", 5: "NUMERIC", 6: "IGNORABLE"}
 
@@ -252,9 +252,10 @@ def with_implicit_collation(node: Typed) -> Typed:
 
 
 def coercibility(node: Typed, *, lenient: bool = False) -> int:
-    """How strongly the expression's collation counts: lower is stronger.
+    """Return the coercibility of the expression's collation: lower is stronger.
 
-    User variables, CAST and CONVERT count as columns do.  lenient: they count as literals, or as their operands."""
+    User variables, CAST and CONVERT count as columns do.  lenient: they count as literals, or as their operands.
+    """
     if node.type.kind is Kind.NULL:
         return IGNORABLE
     if node.type.kind not in STRINGS:
@@ -274,7 +275,7 @@ def coercibility(node: Typed, *, lenient: bool = False) -> int:
             return EXPLICIT
         if node.name in OWN_LETTERS or node.name in ("JSON_QUOTE", "JSON_UNQUOTE"):
             return LITERAL
-        if isinstance(node.operation, Ours) and node.operation.name == "routine_":  # its type says it, not its arguments
+        if isinstance(node.operation, Ours) and node.operation.name == "routine_":  # its return type decides, not its arguments
             return LITERAL
         if node.name == AS_BINARY:
             return IMPLICIT
@@ -294,7 +295,7 @@ def coercibility(node: Typed, *, lenient: bool = False) -> int:
 
 
 def is_coercible(output: OutputColumn) -> bool:
-    """Whether a query's column keeps the weak collation of a literal."""
+    """Return whether a query's column keeps the weak collation of a literal."""
     if isinstance(output.expr, Op) and isinstance(output.expr.operation, Named):  # of a set operation
         return output.coercible
     return coercibility(output.expr, lenient=True) >= LITERAL
@@ -308,9 +309,10 @@ def is_implicit(output: OutputColumn) -> bool:
 
 
 def aggregate_collation(nodes: Sequence[Typed], operation: str, default: str) -> str:
-    """The one collation under which `nodes` are compared or concatenated; error 1267 when there is none.
+    """Return the collation under which `nodes` are compared or concatenated; raise error 1267 if there is none.
 
-    Where MariaDB's rules find none, user variables and converted constants give way to columns."""
+    Where MariaDB's rules find none, user variables and converted constants give way to columns.
+    """
     try:
         return _aggregated(nodes, operation, default, lenient=False)
     except SqlError as refusal:
@@ -407,7 +409,8 @@ def _stronger(a: tuple[int, str], b: tuple[int, str]) -> tuple[int, str] | None:
 
 
 def _is_wider(a: tuple[int, str], b: tuple[int, str]) -> bool:
-    """Whether a's characters cannot all be in b's set, so that a's set must win although it is weaker.
+    """Return whether a's character set is wider than b's, so that it wins although it is weaker.
 
-    A literal of ASCII characters converts to any set, which is what literals nearly always are."""
+    Literals are exempt: they are nearly always ASCII, which converts to any set.
+    """
     return a[0] < LITERAL and _charset(a[1]).startswith("utf8") and not _charset(b[1]).startswith(("utf8", "binary"))

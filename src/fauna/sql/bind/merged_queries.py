@@ -1,4 +1,4 @@
-"""Which views and derived tables MariaDB merges into the query around them.
+"""The rule for which views and derived tables MariaDB merges into the enclosing query.
 
 The columns of a merged query are its expressions; those of any other are values of a temporary table.
 """

@@ -1,4 +1,4 @@
-"""Result columns: what a client is told about each output."""
+"""Result column metadata for the client."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from fauna.sql.bind.forms import output_form, plain_form
 from fauna.sqltypes import ResultColumn
 
 NAME_LENGTH_MAX: Final = 255
-"""An expression without an alias is called by its own text."""
+"""The maximum length of a column name; an expression without an alias is named by its text."""
 _NOT_SHOWN: Final = "".join(map(chr, range(33)))
 
 
@@ -19,7 +19,7 @@ def result_columns(outputs: tuple[OutputColumn, ...]) -> tuple[ResultColumn, ...
 
 
 def result_column(output: OutputColumn) -> ResultColumn:
-    """Metadata of one output; columns of base tables carry their origin and key flags."""
+    """Return the metadata of one output; columns of base tables carry their origin and key flags."""
     column = _origin(output.expr)
     expr, form = output.expr, plain_form(output_form(output))
     name = output.name[:NAME_LENGTH_MAX].lstrip(_NOT_SHOWN)
@@ -57,7 +57,7 @@ def _origin(node: Typed) -> ColumnRef | None:
 
 
 def key_flags(table: Table, column: Column) -> tuple[bool, bool, bool]:
-    """PRI_KEY, UNIQUE_KEY and MULTIPLE_KEY flags of a column."""
+    """Return the PRI_KEY, UNIQUE_KEY and MULTIPLE_KEY flags of a column."""
     primary = unique = multiple = False
     name = column.name.lower()
     for index in table.indexes:

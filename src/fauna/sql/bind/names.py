@@ -27,7 +27,7 @@ def name(binder: Binder, node: ast.Name) -> Typed:
 
 
 def loaded(context: BindContext, node: Typed) -> Typed:
-    """A TIMESTAMP column as the session's time zone shows it, a HASHED one as the session may see it."""
+    """Return a column as expressions read it: a TIMESTAMP in the session's time zone, a HASHED column masked as needed."""
     node = read_column(exposed(column_in_session_zone(context, node)))
     if refused(node):
         context.needed.hashes.named = True

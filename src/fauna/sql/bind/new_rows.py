@@ -1,7 +1,7 @@
-"""What row policies ask of rows that a statement writes: asked once their values are known, before they are written.
+"""Row policy checks on written rows, which run after the values are computed and before they are written.
 
-The values become a derived table, so that each is computed once, and the first one that is given on is an error where a policy
-forbids the row.
+The values become a derived table, so that each is computed once.  The first output raises an error if a policy forbids the
+row.
 """
 
 from __future__ import annotations
@@ -51,13 +51,13 @@ Given = Sequence[tuple[Column, Typed]]
 
 
 def refusing(asked: Typed, value: Typed, table: Table, what: str = ROW) -> Typed:
-    """`value`, or error 1369 where a condition does not hold."""
+    """Return an expression for `value` that raises error 1369 unless `asked` holds."""
     refused = Op(value.type, True, "REFUSE", (), Ours("refuse_row", (table.schema, table.name, what)), deterministic=False)
     return Op(value.type, value.nullable, "CASE", (asked, value, refused), Case())
 
 
 def columns_of(context: BindContext, table: Table, given: Given) -> list[tuple[str, Typed]]:
-    """The columns of a new row, by what is given for them; the others are NULL, or computed."""
+    """Return the columns of a new row; those that are not given are NULL or computed."""
     known = {column.number: node for column, node in given}
     nodes: list[tuple[str, Typed]] = []
     scope = Scope(clause=STORED_CLAUSE)
@@ -72,7 +72,7 @@ def columns_of(context: BindContext, table: Table, given: Given) -> list[tuple[s
 
 
 def asked_of_new(context: BindContext, table: Table, given: Given, command: Command, *, seen: bool) -> Typed | None:
-    """What policies ask of a new row; seen: it is given back, or was found by what it had, so it must be visible."""
+    """Return the policy condition for a new row.  seen: the row is returned or was found by its values, so it must be visible."""
     if not table.row_security.enabled:
         return None
     columns = columns_of(context, table, given)
@@ -89,7 +89,7 @@ def asked_of_new(context: BindContext, table: Table, given: Given, command: Comm
 def checked_row(
     context: BindContext, table: Table, written: Sequence[Column], row: BoundSelect, *, first: int, seen: bool, replaces: bool
 ) -> BoundSelect:
-    """Return `row` with what policies ask of it, or defer that until BEFORE triggers have run."""
+    """Return `row` with its policy check, or defer the check until BEFORE triggers have run."""
     if of(table.triggers, "BEFORE", "INSERT"):
         context.deferred_checks.append(DeferredCheck(table.id, "INSERT", context.needed, context.policies, seen, replaces))
         return row
@@ -99,7 +99,7 @@ def checked_row(
 def with_row_check(
     context: BindContext, table: Table, written: Sequence[Column], row: BoundSelect, *, first: int, seen: bool, replaces: bool
 ) -> BoundSelect:
-    """`row`, whose outputs are the values for `written`, from number `first` on, with what policies ask of them."""
+    """Add the policy check to `row`, whose outputs from number `first` on are the values for `written`."""
     alias = context.new_alias()
     outputs = [replace(output, expr=of_derived(output, alias)) for output in row.outputs]
     given: list[tuple[Column, Typed]] = []
@@ -121,7 +121,7 @@ def with_row_check(
 def only_into(
     context: BindContext, table: Table, partitions: Sequence[str], written: Sequence[Column], row: BoundSelect, *, first: int
 ) -> BoundSelect:
-    """The same for INSERT INTO … PARTITION (…): error 1748 for a row of another one."""
+    """Add the check for INSERT INTO … PARTITION (…) to `row`: error 1748 for a row of another partition."""
     alias = context.new_alias()
     outputs = [replace(output, expr=of_derived(output, alias)) for output in row.outputs]
     given = [(column, as_column(each.expr, table, column)) for column, each in zip(written, outputs[first:], strict=False)]
@@ -135,7 +135,7 @@ def of_derived(output: OutputColumn, alias: str) -> Typed:
 
 
 def as_column(node: Typed, table: Table, column: Column) -> Typed:
-    """A value that is stored as one of the column, which it is to be: not encrypted yet, but hashed."""
+    """Present a value as the column that will store it: hashed, but not yet encrypted."""
     assert isinstance(node, ColumnRef)
     plain = replace(column, secret="") if column.is_encrypted else column
     named = replace(node, type=column.sql_type, name=column.name, source_name=table.name)
@@ -147,7 +147,7 @@ def _is_new_number(value: Typed) -> bool:
 
 
 def _in_the_way(context: BindContext, table: Table, given: Given) -> Typed | None:
-    """Whether there is a row that REPLACE would delete and may not."""
+    """Return the test for a row that REPLACE would delete but policies protect."""
     alias, values = context.new_alias(), {column.name.lower(): node for column, node in given}
     columns: list[tuple[str, Typed]] = [
         (c.name, ColumnRef(c.sql_type, c.nullable, alias, c.physical, c.name, table.name, table, c)) for c in table.columns
@@ -160,7 +160,7 @@ def _in_the_way(context: BindContext, table: Table, given: Given) -> Typed | Non
         if index.unique:
             names = [part.column.lower() for part in index.parts]
             if any(part.length is not None for part in index.parts) or any(name not in values for name in names):
-                raise unsupported("REPLACE under row policies with a unique key on a part of a column, or on a computed one")
+                raise unsupported("REPLACE under row policies with a unique key on a column prefix or a generated column")
             if not any(_is_new_number(values[name]) for name in names):
                 keys.append(all_of([compare(context, "=", by_name[name], values[name]) for name in names]))
     if not keys or not asked:
@@ -174,7 +174,7 @@ def _in_the_way(context: BindContext, table: Table, given: Given) -> Typed | Non
 
 
 def with_new_values(source: TableSource, sets: Given) -> list[tuple[Column, Typed]]:
-    """A row as it will be: what is set, and its other columns."""
+    """Return the row after the update: the assigned values and its other columns."""
     table, set_ = source.table, {column.number: value for column, value in sets}
     return [
         (c, set_[c.number] if c.number in set_ else
@@ -214,7 +214,7 @@ def checked_sets(
 def staying_in(
     context: BindContext, source: TableSource, partitions: Sequence[str], sets: list[tuple[Column, Typed]]
 ) -> list[tuple[Column, Typed]]:
-    """What UPDATE … PARTITION (…) sets, the first of it with error 1748 for a row that would leave them."""
+    """Make the first assignment of UPDATE … PARTITION (…) raise error 1748 for a row that would leave those partitions."""
     if not partitions or not all(_is_fixed(value, variables=not context.users.assignments) for _, value in sets):
         return sets
     given = [(column, _repeated(context, column, value)) for column, value in with_new_values(source, sets)]
@@ -224,7 +224,7 @@ def staying_in(
 
 
 def checked_changes(context: BindContext, source: TableSource, sets: list[tuple[Column, Typed]]) -> list[tuple[Column, Typed]]:
-    """What ON DUPLICATE KEY UPDATE sets, likewise; it is an error when the row that is there may not be changed."""
+    """Add the policy checks to ON DUPLICATE KEY UPDATE, including an error if the existing row may not be changed."""
     table = source.table
     if not table.row_security.enabled or not sets:
         return sets
@@ -255,7 +255,7 @@ def _is_repeatable(context: BindContext, value: Typed) -> bool:
 
 
 def _is_fixed(node: Typed, *, variables: bool) -> bool:
-    """Whether it is the same however often a statement computes it.  variables: user variables are."""
+    """Return whether the value is the same each time the statement computes it.  variables: user variables are constant."""
     if isinstance(node, QueryOp):
         inside = walk(node.query, without=(Table, Column, SqlType))
         return all(_repeats(each, variables) for each in inside if isinstance(each, Op)) and all(
@@ -267,7 +267,7 @@ def _is_fixed(node: Typed, *, variables: bool) -> bool:
 
 
 def _repeats(node: Op, variables: bool) -> bool:
-    """CURRENT_USER() and NOW() only give on what the session has settled."""
+    """Return whether a call is repeatable.  CURRENT_USER() and NOW() are, because they only pass on session values."""
     if node.deterministic or node.name == "NOT NULL" or node.name == "@" and variables:
         return True
     return bool(node.args) and all(isinstance(each, SessionValue) for each in node.args)

@@ -1,4 +1,4 @@
-"""`seq_1_to_10_step_3`: tables of numbers that are there in every database, as MariaDB's engine SEQUENCE has them."""
+"""Virtual number tables such as `seq_1_to_10_step_3`, which exist in every database, as with MariaDB's SEQUENCE engine."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ from fauna.sqltypes import BIGINT_TYPE, INT64_MAX, UBIGINT_TYPE, UINT64_MAX, to_
 
 
 def number_rows(context: BindContext, schema: str, name: str) -> BoundQuery | None:
-    """The rows of the table of that name, with their one column `seq`; None if it names no such table."""
+    """Return the query for the number table of that name, with its one column `seq`; None if the name is not one."""
     numbers = numbers_of(schema, name)
     if numbers is None:
         return None
@@ -33,7 +33,7 @@ def number_rows(context: BindContext, schema: str, name: str) -> BoundQuery | No
     step = numbers[2]
     if not step:
         raise error("GET_ERRNO", 140, "Wrong create options", ENGINE)
-    count = min(abs(last - first) // step, INT64_MAX)  # of the numbers behind the first
+    count = min(abs(last - first) // step, INT64_MAX)  # the numbers after the first
     sign = "+" if first <= last else "-"
     if max(first, last) <= INT64_MAX:
         end = first + count * step if first <= last else first - count * step
@@ -44,7 +44,7 @@ def number_rows(context: BindContext, schema: str, name: str) -> BoundQuery | No
 
 
 def _counted(context: BindContext, first: int, sign: str, step: int, last: int, shown: Callable[[Typed], Typed]) -> BoundQuery:
-    """A recursion from `first` to `last`, up or down by `step`; `shown` makes the column of a number."""
+    """Build a recursion from `first` to `last`, up or down by `step`; `shown` turns a number into the column."""
     table, inner, outer = f"w{context.new_alias()}", context.new_alias(), context.new_alias()
     number = ColumnRef(UBIGINT_TYPE, False, inner, "k1", "seq")
     seed = BoundSelect((OutputColumn("seq", "k1", Const(UBIGINT_TYPE, False, first)),))

@@ -1,4 +1,4 @@
-"""Operators as they are written: operands are bound, then `operators` says what comes of them."""
+"""Binding of operator syntax: the operands are bound here, and `operators` builds the result."""
 
 from __future__ import annotations
 
@@ -95,7 +95,7 @@ def binary(binder: Binder, node: ast.Binary) -> Typed:
 
 
 def _chain(binder: Binder, node: ast.Binary) -> Typed:
-    """a OR b OR c …: flat, so that thousands of terms do not nest."""
+    """Bind a OR b OR c … as a flat list, so that thousands of terms do not nest."""
     terms: list[ast.Expr] = []
     stack: list[ast.Expr] = [node]
     while stack:
@@ -105,7 +105,8 @@ def _chain(binder: Binder, node: ast.Binary) -> Typed:
         else:
             terms.append(item)
     statement = binder.context.statement
-    if isinstance(statement, ast.QueryStatement) and statement.is_value:  # of a body: a variable may be guarded by the first
+    # In a routine body, the first term may guard a variable in a later one
+    if isinstance(statement, ast.QueryStatement) and statement.is_value:
         bound = [to_boolean(each) for each in (binder.scalar(terms[0]), *binder.conditional(terms[1:]))]
     else:
         bound = [to_boolean(binder.scalar(t)) for t in terms]

@@ -100,7 +100,7 @@ EXACT_KINDS = INTEGERS | {Kind.DECIMAL, Kind.YEAR, Kind.BIT}
 
 
 def arithmetic(b: BindContext, op: str, left: Typed, right: Typed) -> Typed:
-    """+ - * / DIV %"""
+    """Bind + - * / DIV %."""
     left, right = numeric_operand(left), numeric_operand(right)
     nullable = left.nullable or right.nullable or op in ("/", "DIV", "%")
     if op == "/":
@@ -141,7 +141,7 @@ def _integer_arithmetic(op: str, left: Typed, right: Typed, nullable: bool) -> T
 
 
 def integer_of(length: int, unsigned: bool) -> SqlType:
-    """INT when that many characters surely fit one, else BIGINT, as MariaDB types integer results."""
+    """Return INT if that many characters surely fit one, otherwise BIGINT, as MariaDB types integer results."""
     return SqlType(Kind.INT if length < 10 else Kind.BIGINT, length, unsigned=unsigned)
 
 
@@ -184,7 +184,7 @@ def _scale(node: Typed) -> int:
 
 
 def _at_scale(node: Typed, scale: int, wide: bool) -> Typed:
-    """The integer carrying `node` at `scale` digits; its type keeps the precision for further checks."""
+    """Rescale `node` to `scale` digits; its type keeps the precision for further checks."""
     precision = min(precision_of(node.type) - _scale(node) + scale, 65)
     return rescaled(node, scale, decimal_type(precision, min(scale, 38), wide=wide))
 
@@ -202,7 +202,7 @@ def _divide(b: BindContext, left: Typed, right: Typed) -> Typed:
 
 
 def division(b: BindContext, left: Typed, right: Typed, scale: int, precision: int) -> tuple[SqlType, int, Quotient]:
-    """Result type, extra digits and the operation of an exact quotient with `scale` shown digits."""
+    """Return the result type, extra digits and operation of an exact quotient with `scale` shown digits."""
     # MariaDB computes in words of nine digits: as many as both operands have together, and enough for the shown digits.
     words = -(-runtime_scale(left) // 9) - (-runtime_scale(right) // 9)
     needed = -(-(runtime_scale(left) + runtime_scale(right) + scale - _scale(left)) // 9)
@@ -234,7 +234,7 @@ def _divide_whole(b: BindContext, left: Typed, right: Typed) -> Typed:
 
 
 def negated(b: BindContext, node: Typed) -> Typed:
-    """Unary minus."""
+    """Bind unary minus."""
     node = numeric_operand(node)
     kind = node.type.kind
     if kind in FLOATS:
@@ -264,7 +264,7 @@ def _minus(value: Stored) -> Stored:
 
 
 def _is_least_literal(node: Typed) -> bool:
-    """-9223372036854775808: what is written without its sign is no BIGINT, and there is no other such number."""
+    """Return whether the literal is -9223372036854775808, the only BIGINT whose absolute value is not one."""
     if isinstance(node, Slot):
         return bool(node.convert) and node.convert[-1] is _negate_unsigned
     return isinstance(node, Const) and node.type.kind is Kind.BIGINT and node.value == -(1 << 63)
@@ -275,7 +275,7 @@ def _negate_least(value: Stored) -> Stored:
 
 
 def _negate_integer(value: Stored) -> Stored:
-    """Of -9223372036854775808 there is no BIGINT."""
+    """Negate an integer; the negation of -9223372036854775808 is not a BIGINT."""
     if value is None:
         return None
     assert isinstance(value, int)
@@ -311,7 +311,7 @@ def complement(node: Typed) -> Typed:
 
 
 def comparable(b: BindContext, operands: list[Typed], operation: str) -> tuple[list[Typed], str]:
-    """`operands` in one form in which SQLite's own comparison gives MySQL's answer, and the collation ('' for none)."""
+    """Convert `operands` so that SQLite's comparison gives MySQL's result; also return the collation ('' for none)."""
     must_not_have(operation, operands)
     operands = as_json_values(operands, operation)
     operands = compared_by(with_years(in_declared_form(operands)), compared_word(operands), operation)
@@ -344,8 +344,9 @@ _EQUALITIES: Final = frozenset({"=", "<=>", "<>", "!=", "IN"})
 
 
 def _member_operands(operands: list[Typed]) -> list[Typed] | None:
-    """An ENUM column that is equal to a constant or not: positions are compared, so that its index serves.  Its order is that
-    of its members' texts, and constants that are no members are told apart only as texts."""
+    """Compare an ENUM column with constants for equality by position, so that its index is usable.  Ordering, and telling
+    non-member constants apart, still need the texts.
+    """
     columns = [n for n in operands if isinstance(n, ColumnRef) and n.type.kind is Kind.ENUM]
     if len(columns) != 1 or len(operands) < 2 or len(operands) > 2 and operands[0] is not columns[0]:
         return None
@@ -398,7 +399,7 @@ def _compared_time(node: Typed) -> Typed:
 
 
 def _datetime_constant(node: Typed, scale: int) -> Typed:
-    """A constant against a DATETIME column: with its own fraction when that has more digits, which sorts right as text."""
+    """Convert a constant for comparison with a DATETIME column.  A longer fraction is kept, and sorts correctly as text."""
     if not isinstance(node, Constant):
         target = datetime_type(scale)
         if node.type.kind in STRINGS:
@@ -422,7 +423,7 @@ def _datetime_constant(node: Typed, scale: int) -> Typed:
 
 
 def _date_against_constants(operands: list[Typed]) -> list[Typed]:
-    """DATE column against constants: the column stays bare (its index serves), a constant at midnight loses its time."""
+    """Prepare a DATE column and constants: the column stays bare for its index, and a constant at midnight loses its time."""
     out = []
     for node in operands:
         if node.type.kind in TEMPORAL or node.type.kind is Kind.NULL:
@@ -435,7 +436,7 @@ def _date_against_constants(operands: list[Typed]) -> list[Typed]:
 
 
 def _of_no_date(node: Typed) -> str | None:
-    """What a constant that is no date counts as: a number as less than all dates."""
+    """Return the date that an invalid constant counts as: a number is less than all dates."""
     return "0000-00-00" if node.type.kind in NUMERIC else None
 
 
@@ -451,7 +452,7 @@ def _date_or_datetime(convert: Convert, no_date: str | None) -> Convert:
 
 
 def _number_operands(operands: list[Typed], operation: str) -> list[Typed]:
-    """Numbers, and strings that meet numbers."""
+    """Prepare numbers, and strings that are compared with numbers."""
     columns = [n for n in operands if n.type.kind is not Kind.NULL and not isinstance(n, Constant)]
     if (
         len(columns) == 1
@@ -478,14 +479,14 @@ def _number_operands(operands: list[Typed], operation: str) -> list[Typed]:
 
 
 def collation_beside(node: Typed, collation: str) -> str:
-    """What has to be said for `node` to be compared under `collation`: "" when it is a column that has it."""
+    """Return the collation to specify for comparing `node`; "" if it is a column that already has it."""
     if isinstance(node, ColumnRef) and node.table is not None and node.type.collation == collation and node.type.kind in CHARS:
         return collation if node.unwritten else ""
     return collation
 
 
 def compare(b: BindContext, op: str, left: Typed, right: Typed) -> Typed:
-    """= <=> <> < <= > >= over scalars."""
+    """Bind = <=> <> < <= > >= over scalars."""
     asked = compared(b, op, left, right)
     if asked is not None:
         return asked
@@ -528,7 +529,7 @@ def in_list(b: BindContext, operand: Typed, items: list[Typed], negate: bool) ->
 
 
 def in_normalized_list(b: BindContext, operand: Typed, sample: Slot, negate: bool) -> Typed:
-    """operand IN (…), where the argument of `sample` is all the constants of the list, which are of its kind."""
+    """Bind `operand IN (…)` for a list that was normalized into the single argument of `sample`, whose kind all items have."""
     if is_comparable(operand):
         raise ListOutOfPlace
     (operand, item), collation = comparable(b, [operand, sample], "IN")
@@ -540,13 +541,13 @@ def in_normalized_list(b: BindContext, operand: Typed, sample: Slot, negate: boo
 
 
 def is_listable(node: Typed) -> bool:
-    """Whether a `ValueList` may hold it: a constant that is stored as a number or as text."""
+    """Return whether a `ValueList` may hold the node: a constant that is stored as a number or as text."""
     kind = node.type.kind
     return isinstance(node, Constant) and kind not in BYTES and not node.type.wide and not node.type.is_big_unsigned
 
 
 def rows_in_list(b: BindContext, operands: list[Typed], columns: list[list[Typed]], negate: bool) -> Typed | None:
-    """(a, b) IN ((1, 2), …), given the items by column; None when they have to be compared row by row."""
+    """Bind (a, b) IN ((1, 2), …), given the items by column; None if they must be compared row by row."""
     left: list[Typed] = []
     collations: list[str] = []
     values: list[list[Typed]] = []
@@ -617,7 +618,7 @@ def is_test(node: Typed, what: str, negate: bool) -> Typed:
 
 
 def like(b: BindContext, operand: Typed, pattern: Typed, escape: Typed | None, negate: bool) -> Typed:
-    """LIKE under the operands' collation; byte strings compare byte by byte."""
+    """Bind LIKE under the operands' collation; byte strings compare byte by byte."""
     must_not_have("LIKE", [operand, pattern])
     operand, pattern = coercible_as_text([operand, pattern])
     if operand.type.kind in BYTES or pattern.type.kind in BYTES:

@@ -1,7 +1,7 @@
-"""What a subquery takes from an enclosing SELECT besides columns: its aggregates, and the aliases of its select list.
+"""Outer references other than columns: aggregates and select-list aliases that a subquery takes from an enclosing SELECT.
 
-As in standard SQL, an aggregate belongs to the innermost query whose columns it names.  That query computes it in a stage of its
-own (see `stages`), and the subquery reads a column.
+As in standard SQL, an aggregate belongs to the innermost query whose columns it names.  That query computes it in a stage of
+its own (see `stages`), and the subquery reads a column.
 """
 
 from __future__ import annotations

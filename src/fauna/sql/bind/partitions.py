@@ -22,7 +22,7 @@ from fauna.sqltypes import DEFAULT_COLLATION
 def in_partitions(
     context: BindContext, table: Table, name: str, columns: Sequence[tuple[str, Typed]], partitions: Sequence[str]
 ) -> Typed:
-    """name: of the table in the statement; columns: what it has there."""
+    """Return the condition that a row is in one of `partitions`.  name, columns: the table as the statement sees it."""
     by = table.partitioning
     if by is None:
         raise error("PARTITION_CLAUSE_ON_NONPARTITIONED")

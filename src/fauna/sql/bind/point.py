@@ -1,4 +1,4 @@
-"""Writes of one row by its rowid: the statements that find the row and write it apart, see `plan.writing.PointWrite`."""
+"""Planning of point writes, which read and write one row by rowid in separate statements; see `plan.writing.PointWrite`."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from fauna.sqltypes import Stored
 def point_insert(
     context: BindContext, table: Table, written: Sequence[Column], values: Sequence[Typed], sql: str
 ) -> PointWrite | None:
-    """For an INSERT of one row; None unless it is that simple."""
+    """Plan a single-row INSERT as a point write; None if it does not qualify."""
     key, catalog = table.rowid_column, context.catalog
     if key is None or not _writes_alone(catalog, table):
         return None
@@ -48,7 +48,7 @@ def point_update(context: BindContext, source: TableSource, sets: Sets, where: T
 
 
 def point_delete(context: BindContext, source: TableSource, where: Typed | None, find: ShardStatement) -> PointWrite | None:
-    """find: selects the rows that go."""
+    """Plan a DELETE as a point write, if it qualifies.  find: selects the rows to delete."""
     table, catalog = source.table, context.catalog
     rowid = _fixed_rowid(source, where)
     if rowid is None or not _writes_alone(catalog, table) or not _is_found_by_rowid(catalog, table):
@@ -58,7 +58,7 @@ def point_delete(context: BindContext, source: TableSource, where: Typed | None,
 
 
 def _is_found_by_rowid(catalog: Catalog, table: Table) -> bool:
-    """Whether a row's number tells its shard."""
+    """Return whether the rowid determines a row's shard."""
     key = table.rowid_column
     return not is_spread(catalog, table) or key is not None and placed_by(catalog, table, key)
 
@@ -85,7 +85,7 @@ def _fixed_rowid(source: TableSource, where: Typed | None) -> ParamSource | None
 
 
 def _writes_alone(catalog: Catalog, table: Table) -> bool:
-    """Whether a row of values that fit their columns can be written without failing and without effects elsewhere."""
+    """Return whether a row of valid column values can be written without failing and without effects elsewhere."""
     plain = not (table.checks or table.foreign_keys or table.partitioning is not None and table.partitioning.refuses)
     plain = plain and not any(column.generated or column.declared_json or column.is_encrypted for column in table.columns)
     unique = any(index.unique and index.kind != "PRIMARY" for index in table.indexes)

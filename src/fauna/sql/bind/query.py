@@ -100,7 +100,7 @@ NON_UNIQ: Final = 1052
 
 @dataclass(frozen=True, slots=True)
 class VisibleCte:
-    """cte, ctes: its definition and what was in sight there, to read it as of another time; None if it is recursive."""
+    """A CTE in scope.  cte, ctes: its definition and the CTEs visible there, for FOR SYSTEM_TIME; None if it is recursive."""
 
     sql_name: str
     columns: tuple[OutputColumn, ...]
@@ -111,7 +111,7 @@ class VisibleCte:
 
 @dataclass(slots=True)
 class QueryBinder:
-    """Binds queries of one statement; `ctes` are the common table expressions in sight, by lower-case name."""
+    """The binder for the queries of one statement.  ctes: the common table expressions in scope, by lower-case name."""
 
     context: BindContext
     ctes: dict[str, VisibleCte] = field(default_factory=dict)
@@ -119,7 +119,7 @@ class QueryBinder:
     # ── entry ──
 
     def bind(self, query: ast.Query, parent: Scope | None = None) -> BoundQuery:
-        """The typed form of `query`, inside `parent` when it is a subquery."""
+        """Bind `query`, inside `parent` if it is a subquery."""
         with_: ast.With | None = getattr(query, "with_", None)
         if with_ is not None:
             return self._bind_with(with_, query, parent)
@@ -171,7 +171,7 @@ class QueryBinder:
         return inner, tuple(bound)
 
     def see_recursive(self, cte: ast.Cte, sql_name: str, seed: tuple[OutputColumn, ...]) -> tuple[OutputColumn, ...]:
-        """Let the members that come see `cte`, whose types its seed decides; the columns it has for them."""
+        """Make `cte` visible to its recursive members, with the types of its seed, and return its columns."""
         outputs = tuple(replace(o, expr=_nullable(o.expr)) for o in _renamed(seed, cte.columns))
         self.ctes[cte.name.lower()] = VisibleCte(sql_name, outputs)
         return outputs
@@ -315,7 +315,7 @@ class QueryBinder:
         return as_stored_item(value) if self._is_stored(items, value) else shown(value)
 
     def _is_stored(self, items: tuple[ast.SelectItem, ...], item: Typed) -> bool:
-        """Whether one of `items` goes straight to a variable or a column, which rounds a quotient to its own digits."""
+        """Return whether `item` goes straight to a variable or a column, which rounds a quotient to its own scale."""
         statement = self.context.statement
         if isinstance(statement, ast.Insert):
             rows = statement.query
@@ -351,7 +351,7 @@ class QueryBinder:
         return OrderKey(expr, 0, item.descending, expr.type.collation if expr.type.kind in CHARS else "")
 
     def _note_hidden(self, clause: str, name: str) -> None:
-        """A name that means a column of FROM is that of another column of the SELECT, too."""
+        """Warn that a name means a column of FROM, but also names a different column of the SELECT."""
         self.context.notes.append(("NON_UNIQ", name, clause))
 
     def _at_position(self, position: object, outputs: list[OutputColumn], clause: str) -> Typed:
@@ -422,7 +422,7 @@ class QueryBinder:
         return BoundValues(typed_rows, tuple(outputs), order_by, limit, offset)
 
     def _bind_set_operation(self, query: ast.SetOperation, parent: Scope | None) -> BoundQuery:
-        """A chain of set operations: the types of all its members are merged at once, as MySQL does."""
+        """Bind a chain of set operations, merging the types of all members at once, as MySQL does."""
         members, operators = _chain(query)
         bound = [self.bind(member, parent) for member in members]
         if len({len(b.outputs) for b in bound}) != 1:
@@ -447,7 +447,7 @@ class QueryBinder:
             types.append(union_type([e.type for e in coercible_as_text(exprs)], collation))
             conversions.append(partial(as_member, target=types[-1]))
         bound = [_with_outputs(self.context, b, conversions) for b in bound]
-        # A UNION ALL is sent as it goes; else the rows are those of a temporary table, which metadata tells.
+        # UNION ALL is streamed; other results come from a temporary table, which the metadata reflects.
         aliases = [f"k{i}" for i in range(1, len(types) + 1)]
         kind = "UNION ALL" if not query.order_by and set(operators) == {"UNION ALL"} else "UNION"
         result = bound[0]
@@ -471,9 +471,11 @@ class QueryBinder:
     def _output_order(
         self, item: ast.OrderItem, outputs: list[OutputColumn], binder: ExpressionBinder, instants: Container[int] = ()
     ) -> OrderKey:
-        """ORDER BY of a set operation: only its output columns can be named; expressions over them are sorted outside.
+        """Bind an ORDER BY key of a set operation.  Only output columns can be named; expressions over them are sorted
+        outside.
 
-        instants: the places of the outputs that hold UTC when the rows are sorted."""
+        instants: the places of the outputs that hold UTC when the rows are sorted.
+        """
         position = 0
         if isinstance(item.expr, ast.Literal) and item.expr.kind is ast.LiteralKind.INTEGER:
             value = binder.constant(item.expr)
@@ -505,9 +507,10 @@ class QueryBinder:
     # ── FROM ──
 
     def source(self, ref: ast.TableRef, scope: Scope, *privileges: str) -> Source:
-        """The row source of one item of FROM, its columns added to `scope`.
+        """Bind one item of FROM, and add its columns to `scope`.
 
-        privileges: any of which is needed on its tables; SELECT unless it is said."""
+        privileges: any one of them is required on its tables; SELECT by default.
+        """
         if isinstance(ref, ast.NamedTable):
             return self._named(ref, scope, *privileges or ("SELECT",))
         if isinstance(ref, ast.DerivedTable):
@@ -571,7 +574,7 @@ class QueryBinder:
         return self._table(relation, ref.alias or name, scope, period, ref.partitions)
 
     def _period(self, clause: ast.SystemTime | None) -> Period | None:
-        """What a table with this clause is read as of; None: as it is."""
+        """Return the period that a table with this clause is read as of; None for its current rows."""
         times = self.context.times
         if clause is None:
             if times.period is None and times.of_session:
@@ -584,7 +587,7 @@ class QueryBinder:
         return isinstance(relation, Table) and relation.temporary
 
     def _past_cte(self, cte: VisibleCte, ref: ast.NamedTable, scope: Scope) -> Source:
-        """A common table expression as of another time: bound once more, for its tables of then."""
+        """Bind a common table expression again, over its tables as of another time."""
         if cte.cte is None:
             raise unsupported("FOR SYSTEM_TIME of a recursive common table expression")
         derived = ast.DerivedTable(cte.cte.query, ref.alias or ref.table.name, cte.cte.columns, system_time=ref.system_time)
@@ -751,7 +754,7 @@ class QueryBinder:
         elif join.on is not None:
             inner = Scope([*lefts, *right_sources], scope.parent, clause="ON")
             on = to_boolean(ExpressionBinder(self.context, inner, self.subquery).scalar(join.on))
-        # Rows that are not allowed are none: an outer join has NULLs in their place.
+        # Rows that policies hide do not exist, so an outer join has NULLs in their place.
         if on is not None and self.context.guards > guards:
             on = behind([each.condition for each in (*of_left, *of_right)] + scope.outer, on)
             is_harmless = is_leakproof_over(on, left) and is_leakproof_over(on, right)
@@ -776,7 +779,7 @@ class QueryBinder:
 
 
 def subqueries(context: BindContext) -> Callable[[ast.Query, Scope | None], BoundQuery]:
-    """What binds them in surroundings of their own."""
+    """Return a function that binds subqueries without the statement's common table expressions."""
     return QueryBinder(context).subquery
 
 
@@ -784,7 +787,7 @@ def subqueries(context: BindContext) -> Callable[[ast.Query, Scope | None], Boun
 
 
 def _grouped(node: ast.Expr, binder: ExpressionBinder) -> Typed:
-    """An expression of GROUP BY.  A name that FROM has several times is that of the SELECT's column."""
+    """Bind a GROUP BY expression.  A name that is ambiguous in FROM means the column of the SELECT."""
     try:
         return binder.scalar(node)
     except SqlError as problem:
@@ -796,12 +799,12 @@ def _grouped(node: ast.Expr, binder: ExpressionBinder) -> Typed:
 
 
 def _position(expr: Typed | None, outputs: list[OutputColumn]) -> int:
-    """Which column `expr` is, from 1 on; 0: none."""
+    """Return the 1-based position of `expr` among the outputs, or 0."""
     return next((i for i, output in enumerate(outputs, 1) if output.expr == expr), 0)
 
 
 def _row_count(node: Typed) -> Typed:
-    """What a parameter of LIMIT may be: NULL is 0, a negative number is error 1210."""
+    """Check a LIMIT parameter: NULL is 0, and a negative number is error 1210."""
     if node.type.kind is Kind.NULL or isinstance(node, Const) and node.value is None:
         return Const(BIGINT_TYPE, False, 0)
     return replace(node, convert=(*node.convert, _checked_row_count)) if isinstance(node, Slot) and not node.literal else node
@@ -814,7 +817,7 @@ def _checked_row_count(value: Stored) -> Stored:
 
 
 def _chain(query: ast.Query) -> tuple[list[ast.Query], list[str]]:
-    """The members of a left-deep chain and the operators between them."""
+    """Return the members of a left-deep chain and the operators between them."""
     if not isinstance(query, ast.SetOperation):
         return [query], []
     members: list[ast.Query] = [query.right]
@@ -829,7 +832,7 @@ def _chain(query: ast.Query) -> tuple[list[ast.Query], list[str]]:
 
 
 def find_relation(catalog: Catalog, schema: str, name: str) -> Table | View | Sequence:
-    """The relation of that name; error 1146."""
+    """Return the relation of that name, or raise error 1146."""
     relation = catalog.relation(schema, name)
     if relation is None:
         if schema.lower() == "information_schema":
@@ -856,7 +859,7 @@ def _renamed(outputs: tuple[OutputColumn, ...], names: tuple[str, ...]) -> tuple
 
 
 def _finished(context: BindContext, query: BoundQuery) -> BoundQuery:
-    """A query whose rows are made before anybody asks something of them."""
+    """Materialize a query, so that its rows are complete before any outer condition is evaluated."""
     alias = context.new_alias()
     columns = [
         replace(o, expr=ColumnRef(o.expr.type, o.expr.nullable, alias, o.alias, o.name, form=output_form(o)))
@@ -866,11 +869,12 @@ def _finished(context: BindContext, query: BoundQuery) -> BoundQuery:
 
 
 def _with_outputs(context: BindContext, query: BoundQuery, conversions: list[Callable[[Typed], Typed]]) -> BoundQuery:
-    """`query` with each of its outputs converted."""
+    """Return `query` with each of its outputs converted."""
     exprs = [convert(o.expr) for convert, o in zip(conversions, query.outputs, strict=True)]
     if all(e is o.expr for e, o in zip(exprs, query.outputs, strict=True)):
         return query
-    if isinstance(query, BoundSelect) and not query.group_by:  # what is grouped by is known again by its type, too
+    # Group keys are recognized by their type too, so they cannot be converted in place
+    if isinstance(query, BoundSelect) and not query.group_by:
         outputs = tuple(replace(o, expr=e) for o, e in zip(query.outputs, exprs, strict=True))
         return replace(
             query, outputs=outputs, order_by=tuple(replace(k, position=0) if k.expr is not None else k for k in query.order_by)
@@ -882,7 +886,7 @@ def _with_outputs(context: BindContext, query: BoundQuery, conversions: list[Cal
 
 
 def _headed(scope: Scope, expr: Typed) -> str:
-    """A column of a view or a derived table is headed as that names it, one of a table as the query writes it: then ""."""
+    """Return the heading that a view or derived table gives a column; "" for a table's column, which is headed as written."""
     if not isinstance(expr, ColumnRef) or expr.table is not None:
         return ""
     source = next((each for each in scope.sources if each.alias == expr.source), None)
@@ -919,14 +923,14 @@ def pin_all(node: object, binder: ExpressionBinder) -> None:
 
 
 def _check_hints(table: Table, ref: ast.NamedTable) -> None:
-    """USE, FORCE and IGNORE INDEX have no effect, but error 1176 tells of an index that is not there."""
+    """Raise error 1176 for a hint on an unknown index.  USE, FORCE and IGNORE INDEX have no other effect."""
     for hint in ref.index_hints:
         if not any(index.name.lower() == hint.lower() and not index.ignored for index in table.indexes):
             raise error("KEY_DOES_NOT_EXIST", hint, ref.alias or table.name)
 
 
 def _bare_column(node: Typed, keys: list[Typed | None]) -> ColumnRef | None:
-    """A column used outside aggregates and group keys."""
+    """Return a column that is used outside aggregates and group keys, if there is one."""
     if isinstance(node, (AggregateOp, WindowOp, QueryOp)) or any(key is not None and same_value(node, key) for key in keys):
         return None
     if isinstance(node, ColumnRef):
@@ -940,7 +944,7 @@ def _bare_column(node: Typed, keys: list[Typed | None]) -> ColumnRef | None:
 
 
 def _dependent(node: ColumnRef, keys: list[Typed | None]) -> bool:
-    """Whether the primary key of the column's table is grouped by."""
+    """Return whether the group keys include the primary key of the column's table."""
     if node.table is None or node.table.primary_key is None:
         return False
     grouped = {k.name.lower() for k in keys if isinstance(k, ColumnRef) and k.source == node.source}

@@ -1,4 +1,4 @@
-"""SELECT as a plan: what runs, what it reads, and what FOR UPDATE locks."""
+"""Planning of SELECT: the statement, its read set, and the rows that FOR UPDATE locks."""
 
 from __future__ import annotations
 
@@ -56,7 +56,7 @@ def _displayed(query: BoundQuery) -> BoundQuery:
 
 
 def bind_query_plan(context: BindContext, query: ast.Query, into: tuple[str, ...] = ()) -> QueryPlan:
-    """A SELECT ready to run."""
+    """Bind and plan a SELECT."""
     context.locking.outermost = query.locking if isinstance(query, ast.Select) else None
     bound = QueryBinder(context).bind(query)
     check_result(context, bound, into=bool(into))
@@ -133,7 +133,7 @@ def _columns(context: BindContext, bound: BoundQuery) -> tuple[ResultColumn, ...
 
 
 def _own_locking(context: BindContext, bound: BoundQuery) -> ast.Locking | None:
-    """The statement's own clause, if its FROM has something to lock."""
+    """Return the statement's own locking clause, if its FROM has something to lock."""
     locking = context.locking.outermost
     if locking is None or not isinstance(bound, BoundSelect):
         return None

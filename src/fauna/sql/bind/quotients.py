@@ -1,4 +1,4 @@
-"""Where a quotient keeps the digits that it does not display: 1/3 shows 0.3333 and computes with 0.333333333.
+"""Hidden digits of quotients: 1/3 shows 0.3333 and computes with 0.333333333.
 
 A select item is rounded for the client.  These functions undo that for the readers that get the full value in MariaDB.
 """

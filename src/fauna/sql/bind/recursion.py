@@ -1,7 +1,7 @@
 """WITH RECURSIVE: a common table expression that reads itself.
 
-SQLite runs its recursions, and holds them to more than MariaDB does: each member that reads the expression names it once, in FROM
-itself.  What it could not run is refused here, with MariaDB's error where that refuses it too.
+SQLite runs the recursion, and is stricter than MariaDB: each recursive member must name the expression once, directly in
+FROM.  Anything that SQLite cannot run is refused here, with MariaDB's error where MariaDB refuses it too.
 """
 
 from __future__ import annotations
@@ -48,11 +48,11 @@ from fauna.sql.convert import Mode, StoreLabel, spec
 from fauna.sqltypes import BIGINT_TYPE, BOOL_TYPE, FLOATS, INTEGERS, Kind, integer_range, varchar
 
 DEPTH: Final = "depth"
-"""The column in which each row of a recursion has how many iterations it took, as a text; by its collation all are equal."""
+"""The column that holds each row's iteration count, as a text with a collation in which all values are equal."""
 
 
 class Binder(Protocol):
-    """What binds the members, one after the other."""
+    """The binder for the members of a recursion."""
 
     context: BindContext
 
@@ -82,8 +82,7 @@ def in_binding_order(with_: ast.With) -> list[ast.Cte]:
 def bind_recursive(
     binder: Binder, cte: ast.Cte, members: list[ast.Query], operators: list[str], sql_name: str, parent: Scope | None
 ) -> tuple[BoundQuery, tuple[OutputColumn, ...]]:
-    """The body of `cte`, whose query is a chain of `members` with `operators` between them, and the columns it gives; the body
-    has one more, `DEPTH`."""
+    """Bind `cte`, a chain of `members` joined by `operators`.  Return its body and its columns; the body also has `DEPTH`."""
     recursive = [any(_mentions(member, cte.name)) for member in members]
     anchors = recursive.count(False)
     if not anchors:
@@ -161,7 +160,7 @@ def _depth(value: Typed) -> OutputColumn:
 
 
 def _counted(seed: BoundQuery, sql_name: str) -> BoundSelect:
-    """The seed's rows, which took none."""
+    """Return the seed's rows with an iteration count of zero."""
     alias = f"{sql_name}s"
     columns = tuple(
         replace(each, expr=ColumnRef(each.expr.type, each.expr.nullable, alias, each.alias, each.name)) for each in seed.outputs
@@ -170,7 +169,7 @@ def _counted(seed: BoundQuery, sql_name: str) -> BoundSelect:
 
 
 def _one_deeper(step: BoundSelect, sql_name: str) -> BoundSelect:
-    """What one more iteration makes, while max_recursive_iterations allows it."""
+    """Make a recursive member increment the iteration count, up to max_recursive_iterations."""
     alias = next(source.alias for source in _sources(step.source) if isinstance(source, CteSource) and source.cte == sql_name)
     depth = ColumnRef(_DEPTH_TYPE, False, alias, DEPTH, DEPTH)
     next_depth = Op(BIGINT_TYPE, False, "+", (depth, Const(BIGINT_TYPE, False, 1)), Arithmetic("+", "FITTING"))
@@ -199,16 +198,16 @@ def _chained(members: list[ast.Query], operators: list[str]) -> ast.Query:
 
 
 def _one_operator(operators: list[str]) -> str:
-    """A UNION at the end leaves no row twice, whatever stands before it."""
+    """Return the operator for the whole chain.  A final UNION removes all duplicates, whatever precedes it."""
     if not all(operator.startswith("UNION") for operator in operators):
-        raise unsupported("a recursive WITH by another operator than UNION")
+        raise unsupported("a recursive WITH that uses an operator other than UNION")
     if operators[-1] == "UNION ALL" and "UNION" in operators:
         raise unsupported("UNION before UNION ALL in a recursive WITH")
     return operators[-1]
 
 
 def _check_place(member: ast.Query, name: str) -> None:
-    """Where a member names the expression: once, and not in a subquery."""
+    """Check that a member names the expression once, and not in a subquery."""
     if not isinstance(member, ast.Select) or member.order_by or member.limit is not None:
         raise unsupported("ORDER BY, LIMIT or parentheses around a member of a recursive WITH")
     mentions = list(_mentions(member, name))
@@ -238,14 +237,14 @@ def _joined(ref: ast.TableRef | None) -> Iterator[ast.TableRef]:
 
 
 def _mentions(node: object, name: str) -> Iterator[ast.NamedTable]:
-    """Where FROM names `name`, at any depth."""
+    """Yield the references to `name` in FROM, at any depth."""
     for part in walk(node, without=(ast.Literal, ast.Name)):
         if isinstance(part, ast.NamedTable) and part.table.schema is None and part.table.name.lower() == name.lower():
             yield part
 
 
 def _of_seed(context: BindContext, node: Typed, seed: OutputColumn) -> Typed:
-    """What a recursion computes, in the type that its seed gave; strings may grow."""
+    """Convert a recursive member's value to the seed's type; strings may grow."""
     target = seed.expr.type
     if target.kind in FLOATS or target.kind is Kind.DECIMAL:
         node = unrounded(before_rounding(node) or node)
@@ -258,7 +257,7 @@ def _of_seed(context: BindContext, node: Typed, seed: OutputColumn) -> Typed:
 
 
 def _in_range(node: Typed, name: str) -> Typed:
-    """An integer that a recursion computes, which must stay in the type that its seed gave: error 1264."""
+    """Check that a recursively computed integer stays within the seed's type (error 1264)."""
     if node.type.kind not in INTEGERS or node.type.is_big_unsigned or isinstance(node, (ColumnRef, Const)):
         return node
     low, high = integer_range(node.type)

@@ -1,4 +1,4 @@
-"""What a statement needs, collected where its tables and columns are named."""
+"""Collection of the privileges that a statement requires, as its tables and columns are bound."""
 
 from __future__ import annotations
 
@@ -19,11 +19,11 @@ PSEUDO_NUMBER: Final = 1 << 40
 
 @dataclass(slots=True)
 class HashUse:
-    """What a statement does with HASHED columns, filled while binding.
+    """A statement's use of HASHED columns, filled while binding.
 
     written    it stores hashes
-    compared   how often it compares one with a text
-    named      an expression names one
+    compared   the number of comparisons of a hash with a text
+    named      an expression names a HASHED column
     copies     see `RequiredPrivileges`
     """
 
@@ -39,14 +39,14 @@ class HashUse:
 
 @dataclass(slots=True)
 class PrivilegeCollector:
-    """Of a statement, or of the text of a view in it.
+    """The collector of the required privileges of a statement, or of a view's query in it.
 
-    view     the outermost one, and whose rights count in it: see `ViewPrivileges`
-    sources  views that are read, by the aliases of their rows
-    past     by the aliases of tables of the past: the latest name of each column that still exists, by its number
+    view     the outermost view, and the account whose privileges count in it: see `ViewPrivileges`
+    sources  the views that are read, by row source alias
+    past     for each history table's alias: the latest name of each column that still exists, by column number
     secrets  the HASHED and ENCRYPTED columns of its tables, as database, table and name
     outputs, assigns  see `RequiredPrivileges`
-    hashes, sequences, functions  of all of the statement; sequences: ids of those whose values it takes; functions: stored ones
+    hashes, sequences, functions  shared by the whole statement: hash use, ids of the sequences used, stored functions called
     """
 
     view: tuple[str, str, str] | None = None
@@ -68,7 +68,9 @@ class PrivilegeCollector:
         return self.view[2] if self.view is not None else ""
 
     def table(self, privilege: str, schema: str, name: str, *instead: str) -> None:
-        """The privilege on the table, or on a column of it.  information_schema is for everybody: it has what one may see."""
+        """Require the privilege on the table or any of its columns.  information_schema needs none: it shows only visible
+        objects.
+        """
         if schema.lower() != INFORMATION_SCHEMA:
             self.tables[RequiredPrivilege(privilege, schema, name, (), instead=instead)] = None
 
@@ -80,24 +82,24 @@ class PrivilegeCollector:
         self.tables[RequiredPrivilege("EXECUTE", schema, name.lower(), None, "FUNCTION")] = None
 
     def column(self, privilege: str, relation: Table | View, *names: str) -> None:
-        """Several: as `*` names them.  A temporary table is its session's, whatever that may else."""
+        """Require the privilege on columns; `*` passes several.  A session's temporary table needs no privilege."""
         if not (isinstance(relation, Table) and relation.temporary):
             self.columns[RequiredPrivilege(privilege, relation.schema, relation.name, names)] = None
 
     def also(self, privilege: str, table: Table) -> None:
-        """A further one on a table of FROM, which is written, too."""
+        """Require a further privilege on a table of FROM that is also written."""
         if not table.temporary:
             self.columns[RequiredPrivilege(privilege, table.schema, table.name, ())] = None
 
     def read(self, node: Typed) -> None:
-        """A name means this."""
+        """Require SELECT on the column that a name has resolved to."""
         if isinstance(node, ColumnRef):
             relation = node.table or self.sources.get(node.source)
             if relation is not None:
                 self._reads(relation, [node])
 
     def read_all(self, nodes: Iterable[Typed]) -> None:
-        """`*` means these."""
+        """Require SELECT on the columns that `*` has expanded to."""
         named: dict[str, list[ColumnRef]] = {}
         for node in nodes:
             if isinstance(node, ColumnRef):
@@ -113,12 +115,14 @@ class PrivilegeCollector:
             self.column("SELECT", relation, *[column.name for column in columns])
             return
         numbers = [each.column.number for each in columns if each.column is not None and each.column.number < PSEUDO_NUMBER]
-        # No column grant is about a column that was dropped.
+        # No column grant covers a dropped column.
         names = tuple([today[number] for number in numbers]) if all(number in today for number in numbers) else None
         self.columns[RequiredPrivilege("SELECT", relation.schema, relation.name, names)] = None
 
     def inside(self, view: View) -> PrivilegeCollector:
-        """For the text of a view.  One by INVOKER has the rights of who reads it, which may be the definer of another view."""
+        """Return the collector for a view's query.  An INVOKER view has its reader's privileges, who may be another view's
+        definer.
+        """
         schema, name, reader = self.view or (view.schema, view.name, "")
         whose = (schema, name, reader if view.security == "INVOKER" else view.definer)
         inner = PrivilegeCollector(whose, hashes=self.hashes, sequences=self.sequences, functions=self.functions)
@@ -126,13 +130,13 @@ class PrivilegeCollector:
         return inner
 
     def take(self, others: PrivilegeCollector, *, besides: Table) -> None:
-        """What a row policy of that table reads: its own columns need no privilege."""
+        """Add the requirements of a row policy on `besides`, whose own columns need no privilege."""
         for mine, theirs in ((self.tables, others.tables), (self.columns, others.columns)):
             mine.update({requirement: None for requirement in theirs if requirement[1:3] != (besides.schema, besides.name)})
         self.views += others.views
 
     def apart(self) -> PrivilegeCollector:
-        """For a part of the same text, of which not all is needed of who runs the statement."""
+        """Return a separate collector, for a part of the statement whose requirements do not all apply to the current user."""
         return PrivilegeCollector(self.view, hashes=self.hashes, sequences=self.sequences, functions=self.functions)
 
     def found(self) -> RequiredPrivileges:

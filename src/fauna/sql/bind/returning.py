@@ -1,4 +1,4 @@
-"""RETURNING: what a write gives of its rows."""
+"""Binding of the RETURNING clause."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ def unqualified(values: tuple[Typed, ...]) -> tuple[Typed, ...]:
 def returned_columns(
     context: BindContext, queries: QueryBinder, row: ScopeSource, items: tuple[ast.SelectItem, ...]
 ) -> tuple[tuple[ResultColumn, ...], tuple[Typed, ...]]:
-    """The columns of RETURNING, and what each is."""
+    """Return the result columns of RETURNING and their expressions."""
     scope = Scope([row])
     binder = ExpressionBinder(context, scope, queries.subquery)
     # Its text is part of every row's statement, whose parameters are the row: literals are constants in it.

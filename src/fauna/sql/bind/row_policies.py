@@ -1,8 +1,8 @@
-"""Row policies: the condition that the rows of a table must meet for who reads or writes them.
+"""Row policies (row-level security): the condition that a table's rows must meet for a given reader or writer.
 
-It is bound where a table is named, over its columns, and becomes a part of the statement, so it holds wherever its rows may go.
-As in PostgreSQL, a row is allowed when any permissive policy allows it and no restrictive one forbids it; without a permissive
-one no row is.
+The condition is bound where the table is named and becomes part of the statement, so it applies wherever the rows go.  As in
+PostgreSQL, a row is allowed if any permissive policy allows it and no restrictive one forbids it; without a permissive policy
+no row is allowed.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ from fauna.sqltypes import BOOL_TYPE
 Command = Literal["SELECT", "INSERT", "UPDATE", "DELETE"]
 Columns = Sequence[tuple[str, Typed]]
 BindIn = Callable[[BindContext], BindQuery]
-"""What binds the subqueries of a policy, which has surroundings of its own."""
+"""A factory for the binder of a policy's subqueries, which have their own context."""
 
 CHANGES: Final = ("fauna", "changes")
 _RECURSION: Final = CONDITIONS["POLICY_RECURSION"][0]
@@ -44,13 +44,13 @@ _OWN: Final = frozenset({"CURRENT_USER", "CURRENT_ROLE"})
 
 
 def allowed(context: BindContext, table: Table, columns: Columns, command: Command, bind_in: BindIn) -> Typed | None:
-    """What rows that are there must meet; None: all may be met.  columns: as the table names them now."""
+    """Return the USING condition for existing rows; None if all are allowed.  columns: by their current names."""
     policies = _that_hold(context, table, command)
     return None if policies is None else _met(context, table, columns, [(each, each.using) for each in policies], bind_in)
 
 
 def may_be_written(context: BindContext, table: Table, columns: Columns, command: Command, bind_in: BindIn) -> Typed | None:
-    """What rows must meet that are to be there.  columns: their values."""
+    """Return the WITH CHECK condition for new rows.  columns: their values."""
     policies = _that_hold(context, table, command)
     if policies is None:
         return None
@@ -58,7 +58,7 @@ def may_be_written(context: BindContext, table: Table, columns: Columns, command
 
 
 def may_differ(context: BindContext, table: Table, set_: set[str], *, seen: bool) -> bool:
-    """Whether policies may say something else of a row when these columns, by lower-case names, have been set."""
+    """Return whether the policies' verdict on a row may change when these columns (lower-case names) are set."""
     found = list(_that_hold(context, table, "UPDATE") or ())
     if any(policy.check not in ("", policy.using) for policy in found):
         return True
@@ -75,7 +75,7 @@ def _parsed(context: BindContext, text: str) -> ast.Expr:
 
 
 def _that_hold(context: BindContext, table: Table, command: Command) -> list[Policy] | None:
-    """Those of the table for who runs the statement, or has made the view that names it; None: nothing is asked."""
+    """Return the table's policies for the current user or the enclosing view's definer; None if access is unrestricted."""
     subject = context.policies.subject
     found = policies_for(subject, table, command) if subject is not None else None
     if found is None:
@@ -86,7 +86,7 @@ def _that_hold(context: BindContext, table: Table, command: Command) -> list[Pol
 
 
 def policies_for(subject: Subject, table: Table, command: Command) -> list[Policy] | None:
-    """Those that hold for it; None: nothing is asked."""
+    """Return the policies that apply to the subject; None if access is unrestricted."""
     if not table.row_security.enabled or table.temporary:
         return None
     if subject.passes_by(table.schema, table.name, forced=table.row_security.forced):
@@ -132,7 +132,7 @@ def _unmasked(node: Typed) -> Typed:
 
 
 def _of_reader(context: BindContext, expr: ast.Expr) -> ast.Expr:
-    """CURRENT_USER() and CURRENT_ROLE() are those whose rows they are: in a view its definer's."""
+    """Replace CURRENT_USER() and CURRENT_ROLE() with the subject's values, which in a view are the definer's."""
     subject = context.policies.subject
     assert subject is not None
     names = {"CURRENT_USER": "@".join(subject.name), "CURRENT_ROLE": subject.role or None}
@@ -155,7 +155,7 @@ def has_hidden_rows(context: BindContext) -> bool:
 
 
 def must_pass_by_all(context: BindContext) -> None:
-    """Error 1142 for whom policies hold on any table: of what has the rows of all."""
+    """Raise error 1142 if policies restrict the subject on any table, for sources that expose the rows of all tables."""
     subject = context.policies.subject
     for table in context.catalog.secured_tables():
         if subject is not None and not subject.passes_by(table.schema, table.name, forced=table.row_security.forced):
@@ -173,7 +173,7 @@ def as_now(
     home = named if not now.row_security.enabled and isinstance(named, Table) and named.row_security.enabled else now
     if not home.row_security.enabled:
         return home, columns
-    if context.scope.subject is None:  # no table has policies today, so that plans are not kept by reader
+    if context.scope.subject is None:  # no table has policies now, so plans are not cached by subject
         context.volatile = True
     numbers = {**computed, **{node.column.number: node for _, node in columns if isinstance(node, ColumnRef) and node.column}}
     names = {name.lower(): node for name, node in columns}
@@ -182,7 +182,7 @@ def as_now(
 
 
 def _column_then(context: BindContext, column: Column, found: Typed | None, columns: Columns) -> Typed:
-    """Return a column's value in a row of then, in today's type and collation; NULL in a row that is older than the column."""
+    """Return a column's value in a historical row, in its current type and collation; NULL if the row predates the column."""
     if found is None:
         return Const(column.sql_type, True, None)
     found = known_to_policies(found, columns)

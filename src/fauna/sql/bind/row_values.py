@@ -139,7 +139,7 @@ def _in_list(context: BindContext, operand: Typed, items: list[Typed], negated: 
 
 
 def _in_normalized_list(binder: Binder, node: ast.InList, first: ast.Literal) -> Typed:
-    """first: of the list, for its kind; an integer may be any."""
+    """Bind IN with a normalized list.  first: its first literal, which gives the kind; integers may have any width."""
     assert first.index is not None
     binder.context.slots.used.add(first.index)
     scope = binder.context.scope

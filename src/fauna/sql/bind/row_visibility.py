@@ -1,4 +1,4 @@
-"""Whether row policies let somebody see a row whose values are known: it is told by a change stream or a history, not read."""
+"""Row policy checks for rows whose values are already known, as in a change stream or a history listing."""
 
 from __future__ import annotations
 
@@ -18,9 +18,10 @@ from fauna.sqltypes import BOOL_TYPE
 
 
 def visibility_plan(context: BindContext, table: Table, now: Table) -> QueryPlan | None:
-    """A query for 1 or 0, whose arguments are the stored values of the table's columns; None: all rows may be seen.
+    """Plan a query for 1 or 0, whose arguments are the stored values of the table's columns; None if all rows are visible.
 
-    table: as it was when the row was told; now: its latest definition"""
+    table: its definition at the time of the row; now: its latest definition
+    """
     alias = context.new_alias()
     outputs = [
         OutputColumn(column.name, column.physical, Slot(column.sql_type, True, place, literal=False))

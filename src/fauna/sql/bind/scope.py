@@ -1,4 +1,4 @@
-"""Names in sight: the row sources of a SELECT, its aliases, and the scopes around it."""
+"""Name resolution scopes: the row sources of a SELECT, its aliases, and the enclosing scopes."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ STORED_CLAUSE: Final = "GENERATED ALWAYS AS"  # of generated columns and CHECKs
 
 @dataclass(slots=True)
 class ScopeSource:
-    """name: table name or alias as the user writes it; columns in order, by the names the user sees."""
+    """A row source in a scope.  name: the table name or alias as written; columns: in order, by user-visible name."""
 
     name: str
     schema: str
@@ -55,7 +55,7 @@ def visible_columns(sources: Sequence[ScopeSource]) -> list[Place]:
 
 @dataclass(slots=True)
 class SelectState:
-    """What the expressions of a SELECT, and those of its subqueries, need to know of it and report to it.
+    """The state of a SELECT that its expressions and subqueries read and update.
 
     items            its select list
     outputs          the items that are bound so far
@@ -63,7 +63,8 @@ class SelectState:
     in_aggregate     the arguments of one of them are being bound
     groups           the stage that finishes its groups, if a subquery needs their values
     anchor           the SQL alias of a one-row source that ties aggregates over outer columns to this SELECT; "": not needed
-    rownum           the SQL alias of the placeholders for ROWNUM(); "": it is not called"""
+    rownum           the SQL alias of the placeholders for ROWNUM(); "": it is not called
+    """
 
     items: tuple[ast.SelectItem, ...]
     rollup: bool = False
@@ -82,7 +83,7 @@ class SelectState:
 
 
 class Allowed(NamedTuple):
-    """What row policies ask of the rows with that SQL alias."""
+    """The row policy condition for the row source with that SQL alias."""
 
     alias: str
     condition: Typed
@@ -90,18 +91,22 @@ class Allowed(NamedTuple):
 
 @dataclass(slots=True)
 class Scope:
-    """parent: the scope of the statement around a subquery.  merged: USING or NATURAL has made two columns one.
-    narrowed: finds names while not all columns of `sources` may be named, given what looks one up among them
-    grouped: subqueries are narrowed, too
-    commands: what its tables' rows are for, as row policies tell it
-    allowed: what row policies ask of its rows
-    outer: the same of rows that an outer join may not have, where it is asked by ON
-    pending: the same of the tables before the item of FROM that is being bound, until their join is finished
-    inserted: finds the value of VALUES(column), in ON DUPLICATE KEY UPDATE
-    select: of a SELECT's own scope
-    selected: finds a column of the select list for a subquery, given the name and the clause of the subquery
-    row_number: of the row of VALUES that is being bound; 0 elsewhere
-    unassigned: the only source of an UPDATE as it was before SET put new values in the place of its columns"""
+    """A name resolution scope.
+
+    parent      the scope of the statement around a subquery
+    merged      USING or NATURAL has merged two columns
+    narrowed    resolves names while only some columns of `sources` may be named, given the ordinary lookup
+    grouped     subqueries are narrowed too
+    commands    the row policy commands that apply to its tables
+    allowed     the row policy conditions on its rows
+    outer       those for the nullable side of an outer join, which ON applies
+    pending     those of the tables before the item of FROM being bound, until their join is finished
+    inserted    finds the value of VALUES(column), in ON DUPLICATE KEY UPDATE
+    select      the SELECT's state, in its own scope
+    selected    finds a column of the select list for a subquery, given the name and the clause of the subquery
+    row_number  the number of the VALUES row being bound; 0 elsewhere
+    unassigned  the only source of an UPDATE as it was before SET replaced its columns with new values
+    """
 
     sources: list[ScopeSource] = field(default_factory=list)
     parent: Scope | None = None
@@ -134,7 +139,7 @@ class Scope:
         self.sources.append(source)
 
     def lookup_here(self, parts: tuple[str, ...]) -> Typed | None:
-        """The column named by `parts` in this scope alone; error 1052 when several match."""
+        """Return the column named by `parts` in this scope alone; raise error 1052 if several match."""
         if self.narrowed is not None:
             return self.narrowed(parts, lambda: self._among_sources(parts))
         return self._among_sources(parts)
@@ -156,7 +161,7 @@ class Scope:
         return found[0] if found else None
 
     def resolve(self, parts: tuple[str, ...]) -> Typed:
-        """The column in this scope or the nearest one around it; error 1054 when there is none."""
+        """Return the column from this scope or the nearest enclosing one; raise error 1054 if there is none."""
         node = self.lookup_here(parts)
         if node is not None:
             return node
@@ -189,7 +194,7 @@ class Scope:
 
 
 def clause_name(clause: str) -> str:
-    """The clause in the words of MariaDB's errors."""
+    """Return the clause's name as MariaDB's errors spell it."""
     return {
         "GROUP": "GROUP BY",
         "ORDER": "ORDER BY",

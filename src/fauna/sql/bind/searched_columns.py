@@ -1,7 +1,7 @@
-"""Columns of FULLTEXT keys that a view, a common table expression or a derived table hands on as they are.
+"""FULLTEXT key columns that a view, a common table expression or a derived table passes through unchanged.
 
-MATCH asks an index by the number of a row.  So a query that hands on such a column hands on that number, too, in a column that
-no name means.
+MATCH looks rows up in the index by rowid, so a query that passes such a column through also passes the rowid, in a hidden
+column.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ _ROWID: Final = "_rowid_"
 
 
 class Origin(NamedTuple):
-    """name: of the column in its table; number: the column of the row source that has the number of the table's row."""
+    """The base column behind a searched column.  name: its name in `table`; number: the source's column with the rowid."""
 
     table: Table
     name: str
@@ -27,23 +27,23 @@ class Origin(NamedTuple):
 
 @dataclass(slots=True)
 class SearchedColumns:
-    """Of one statement.
+    """The searched columns of one statement.
 
-    origins   by the SQL alias of a row source that is no table, and the column's name there
-    numbered  row sources whose SELECT hands on the numbers of their rows
+    origins   by the SQL alias of a row source that is not a table, and the column's name there
+    numbered  row sources whose SELECT passes their rowids through
     """
 
     origins: dict[tuple[str, str], Origin] = field(default_factory=dict)
     numbered: set[str] = field(default_factory=set)
 
     def origin_of(self, column: ColumnRef) -> Origin | None:
-        """None: it is not simply the column of a table's row."""
+        """Return the base column behind `column`, or None if it is not a plain column of a table row."""
         if column.table is not None:
             return Origin(column.table, column.name, _ROWID)
         return self.origins.get((column.source, column.physical))
 
     def with_row_numbers(self, query: BoundQuery) -> BoundQuery:
-        """A query that another one reads.  Rows that are made of several have no number."""
+        """Add rowid columns to a query that another one reads.  Grouped or distinct rows have no rowid."""
         if not isinstance(query, BoundSelect) or query.distinct or query.aggregate:
             return query
         numbers: dict[str, OutputColumn] = {}
@@ -56,14 +56,16 @@ class SearchedColumns:
         return replace(query, outputs=(*query.outputs, *numbers.values())) if numbers else query
 
     def note(self, alias: str, outputs: Sequence[OutputColumn]) -> None:
-        """The row source with that SQL alias has these columns of such a query."""
+        """Record the origins of the outputs of the row source with that SQL alias."""
         for output in outputs if self.numbered else ():
             found = self._searched(output.expr)
             if found is not None and found[0] in self.numbered:
                 self.origins[alias, output.alias] = found[1]._replace(number=_handed_on(*found))
 
     def _has_numbers(self, source: Source | None, alias: str) -> bool:
-        """Not the rows of a query that binding has put inside of another: their columns still name their table."""
+        """Return whether the rowid is available.  It is not in a query that binding has nested, whose columns still name
+        their table.
+        """
         if isinstance(source, JoinSource):
             return self._has_numbers(source.left, alias) or self._has_numbers(source.right, alias)
         return (
@@ -73,7 +75,7 @@ class SearchedColumns:
         )
 
     def _searched(self, node: Typed) -> tuple[str, Origin] | None:
-        """The row source and the origin of a column that a FULLTEXT key has."""
+        """Return the row source and the origin of a column that is in a FULLTEXT key."""
         if not isinstance(node, ColumnRef) or node.outer or (origin := self.origin_of(node)) is None:
             return None
         keys = [index for index in origin.table.indexes if index.kind == "FULLTEXT"]

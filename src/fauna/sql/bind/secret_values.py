@@ -1,7 +1,6 @@
-"""From which secret columns the values come that a statement writes.
+"""Taint tracking: the secret columns from which the values that a statement writes are derived.
 
-What an expression makes of such a value tells of it, and belongs into a column that is ENCRYPTED, too; what says yes or no, or
-how many there are, does not.
+A value computed from a secret reveals it, and so belongs in an ENCRYPTED column too.  Truth values and counts do not.
 """
 
 from __future__ import annotations
@@ -36,19 +35,19 @@ from fauna.sql.bind.context import BindContext
 from fauna.sqltypes import BOOL_TYPE, CHARS
 
 Found = Mapping[tuple[str, str, str], Table]
-"""Database, table and name of columns, with the table."""
+"""Columns by database, table and name, each with its table."""
 
 _NOTHING: Final[Found] = {}
 _TESTS: Final = (Among, Between, Comparison, Count, Is, Like, Logic, NotZero)
 
 
 class _Rows:
-    """What is known of the rows around an expression: of their columns by alias, of common table expressions by name."""
+    """The secret origins in scope for an expression: of columns by alias, and of common table expressions by name."""
 
     def __init__(self, around: _Rows | None, is_secret: Callable[[Column], bool]) -> None:
         self.is_secret = is_secret
         self.tested: list[Found] | None = None if around is None else around.tested  # see `check_conditions`
-        self.assigned: list[Found] = [] if around is None else around.assigned  # what `:=` is given
+        self.assigned: list[Found] = [] if around is None else around.assigned  # origins of the values assigned by `:=`
         self.columns: dict[str, Mapping[str, Found]] = {} if around is None else dict(around.columns)
         self.ctes: dict[str, Mapping[str, Found]] = {} if around is None else dict(around.ctes)
 

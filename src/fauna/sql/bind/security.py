@@ -1,6 +1,6 @@
 """The security context of binding.  The text of a view and the condition of a row policy are bound in a context made here.
 
-Names in either never resolve to temporary tables, which their reader could fill with rows of his choice.
+Names in either never resolve to temporary tables, which the reader could fill with arbitrary rows.
 """
 
 from __future__ import annotations

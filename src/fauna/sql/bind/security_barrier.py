@@ -1,8 +1,8 @@
-"""What a statement asks of rows that row policies forbid: nothing that could tell of them.
+"""The security barrier: a statement's conditions must not leak rows that row policies hide.
 
-An engine asks the terms of a condition in an order of its own, and some have more to say than yes or no: an error or a warning
-with a value in it, a user variable that is set.  These are asked only of rows that are known to be allowed.  Comparisons and the
-like say nothing, and stay as they are, so that indexes serve them.
+An engine evaluates the terms of a condition in its own order, and some terms have side channels: an error or a warning that
+quotes a value, or an assignment to a user variable.  These are evaluated only for rows that are known to be allowed.
+Leakproof terms such as comparisons stay unchanged, so that indexes serve them.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ _LEAKPROOF: Final = (Among, Between, Collated, Comparison, Is, Like, Logic, Name
 
 
 def behind(allowed: Sequence[Typed], condition: Typed) -> Typed:
-    """The condition, of which nothing can be told before a row is allowed."""
+    """Return the condition with its leaky terms evaluated only after `allowed` holds."""
     terms = conjuncts(condition)
     if not allowed or all(map(is_leakproof, terms)):
         return condition
@@ -53,7 +53,7 @@ def behind(allowed: Sequence[Typed], condition: Typed) -> Typed:
 
 
 def is_leakproof(node: Typed) -> bool:
-    """Whether it says yes or no of a row, and nothing else."""
+    """Return whether the expression reveals nothing about a row except its truth value."""
     if isinstance(node, QueryOp):
         inside = walk(node, without=(Table, Column, SqlType))
         return all(map(is_leakproof, node.args)) and not any(map(_tells_that_it_ran, inside))
@@ -63,12 +63,12 @@ def is_leakproof(node: Typed) -> bool:
 
 
 def is_leakproof_over(condition: Typed, source: Source | None) -> bool:
-    """Tell whether a condition is still silent when the engine merges the derived tables of `source` into the query."""
+    """Tell whether a condition is still leakproof when the engine merges the derived tables of `source` into the query."""
     return is_leakproof(condition) and not reads_computed(condition, source)
 
 
 def reads_computed(condition: Typed, source: Source | None) -> bool:
-    """Tell whether a condition names a column of a derived table or a view whose expression is not silent."""
+    """Tell whether a condition names a column of a derived table or a view whose expression is not leakproof."""
     derived = {each.alias: each.query for each in _derived_in(source)}
     for node in walk(condition, without=(Table, Column, SqlType)) if derived else ():
         if isinstance(node, ColumnRef) and node.source in derived:
@@ -107,12 +107,12 @@ def _tells_that_it_ran(node: object) -> bool:
 
 
 def after_grouping(binder: Binder, having: Typed) -> Typed:
-    """Keep the engine from moving terms of HAVING into WHERE, which would ask them of hidden rows: an aggregate stays."""
+    """Add an aggregate to HAVING, so that the engine cannot move its terms into WHERE and evaluate them on hidden rows."""
     return behind([is_test(binder.scalar(ast.AggregateCall("COUNT", star=True)), "NULL", True)], having)
 
 
 def fenced(source: Source) -> Source:
-    """FROM, whose subqueries are finished before anything more is asked of their rows."""
+    """Materialize the subqueries in FROM, so that no outer condition is pushed into them."""
     if isinstance(source, DerivedSource):
         return replace(source, materialized=True)
     if isinstance(source, JoinSource):
@@ -121,7 +121,7 @@ def fenced(source: Source) -> Source:
 
 
 def among_allowed(scope: Scope, where: Typed | None) -> Typed | None:
-    """A condition on rows of FROM, which are those that row policies allow."""
+    """Combine WHERE with the row policy conditions of FROM."""
     terms = [each.condition for each in scope.allowed]
     if where is not None:
         terms.append(behind([*terms, *scope.outer], where))
@@ -129,6 +129,6 @@ def among_allowed(scope: Scope, where: Typed | None) -> Typed | None:
 
 
 def allowed_or_none(allowed: Allowed) -> Typed:
-    """That a row of an outer join is allowed, or is none."""
+    """Return the condition that a row of an outer join is allowed or absent."""
     number = ColumnRef(BIGINT_TYPE, True, allowed.alias, "_rowid_", "_rowid_")
     return any_of([is_test(number, "NULL", False), allowed.condition])

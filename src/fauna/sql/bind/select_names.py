@@ -1,4 +1,4 @@
-"""What the names of a SELECT's columns mean in HAVING, GROUP BY and ORDER BY."""
+"""Resolution of select-list names in HAVING, GROUP BY and ORDER BY."""
 
 from __future__ import annotations
 
@@ -23,27 +23,28 @@ class SelectNames:
                 self._renamed.setdefault(expr.name.lower(), []).append(expr)
 
     def find(self, name: str, clause: str) -> Typed | None:
-        """None: there is no such column; error 1052: there are several."""
+        """Return the column of that name, or None; raise error 1052 if it is ambiguous."""
         found = self._named.get(name.lower()) or self._renamed.get(name.lower())
         if found is None:
             return None
         for expr in found:
             if not isinstance(expr, ColumnRef):
-                return expr  # something computed is meant before any column of a table
+                return expr  # a computed item takes precedence over a table's column
             if expr != found[0]:
                 raise error("NON_UNIQ", name, clause_name(clause))
         return found[0]
 
     def hides(self, name: str, column: Typed) -> bool:
-        """Whether there are columns of that name, and `column` is none of them."""
+        """Return whether the select list has columns of that name, none of which is `column`."""
         named = self._named.get(name.lower())
         return named is not None and column not in named
 
 
 class HavingNames:
-    """What HAVING may name outside of aggregates: the columns of GROUP BY, then those of the SELECT.
+    """The names that HAVING may use outside aggregates: the columns of GROUP BY, then those of the SELECT.
 
-    note  is told of a name that is one column of the SELECT and another one of GROUP BY, which is the one that is meant"""
+    note  called for a name that means different columns in the SELECT and in GROUP BY; the latter wins
+    """
 
     def __init__(
         self, columns: SelectNames, outputs: Iterable[OutputColumn], keys: Iterable[Typed], note: Callable[[str], None]
@@ -56,7 +57,7 @@ class HavingNames:
         self._note = note
 
     def find(self, parts: Sequence[str], look_up: Callable[[], Typed | None]) -> Typed | None:
-        """look_up: the column of FROM with that name."""
+        """Resolve a name in HAVING.  look_up: returns the column of FROM with that name."""
         if len(parts) > 1:
             column = look_up()
             return column if column in self._known else None
@@ -76,7 +77,7 @@ class HavingNames:
 
 
 def column_of(node: Typed) -> ColumnRef | None:
-    """The column that `node` is, if need be in the session's time zone or as a quotient."""
+    """Return the column that `node` reads, ignoring time zone conversion and quotient rounding."""
     node = item_quotient(node) or node
     if isinstance(node, Op) and node.name in ("TIMESTAMP", QUOTIENT) and len(node.args) == 1:
         node = node.args[0]

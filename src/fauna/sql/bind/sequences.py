@@ -27,7 +27,7 @@ def set_value(binder: Binder, node: ast.SetValue) -> Typed:
 
 
 def _sequence(binder: Binder, name: ast.TableName, *privileges: str) -> int:
-    """The id of a sequence, whose values the statement will take."""
+    """Return the id of a sequence whose values the statement will take."""
     binder.context.volatile = True
     schema = name.schema or binder.context.scope.database
     if schema is None:
@@ -45,7 +45,7 @@ def _sequence(binder: Binder, name: ast.TableName, *privileges: str) -> int:
 
 
 def sequence_row(sequence: Sequence) -> BoundQuery:
-    """The one row that a sequence has when it is read as a table."""
+    """Return the single row of a sequence that is read as a table."""
     fixed = sequence.minimum, sequence.maximum, sequence.start, sequence.increment, sequence.cache, int(sequence.cycle)
     outputs = []
     for at, column in enumerate(SEQUENCE_COLUMNS):

@@ -1,4 +1,4 @@
-"""Which queries are sorted at the query node when their result is short: those that sort columns of text, without LIMIT."""
+"""Planning of short sorts, which run outside the engine: queries that sort by text columns, without LIMIT."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from fauna.sqltypes import CHARS
 
 
 def short_sort(context: BindContext, query: BoundQuery) -> ShortSort | None:
-    """None: the engine sorts."""
+    """Return the short sort for a query, or None if the engine must sort."""
     if not isinstance(query, BoundSelect) or not query.order_by or context.users.assignments:
         return None
     grouped = query.aggregate or query.group_by or query.having is not None or query.rollup

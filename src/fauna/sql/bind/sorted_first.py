@@ -57,7 +57,7 @@ def _is_plain(node: Typed) -> bool:
 
 
 def _over(node: Typed, alias: str, carried: dict[Typed, OutputColumn]) -> Typed:
-    """`node` with its columns read from the derived table, which is to carry them."""
+    """Rewrite `node` to read its columns from the derived table, and add them to `carried`."""
     if isinstance(node, Op) and not compares_ciphertext(node):
         return replace(node, args=tuple(_over(a, alias, carried) for a in node.args))
     if not isinstance(node, (Op, ColumnRef)) or isinstance(node, ColumnRef) and node.outer:
@@ -75,7 +75,7 @@ def already_decrypted(node: ColumnRef) -> ColumnRef:
 
 
 def compares_ciphertext(node: Op) -> bool:
-    """Tell whether a DETERMINISTIC column is compared, which needs no DECRYPT right only where its table is read."""
+    """Tell whether a DETERMINISTIC column is compared, which needs no DECRYPT privilege only where its table is read."""
     if not isinstance(node.operation, (Comparison, Among)) or contains(node, is_volatile_call):
         return False
     return any(isinstance(each, ColumnRef) and each.column is not None and each.column.is_deterministic for each in node.args)

@@ -1,4 +1,4 @@
-"""Which SPATIAL key narrows a search: shapes that have anything in common have rectangles that meet."""
+"""Use of SPATIAL keys: geometries can intersect only if their bounding boxes do."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ _MEETING: Final = frozenset(
 
 
 def nearby(select: BoundSelect) -> BoundSelect:
-    """With a condition that the key answers before each that compares a column of it with something constant."""
+    """Add an index condition before each term that compares a SPATIAL key's column with a constant."""
     if select.where is None:
         return select
     terms = conjuncts(select.where)
@@ -29,7 +29,7 @@ def nearby(select: BoundSelect) -> BoundSelect:
 
 def _near(term: Typed) -> Iterator[Typed]:
     while isinstance(term, Op) and isinstance(term.operation, (NotZero, Same)):
-        term = term.args[0]  # made a truth value
+        term = term.args[0]  # strip the conversion to a truth value
     if not isinstance(term, Op) or term.name not in _MEETING:
         return
     one, other = term.args[:2]

@@ -1,7 +1,7 @@
-"""One SELECT as two: a materialized derived table, and the rest of the SELECT over its columns.
+"""Staged evaluation: a SELECT split into a materialized derived table and the rest of the SELECT over its columns.
 
-SQLite evaluates an expression wherever its text stands, and refuses an aggregate in most places of a subquery.  A value that the
-first stage has computed is an ordinary column for the second.
+SQLite evaluates an expression wherever its text stands, and refuses an aggregate in most places of a subquery.  A value that
+the first stage has computed is an ordinary column for the second.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The plan of any statement that has one."""
+"""The entry point for planning a statement."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ from fauna.sql.convert.specs import PLAN_ROUNDS_FRACTIONS
 
 
 def bind_statement(context: BindContext, statement: ast.Statement) -> Plan:
-    """The plan of a query or a row-changing statement."""
+    """Return the plan of a query or a row-changing statement."""
     context.statement = statement
     context.times.of_session = context.scope.as_of and isinstance(statement, ast.QueryStatement)
     context.locking.collects = True
@@ -61,7 +61,7 @@ def _bound(context: BindContext, statement: ast.Statement) -> Plan:
 
 
 def _of_users(plan: Plan) -> Plan:
-    """The plan of an UPDATE or DELETE, unless it would change what the server alone writes."""
+    """Return the plan of an UPDATE or DELETE; refuse it if it writes tables that are reserved for the server."""
     assert not isinstance(plan, (QueryPlan, InsertPlan))
     tables = [plan.table] if isinstance(plan, (UpdatePlan, DeletePlan)) else [target.table for target in plan.targets]
     for table in tables:

@@ -1,4 +1,4 @@
-"""Calls of stored functions: what the engine calls back for, with the types that its arguments have."""
+"""Binding of stored function calls, as engine callbacks that carry their argument types."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ _GROUP: Final = SqlType(Kind.LONGBLOB, BYTES_MAX[Kind.LONGBLOB], collation="bina
 
 
 def bind_stored(binder: Binder, node: ast.Call) -> Typed | None:
-    """None: there is no such function."""
+    """Bind a call of a stored or program function; None if there is no such function."""
     context = binder.context
     given = context.program.get(node.name) if node.schema is None else None
     if given is not None:
@@ -36,7 +36,7 @@ def bind_stored(binder: Binder, node: ast.Call) -> Typed | None:
     schema = node.schema or context.scope.database
     function = context.catalog.routine("FUNCTION", schema, node.name) if schema is not None else None
     if function is None:
-        if schema is not None and not context.policies.applying:  # only who may run it learns that it does not exist
+        if schema is not None and not context.policies.applying:  # only an account that may run it learns that it does not exist
             context.needed.missing_function(schema, node.name)
         return None
     context.needed.function(function.schema, function.name)
@@ -52,7 +52,7 @@ def bind_stored(binder: Binder, node: ast.Call) -> Typed | None:
 
 
 def calls_have_effects(context: BindContext) -> bool:
-    """Whether a function that is bound so far has to run exactly once for a row.  Of one in Python nobody knows."""
+    """Return whether a function bound so far must run exactly once per row.  A Python function is assumed to have effects."""
     found = [context.catalog.routine("FUNCTION", schema, name) for schema, name in context.needed.functions]
     return any(function is None or has_effects(context.catalog, function) for function in found)
 
@@ -75,7 +75,7 @@ def has_call_with_effects(context: BindContext, tree: Op) -> bool:
 
 
 def _targets(binder: Binder, node: ast.Call, function: Procedure) -> list[Target | None]:
-    """Where each parameter's value goes afterwards: only an expression outside of any query may have such ones."""
+    """Return the targets of OUT parameters, which only an expression outside any query may have."""
     statement = binder.context.statement
     found: list[Target | None] = []
     for number, (parameter, arg) in enumerate(zip(function.parameters, node.args, strict=True), 1):
@@ -91,7 +91,7 @@ def _targets(binder: Binder, node: ast.Call, function: Procedure) -> list[Target
 
 
 class _Arguments(NamedTuple):
-    """What the engine hands over, and the types of the function's arguments."""
+    """The operands that the engine passes, and the types of the function's arguments."""
 
     operands: tuple[Typed, ...]
     types: tuple[SqlType, ...]
@@ -105,7 +105,7 @@ def _arguments(binder: Binder, node: ast.Call, parameters: Sequence[Parameter] =
 
 
 def _gathered(binder: Binder, node: ast.Call, parameters: Sequence[Parameter]) -> _Arguments:
-    """Of an aggregate function: one operand, which has the arguments of all rows of the group."""
+    """Bind an aggregate function's arguments as one operand that holds those of all rows of the group."""
     outer, narrowed = binder.aggregates, binder.scope.narrowed
     if outer is None:
         raise error("INVALID_GROUP_FUNC_USE")
@@ -120,7 +120,7 @@ def _gathered(binder: Binder, node: ast.Call, parameters: Sequence[Parameter]) -
 
 
 def _of_program(binder: Binder, node: ast.Call, function: ProgramFunction) -> Typed:
-    """One in Python."""
+    """Bind a call of a Python function that the embedding program has registered."""
     if not function.low <= len(node.args) <= function.high:
         raise error("WRONG_PARAMCOUNT_TO_NATIVE_FCT", function.name)
     binder.context.needed.functions.append(("", function.name))
@@ -136,7 +136,7 @@ def _called(
     args: _Arguments,
     targets: Sequence[Target | None] = (),
 ) -> Typed:
-    """schema: "" for a function of the program."""
+    """Build the call.  schema: "" for a function of the embedding program."""
     in_policy = bool(binder.context.policies.applying)
     signature = json.dumps([[type_key(each) for each in args.types], targets, binder.context.needed.view, in_policy])
     operation = Ours("routine_", first=(schema, name, call_text(node, binder.context.slots), signature))
@@ -144,7 +144,7 @@ def _called(
 
 
 def _argument(arg: Typed, parameter: Parameter | None) -> Typed:
-    """An ENUM, a SET and a hex literal are passed as the number or the text that the parameter takes: their types do not say."""
+    """Convert an ENUM, SET or hex literal to the number or text that the parameter takes; their own types are ambiguous."""
     arg = shown(unrounded(arg))
     takes_number = parameter is not None and parameter.sql_type.kind in NUMERIC - {Kind.BIT}
     if arg.type.kind in (Kind.ENUM, Kind.SET):
@@ -153,7 +153,7 @@ def _argument(arg: Typed, parameter: Parameter | None) -> Typed:
 
 
 def returned_type(function: Procedure) -> SqlType:
-    """What it gives, as a variable holds it."""
+    """Return the function's result type, as a variable holds it."""
     assert function.returns is not None
     return variable_type(function.returns.sql_type)
 

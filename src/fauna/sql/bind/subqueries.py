@@ -196,7 +196,9 @@ def _by_extremes(binder: Binder, op: str, left: Typed, value: Typed, query: Boun
 
 
 def at_most_one_row(query: BoundQuery) -> bool:
-    """Whether `query` cannot give a second row: an aggregate without GROUP BY, LIMIT 1, no FROM, or a whole unique key fixed."""
+    """Return whether `query` has at most one row: an aggregate without GROUP BY, LIMIT 1, no FROM, or a whole unique key
+    fixed.
+    """
     if isinstance(query, BoundValues):
         return len(query.rows) == 1
     if isinstance(query.limit, Const) and query.limit.value in (0, 1):

@@ -1,4 +1,4 @@
-"""FOR SYSTEM_TIME: which time is meant, and where a table's rows of then are."""
+"""FOR SYSTEM_TIME: binding of the time, and of the sources of a table's historical rows."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ from fauna.sql.convert import Mode, StoreLabel, spec, store_conversion
 from fauna.sqltypes import BIGINT_TYPE, CHARS, Kind, SqlType, datetime_type
 
 IDS_MAX: Final = 64
-"""So many earlier ids of a table are followed."""
+"""The maximum number of earlier ids of a table that are followed."""
 
 _KNOWN_NUMBER: Final = 1 << 41  # beyond the pseudo-columns
 _SHOWN: Final = "SHOWN"
@@ -42,7 +42,7 @@ _NO_TARGETS: Final = frozenset({Kind.ENUM, Kind.SET, Kind.BIT, Kind.YEAR})
 
 
 def bind_period(context: BindContext, clause: ast.SystemTime, bind_query: BindQuery) -> Period:
-    """The time that a clause names."""
+    """Bind the period that a clause names."""
     past = context.times.past
     if past is None:
         raise unsupported("FOR SYSTEM_TIME")
@@ -59,7 +59,7 @@ def bind_period(context: BindContext, clause: ast.SystemTime, bind_query: BindQu
 
 
 def session_period(context: BindContext) -> Period:
-    """The time that `system_versioning_asof` is set to."""
+    """Bind the time that `system_versioning_asof` is set to."""
     past = context.times.past
     if past is None:
         raise unsupported("system_versioning_asof")
@@ -78,7 +78,7 @@ def _start(context: BindContext, past: PastReader, moment: Moment) -> SessionVal
 
 
 def _taken(context: BindContext, past: PastReader, moment: Moment) -> tuple[SessionValue, int, Catalog]:
-    """The parameter that is the moment in microseconds, and what it is now: see `PastReader.resolve`."""
+    """Return the parameter for the moment in microseconds, with its current value and catalog: see `PastReader.resolve`."""
     us, catalog = past.resolve(moment)
     return _parameter(context, replace(moment, version=catalog.version)), us, catalog
 
@@ -123,12 +123,12 @@ def past_table(context: BindContext, table: Table, period: Period, now: Table) -
     asked = context.policies.subject is not None and not context.policies.subject.holds_everything
     known = [_known(column) for column in table.columns if asked and column.number in special]
     versions = tuple(_versions(context, table, now, period, pseudo, known))
-    # Of a range there may be several versions of a row: no key holds.  And there are no other indexes than those of unique keys.
+    # A range may have several versions of a row, so no key is unique.  Row versions have indexes only for unique keys.
     indexes = tuple([index for index in table.indexes if index.unique]) if at_once else ()
     indexes += tuple([replace(index, physical="") for index in table.indexes if index.kind == "FULLTEXT"])
     # What was encrypted is decrypted where versions are read: see `_values`.
     plain = [replace(column, secret="") if column.is_encrypted else column for column in table.columns]
-    # A column that is HASHED now is no more readable in its past, when its passwords were plain.
+    # A column that is HASHED now is also masked in its history, where its passwords were plaintext.
     hashed = {column.number for column in now.columns if column.is_hashed}
     plain = [replace(column, secret="HASHED") if column.number in hashed else column for column in plain]
     seen = replace(table, schema=now.schema, name=now.name, columns=(*plain, *pseudo, *known), indexes=indexes)
@@ -151,12 +151,12 @@ def _numbers_in(table: Table, layout: Layout) -> set[int]:
 
 
 def _known(column: Column) -> Column:
-    """A column that no statement can name, for row policies: it has no mask, and no default in versions older than itself."""
+    """Return a hidden copy of a column for row policies: it has no mask, and no default in versions that predate it."""
     return replace(column, name="", number=column.number + _KNOWN_NUMBER, secret="", invisible=True, nullable=True)
 
 
 def known_to_policies(node: Typed, columns: Sequence[tuple[str, Typed]]) -> Typed:
-    """A column of a table of then, as row policies are told of it.  columns: all of that table's."""
+    """Return the copy of a historical column that row policies read.  columns: all columns of that table."""
     if isinstance(node, ColumnRef) and node.column is not None:
         for name, other in columns:
             if not name and isinstance(other, ColumnRef) and other.column is not None:
@@ -166,7 +166,7 @@ def known_to_policies(node: Typed, columns: Sequence[tuple[str, Typed]]) -> Type
 
 
 def _note_read(context: BindContext, past: PastReader, table: Table, period: Period) -> None:
-    """The table is read as of the period's one time: it must be kept, in this run and in others of the plan."""
+    """Check that the table's history at the period's time is retained, and record the check for later runs of the plan."""
     past.check_kept(table.id, period.until)
     number = int(period.times[0].name.removeprefix("moment:"))
     moment = context.times.moments[number]
@@ -196,7 +196,7 @@ def _versions(
 
 
 def _unmasked(node: Typed) -> Typed:
-    """What an expression over columns is for a row policy."""
+    """Return an expression with its columns unmasked, for a row policy."""
     if isinstance(node, Op):
         args = tuple([_unmasked(each) for each in node.args])
         return args[0] if node.name == _SHOWN else replace(node, args=args)
@@ -204,12 +204,12 @@ def _unmasked(node: Typed) -> Typed:
 
 
 def _time_of(column: Column) -> Typed:
-    """The pseudo-column: from when a version was valid, or until when."""
+    """Return the pseudo-column for the start or end of a version's validity."""
     return Op(column.sql_type, False, "TIME", (ColumnRef(BIGINT_TYPE, False, "", column.name, column.name),), TimeOf())
 
 
 def _with_earlier_ids(past: PastReader, table: Table, period: Period) -> Iterator[Table]:
-    """The table, and for a range what it was before each ALTER that copied it, newest first."""
+    """Yield the table and, for a range, its predecessor before each ALTER that copied it, newest first."""
     yield table
     if period.kind == "AS OF":
         return
@@ -234,9 +234,10 @@ def _table_before(past: PastReader, table: Table, start: int) -> Table | None:
 
 
 def _values(context: BindContext, table: Table, known: Table, now: Table, layout: Layout) -> list[tuple[Column, Typed]]:
-    """What a table of row versions has for each column of `table`.
+    """Return the expression that reads each column of `table` from a row-version table.
 
-    known: the table as it was when the layout's id was its own.  Columns are known by their numbers."""
+    known: the table's definition when it had the layout's id.  Columns are matched by number.
+    """
     numbers = {column.number: column for column in known.columns}
     names = {column.number: column.name for column in now.columns}
     values: list[tuple[Column, Typed]] = []
@@ -262,13 +263,13 @@ def _values(context: BindContext, table: Table, known: Table, now: Table, layout
 
 
 def _before_it_was(column: Column) -> Const:
-    """What rows have in a column that ALTER TABLE added later."""
+    """Return the value of a column in rows written before ALTER TABLE added it."""
     known = column.has_default and not column.default_expr or column.nullable
     return Const(column.sql_type, column.nullable, column.default if known else implicit_default(column))
 
 
 def in_later_type(node: Typed, column: Column) -> Typed:
-    """Return a value of an earlier column as one of what that column has become."""
+    """Convert a value of an earlier column to the column's later type."""
     target = column.sql_type
     if isinstance(node, ColumnRef) and keeps_values(node.type, target):
         return replace(node, type=target)
@@ -279,7 +280,7 @@ def in_later_type(node: Typed, column: Column) -> Typed:
 
 
 def generated_value(context: BindContext, table: Table, column: Column, scope: Scope) -> Typed:
-    """A VIRTUAL column, which is computed when it is read, here too."""
+    """Bind the expression of a VIRTUAL column, which is computed on reading in history too."""
     query = context.parse_view(f"SELECT {column.generated}")
     assert isinstance(query, ast.Select)
     own = replace(context, slots=type(context.slots)(), needed=PrivilegeCollector())

@@ -1,4 +1,4 @@
-"""The rows that a write or FOR UPDATE is for: how they are found, and on which shards."""
+"""The target rows of a write or FOR UPDATE: their selection, and their shards."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def differs_by_copy(context: BindContext, source: Source, where: Typed | None) -
 
 
 def condition(queries: QueryBinder, scope: Scope, statement: ast.Update | ast.Delete) -> Typed | None:
-    """That of WHERE, and of row policies."""
+    """Bind WHERE together with the row policy conditions."""
     scope.clause = "WHERE"
     if statement.where is None:
         return among_allowed(scope, None)
@@ -44,7 +44,7 @@ def condition(queries: QueryBinder, scope: Scope, statement: ast.Update | ast.De
 
 
 def reads_rows(statement: ast.Update | ast.Delete) -> bool:
-    """Whether what it does depends on what is in the rows: then row policies ask that they may be read, too."""
+    """Return whether the write depends on the rows' values, in which case the SELECT policies apply too."""
     read = (statement.where, statement.order_by)
     if isinstance(statement, ast.Update):
         return any(isinstance(node, ast.Name) for node in walk((*read, *[each.value for each in statement.assignments])))
@@ -54,7 +54,7 @@ def reads_rows(statement: ast.Update | ast.Delete) -> bool:
 def may_change(
     context: BindContext, source: Source, targets: Iterable[TableSource], command: Literal["UPDATE", "DELETE"]
 ) -> list[Allowed]:
-    """What row policies ask of the rows of a join that are written.  Where an outer join has none, there is nothing to ask."""
+    """Return the row policy conditions for the written tables of a join.  Absent rows of an outer join pass."""
     found = []
     for target in targets:
         table, alias = target.table, target.alias
@@ -75,7 +75,7 @@ def _is_outer(source: Source) -> bool:
 
 
 def turns(queries: QueryBinder, scope: Scope, statement: ast.Update | ast.Delete) -> tuple[tuple[OrderKey, ...], Typed | None]:
-    """In which order rows have their turn, and how many of them: ORDER BY and LIMIT."""
+    """Bind the ORDER BY and LIMIT of an UPDATE or DELETE."""
     scope.clause = "ORDER"
     binder, none = ExpressionBinder(queries.context, scope, queries.subquery), SelectNames()
     order = tuple([queries._order_key(item, binder, [], none) for item in statement.order_by])
@@ -83,19 +83,19 @@ def turns(queries: QueryBinder, scope: Scope, statement: ast.Update | ast.Delete
 
 
 def route_to(context: BindContext, source: TableSource, where: Typed | None) -> Route | None:
-    """Which shards may have the rows of a table of which each shard has some."""
+    """Return the route to the shards that may hold the matching rows of a hash-sharded table."""
     if spread_of(context.catalog, source.table) != "HASH":
         return None
     return route_of(context.catalog, source.table, source.alias, conjuncts(where) if where is not None else [])
 
 
 def rowid_of(alias: str) -> Typed:
-    """The number of a row."""
+    """Return a reference to the rowid of a row source."""
     return ColumnRef(BIGINT_TYPE, True, alias, "_rowid_", "_rowid_")
 
 
 def place_of_rows(context: BindContext, source: TableSource, outputs: list[OutputColumn]) -> RowPlace | None:
-    """Where the rows of `source` are that a select finds; what tells it is added to `outputs`."""
+    """Return how to locate the rows of `source` that a select finds, adding the necessary columns to `outputs`."""
     table, first = source.table, len(outputs)
     place = found_place(context.catalog, table, first)
     if place is not None and not place.everywhere:

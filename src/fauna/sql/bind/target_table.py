@@ -1,4 +1,4 @@
-"""The tables that a write is for."""
+"""Resolution of the target tables of a write."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from fauna.sql.bind.query import find_relation
 
 
 class SystemTableWritten(SqlError):
-    """Nobody writes to these tables.  Dumps do: whoever runs the statement may see to that."""
+    """The error for a write to a system table.  Dumps contain such writes, so the caller may handle them itself."""
 
     def __init__(self, refused: SqlError, schema: str, name: str) -> None:
         super().__init__(refused.errno, refused.sqlstate, refused.message)
@@ -21,7 +21,7 @@ class SystemTableWritten(SqlError):
 
 
 def must_be_a_users(context: BindContext, table: ast.TableName, verb: str) -> None:
-    """SystemTableWritten for rows of `mysql`."""
+    """Raise SystemTableWritten for a table of `mysql`."""
     schema, name = (table.schema or context.scope.database or "").lower(), table.name.lower()
     if schema == "mysql" and (schema, name) in context.info_tables:
         context.needed.table(verb, schema, table.name)
@@ -29,7 +29,7 @@ def must_be_a_users(context: BindContext, table: ast.TableName, verb: str) -> No
 
 
 def target_relation(context: BindContext, name: ast.TableName, verb: str, *privileges: str) -> Table | View:
-    """The table or view that a write names, and needs all these privileges on."""
+    """Return the table or view that a write names, and require all of `privileges` on it."""
     schema = name.schema or context.scope.database
     if schema is None:
         raise error("NO_DB")
@@ -48,7 +48,7 @@ def target_relation(context: BindContext, name: ast.TableName, verb: str, *privi
 
 
 def must_be_made(context: BindContext, table: ast.TableName) -> None:
-    """Error 1031 for a table of numbers that is there without being made, and for a sequence."""
+    """Raise error 1031 for a virtual number table or a sequence."""
     schema, name = table.schema or context.scope.database, table.name
     if schema is None:
         return

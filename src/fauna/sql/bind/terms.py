@@ -6,14 +6,14 @@ from fauna.ir.expressions import AggregateOp, ColumnRef, Op, QueryOp, Typed, Win
 
 
 def conjuncts(node: Typed) -> list[Typed]:
-    """The terms of a conjunction."""
+    """Return the terms of a conjunction."""
     if isinstance(node, Op) and node.name == "AND":
         return [term for arg in node.args for term in conjuncts(arg)]
     return [node]
 
 
 def mentions(node: Typed, source: str) -> bool:
-    """Whether `node` reads a column of the row source with that SQL alias (subqueries count as yes)."""
+    """Return whether `node` reads a column of the row source with that SQL alias; any subquery counts as reading it."""
     if isinstance(node, ColumnRef):
         return node.source == source
     if isinstance(node, QueryOp):

@@ -31,7 +31,7 @@ _NUMBER = SqlType(Kind.BIGINT, 21)
 
 
 def with_ties(context: BindContext, query: BoundQuery) -> BoundQuery:
-    """`query`, whose limit is one WITH TIES, as a query without."""
+    """Rewrite a query with a limit WITH TIES as one without."""
     if not query.order_by:
         raise error("WITH_TIES_NEEDS_ORDER")
     assert query.limit is not None
@@ -51,7 +51,7 @@ def with_ties(context: BindContext, query: BoundQuery) -> BoundQuery:
 
 
 def _keys(query: BoundQuery) -> tuple[list[OutputColumn], list[OutputColumn]]:
-    """The output that holds each sort key, and those among them that are not the query's own."""
+    """Return the output that holds each sort key, and those among them that had to be added."""
     keys: list[OutputColumn] = []
     hidden: list[OutputColumn] = []
     for number, key in enumerate(query.order_by):
@@ -59,7 +59,7 @@ def _keys(query: BoundQuery) -> tuple[list[OutputColumn], list[OutputColumn]]:
             keys.append(query.outputs[key.position - 1])
             continue
         if not isinstance(query, BoundSelect) or query.distinct or key.expr is None:
-            raise unsupported("WITH TIES by what is not selected")
+            raise unsupported("WITH TIES with an ORDER BY expression that is not in the select list")
         keys.append(OutputColumn("", f"h{number}", key.expr))
         hidden.append(keys[-1])
     return keys, hidden
@@ -70,7 +70,7 @@ def _window(function: str, order: tuple[OrderKey, ...]) -> Typed:
 
 
 def _column(source: str, output: OutputColumn) -> Typed:
-    """The output as a column of the derived table; it stays the base table's column for the client."""
+    """Return the output as a column of the derived table; the client still sees the base table's column."""
     expr = output.expr
     if isinstance(expr, ColumnRef):
         return replace(already_decrypted(expr), source=source, physical=output.alias, outer=False)

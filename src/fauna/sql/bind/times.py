@@ -15,15 +15,16 @@ from fauna.sql.bind.required_privileges import PrivilegeCollector
 
 
 class PastReader(Protocol):
-    """What binding may ask of earlier times, with the arguments of the run that it is done for.  Each moment of the statement is
-    asked for once, in the order of their numbers."""
+    """Access to history for binding, with the arguments of the current run.  Each moment of the statement is requested once,
+    in numeric order.
+    """
 
     def start(self, moment: Moment) -> None:
-        """The start of a range, which may be any time."""
+        """Register the start of a range, which may be any time."""
         ...
 
     def resolve(self, moment: Moment) -> tuple[int, Catalog]:
-        """The moment in this run, and the catalog of then: of now if it is NULL, or an end that is in the future."""
+        """Return the moment in this run and the catalog at that time; the current catalog for NULL or a future end."""
         ...
 
     def catalog_at(self, us: int) -> Catalog: ...
@@ -34,7 +35,7 @@ class PastReader(Protocol):
         ...
 
     def check_kept(self, table_id: int, us: int) -> None:
-        """Error 1525 when the table's rows of then are not kept any more."""
+        """Raise error 1525 if the table's history at that time is no longer retained."""
         ...
 
 
@@ -42,10 +43,10 @@ class PastReader(Protocol):
 class Period:
     """The time that tables are read as of.
 
-    times    its start and end, or AS OF's one time, as parameters; none for ALL
-    until    its end in the run that is bound for: plans are shared among runs with the same `catalog`
-    catalog  of the end
-    asker    collects the needs of who chose the time, who may be the reader of the view that names a table
+    times    its start and end, or AS OF's one time, as parameters; empty for ALL
+    until    its end in the current run; plans are shared among runs with the same `catalog`
+    catalog  the catalog at the end
+    asker    collects the privileges required of the account that chose the time, which may be the reader of a view
     """
 
     kind: Literal["AS OF", "BETWEEN", "FROM", "ALL"]
@@ -57,9 +58,11 @@ class Period:
 
 @dataclass(slots=True)
 class Times:
-    """past        None: the database keeps no chain, so nothing of it is known
-    period      what tables without a FOR SYSTEM_TIME of their own are read as of; `uses` counts them
-    of_session  that is what `system_versioning_asof` says, as soon as there is such a table
+    """The FOR SYSTEM_TIME state of binding.
+
+    past        None if the database keeps no chain, and so no history
+    period      the period for tables without their own FOR SYSTEM_TIME; `uses` counts them
+    of_session  `period` comes from `system_versioning_asof`, once there is such a table
     moments     filled while binding: the times that the statement names, by the number of their parameter
     """
 

@@ -1,4 +1,4 @@
-"""What the triggers of a table mean for a statement that writes to it: it does so row by row, and sets what they set."""
+"""The effect of triggers on binding a write: it runs row by row, and also sets the columns that they set."""
 
 from __future__ import annotations
 
@@ -36,12 +36,12 @@ def matching_alone(
 
 
 def as_given(table: Table, column: Column, event: RowEvent) -> Column:
-    """The column as it is to BEFORE triggers: NULL is refused when they are through."""
+    """Return the column as BEFORE triggers see it: nullable, because NOT NULL is checked after them."""
     return replace(column, nullable=True) if of(table.triggers, "BEFORE", event) and not column.nullable else column
 
 
 def with_assigned(context: BindContext, source: TableSource, sets: list[tuple[Column, Typed]]) -> list[tuple[Column, Typed]]:
-    """What UPDATE sets, and the columns that BEFORE triggers may set, as they are."""
+    """Add the columns that BEFORE triggers may set, with their current values, to an UPDATE's assignments."""
     table = source.table
     names = assigned_columns(context.catalog, table)
     given = {column.number for column, _ in sets}

@@ -1,4 +1,4 @@
-"""Several values as values of one type: the results of CASE, the members of a column."""
+"""Type unification of several values, such as the results of CASE or the members of a column."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ _LARGER_TEXT = {Kind.TINYTEXT: Kind.TEXT, Kind.TEXT: Kind.MEDIUMTEXT, Kind.MEDIU
 
 
 def unified(context: BindContext, values: list[Typed], operation: str) -> tuple[list[Typed], SqlType]:
-    """`values` all as their common type."""
+    """Convert `values` to their common type."""
     word = common_word(values, [form_of(v) for v in values], operation)
     if word:
         return [as_declared(v, word) for v in values], DECLARED[word.upper()]
@@ -60,7 +60,7 @@ def chosen_type(sql_type: SqlType) -> SqlType:
 
 
 def unified_unrounded(context: BindContext, values: list[Typed], operation: str) -> tuple[list[Typed], SqlType, int]:
-    """As `unified`, but a quotient keeps its hidden digits; the third result is their number in the common type."""
+    """Convert like `unified`, but keep a quotient's hidden digits; the third result is their number in the common type."""
     rounded, target = unified(context, values, operation)
     if target.kind in CHARS and not compared_word(values):
         target = chosen_type(target)
@@ -75,7 +75,7 @@ def unified_unrounded(context: BindContext, values: list[Typed], operation: str)
 
 
 def unify(value: Typed, target: SqlType) -> Typed:
-    """`value` in the stored form of `target`."""
+    """Convert `value` to the stored form of `target`."""
     source = value.type
     if source.kind is Kind.NULL or source == target:
         return value

@@ -42,7 +42,7 @@ _NOT_FIXED: Final = 31  # the scale of a DOUBLE without one
 
 
 def union_type(types: Sequence[SqlType], collation: str) -> SqlType:
-    """The type of a column whose members have `types`; `collation` is that of a character string."""
+    """Return the type of a column whose members have `types`; `collation` applies to a character string."""
     merged = reduce(lambda a, b: _merged(a, b, collation), types)
     if merged.kind in STRINGS and merged.kind not in BYTES and merged.kind is not Kind.JSON:
         return merged.with_(collation=collation)
@@ -50,7 +50,7 @@ def union_type(types: Sequence[SqlType], collation: str) -> SqlType:
 
 
 def as_member(node: Typed, target: SqlType) -> Typed:
-    """`node` as a value of the column."""
+    """Convert a member's value to the column's type."""
     if target.kind in FLOATS or target.kind is Kind.DECIMAL and target.scale > node.type.scale:
         node = unrounded(before_rounding(node) or node)
     if node.type.kind is Kind.BIT and target.kind is not Kind.BIT and target.kind not in BLOBS:
@@ -112,7 +112,7 @@ def _strings(a: SqlType, b: SqlType) -> SqlType:
 
 
 def _large(a: SqlType, b: SqlType, *, in_bytes: bool) -> SqlType:
-    """A character of a text may need four bytes in the temporary table, so that TEXT becomes MEDIUMTEXT there."""
+    """Merge TEXT or BLOB types.  A character may need four bytes in the temporary table, so TEXT becomes MEDIUMTEXT."""
     if in_bytes:
         size = max(_size(a, 1), _size(b, 1))
         kind = next(k for k in _BYTE_SIZES if size <= BYTES_MAX[k])
@@ -127,7 +127,7 @@ def _size(sql_type: SqlType, character_bytes: int) -> int:
 
 
 def _width(sql_type: SqlType, *, in_bytes: bool) -> int:
-    """Characters, or bytes, of a value in a string column."""
+    """Return the characters, or bytes, that a value needs in a string column."""
     kind = sql_type.kind
     if kind is Kind.BIT:
         return sql_type.length

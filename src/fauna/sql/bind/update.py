@@ -1,4 +1,4 @@
-"""UPDATE as a plan."""
+"""Binding and planning of UPDATE."""
 
 from __future__ import annotations
 
@@ -63,7 +63,7 @@ PREVIEW_ROWS_MAX = 10_000
 
 
 def bind_update(context: BindContext, statement: ast.Update) -> Plan:
-    """In one SQLite statement where one table is changed row by row, else rows first, then writes by rowid."""
+    """Plan an UPDATE as one SQLite statement if possible, otherwise as a SELECT followed by writes by rowid."""
     statement = with_rownum_as_limit(context, statement)
     queries, ctes = QueryBinder(context).bind_ctes(statement.with_ or ast.With(()), None)
     if isinstance(statement.source, ast.NamedTable):
@@ -106,7 +106,7 @@ def bind_update(context: BindContext, statement: ast.Update) -> Plan:
     single = isinstance(source, TableSource) and not statement.order_by and statement.limit is None
     single = single and not any(each.is_checked for each in written.values()) and not context.deferred_checks
     single = single and not any(map(assigns_twice, sets.values()))
-    # What sets a user variable is computed once a row, in the order of the rows.
+    # An assignment to a user variable is computed once per row, in row order.
     single = single and not context.users.assignments
     single = single and not any(has_window_call(value) for s in sets.values() for _, value in s)  # ROWNUM()
     # Passwords are hashed and compared before anything is locked for long, each row's with a salt of its own.
@@ -215,7 +215,7 @@ def _must_keep_keys(tables: dict[str, TableSource], sets: dict[str, list[tuple[C
 
 
 def _source_of(scope: Scope, column: ast.Name) -> str:
-    """The name of the view or derived table that has a column."""
+    """Return the name of the view or derived table that has a column."""
     if len(column.parts) > 1:
         return column.parts[-2]
     name = column.parts[0].lower()
@@ -223,7 +223,7 @@ def _source_of(scope: Scope, column: ast.Name) -> str:
 
 
 def _note_reads(target: WrittenTable, value: ast.Expr, assigned: list[Column]) -> None:
-    """A column that was assigned before stands for its new value; it is read all the same."""
+    """Require SELECT on columns assigned earlier that `value` names, although they stand for their new values."""
     if not assigned:
         return
     names = {node.parts[-1].lower() for node in walk(value, without=(ast.Query,)) if isinstance(node, ast.Name)}
@@ -275,7 +275,7 @@ def _direct_update(
 def _preview(
     context: BindContext, source: TableSource, sets: Sets, where: Typed | None
 ) -> tuple[ShardStatement | None, tuple[str, ...]]:
-    """What finds the entry that error 1062 shows: the rows' new values in the columns of unique keys, and those columns."""
+    """Plan the query for the entry in error 1062: the rows' new values of the unique key columns.  Also return those columns."""
     table = source.table
     names = dict.fromkeys(part.column.lower() for index in table.indexes if index.unique for part in index.parts)
     assigned = {column.name.lower(): value for column, value in sets}
@@ -299,7 +299,7 @@ def _rowwise_update(
     *,
     ignore: bool,
 ) -> RowwiseUpdatePlan:
-    """rows: what selects those that change, without outputs.  written, sets: by the alias of each table that is set."""
+    """Plan a row-by-row UPDATE.  rows: selects the rows to change, without outputs.  written, sets: by table alias."""
     tables = {alias: each.source for alias, each in written.items()}
     outputs: list[OutputColumn] = []
     targets = []

@@ -1,4 +1,4 @@
-"""What a statement does with variables, as far as its plan depends on that."""
+"""A statement's use of variables, as far as its plan depends on it."""
 
 from __future__ import annotations
 
@@ -15,12 +15,14 @@ VariableRead = tuple[str, str | None]
 
 @dataclass(slots=True)
 class UserVariables:
-    """type_now   of one, before the statement
-    assigned   filled while binding: type of each that `:=` has set; `assignments` counts them
-    given_back filled while binding: what OUT parameters of functions set, as `ast.Variable.target`
-    widened    filled while binding: those that are read with more digits than they start with
-    starters   filled while binding: SQL aliases of derived tables such as `(SELECT @n := 0)`
-    may_change filled while binding: a stored function may set any of them
+    """The user variables of a statement.
+
+    type_now    returns a variable's type before the statement
+    assigned    filled while binding: the type of each variable that `:=` has set; `assignments` counts them
+    given_back  filled while binding: the targets of functions' OUT parameters, as `ast.Variable.target`
+    widened     filled while binding: those that are read with more digits than they start with
+    starters    filled while binding: SQL aliases of derived tables such as `(SELECT @n := 0)`
+    may_change  filled while binding: a stored function may set any of them
     """
 
     type_now: Callable[[str], SqlType]
@@ -44,8 +46,10 @@ class UserVariables:
 
 @dataclass(slots=True)
 class SystemVariables:
-    """value   of one, by name and scope
-    held    filled while binding: those whose values the plan holds; None: they make it volatile
+    """The system variables of a statement.
+
+    value   returns a variable's value, by name and scope
+    held    filled while binding: those whose values the plan holds; with None they make it volatile
     """
 
     value: Callable[[str, str | None], object]

@@ -62,7 +62,7 @@ def _type_to_read(binder: Binder, name: str) -> SqlType:
 
 
 def body_variable(binder: Binder, node: ast.Variable) -> Typed:
-    """What it holds when the statement begins; behind a function that gives it a value, what it holds by then."""
+    """Bind a routine's variable: its value at the statement's start, or its current value after a function has assigned it."""
     given = marker(binder, node)
     users = binder.context.users
     if node.target not in users.given_back and not (users.may_change and isinstance(node.target, str)):
@@ -121,7 +121,7 @@ def system_variable(binder: Binder, node: ast.SystemVariable) -> Typed:
 
 
 def session_constant(value: object, collation: str) -> Typed:
-    """A system variable's value as a constant."""
+    """Return a system variable's value as a constant."""
     if value is None:
         return Const(SqlType(Kind.VARCHAR, 0, collation=collation), True, None)
     if isinstance(value, bool):
@@ -135,6 +135,6 @@ def session_constant(value: object, collation: str) -> Typed:
 
 
 def type_key(sql_type: SqlType) -> str:
-    """A compact text of a type, understood by `uv_set`."""
+    """Return a compact text for a type, which `uv_set` understands."""
     kind, unsigned, wide = int(sql_type.kind), int(sql_type.unsigned), int(sql_type.wide)
     return f"{kind}:{sql_type.length}:{sql_type.scale}:{unsigned}:{sql_type.collation}:{wide}"

@@ -135,7 +135,7 @@ def among_writable(
 
 
 class ViewMerger:
-    """Merges the views that one statement writes."""
+    """The merger of the views that one statement writes."""
 
     def __init__(self, context: BindContext) -> None:
         self._context = context

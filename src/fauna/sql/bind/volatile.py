@@ -78,7 +78,7 @@ class AssignedValues:
         return self._variables[id(value)][1]
 
     def references(self, table: Table, sets: Sequence[tuple[Column, Typed]]) -> list[tuple[Column, Typed]]:
-        """Do the same for each assignment."""
+        """Apply `reference` to each assignment."""
         return [(column, self.reference(table, column, value)) for column, value in sets]
 
     def saved(self, sets: Sequence[tuple[Column, Typed]]) -> list[tuple[Column, Typed]]:
@@ -91,7 +91,7 @@ class AssignedValues:
 
 
 def all_evaluated_once(context: BindContext, operands: list[Typed], build: Callable[[list[Typed]], Typed]) -> Typed:
-    """Do the same for several operands."""
+    """Apply `evaluated_once` to several operands."""
     place = next((i for i, each in enumerate(operands) if contains(each, is_volatile_call)), None)
     if place is None:
         return build(operands)

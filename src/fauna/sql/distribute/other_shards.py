@@ -1,4 +1,4 @@
-"""What it means to other shards that columns of a row are set: the row may move, keys and references are looked for there."""
+"""Cross-shard effects of an update: the row may move, and keys and references may need lookups on other shards."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from fauna.sql.distribute.references import children_of, parents_of
 
 
 def may_move(context: BindContext, table: Table, sets: list[tuple[Column, Typed]]) -> bool:
-    """Whether setting these columns of a row concerns other shards."""
+    """Return whether setting these columns of a row concerns other shards."""
     if sets_shard_key(context, table, sets) or set_keys(context, table, sets):
         return True
     return any(set_references(context, table, sets))
@@ -22,7 +22,7 @@ def may_move(context: BindContext, table: Table, sets: list[tuple[Column, Typed]
 def set_references(
     context: BindContext, table: Table, sets: list[tuple[Column, Typed]]
 ) -> tuple[tuple[ParentCheck, ...], tuple[ChildAction, ...]]:
-    """The foreign keys kept at the query node of which columns are set: the row's own, and those that refer to it."""
+    """Return the cross-shard foreign keys whose columns are set: the row's own, and those that refer to it."""
     names = {column.name.lower() for column, _ in sets}
     parents = parents_of(context.compiler, context.catalog, table)
     children = children_of(context.compiler, context.catalog, table)
@@ -37,7 +37,7 @@ def sets_shard_key(context: BindContext, table: Table, sets: list[tuple[Column, 
 
 
 def set_keys(context: BindContext, table: Table, sets: list[tuple[Column, Typed]]) -> tuple[SpreadKey, ...]:
-    """The unique keys whose other rows may be on other shards, and of which columns are set."""
+    """Return the cross-shard unique keys whose columns are set."""
     names = {column.name.lower() for column, _ in sets}
     # A generated column may change with any other.
     names |= {column.name.lower() for column in table.columns if column.generated} if sets else set()

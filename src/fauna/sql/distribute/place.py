@@ -1,4 +1,4 @@
-"""Where the rows of a statement go, when there are several shards."""
+"""Row placement planning for several shards."""
 
 from __future__ import annotations
 
@@ -17,29 +17,29 @@ from fauna.sqltypes import Stored
 
 
 def is_spread(catalog: Catalog, table: Table) -> bool:
-    """Whether rows of the table may be on other shards than the first."""
+    """Return whether rows of the table may be on shards other than the first."""
     return catalog.slots.shards > 1 and not table.temporary and placement_of(table).kind != "SINGLE"
 
 
 def placed_by(catalog: Catalog, table: Table, column: Column) -> bool:
-    """Whether this column alone says on which shard a row is."""
+    """Return whether this column alone determines a row's shard."""
     return is_spread(catalog, table) and placement_of(table).columns == (column,)
 
 
 def spread_of(catalog: Catalog, table: Table) -> Spread:
-    """Which shards have rows of the table."""
+    """Return how the table's rows are distributed."""
     if not is_spread(catalog, table):
         return ""
     return "BROADCAST" if placement_of(table).kind == "BROADCAST" else "HASH"
 
 
 def spread_tables(catalog: Catalog) -> list[Table]:
-    """Those whose rows have slots."""
+    """Return the hash-sharded tables."""
     return [table for table in catalog.tables() if spread_of(catalog, table) == "HASH"]
 
 
 def spread_keys(compiler: Compiler, catalog: Catalog, table: Table) -> tuple[SpreadKey, ...]:
-    """The unique keys that no single shard can watch over: the shard key is not part of them."""
+    """Return the unique keys that no single shard can enforce, because they do not contain the shard key."""
     if spread_of(catalog, table) != "HASH":
         return ()
     shard_key = [column.name.lower() for column in placement_of(table).columns]
@@ -48,7 +48,7 @@ def spread_keys(compiler: Compiler, catalog: Catalog, table: Table) -> tuple[Spr
 
 
 def keys_in_order(compiler: Compiler, catalog: Catalog, table: Table) -> tuple[SpreadKey, ...]:
-    """All unique keys, as ON DUPLICATE KEY UPDATE goes through them, if their rows may be on several shards."""
+    """Return all unique keys in the order of ON DUPLICATE KEY UPDATE, if conflicts may be on several shards."""
     if not spread_keys(compiler, catalog, table):
         return ()
     unique = sorted([index for index in table.indexes if index.unique], key=lambda index: index.kind != "PRIMARY")
@@ -72,7 +72,7 @@ def _spread_key(compiler: Compiler, table: Table, index: Index) -> SpreadKey:
 
 
 def row_place(catalog: Catalog, table: Table, written: Sequence[Column]) -> RowPlace | None:
-    """Where a row of values for the columns `written` goes; None: to the first shard."""
+    """Return the placement of a row of values for the columns `written`; None for the first shard."""
     if not is_spread(catalog, table):
         return None
     placement = placement_of(table)
@@ -82,7 +82,7 @@ def row_place(catalog: Catalog, table: Table, written: Sequence[Column]) -> RowP
 
 
 def found_place(catalog: Catalog, table: Table, first: int) -> RowPlace | None:
-    """Where a row is whose shard key (the hidden row id, if that is it) a select gives from column `first` on."""
+    """Return the placement of a row whose shard key (or hidden row id) a select returns from column `first` on."""
     if not is_spread(catalog, table):
         return None
     placement = placement_of(table)
@@ -93,7 +93,7 @@ def found_place(catalog: Catalog, table: Table, first: int) -> RowPlace | None:
 
 
 def row_move(compiler: Compiler, catalog: Catalog, table: Table, assigned: Sequence[Column]) -> RowMove:
-    """How a row of the table goes from one shard to another."""
+    """Plan the move of one row to another shard."""
     columns, hidden = _written(table)
     placement, names = placement_of(table), written_names(table)
     return RowMove(
@@ -108,18 +108,18 @@ def row_move(compiler: Compiler, catalog: Catalog, table: Table, assigned: Seque
 
 
 def _written(table: Table) -> tuple[list[Column], list[str]]:
-    """What makes a row anew on another shard: its columns but the computed ones, and the hidden row id, if it has one."""
+    """Return the columns that recreate a row on another shard: the non-generated ones, and the hidden row id, if any."""
     return [column for column in table.columns if not column.generated], [HIDDEN_ROWID] if table.rowid_column is None else []
 
 
 def written_names(table: Table) -> tuple[str, ...]:
-    """The physical names of what makes a row anew on another shard."""
+    """Return the physical names of the columns that recreate a row on another shard."""
     columns, hidden = _written(table)
     return (*hidden, *[column.physical for column in columns])
 
 
 def rows_move(compiler: Compiler, table: Table) -> RowsMove:
-    """How rows of a table that is spread go from one shard to another, many at a time."""
+    """Plan batch moves of a sharded table's rows."""
     placement, written = placement_of(table), written_names(table)
     key_columns = tuple([column.physical for column in placement.columns])
     key = ("_rowid_", *key_columns)
@@ -138,6 +138,6 @@ def rows_move(compiler: Compiler, table: Table) -> RowsMove:
 
 
 def shard_of(catalog: Catalog, placement: Placement) -> Callable[[Sequence[Stored]], int]:
-    """Of the stored values of a shard key, or of the hidden row id where that is it."""
+    """Return the function from a shard key's stored values, or the hidden row id, to the shard."""
     owners, slot = catalog.slots.owners, slot_function(placement.columns, casefold_key)
     return lambda key: owners[slot(key)]

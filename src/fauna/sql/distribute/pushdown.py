@@ -1,8 +1,8 @@
-"""How a query is answered when its tables are on several shards: what is done there, what is fetched, what is done then.  Pure.
+"""Push-down planning for queries over several shards: what runs on the shards, and how the results are combined.  Pure.
 
-A SELECT whose rows can be made on each shard by itself (`_Local`: one spread table, or several joined by their shard keys, and
-copies) is run there, with its groups, its order and its limit as far as that goes, and put together at the query node.  Anything
-else is run at the query node on the tables it reads, of which only the rows and columns that it can need are fetched.
+A SELECT whose rows each shard can produce alone (`_Local`: one sharded table, or several joined on their shard keys, plus
+broadcast tables) runs on the shards, with as much of its grouping, order and limit as possible, and is finished in the
+scratch database.  Any other query runs in the scratch database, on only the rows and columns that it can need.
 """
 
 from __future__ import annotations
@@ -50,11 +50,11 @@ from fauna.sql.distribute.shard_pruning import equal_columns, everywhere, first,
 from fauna.sqltypes import BIGINT_TYPE, CHARS, INTEGERS, Kind
 
 _ROWID: Final = "_rowid_"
-_MOVED: Final = -1  # no version of a slot map
+_MOVED: Final = -1  # matches no version of a slot map
 
 
 def distribute(context: BindContext, query: BoundQuery) -> Distribution | None:
-    """None: the first shard has all that the query reads."""
+    """Plan a distributed query; return None if the first shard has everything that it reads."""
     catalog = context.catalog
     if catalog.slots.shards == 1 and not context.times.moments:
         return None
@@ -78,7 +78,7 @@ def _apart(context: BindContext, query: BoundQuery) -> Distribution:
 
 
 def _route_of_rows(catalog: Catalog, select: BoundSelect) -> Route:
-    """Where the rows of a SELECT are that is pushed: what its subqueries read is on the same shards."""
+    """Return the route of a pushed-down SELECT; its subqueries read the same shards."""
     assert select.source is not None
     where = conjuncts(select.where) if select.where is not None else []
     return together([route_of_source(catalog, source, terms) for source, terms in terms_of(select.source, where)])
@@ -88,7 +88,7 @@ def _route_of_rows(catalog: Catalog, select: BoundSelect) -> Route:
 
 
 def mentions_of(query: BoundQuery, outer: Sequence[Typed] = ()) -> Iterator[tuple[TableSource, list[Typed]]]:
-    """Every mention of a table, with the equalities that hold for it.  outer: those of the query around a correlated one."""
+    """Yield every table reference with the equalities that hold for it.  outer: those of the query around a correlated one."""
     for cte in query.ctes:
         yield from mentions_of(cte.query)
     if isinstance(query, BoundSetOperation):
@@ -137,7 +137,7 @@ def _expressions(select: BoundSelect) -> Iterator[Typed]:
 
 
 def _nodes(node: Any) -> Iterator[Typed]:
-    """`node` and all expressions in it; a subquery is one, what is in it is not."""
+    """Yield `node` and all expressions in it, without descending into subqueries."""
     if isinstance(node, OrderKey):
         node = node.expr
     if not isinstance(node, Typed):
@@ -160,15 +160,17 @@ def _nodes(node: Any) -> Iterator[Typed]:
 
 @dataclass(frozen=True, slots=True)
 class _Local:
-    """A row source whose rows each shard can make alone.  keys: lists of columns, each of which is equal to the shard key that
-    the rows are spread by; empty when every shard makes the same rows.  slots: the version of the map that says which of them is
-    where; two that differ never meet."""
+    """A row source whose rows each shard can produce alone.
+
+    keys   column lists, each equal to the shard key; empty if every shard produces the same rows
+    slots  the version of the slot map that places the rows; sources with different versions are never co-located
+    """
 
     keys: tuple[tuple[ColumnRef, ...], ...]
     slots: int = _MOVED
 
     def meets(self, other: _Local, terms: Sequence[Typed]) -> bool:
-        """Whether rows that fit together by `terms` are on one shard."""
+        """Return whether rows that are joined by `terms` are on the same shard."""
         return self.slots == other.slots != _MOVED and _meet(self.keys, other.keys, terms)
 
 
@@ -190,7 +192,7 @@ class _Distributor:
             if self._is_concatenation(query):
                 part = query
                 if isinstance(query.source, TableSource) and not query.group_by:
-                    # In the order of their numbers, as one shard would give them.
+                    # Rowid order, as a single shard would return them.
                     rowid = ColumnRef(BIGINT_TYPE, True, query.source.alias, _ROWID, _ROWID)
                     part = replace(query, outputs=(*query.outputs, OutputColumn("", "r", rowid)), order_by=(OrderKey(rowid),))
                     self.by_row = True
@@ -230,15 +232,15 @@ class _Distributor:
             return _Local(left.keys + right.keys, left.slots) if left.meets(right, [*where, *on]) else None
         kept, other = (left, right) if source.kind == "LEFT" else (right, left)
         if not kept.keys:
-            return None  # each shard would let the same rows through
+            return None  # each shard would emit the same unmatched rows
         return kept if not other.keys or kept.meets(other, on) else None
 
     def _is_on_all(self, source: TableSource) -> bool:
-        """Whether every shard has a copy of the table, which is BROADCAST: a shard that came later has none of what was."""
+        """Return whether every shard has a copy of the BROADCAST table; a shard added later lacks its history."""
         return source.past is None or source.past.slots is not None and source.past.slots.shards == self.catalog.slots.shards
 
     def _is_pushed(self, select: BoundSelect) -> bool:
-        """Whether each shard can run it on its own rows, and something is gained from that."""
+        """Return whether each shard can run the SELECT on its own rows, and doing so is a gain."""
         if select.source is None or select.rollup or has_window(select):
             return False
         if select.having is not None and not select.group_by:
@@ -261,8 +263,9 @@ class _Distributor:
         return _can_be_merged(select) and (bool(select.group_by) or not _has_bare_columns(select))
 
     def _semi_joins(self, where: Sequence[Typed], local: _Local) -> set[int]:
-        """The EXISTS and IN of WHERE whose rows, for each row of `local`, are on that row's shard: they are joined by the shard
-        keys.  By their identity."""
+        """Return the ids of the EXISTS and IN tests in WHERE that are joined to `local` on the shard keys, and so are
+        co-located.
+        """
         found = set()
         for term in where:
             for inner in _nodes(term):
@@ -278,7 +281,7 @@ class _Distributor:
             return False
         terms = conjuncts(query.where) if query.where is not None else []
         if test.name == "IN" and is_term and len(test.args) == len(query.outputs) == 1:
-            # Whether it is false or NULL makes no difference here: for NOT IN it would.
+            # False and NULL are equivalent here, unlike for NOT IN.
             terms = [*terms, Op(BIGINT_TYPE, True, "=", (test.args[0], query.outputs[0].expr), EQUAL)]
         elif test.name != "EXISTS":
             return False
@@ -288,7 +291,7 @@ class _Distributor:
         return there is not None and bool(there.keys) and local.meets(there, terms)
 
     def _is_computed_there(self, select: BoundSelect, semi_joins: Container[int]) -> bool:
-        """Whether the expressions of `select` have on each shard the values that they have anywhere."""
+        """Return whether the expressions of `select` have the same values on a shard as anywhere else."""
         for expression in _expressions(select):
             for node in _nodes(expression):
                 if isinstance(node, QueryOp) and id(node) not in semi_joins and not self._reads_copies_only(node.query):
@@ -298,7 +301,7 @@ class _Distributor:
         return True
 
     def _reads_copies_only(self, query: BoundQuery) -> bool:
-        """Whether a subquery reads nothing that is not whole on every shard."""
+        """Return whether a subquery reads only data that is complete on every shard."""
         for part in everything(query):
             if isinstance(part, (InfoSource, CteSource)) or isinstance(part, Op) and not part.deterministic:
                 return False
@@ -309,12 +312,12 @@ class _Distributor:
         return True
 
     def _groups_are_local(self, select: BoundSelect, local: _Local) -> bool:
-        """Whether the rows of each group are on one shard: the shard key is among what they are grouped by."""
+        """Return whether each group is on one shard, because the group keys include the shard key."""
         grouped = [key.expr for key in select.group_by]
         return bool(grouped) and any(all(_is_among(column, grouped) for column in key) for key in local.keys)
 
     def _is_concatenation(self, select: BoundSelect) -> bool:
-        """Whether the shards' rows, one shard after another, are the answer."""
+        """Return whether the result is the concatenation of the shards' rows."""
         if select.order_by or select.distinct or select.limit is not None:
             return False
         if not select.aggregate and not select.group_by and select.having is None:
@@ -323,7 +326,7 @@ class _Distributor:
         local = self._local(select.source, where)
         return local is not None and self._groups_are_local(select, local)
 
-    # ── the rest of a pushed SELECT, on what the shards gave ──
+    # ── finishing a pushed-down SELECT on the shards' results ──
 
     def _merged(self, select: BoundSelect) -> BoundSelect:
         where = conjuncts(select.where) if select.where is not None else []
@@ -333,9 +336,9 @@ class _Distributor:
         return self._ordered(select) if whole_groups else self._regrouped(select)
 
     def _ordered(self, select: BoundSelect) -> BoundSelect:
-        """Groups, if any, are whole: what is left is DISTINCT, the order, and the limit."""
+        """Finish a SELECT whose groups, if any, are complete: apply DISTINCT, the order and the limit."""
         if _is_distinct_texts(select):
-            # Of texts that are equal the first one is shown: as of a group.
+            # The first of equal texts is shown, as in a group.
             grouped = replace(select, distinct=False, group_by=tuple([OrderKey(o.expr) for o in select.outputs]))
             return replace(self._regrouped(grouped), distinct=True, group_by=())
         outputs = [OutputColumn("", f"c{i}", o.expr) for i, o in enumerate(select.outputs)]
@@ -348,7 +351,7 @@ class _Distributor:
             order.append(replace(key, expr=_column(position, expr), position=0))
         limited = select.limit is not None and not select.distinct
         first_row = -1
-        # Without an order the first rows are those that one shard would give first; so are, of equal texts, the ones shown.
+        # Without ORDER BY, the first rows are those that a single shard would return first; likewise among equal texts.
         by_appearance = (
             limited
             and not order
@@ -361,7 +364,7 @@ class _Distributor:
         part = replace(
             select,
             outputs=tuple(outputs),
-            # The first rows of the answer are among the first of the shards.
+            # The first rows of the result are among the first rows of the shards.
             order_by=select.order_by if limited else (),
             limit=_first_rows(select) if limited else None,
             offset=None,
@@ -374,7 +377,7 @@ class _Distributor:
         )
 
     def _regrouped(self, select: BoundSelect) -> BoundSelect:
-        """Each shard groups its rows; groups of the same key become one."""
+        """Group on each shard, then merge the groups that have the same key."""
         source = select.source
         numbered = isinstance(source, TableSource) and self.ordered and _has_row_numbers(source)
         merge = _Merge(select, source.alias if numbered and isinstance(source, TableSource) else "")
@@ -384,9 +387,9 @@ class _Distributor:
             replace(key, expr=merge.expr(select.outputs[key.position - 1].expr if key.expr is None else key.expr), position=0)
             for key in select.order_by
         )
-        if not merge.outputs:  # constants: what is left to ask is whether there is a group
+        if not merge.outputs:  # only constants: all that matters is whether a group exists
             merge.outputs.append(OutputColumn("", "c0", Const(BIGINT_TYPE, False, 1)))
-        # Each shard tells the values that are counted once: it groups by them, too.
+        # Each shard also groups by the arguments of COUNT(DISTINCT), so that it returns their values.
         finer = (*select.group_by, *[OrderKey(arg) for arg in merge.distinct])
         part = replace(
             select, outputs=tuple(merge.outputs), group_by=finer, having=None, order_by=(), limit=None, offset=None,
@@ -398,7 +401,7 @@ class _Distributor:
         return BoundSelect(outputs, gathered, None, group_by, having, *tail, aggregate=select.aggregate)
 
     def _gather(self, part: BoundSelect, columns: Sequence[str], key: int = -1) -> GatheredSource:
-        """Have `part` run on the shards, its rows in a table of these columns, in the order of column `key`."""
+        """Run `part` on the shards, gathering its rows into a table with these columns, in the order of column `key`."""
         number = len(self.gathers)
         table = f"g{number}"
         part = replace(part, outputs=tuple(replace(o, alias=c) for o, c in zip(part.outputs, columns, strict=True)))
@@ -410,7 +413,7 @@ class _Distributor:
         self.gathers.append(Gather(table, definitions, self.compiler.statement(part), route, _shown(part)))
         return GatheredSource(table, table)
 
-    # ── a query that is run at the query node, on what it reads ──
+    # ── queries that run in the scratch database, on fetched tables ──
 
     def _query(self, query: BoundQuery) -> BoundQuery:
         self.correlated = set(_correlated_columns(query))
@@ -418,7 +421,7 @@ class _Distributor:
         return replaced
 
     def _needed(self, query: BoundQuery) -> dict[str, dict[str, ColumnRef]]:
-        """The columns that are named, by the SQL alias of their source."""
+        """Return the referenced columns, by the SQL alias of their source."""
         needed: dict[str, dict[str, ColumnRef]] = {}
         for part in everything(query):
             if isinstance(part, ColumnRef):
@@ -427,7 +430,7 @@ class _Distributor:
 
     def _with_tables(self, query: BoundQuery, needed: dict[str, dict[str, ColumnRef]]) -> Any:
         filters = {source.alias: terms for source, terms in _filters_of(query)}
-        # What is tested where the rows are need not be tested again, nor warn again.
+        # A filter that ran on the shards need not run, or warn, again.
         tested = {id(term) for terms in filters.values() for term in terms}
         routes = {source.alias: terms for source, terms in mentions_of(query)}
 
@@ -437,7 +440,7 @@ class _Distributor:
             if isinstance(tree, Op) and isinstance(tree.operation, Searched):
                 tree = replace(tree, operation=replace(tree.operation, index="", alone=True))
             elif isinstance(tree, Op) and isinstance(tree.operation, Near):
-                return Const(tree.type, False, 1)  # it was asked where the rows are
+                return Const(tree.type, False, 1)  # already evaluated on the shards
             if isinstance(tree, BoundSelect) and tree.where is not None:
                 tree = replace(tree, where=_untested(tree.where, tested))
             elif isinstance(tree, JoinSource) and tree.on is not None:
@@ -461,7 +464,7 @@ class _Distributor:
             if not chosen:
                 definitions, outputs = ["r ANY"], [OutputColumn("", "r", ColumnRef(BIGINT_TYPE, True, alias, _ROWID, _ROWID))]
         elif self.ordered or not chosen or rowid in columns:
-            # In the order of their numbers the rows are read as they would be from one shard.
+            # Rowid order reads the rows as a single shard would.
             definitions.insert(0, f"{rowid} INTEGER PRIMARY KEY")
             outputs.insert(0, OutputColumn("", rowid, ColumnRef(BIGINT_TYPE, True, alias, _ROWID, _ROWID)))
         where = None
@@ -489,7 +492,7 @@ def _correlated_columns(query: BoundQuery) -> Iterator[tuple[str, str]]:
 
 
 def _with_bound_keys(table: Table, columns: Collection[str]) -> Collection[str]:
-    """Encrypted values are decrypted where they are read, which takes the primary key."""
+    """Add the primary key to the columns if one is encrypted, because decryption needs it."""
     key = table.primary_key
     if key is None or not any(column.is_encrypted and column.physical in columns for column in table.columns):
         return columns
@@ -497,12 +500,12 @@ def _with_bound_keys(table: Table, columns: Collection[str]) -> Collection[str]:
 
 
 def _has_row_numbers(source: Source | None) -> bool:
-    """Whether it is a table of which each row is there once: of a range of time there may be several versions."""
+    """Return whether the source is a table with one version of each row, which a time range is not."""
     return isinstance(source, TableSource) and (source.past is None or source.past.slots is not None)
 
 
 def _meet(here: tuple[tuple[ColumnRef, ...], ...], there: tuple[tuple[ColumnRef, ...], ...], terms: Sequence[Typed]) -> bool:
-    """Whether `terms` say that the one shard key is equal to the other, column by column."""
+    """Return whether `terms` equate the two shard keys, column by column."""
     equal = {_pair(*columns) for term in terms if (columns := equal_columns(term)) is not None}
     return any(
         len(one) == len(other) and all(_pair(a, b) in equal for a, b in zip(one, other, strict=True))
@@ -524,14 +527,14 @@ def _column(position: int, node: Typed) -> ColumnRef:
 
 
 def _first_rows(select: BoundSelect) -> Typed | None:
-    """How many rows of each shard may be among those that LIMIT and OFFSET leave."""
+    """Return how many rows of each shard LIMIT and OFFSET may need."""
     if select.limit is None or select.offset is None:
         return select.limit
     return Op(BIGINT_TYPE, False, "+", (select.limit, select.offset), RowsOfAll())
 
 
 def _untested(condition: Typed, tested: set[int]) -> Typed | None:
-    """What of a conjunction is left to be tested."""
+    """Return the terms of a conjunction that remain to be tested."""
     terms = conjuncts(condition)
     left = [term for term in terms if id(term) not in tested]
     if len(left) == len(terms):
@@ -544,7 +547,7 @@ def _all_of(terms: Sequence[Typed]) -> Op:
 
 
 def _shown(part: BoundSelect) -> str:
-    """For EXPLAIN: what is pushed down."""
+    """Describe the pushed-down work for EXPLAIN."""
     done = ["filter"] if part.where is not None else []
     if part.where is not None and any(isinstance(node, QueryOp) for node in _nodes(part.where)):
         done.append("semi-join")
@@ -559,11 +562,11 @@ def _shown(part: BoundSelect) -> str:
     return ", ".join(done)
 
 
-# ── filters of the tables that a query at the query node reads ───────────────────────────────────────────────────
+# ── filter push-down for fetched tables ──────────────────────────────────────────────────────────────────────────
 
 
 def _filters_of(query: BoundQuery) -> Iterator[tuple[TableSource, list[Typed]]]:
-    """Every mention of a table, with the conditions on it alone that may be tested where its rows are."""
+    """Yield every table reference with the conditions on it alone, which can run on the shards."""
     for part in everything(query):
         if isinstance(part, BoundSelect) and part.source is not None:
             yield from _filters(part.source, conjuncts(part.where) if part.where is not None else [])
@@ -582,7 +585,7 @@ def _filters(source: Source, terms: Sequence[Typed]) -> Iterator[tuple[TableSour
 
 
 def _is_about(term: Typed, alias: str) -> bool:
-    """Whether a condition reads this mention alone, and may be tested any number of times."""
+    """Return whether a condition reads only this table reference, and may be evaluated any number of times."""
     named = False
     for node in _nodes(term):
         if isinstance(node, (QueryOp, AggregateOp, WindowOp)) or isinstance(node, Op) and not node.deterministic:
@@ -598,7 +601,7 @@ def _is_about(term: Typed, alias: str) -> bool:
 
 
 def _has_bare_columns(select: BoundSelect) -> bool:
-    """Whether a column is named outside aggregates: a shard without rows has no value for it."""
+    """Return whether a column is named outside aggregates; a shard without rows has no value for it."""
 
     def bare(node: Any) -> bool:
         if isinstance(node, ColumnRef):
@@ -626,7 +629,7 @@ def _is_two_step(node: AggregateOp) -> bool:
 
 
 def _is_distinct_texts(select: BoundSelect) -> bool:
-    """Whether it is SELECT DISTINCT of plain columns of one table, of which some are texts, in the order of nothing else."""
+    """Return whether this is SELECT DISTINCT of plain columns of one table, some of them texts, ordered only by those."""
     columns = [o.expr for o in select.outputs]
     ordered = [key.expr for key in select.order_by if key.expr is not None]
     return (
@@ -645,8 +648,9 @@ _ALIKE: Final = INTEGERS | {Kind.DECIMAL, Kind.YEAR, Kind.DATE}
 
 
 def _is_indifferent(query: BoundQuery) -> bool:
-    """Whether the answer is the same in whatever order the rows of its tables are read: exact aggregates, for groups of columns
-    whose equal values are alike, and nothing that warns of a row's value."""
+    """Return whether the result is independent of row order: exact aggregates, group keys whose equal values are identical,
+    and no warnings about a row's value.
+    """
     if not isinstance(query, BoundSelect) or query.ctes or query.source is None or query.rollup or has_window(query):
         return False
     if not (query.aggregate or query.group_by) or not _can_be_merged(query):
@@ -668,19 +672,19 @@ def _is_indifferent(query: BoundQuery) -> bool:
             return node not in keys
         return isinstance(node, Op) and any(map(shows_a_row, node.args))
 
-    # WHERE is about rows; everything else is about groups.
+    # WHERE applies to rows; everything else applies to groups.
     of_groups = _expressions(replace(query, where=None))
     return all(isinstance(key, ColumnRef) for key in keys) and not any(map(shows_a_row, of_groups))
 
 
 class _Merge:
-    """Splits a grouping SELECT: `outputs` are computed on each shard, `expr` says the rest in terms of them."""
+    """A two-phase split of a grouping SELECT: each shard computes `outputs`, and `expr` builds the rest from them."""
 
     def __init__(self, select: BoundSelect, table: str) -> None:
-        """table: the SQL alias of the only table that is read, or ""."""
+        """Start the split.  table: the SQL alias of the only table that is read, or ""."""
         self.outputs: list[OutputColumn] = []
         self.distinct: list[Typed] = []  # what COUNT(DISTINCT …) counts
-        self.first_row = -1  # the output that is the number of a group's first row, in whose words the group is shown
+        self.first_row = -1  # the output with the rowid of a group's first row, whose spelling of the keys is shown
         self._keys = [key.expr for key in select.group_by]
         if table and self._keys:
             self.first_row = 0

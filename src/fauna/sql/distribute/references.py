@@ -1,4 +1,4 @@
-"""Foreign keys that the query node keeps: what it looks up and does on the shards."""
+"""Planning of cross-shard foreign keys: the lookups and actions that run on the shards."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from fauna.sqltypes import Stored
 
 
 def parents_of(compiler: Compiler, catalog: Catalog, table: Table) -> tuple[ParentCheck, ...]:
-    """What has to be there for a row of the table."""
+    """Return the parent checks for a row of the table."""
     kept = [key for key in table.foreign_keys if at_query_node(catalog, table, key)]
     return tuple([_parent_check(compiler, catalog, table, key) for key in kept])
 
@@ -38,7 +38,7 @@ def _parent_check(compiler: Compiler, catalog: Catalog, table: Table, key: Forei
 
 
 def children_of(compiler: Compiler, catalog: Catalog, table: Table) -> tuple[ChildAction, ...]:
-    """What a change of a row of the table does to rows that refer to it."""
+    """Return the referential actions that a change to a row of the table causes."""
     return tuple(
         [
             _child_action(compiler, catalog, table, child, key)
@@ -84,7 +84,7 @@ def _child_action(compiler: Compiler, catalog: Catalog, parent: Table, child: Ta
 
 
 def _shards(catalog: Catalog, table: Table, columns: Sequence[Column]) -> Callable[[Sequence[Stored]], Sequence[int] | None]:
-    """The shards that may have a row of these values; None: any."""
+    """Return a function from these columns' values to the shards that may have the row; None means any."""
     spread: Spread = spread_of(catalog, table)
     if spread != "HASH":
         return lambda values: (0,)

@@ -1,7 +1,7 @@
-"""From the conditions of a query to the shards that can have its rows.  Pure.
+"""Shard pruning: from the conditions of a query to the shards that can have its rows.  Pure.
 
-A shard key that is equal to constants, by `=` or IN, also by way of other columns that are equal to it, fixes the shard.  Where
-anything is in doubt (a value of another type than the column's, a comparison by other rules) every shard may have the row.
+A shard key that is equal to constants, by `=` or IN, directly or through other equal columns, fixes the shard.  In any doubt
+(a value of another type than the column's, a comparison by other rules) every shard may have the row.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ from fauna.sql.runtime.collation import casefold_key
 from fauna.sqltypes import CHARS, INTEGERS, Kind, Stored
 
 KEYS_MAX: Final = 64
-"""More keys than this (of IN lists, multiplied) go to every shard."""
+"""The maximum number of keys, as the product of IN lists, that are routed; more go to every shard."""
 
 _FIRST: Final = frozenset({SINGLE_SHARD})
 _NONE: Final[frozenset[int]] = frozenset()
@@ -31,22 +31,22 @@ Place = tuple[str, str]  # SQL alias, physical column
 
 
 def everywhere(args: Sequence[Stored], supply: Supply) -> frozenset[int] | None:
-    """The route of what any shard may have."""
+    """Route to all shards."""
     return None
 
 
 def first(args: Sequence[Stored], supply: Supply) -> frozenset[int] | None:
-    """The route of what is not spread."""
+    """Route to the first shard, for a table that is not sharded."""
     return _FIRST
 
 
 def nowhere(args: Sequence[Stored], supply: Supply) -> frozenset[int] | None:
-    """The route of what every shard has."""
+    """Route to no particular shard, for data that every shard has."""
     return _NONE
 
 
 def route_of(catalog: Catalog, table: Table, alias: str, terms: Sequence[Typed]) -> Route:
-    """Where the rows of the mention `alias` of `table` are for which all of `terms` hold."""
+    """Return the route to the rows of `table`, referenced as `alias`, for which all of `terms` hold."""
     placement = placement_of(table)
     if table.temporary or placement.kind == "SINGLE":
         return first
@@ -68,7 +68,7 @@ def route_of(catalog: Catalog, table: Table, alias: str, terms: Sequence[Typed])
 
 
 def route_of_source(catalog: Catalog, source: TableSource, terms: Sequence[Typed]) -> Route:
-    """The same for a mention of a table as it is, or as it was: then by what was where at that time."""
+    """Return the route for a table reference; a historical one uses the slot map of that time."""
     past = source.past
     if past is None:
         return route_of(catalog, source.table, source.alias, terms)
@@ -136,7 +136,7 @@ def _keys(
 
 
 def together(routes: Iterable[Route]) -> Route:
-    """Where all that these routes lead to is."""
+    """Return the union of the routes."""
     routes = tuple(routes)
     if everywhere in routes:
         return everywhere
@@ -159,7 +159,7 @@ def together(routes: Iterable[Route]) -> Route:
 
 
 def _values(terms: Sequence[Typed], place: Place, column: Column) -> Sequence[ParamSource] | None:
-    """The constants of which the column is equal to one; None when there are none."""
+    """Return the constants of which the column must equal one, or None."""
     best: Sequence[ParamSource] | None = None
     for same, sample in _equal_places(terms, place, column).items():
         for term in terms:
@@ -170,7 +170,7 @@ def _values(terms: Sequence[Typed], place: Place, column: Column) -> Sequence[Pa
 
 
 def _equal_places(terms: Sequence[Typed], place: Place, column: Column) -> dict[Place, Column]:
-    """The columns that are equal to this one, where equal values have equal hashes."""
+    """Return the columns that are equal to this one, where equal values have equal hashes."""
     found = {place: column}
     again = True
     while again:
@@ -192,7 +192,7 @@ def _place(ref: ColumnRef) -> Place:
 
 
 def equal_columns(term: Typed) -> tuple[ColumnRef, ColumnRef] | None:
-    """The two columns of tables that `term` says are equal, in the sense of their hashes."""
+    """Return the two table columns that `term` equates, if their equal values have equal hashes."""
     if not isinstance(term, Op) or term.operation != EQUAL:
         return None
     one, other = term.args
@@ -204,7 +204,7 @@ def equal_columns(term: Typed) -> tuple[ColumnRef, ColumnRef] | None:
 
 
 def _is_exact(column: Column) -> bool:
-    """Whether stored values are compared as they are."""
+    """Return whether the column's stored values are compared unconverted."""
     kind = column.sql_type.kind
     return not column.declared and (kind in INTEGERS or kind in (Kind.DATE, Kind.DATETIME, Kind.DECIMAL) or kind in CHARS)
 
@@ -231,7 +231,7 @@ def _constants(term: Typed, place: Place, column: Column) -> Sequence[ParamSourc
 
 
 def _serves(node: Typed, column: Column) -> bool:
-    """Whether the value of `node`, if it is one of the column's (`_fits`), is in the form in which the column stores it."""
+    """Return whether the value of `node`, if it passes `_fits`, is in the column's stored form."""
     if not isinstance(node, (Slot, Const, SessionValue)) or column.declared:
         return False
     sql_type, kind = column.sql_type, column.sql_type.kind
@@ -245,7 +245,7 @@ def _serves(node: Typed, column: Column) -> bool:
 
 
 def _fits(column: Column) -> Callable[[Stored], bool]:
-    """Whether a value may be hashed as one of the column's."""
+    """Return a test of whether a value may be hashed as a value of the column."""
     kind = column.sql_type.kind
     if kind in INTEGERS:
         return lambda value: type(value) is int
@@ -254,13 +254,14 @@ def _fits(column: Column) -> Callable[[Stored], bool]:
     return lambda value: type(value) is str
 
 
-# ── which terms hold for a mention ───────────────────────────────────────────────────────────────────────────────
+# ── the terms that hold for a table reference ────────────────────────────────────────────────────────────────────
 
 
 def terms_of(source: Source, outer: Sequence[Typed]) -> list[tuple[TableSource, list[Typed]]]:
-    """The mentions of tables in `source`, each with the equalities that hold for every row of it that matters.
+    """Return the table references in `source`, each with the equalities that hold for all of its relevant rows.
 
-    A row that an outer join lets through without a partner fails the equalities of WHERE, so these hold on both sides."""
+    An unmatched row of an outer join fails the equalities of WHERE, so these hold on both sides.
+    """
     if isinstance(source, TableSource):
         return [(source, list(outer))]
     if not isinstance(source, JoinSource):

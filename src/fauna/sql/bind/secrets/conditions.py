@@ -1,11 +1,12 @@
 """ENCRYPTED columns in the conditions of a DEFINER view or a row policy.
 
-Which rows these give must not depend on the reader's masks.  Their conditions therefore read plain values on the *authority* of
-the view's definer or the policy's author, while the columns that the reader gets, and so his own conditions, stay masked.  If
-neither the reader nor the authority holds DECRYPT, the statement fails.
+The rows that these select must not depend on the reader's masks.  Their conditions therefore read plain values on the
+*authority* of the view's definer or the policy's author, while the columns that the reader gets, and so the reader's own
+conditions, stay masked.  If neither the reader nor the authority holds DECRYPT, the statement fails.
 
-A condition on a column of a derived table reads an unmasked *copy* of that column, which no statement can name.  Where no copy
-can be added, the column itself is read on the authority of NOBODY: it is exact for a reader with DECRYPT, and an error otherwise.
+A condition on a column of a derived table reads an unmasked *copy* of that column, which no statement can name.  Where no
+copy can be added, the column itself is read on the authority of NOBODY: it is exact for a reader with DECRYPT, and an error
+otherwise.
 """
 
 from __future__ import annotations
@@ -71,7 +72,7 @@ def policy_on_authority(context: BindContext, condition: Typed, author: str) -> 
 
 
 class _Unmasking:
-    """One pass from the top down: a query's conditions record what they want of its sources before these are visited."""
+    """A top-down pass: a query's conditions record which columns they need unmasked before its sources are visited."""
 
     def __init__(self, context: BindContext, tree: BoundQuery | Typed, authority: str) -> None:
         self._authority = authority
