@@ -1,24 +1,24 @@
-"""Text to syntax tree: MariaDB 10.11's grammar by recursive descent.
+"""The SQL parser: MariaDB 10.11's grammar by recursive descent.
 
-For      `parse(text)`, which answers one statement as `parser.ast` nodes, or raises what MariaDB would (1064 with the same
-         near text, 1065 for an empty statement, 1235 for grammar that is understood and not supported).
-Not for  resolving names, types, or the existence of anything.
+`parse(text)` returns one statement as `parser.ast` nodes, or raises the error that MariaDB would: 1064 with the same "near"
+text, 1065 for an empty statement, or 1235 for grammar that is recognized but not supported.  The parser does not resolve
+names or types, or check that anything exists.
 
 Invariants
-- No input makes it recurse without bound: parentheses, subqueries and prefix operators nest `core.DEPTH_MAX` deep,
-  chains of operators are read in loops, and long AND/OR chains become shallow trees.  Nothing is parsed twice.
-- A Literal's `index` is the number the lexer gave it, so literals lifted by `parser.normalize` fit the tree.
-- Every number and string that is *not* a Literal with an index in the tree (a type's length, adjacent strings, DATE '…')
-  is named in `Parsed.structural`: a plan may be shared only between texts that agree on those.
+- Recursion is bounded: parentheses, subqueries and prefix operators nest at most `core.DEPTH_MAX` deep, operator chains are
+  read in loops, and long AND/OR chains become shallow trees.  Nothing is parsed twice.
+- A Literal's `index` is its number from the lexer, so the literals extracted by `parser.normalize` match the tree.
+- Every number and string that is *not* an indexed Literal in the tree (a type's length, adjacent strings, DATE '…') is listed
+  in `Parsed.structural`.  Texts may share a plan only if they agree on those.
 
-Reading order: statements → query → expressions → functions; core is the token stream under all of them, names
-says what may be a name.
+Reading order: statements → query → expressions → functions.  `core` is the token stream under all of them, and `names`
+decides what may be a name.
 
 Known limits
-- More lenient than MariaDB: `a -> '$.x'`, `DELETE FROM t alias`, `INSERT … AS new` and `FOR SHARE` of MySQL 8 are accepted, as
-  are `COUNT (*)` with a space, options of SHOW PROFILE and FLUSH in any order, and LAG with three arguments.
-- GRANT and its like are recognised by their first words only.
-- SELECT … INTO OUTFILE, JSON_TABLE, PROCEDURE, WEIGHT_STRING, CYCLE and EXCLUDE are error 1235.
+- The parser is more lenient than MariaDB.  It accepts MySQL 8's `a -> '$.x'`, `DELETE FROM t alias`, `INSERT … AS new` and
+  `FOR SHARE`, as well as `COUNT (*)` with a space, options of SHOW PROFILE and FLUSH in any order, and LAG with three
+  arguments.
+- SELECT … PROCEDURE, and WEIGHT_STRING with levels or flags, are error 1235.
 - A tree does not keep how a float or a hex literal was written: `deparse` writes 1.0e3 as 1e3 and x'41' as 0x41.
 """
 
@@ -137,7 +137,7 @@ def parse_type(text: str) -> TypeName:
 
 
 def parse_row_type(text: str, mode: int) -> RowType:
-    """Of a parameter, as the catalog keeps it."""
+    """Parse the ROW type of a parameter from its text in the catalog."""
     return _read(Stream(text, int(mode), nested_query, operation, statement), routine_bodies.row_type)
 
 

@@ -36,7 +36,7 @@ LIMITS: Final = {
     "MAX_USER_CONNECTIONS": "max_user_connections",
     "MAX_STATEMENT_TIME": "max_statement_time",
 }
-"""What WITH … has, and its name in mysql.global_priv."""
+"""The resource limits of the WITH clause, and their names in mysql.global_priv."""
 
 
 # ── names ──
@@ -108,7 +108,7 @@ def account_spec(p: Stream) -> AccountSpec:
 
 
 def _changed(p: Stream) -> Authentication:
-    """With MySQL's REPLACE 'the current password'."""
+    """Parse an authentication clause, with MySQL's optional REPLACE 'current password'."""
     found = _authentication(p)
     if p.accept("REPLACE"):
         found = replace(found, current=p.string())

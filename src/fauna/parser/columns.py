@@ -17,7 +17,7 @@ _KEY_WORDS: Final = frozenset({"PRIMARY", "UNIQUE", "INDEX", "KEY", "FULLTEXT", 
 
 
 def table_element(p: Stream) -> TableElement:
-    """One item between the parentheses of CREATE TABLE."""
+    """Parse one item between the parentheses of CREATE TABLE."""
     if p.token.key in _KEY_WORDS:
         return constraint(p)
     if p.at_words("PERIOD", "FOR"):
@@ -59,7 +59,7 @@ def unknown_option(p: Stream) -> NoReturn:
 
 
 def _reference_system(p: Stream, fields: dict[str, Any]) -> bool:
-    """Of a geometry column: MariaDB neither checks values by it nor dumps it."""
+    """Skip a geometry column's reference system, which MariaDB neither enforces nor dumps."""
     p.advance()
     p.expect("=")
     p.integer()
@@ -88,7 +88,7 @@ def _default(p: Stream, fields: dict[str, Any]) -> bool:
 
 
 def default_value(p: Stream) -> tuple[Expr, str]:
-    """What follows DEFAULT: a literal, a current time, or an expression (MariaDB takes one without parentheses)."""
+    """Parse the value after DEFAULT: a literal, the current time, or an expression (MariaDB needs no parentheses)."""
     start = p.token.start
     value = operation(p, UNARY + 2)  # a COLLATE after it belongs to the column
     return value, p.source(start)
@@ -338,7 +338,7 @@ def _key_part(p: Stream) -> KeyPart:
 
 
 def key_options(p: Stream, using: str) -> tuple[str, str, str, bool]:
-    """What may follow a key's columns; returns USING, COMMENT, WITH PARSER and whether it is IGNORED."""
+    """Parse the options after a key's columns; return USING, COMMENT, WITH PARSER and whether the key is IGNORED."""
     comment = parser = ""
     ignored = False
     while True:

@@ -117,7 +117,7 @@ class Stream:
         self.token = self.tokens[self.position]
 
     def enter(self) -> None:
-        """One level deeper; the caller subtracts it again."""
+        """Increase the nesting depth; the caller decreases it again."""
         self.depth += 1
         if self.depth > DEPTH_MAX:
             raise error("STACK_OVERRUN_NEED_MORE", DEPTH_MAX)
@@ -128,7 +128,7 @@ class Stream:
         return self.token.key == key
 
     def at_words(self, *words: str) -> bool:
-        """Whether the next tokens are these words."""
+        """Return whether the next tokens are these words."""
         tokens, position = self.tokens, self.position
         return position + len(words) <= len(tokens) and all(
             tokens[position + offset].key == word for offset, word in enumerate(words)
@@ -214,7 +214,7 @@ class Stream:
         return value
 
     def whole_seconds(self) -> int:
-        """After WAIT: a fraction is dropped."""
+        """Parse the seconds after WAIT, dropping any fraction."""
         if self.token.kind == DECIMAL:
             return int(self.source(self.advance().start).partition(".")[0][:20] or 0)
         return self.integer()

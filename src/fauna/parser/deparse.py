@@ -148,7 +148,7 @@ def quote_string(value: str) -> str:
 
 
 def _print(expr: Expr, floor: int) -> str:
-    """Its text, in parentheses when it binds looser than `floor`."""
+    """Return the expression's text, in parentheses if its precedence is lower than `floor`."""
     printer = _PRINTERS[type(expr)]
     text, level = printer(expr)
     return text if level >= floor else f"({text})"
@@ -191,7 +191,7 @@ def _literal(expr: Literal) -> tuple[str, int]:
 
 
 def _float(value: float) -> str:
-    """With an exponent, so that it is read as a float again."""
+    """Format a float with an exponent, so that it is parsed as a float again."""
     sign, digits, exponent = Decimal(repr(value)).normalize().as_tuple()
     assert isinstance(exponent, int)
     text = "".join(map(str, digits))

@@ -1,9 +1,10 @@
-"""The bytes of MariaDB's character sets as Python codecs: `mariadb_latin1`, `mariadb_gbk` …
+"""Python codecs for MariaDB's character sets: `mariadb_latin1`, `mariadb_gbk` …
 
-For: the sets that Python has none for, or one that differs in some characters (tools/character_sets.py asked MariaDB), and those
-with characters of several bytes.  Importing this module makes the codecs known; `charsets` names the one of each set.
+They cover the multibyte sets, and the sets for which Python has no codec or one that differs in some characters
+(tools/character_sets.py recorded these from MariaDB).  Importing this module registers the codecs; `catalog.charsets` names
+the codec of each set.
 
-Not for: text that carries bytes which are no characters (`raw_text`); what that needs of a codec is the error handler RAW_BYTES.
+Text that carries invalid bytes is handled by `raw_text`, which needs only the error handler RAW_BYTES from a codec.
 """
 
 from __future__ import annotations
@@ -98,10 +99,10 @@ def _one_byte_codec(name: str, table: str) -> codecs.CodecInfo:
 
 
 class _Differences:
-    """What MariaDB's set has and Python's codec has not.
+    """The differences between a MariaDB character set and Python's codec.
 
-    by_code, by_char   characters that Python's codec has no code for
-    shown, meant       those that it has another character for: Python's to MariaDB's, and back
+    by_code, by_char   characters for which Python's codec has no code
+    shown, meant       codes that Python maps to another character: from Python's to MariaDB's, and back
     """
 
     def __init__(self, base: str, own: dict[str, str]) -> None:

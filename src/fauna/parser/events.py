@@ -14,7 +14,7 @@ from fauna.parser.routine_bodies import body
 
 
 def create_event(p: Stream, or_replace: bool) -> CreateEvent:
-    """What follows CREATE …: EVENT [IF NOT EXISTS] name ON SCHEDULE … [ON COMPLETION …] [ENABLE …] [COMMENT …] DO body"""
+    """Parse EVENT [IF NOT EXISTS] name ON SCHEDULE … [ON COMPLETION …] [ENABLE …] [COMMENT …] DO body, after CREATE."""
     p.expect("EVENT")
     if_not_exists = p.if_not_exists()
     name = table_name(p)
@@ -28,7 +28,7 @@ def create_event(p: Stream, or_replace: bool) -> CreateEvent:
 
 
 def alter_event(p: Stream) -> AlterEvent:
-    """What follows ALTER …: EVENT name, and anything of the same, with RENAME TO other"""
+    """Parse EVENT name after ALTER, with any clauses of CREATE EVENT and RENAME TO."""
     p.expect("EVENT")
     found = AlterEvent(table_name(p))
     start = p.position

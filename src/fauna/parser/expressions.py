@@ -129,9 +129,9 @@ _Infix = Callable[[Stream, Expr, int], Expr | None]
 
 
 def shallow(op: str, operands: list[Expr]) -> Expr:
-    """One tree of AND or OR over many operands, in order, whose depth grows with the logarithm of their number.
+    """Combine many operands, in order, into an AND or OR tree of logarithmic depth.
 
-    Short chains lean left, as written.
+    Short chains are left-associative, as written.
     """
     if len(operands) <= 8:
         tree = operands[0]

@@ -1,4 +1,4 @@
-"""FLUSH: what there is nothing to flush of here is accepted all the same, because dumps and tools send it."""
+"""FLUSH.  Options that have nothing to flush are accepted too, because dumps and tools send them."""
 
 from __future__ import annotations
 

@@ -50,7 +50,7 @@ def interval_operand(p: Stream) -> tuple[Expr, UnitArg] | None:
 
 
 def _has_comma(p: Stream) -> bool:
-    """Whether the parenthesis after the next token holds a list."""
+    """Return whether the parenthesis after the next token holds a list."""
     ahead = 2
     depth = 1
     while depth:

@@ -90,7 +90,7 @@ def _revoke_proxy(p: Stream) -> RevokeProxy:
 
 
 def _names_roles(p: Stream, ends: str) -> bool:
-    """Whether the statement has no ON before TO or FROM."""
+    """Return whether the statement has no ON before TO or FROM."""
     ahead = 0
     while p.peek(ahead).kind != END and p.peek(ahead).key != ends:
         if p.peek(ahead).key == "ON":

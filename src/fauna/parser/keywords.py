@@ -1,7 +1,7 @@
-"""Which words are reserved, as MariaDB 10.11 itself answered for each word of information_schema.KEYWORDS.
+"""The reserved words, determined by testing each word of information_schema.KEYWORDS on MariaDB 10.11.
 
-A reserved word cannot be an unquoted name except after a dot.  (FALSE, NULL and the CURRENT_… family are here too:
-they are expressions, never names.)
+A reserved word cannot be an unquoted name except after a dot.  FALSE, NULL and the CURRENT_… family are included: they are
+expressions, never names.
 """
 
 from __future__ import annotations

@@ -55,13 +55,13 @@ TokenValue = int | float | str | bytes | None
 
 
 class Token:
-    """One lexical unit.
+    """A lexical token.
 
     kind           one of the constants above
-    key            upper-case word of a WORD, the operator of an OP, '' for all else (so that a quoted name is never a keyword)
-    value          decoded value of a literal, name of an identifier or variable
-    start, end     where it stands in the text
-    literal_index  its number among the liftable literals, or None
+    key            the upper-case word of a WORD, the operator of an OP, otherwise '' (so a quoted name is never a keyword)
+    value          the decoded value of a literal, or the name of an identifier or variable
+    start, end     the position in the text
+    literal_index  the position among the extractable literals, or None
     """
 
     __slots__ = ("kind", "key", "value", "start", "end", "literal_index")
@@ -82,7 +82,7 @@ class Token:
 NAME_CHAR: Final = r"0-9A-Za-z_$\x80-\U0010ffff"
 
 AROUND: Final = "; \t\r\n\v\f\0"
-"""What may stand around a statement and is none."""
+"""The characters that may surround a statement without being part of it."""
 
 GAP: Final = r"(?:[ \t\r\n\v\f]++|(?:--(?=[\x00-\x20]|\Z)|\#)[^\n]*+|(?>/\*(?!M?!)[\s\S]*?\*/))*+"
 """A regular expression for what may separate two tokens: white space and comments that are not executed."""
@@ -229,7 +229,7 @@ def _variable_name(source: str, flags: int) -> str:
 
 
 def _is_executed(opening: str) -> bool:
-    """Whether the content of an executable comment that starts so belongs to the statement."""
+    """Return whether the content of an executable comment with this opening belongs to the statement."""
     digits = opening.rpartition("!")[2]
     if not digits:
         return True
@@ -251,7 +251,7 @@ def _skip_comment(text: str, position: int) -> int:
 
 
 def tokenize(text: str, flags: int = 0) -> list[Token]:
-    """All tokens of the text; the last one is END (its start is where the text ends)."""
+    """Return all tokens of the text.  The last one is END, which starts at the end of the text."""
     tokens: list[Token] = []
     add = tokens.append
     match = _pattern(flags).match

@@ -1,7 +1,7 @@
-"""`IN (1, 2, 3, …)` of a hundred constants and more: one literal, whose value is all of them.
+"""Normalization of `IN (1, 2, 3, …)` with a hundred or more constants to a single literal that holds them all.
 
-A statement then has one shape however long its list is, so that one plan serves it, and neither the parser nor the binder sees
-more than the first constant.
+The statement then has the same digest whatever the length of its list, so one plan serves it, and the parser and the binder
+see only the first constant.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ _SIGN: Final = re.compile("[\x01-\x08\x0e\x11]")
 
 
 class Shortened(NamedTuple):
-    """What `parser.normalize.Normalized` says, with lists as tuples among the literals; text has the first constant of each."""
+    """A `parser.normalize.Normalized` with long lists as tuples among the literals; `text` keeps the first constant of each."""
 
     digest: str
     literals: tuple[object, ...]

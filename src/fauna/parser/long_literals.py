@@ -1,9 +1,8 @@
-"""Statement text of megabytes: its long literals are taken out before anything else reads it.
+"""Extraction of long literals from statements of several megabytes, before anything else reads the text.
 
-Such a text is a few words and some long values.  `take_out` goes through the bytes that the client sent piece by piece, so
-that other threads get their turn in between, and makes each value at once.  In the text stays a stand-in, a short literal of
-the same kind that begins as the long one does.  A `LongText` is that text with its values; whoever reads literals out of it
-gives them to `with_values`.
+Such a statement is a few words and some long values.  `take_out` scans the client's bytes in chunks, so that other threads
+can run in between, and builds each value directly.  The text keeps a placeholder: a short literal of the same kind and with
+the same beginning.  A `LongText` is that text with its values; code that reads literals from it passes them to `with_values`.
 """
 
 from __future__ import annotations
@@ -147,7 +146,7 @@ def _compile(flags: int) -> _Patterns:
 
 
 class _Reader:
-    """One pass over the bytes.  texts: of what has been read; values: of the stand-ins in it."""
+    """A single-pass scanner of the bytes.  `texts` holds the text read so far, and `values` its placeholders' values."""
 
     def __init__(self, data: bytes, start: int, flags: int, charset: Charset) -> None:
         self.texts: list[str] = []
@@ -173,7 +172,7 @@ class _Reader:
                 self._copy(end)
 
     def _copy(self, end: int) -> None:
-        """What stands up to `end`, as it is; a little less where that is in the middle of a character."""
+        """Copy the text up to `end` unchanged, stopping earlier if `end` is inside a character."""
         data = self._data
         if self._charset.codec == "utf-8" and end < len(data):
             lead = next((end - back for back in range(4) if data[end - back] & 0xC0 != 0x80), end)
@@ -182,7 +181,7 @@ class _Reader:
         self._position = end
 
     def _long_construct(self, start: int) -> None:
-        """What begins at `start` does not end within a piece."""
+        """Handle a construct that begins at `start` and does not end within a chunk."""
         first = self._data[start]
         if first in self._quotes and self._take_string(start, first):
             return
@@ -193,7 +192,7 @@ class _Reader:
     # ── strings ──
 
     def _take_string(self, start: int, quote: int) -> bool:
-        """Whether a string begins at `start` that can be taken out."""
+        """Extract the string that begins at `start` if possible; return whether it was extracted."""
         before = self._data[max(start - _BEFORE_BYTES, 0) : start]
         found = _WORD_BEFORE.search(before)
         word = found[1].lower() if found is not None else b""
@@ -265,7 +264,7 @@ class _Reader:
         return True
 
     def _take_number(self, start: int, end: int) -> bool:
-        """Whether the piece from `start` to `end` ends within a long 0x…, which is taken out then."""
+        """Extract a long 0x… literal if the chunk from `start` to `end` ends inside one; return whether it did."""
         data = self._data
         at = data.rfind(b"0x", start, end)
         if at < 0 or _NAME_CHAR.match(data, at - 1):

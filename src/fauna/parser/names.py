@@ -1,4 +1,4 @@
-"""Names of tables, columns and whatever else has one, and which words may be names."""
+"""Parsing of table, column and other object names, and the rules for which words may be names."""
 
 from __future__ import annotations
 

@@ -1,17 +1,17 @@
-"""Statement shapes: the text with its literals lifted out, by one pass of a regular expression.
+"""Statement normalization: one regular expression pass splits a text into its digest and its literals.
 
-Two texts of the same shape have the same syntax tree but for the values of its literals, and literals of the same
-classes: an integer's size in bits, a decimal's digits before and after the point, string, float, hex, bit.  Whatever
-else a plan depends on is recorded with the cached plan (`plan.plan.CachedPlan`).  The text of comments is not part of
-the shape, so a trace id does not defeat the cache.
+Two texts with the same digest have the same syntax tree except for the values of the literals, and their literals are of the
+same classes: an integer's size in bits, a decimal's digits before and after the point, string, float, hex or bit.  Anything
+else that a plan depends on is recorded with the cached plan (`CachedPlan`).  The text of comments is not part of the digest,
+so a trace id does not defeat the cache.
 
-    lift("select a from t where id = 5")  ->  shape "select a from t where id = \\x01", literals (5,)
+    normalize("select a from t where id = 5")  ->  digest "select a from t where id = \\x01", literals (5,)
 
-`INSERT … VALUES (…), (…), …` whose rows have one shape has the shape of its first row alone, and `rows` says how many
-there are; rows of several shapes come as several segments (`more`), in order.
+`INSERT … VALUES (…), (…), …` whose rows all have the same digest gets the digest of its first row alone, and `rows` gives
+their number.  Rows with different digests come as several segments (`more`), in order.
 
-What a lexer would need to think about (executable comments, @'a') is not lifted: `normalize` returns None and the
-caller parses the text.  Lexer and lift number the literals alike; a property test holds them to it.
+Text that needs a real lexer (executable comments, @'a') is not normalized: `normalize` returns None and the caller parses it.
+The lexer and the normalizer number literals identically, which a property test checks.
 """
 
 from __future__ import annotations
@@ -137,7 +137,7 @@ _BYTES_SPLITTERS: Final[dict[int, _Splitter]] = {}
 
 
 def _bytes_splitter(flags: int) -> _Splitter:
-    """Of texts with x'41' or b'101'.  Slower: these do not begin with one of a few characters."""
+    """Return the splitter for texts with x'41' or b'101'.  It is slower, as these do not begin with a distinctive character."""
     found = _BYTES_SPLITTERS.get(flags)
     if found is None:
         others = _literal_pattern(flags, False).pattern[1:]
@@ -149,7 +149,7 @@ _SPLITTERS: Final[dict[int, tuple[_Splitter, _Splitter]]] = {}
 
 
 def _splitters(flags: int) -> tuple[_Splitter, _Splitter]:
-    """Of texts without backticks and comments, and of all others."""
+    """Return the splitter for texts without backticks and comments, and the one for all other texts."""
     found = _SPLITTERS.get(flags)
     if found is None:
         found = _SPLITTERS[flags] = (_literal_pattern(flags, True).split, _literal_pattern(flags, False).split)
@@ -157,7 +157,7 @@ def _splitters(flags: int) -> tuple[_Splitter, _Splitter]:
 
 
 def _long_splitter(flags: int) -> _Splitter:
-    """Of texts so long that other threads must run meanwhile."""
+    """Return the splitter for texts so long that other threads must be able to run meanwhile."""
     return partial(split_in_steps, _literal_pattern(flags, False))
 
 
@@ -286,7 +286,7 @@ def pieces(text: str, flags: int) -> tuple[list[str], list[int]]:
 
 
 def _normalize_with_bytes(text: str, flags: int) -> Normalized | None:
-    """The same for a text that may have x'41' or b'101' in it."""
+    """Normalize a text that may contain x'41' or b'101'."""
     if "/*!" in text or "/*M!" in text or not _QUOTED_BYTES.search(text):
         return None
     return _normalize_plain(text, flags, _bytes_splitter(flags))
@@ -339,7 +339,7 @@ _TAIL: Final = re.compile(rf"{GAP}(?:\Z|(?:ON|AS|RETURNING)\b)", re.I)
 
 
 class _Grammar(NamedTuple):
-    """How the text of an INSERT up to its first row, and any one row, look."""
+    """The patterns for the text of an INSERT up to its first row, and for one row."""
 
     head: re.Pattern[str]
     row: re.Pattern[str]
@@ -480,10 +480,10 @@ def _normalize_rows(text: str, flags: int) -> Normalized | None:
 
 
 class FirstRow(NamedTuple):
-    """Of an INSERT of several rows.
+    """The first row of a multi-row INSERT.
 
-    normalized  the statement as if it had that row alone
-    head    the text up to the rows, which begin at `start`, in bytes of UTF-8
+    normalized  the statement as if it had only that row
+    head        the text before the rows, which begin at `start`, in UTF-8 bytes
     """
 
     normalized: Normalized
@@ -492,7 +492,7 @@ class FirstRow(NamedTuple):
 
 
 def first_row(text: str, flags: int = 0) -> FirstRow | None:
-    """None when the text does not begin like such an INSERT."""
+    """Return the first row of a multi-row INSERT; None if the text does not begin like one."""
     flags &= _SCAN_FLAGS
     grammar = _grammar(flags)
     begin = len(text) - len(text.lstrip())

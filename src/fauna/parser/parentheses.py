@@ -1,4 +1,4 @@
-"""What a parenthesis opens: a query, or something else."""
+"""Lookahead that decides whether a parenthesis opens a query."""
 
 from __future__ import annotations
 
@@ -15,10 +15,10 @@ _OPENERS: Final = frozenset({"SELECT", "WITH", "VALUES", "TABLE"})
 
 
 def at_query(p: Stream) -> bool:
-    """Whether what starts here is a query, perhaps in parentheses.
+    """Return whether a query, possibly in parentheses, starts here.
 
-    `((SELECT 1) UNION SELECT 2)` is; `((SELECT 1) + 1)` and `((SELECT 1) a JOIN b)` are not: what follows an inner
-    parenthesis tells.  Decided by looking ahead, so that nothing is ever parsed twice.
+    `((SELECT 1) UNION SELECT 2)` is a query; `((SELECT 1) + 1)` and `((SELECT 1) a JOIN b)` are not.  The token after an
+    inner parenthesis decides.  Looking ahead avoids parsing anything twice.
     """
     first = p.position
     innermost = first
@@ -52,7 +52,7 @@ def _is_values_function(p: Stream, position: int) -> bool:
 
 
 def _closing(p: Stream) -> dict[int, int]:
-    """Where each parenthesis closes, by positions of tokens."""
+    """Return the token position of the closing parenthesis for each opening one."""
     if p.closing is None:
         p.closing = {}
         open_: list[int] = []

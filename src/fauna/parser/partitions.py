@@ -35,7 +35,7 @@ MAINTENANCE: Final = {
 
 
 def partition_by(p: Stream) -> PartitionBy:
-    """What follows PARTITION BY."""
+    """Parse the clause after PARTITION BY."""
     linear = bool(p.accept("LINEAR"))
     if p.at("SYSTEM_TIME"):
         raise unsupported("PARTITION BY SYSTEM_TIME")
@@ -157,7 +157,7 @@ def _options(p: Stream) -> str:
 
 
 def add_partitions(p: Stream) -> list[AlterAction]:
-    """What follows ADD PARTITION."""
+    """Parse the rest of ADD PARTITION."""
     if_not_exists = p.if_not_exists()
     p.accept_any("NO_WRITE_TO_BINLOG", "LOCAL")
     if p.accept("PARTITIONS"):
@@ -166,7 +166,7 @@ def add_partitions(p: Stream) -> list[AlterAction]:
 
 
 def drop_partitions(p: Stream) -> list[AlterAction]:
-    """What follows DROP PARTITION."""
+    """Parse the rest of DROP PARTITION."""
     if_exists = p.if_exists()
     return [DropPartitions(p.list_of(lambda: identifier(p)), if_exists)]
 
@@ -193,7 +193,7 @@ def change_partitions(p: Stream) -> list[AlterAction]:
 
 
 def convert_partition(p: Stream) -> list[AlterAction]:
-    """What follows CONVERT: PARTITION … TO TABLE …, or TABLE … TO PARTITION …."""
+    """Parse PARTITION … TO TABLE … or TABLE … TO PARTITION …, after CONVERT."""
     if p.accept("PARTITION"):
         name = identifier(p)
         p.expect_words("TO", "TABLE")

@@ -15,7 +15,7 @@ _COMMANDS: Final = ("ALL", "SELECT", "INSERT", "UPDATE", "DELETE")
 
 
 def create_policy(p: Stream, or_replace: bool) -> CreatePolicy:
-    """What follows CREATE [OR REPLACE]: POLICY [IF NOT EXISTS] name ON t …"""
+    """Parse POLICY [IF NOT EXISTS] name ON t …, after CREATE [OR REPLACE]."""
     p.expect("POLICY")
     if_not_exists = p.if_not_exists()
     name = identifier(p)
@@ -25,7 +25,7 @@ def create_policy(p: Stream, or_replace: bool) -> CreatePolicy:
 
 
 def alter_policy(p: Stream) -> AlterPolicy:
-    """What follows ALTER: POLICY name ON t RENAME TO name | [TO …] [USING (…)] [WITH CHECK (…)]"""
+    """Parse POLICY name ON t RENAME TO name | [TO …] [USING (…)] [WITH CHECK (…)], after ALTER."""
     p.expect("POLICY")
     name = identifier(p)
     p.expect("ON")
@@ -38,7 +38,7 @@ def alter_policy(p: Stream) -> AlterPolicy:
 
 
 def drop_policy(p: Stream) -> DropPolicy:
-    """What follows DROP: POLICY [IF EXISTS] name ON t [CASCADE | RESTRICT]"""
+    """Parse POLICY [IF EXISTS] name ON t [CASCADE | RESTRICT], after DROP."""
     p.expect("POLICY")
     if_exists = p.if_exists()
     name = identifier(p)

@@ -1,4 +1,4 @@
-"""The privileges there are, in MariaDB's order and words."""
+"""The privilege names, in MariaDB's order and spelling."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ MARIADB: Final = (
     "REPLICATION SLAVE ADMIN", "REPLICATION MASTER ADMIN", "BINLOG ADMIN", "BINLOG REPLAY", "SLAVE MONITOR",
 )  # fmt: skip
 DECRYPT: Final = "DECRYPT"
-"""To see hashes and secrets as they are; MariaDB has none like it."""
+"""The privilege to read hashes and secrets unmasked; MariaDB has no equivalent."""
 PRIVILEGES: Final[tuple[str, ...]] = (*MARIADB, DECRYPT)
 OTHER_NAMES: Final = {
     "REPLICATION CLIENT": "BINLOG MONITOR",
@@ -22,4 +22,4 @@ OTHER_NAMES: Final = {
     "DELETE VERSIONING ROWS": "DELETE HISTORY",
 }
 COLUMN_PRIVILEGES: Final = frozenset({"SELECT", "INSERT", "UPDATE", "REFERENCES", DECRYPT})
-"""Those that may be granted on single columns."""
+"""The privileges that may be granted on individual columns."""

@@ -116,6 +116,6 @@ def alter_routine(p: Stream) -> AlterRoutine:
 
 
 def compound(p: Stream) -> Compound:
-    """What a client sends as it would stand in a body."""
+    """Parse a compound statement that a client sends outside a routine body."""
     p.markers_allowed = False
     return Compound(body(p))

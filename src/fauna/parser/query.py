@@ -1,4 +1,4 @@
-"""Queries: SELECT, VALUES, set operations, WITH, and what stands in FROM."""
+"""Queries: SELECT, VALUES, set operations, WITH and table references."""
 
 from __future__ import annotations
 
@@ -175,7 +175,7 @@ def _values_row(p: Stream) -> tuple[Expr, ...]:
 
 
 def _with_into(p: Stream, body: Query) -> Query:
-    """With its tail.  INTO, in the last operand of a set operation or behind it all, is of the whole."""
+    """Parse the query's trailing clauses.  An INTO in or after the last operand of a set operation applies to the whole."""
     body, into = _without_into(body)
     body = _tail(p, body)
     into = into or _into(p)[0]
@@ -340,7 +340,7 @@ def _qualified_star(p: Stream) -> Star | None:
 
 
 def item_name(p: Stream, expr: Expr, start: int) -> str:
-    """What MariaDB calls a column without an alias: its text; of a column its name, of a string its value."""
+    """Return MariaDB's name for a select item without an alias: a column's name, a string's value, or else the item's text."""
     if isinstance(expr, Unary) and expr.op == "+" and isinstance(expr.operand, Name | Literal):  # a plus is no operation
         expr = expr.operand
     if isinstance(expr, Name):

@@ -1,8 +1,8 @@
-"""Text that carries bytes which are no characters of its set: pictures between the quotes of a statement, above all.
+"""Text that carries bytes which are invalid in its character set, such as binary data inside a statement's quotes.
 
-`kept` reads any bytes as text, `raw` gives the same bytes again.  What is no character stands there as a surrogate, U+DC00 and
-the byte; so does a character whose code encoding would not give again.  Two bytes that have the form of a character stay a pair
-even when the set has none there: the second may be that of a quote or a backslash, and MariaDB does not take it for one.
+`kept` decodes any bytes, and `raw` restores exactly those bytes.  An invalid byte becomes the surrogate U+DC00 + byte, and so
+do the bytes of a character that would not survive a round trip.  Two bytes in the form of a character stay a pair even if the
+set does not define it: the second may equal a quote or a backslash, and MariaDB does not treat it as one.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ def raw(text: str, codec: str) -> bytes:
 
 
 def is_text(text: str) -> bool:
-    """Whether there are characters only in it, no bytes."""
+    """Return whether the text contains only characters, and no raw bytes."""
     try:
         text.encode()
     except UnicodeEncodeError:
@@ -100,8 +100,10 @@ def _ambiguous(codec: str) -> re.Pattern[bytes] | None:
 
 
 def of_statement(data: bytes, codec: str) -> str:
-    """As `kept`, for the text of a statement.  After a backslash one byte is taken alone, even one that together with the next
-    looks like a character: libmariadb escapes it so, to keep it from taking the next backslash with it."""
+    """Decode a statement like `kept`, but take the byte after a backslash alone even if it could begin a character.
+
+    libmariadb escapes such a byte so that it does not consume the next backslash.
+    """
     escaped = _ESCAPED_FIRST_BYTES.get(codec)
     if escaped is None or not escaped[0].search(data):
         return kept(data, codec)
@@ -109,7 +111,7 @@ def of_statement(data: bytes, codec: str) -> str:
 
 
 def _escaped_first_byte(firsts: frozenset[int], seconds: frozenset[int]) -> tuple[re.Pattern[bytes], re.Pattern[bytes]]:
-    """What to look for at once, and what goes up to the byte from the last one on."""
+    """Return a pattern for a quick search, and one that matches from the previous escaped lead byte up to the next."""
     first, second = _one_of(firsts), _one_of(seconds)
     other = b"[^\\\\" + first[1:]
     run = b"(?:%b%b|%b|%b(?!%b)|\\\\(?:[^%b|%b(?!\\\\)))*+" % (first, second, other, first, second, first[1:], first)

@@ -45,7 +45,7 @@ _SIGNALLED: Final = frozenset(
 
 
 def body(p: Stream, depth: int = 0) -> Statement:
-    """One statement of a body; a block is one."""
+    """Parse one statement of a body; a block counts as one."""
     if depth > BLOCKS_MAX:
         raise error("STACK_OVERRUN_NEED_MORE", BLOCKS_MAX)
     p.in_body = True
@@ -71,7 +71,7 @@ def body(p: Stream, depth: int = 0) -> Statement:
 
 
 def statements(p: Stream, depth: int, *ends: str) -> tuple[Statement, ...]:
-    """Each with its semicolon, up to one of these words."""
+    """Parse statements, each with its semicolon, up to one of the words `ends`."""
     found: list[Statement] = []
     while p.token.key not in ends or p.token.kind != WORD:
         found.append(body(p, depth + 1))
@@ -80,7 +80,7 @@ def statements(p: Stream, depth: int, *ends: str) -> tuple[Statement, ...]:
 
 
 def _some(p: Stream, depth: int, *ends: str) -> tuple[Statement, ...]:
-    """At least one."""
+    """Parse one or more statements."""
     if p.token.key in ends and p.token.kind == WORD:
         p.fail()
     return statements(p, depth, *ends)
@@ -281,7 +281,7 @@ def _range_dots_follow(p: Stream) -> bool:
 
 
 def _find_dots(p: Stream) -> None:
-    """Between here and DO two dots are one token: `1..10` is read as two numbers, `a..b` as a name without a middle."""
+    """Make `..` one token between here and DO.  The lexer reads `1..10` as two numbers, and `a..b` as a qualified name."""
     tokens, position = p.tokens, p.position
     while tokens[position + 1].kind != END and tokens[position].key not in ("DO", ";"):
         first, second = tokens[position], tokens[position + 1]

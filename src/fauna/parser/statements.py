@@ -1,4 +1,4 @@
-"""Which word begins which statement."""
+"""Dispatch from a statement's first keyword to its parser."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from fauna.parser.query import query, with_clause
 
 
 def statement(p: Stream) -> Statement:
-    """One statement, whatever follows it."""
+    """Parse one statement, regardless of what follows it."""
     key = p.token.key
     parse = _STATEMENTS.get(key)
     if parse is not None:

@@ -76,7 +76,7 @@ from fauna.parser.types import accept_charset_keyword, charset_name
 
 
 def create_table(p: Stream, or_replace: bool, temporary: bool) -> CreateTable:
-    """What follows CREATE [OR REPLACE] [TEMPORARY] TABLE."""
+    """Parse the rest of CREATE [OR REPLACE] [TEMPORARY] TABLE."""
     if_not_exists = p.if_not_exists()
     table = table_name(p)
     if p.accept("LIKE"):
@@ -300,7 +300,7 @@ _OPTIONS: Final[dict[str, Callable[[Stream, dict[str, Any]], bool]]] = {
 
 
 def alter_table(p: Stream, ignore: bool) -> AlterTable | AdminTables:
-    """What follows ALTER [ONLINE] [IGNORE] TABLE."""
+    """Parse the rest of ALTER [ONLINE] [IGNORE] TABLE."""
     if_exists = p.if_exists()
     table = table_name(p)
     if p.accept("WAIT"):
@@ -549,7 +549,7 @@ _NOT_AFTER_COMMA: Final = frozenset(_ACTIONS) | _LOCK_WORDS | {"PARTITION"}
 
 
 def create_index(p: Stream, or_replace: bool) -> AlterTable:
-    """What follows CREATE [OR REPLACE]: [UNIQUE|FULLTEXT|SPATIAL] INDEX name ON t (…)."""
+    """Parse [UNIQUE|FULLTEXT|SPATIAL] INDEX name ON t (…), after CREATE [OR REPLACE]."""
     kind: OneOf["UNIQUE", "INDEX", "FULLTEXT", "SPATIAL"] = "INDEX"
     word = p.accept_any("UNIQUE", "FULLTEXT", "SPATIAL")
     if word:
@@ -569,7 +569,7 @@ def create_index(p: Stream, or_replace: bool) -> AlterTable:
 
 
 def drop_index(p: Stream) -> AlterTable:
-    """What follows DROP INDEX."""
+    """Parse the rest of DROP INDEX."""
     if_exists = p.if_exists()
     name = "PRIMARY" if p.accept("PRIMARY") else identifier(p)
     p.expect("ON")
@@ -592,7 +592,7 @@ def _skip_lock_options(p: Stream) -> None:
 
 
 def drop_table(p: Stream, temporary: bool) -> DropTable:
-    """What follows DROP [TEMPORARY] TABLE."""
+    """Parse the rest of DROP [TEMPORARY] TABLE."""
     if_exists = p.if_exists()
     tables = p.list_of(lambda: table_name(p))
     _skip_lock_options(p)
@@ -609,7 +609,7 @@ def truncate(p: Stream) -> TruncateTable:
 
 
 def rename_table(p: Stream) -> RenameTable:
-    """What follows RENAME TABLE."""
+    """Parse the rest of RENAME TABLE."""
     if_exists = p.if_exists()
     return RenameTable(p.list_of(lambda: _renaming(p)), if_exists)
 

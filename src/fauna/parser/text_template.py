@@ -1,4 +1,4 @@
-"""A statement's text with holes for its first literals: by it C knows texts of the same shape (`native/text_arguments.c`)."""
+"""A statement template with gaps for its first literals, by which `native/text_arguments.c` matches texts of one digest."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Going through syntax trees, and making others of them.  A tree is of dataclasses and tuples; none is ever changed."""
+"""Traversal and rewriting of syntax trees, which consist of immutable dataclasses and tuples."""
 
 from __future__ import annotations
 

@@ -9,7 +9,7 @@ from fauna.parser.routine_bodies import body
 
 
 def create_trigger(p: Stream, or_replace: bool) -> CreateTrigger:
-    """What follows CREATE …: TRIGGER [IF NOT EXISTS] name time event ON t FOR EACH ROW [FOLLOWS | PRECEDES other] body"""
+    """Parse TRIGGER [IF NOT EXISTS] name time event ON t FOR EACH ROW [FOLLOWS | PRECEDES other] body, after CREATE."""
     start = p.token.start
     p.expect("TRIGGER")
     if_not_exists = p.if_not_exists()

@@ -1,4 +1,4 @@
-"""CHARACTER SET and COLLATE clauses -> the collation they mean."""
+"""Resolution of CHARACTER SET and COLLATE clauses to a collation."""
 
 from __future__ import annotations
 
@@ -18,5 +18,5 @@ def resolve(charset: str | None, collation: str | None, default: str) -> str:
 
 
 def bytes_per_character(collation: str) -> int:
-    """At most, in the collation's character set; 1 for what has none."""
+    """Return the maximum bytes per character in the collation's character set; 1 if there is none."""
     return charset_of(collation).maxlen if find_collation(collation) else 1

@@ -155,7 +155,7 @@ def sized_text(kind: Kind, length: int | None, collation: str) -> SqlType:
 
 
 def _in_charset(member: str, charset: Charset) -> str:
-    """With a question mark for what the set lacks; a client that speaks `binary` may have sent bytes of the set."""
+    """Replace characters that the set lacks with question marks.  A `binary` client may have sent bytes of the set."""
     if not is_text(member):
         return raw(member, "utf-8").decode(charset.codec, "replace").replace("\ufffd", "?")
     unfit = unfit_bytes(charset, member)

@@ -1,4 +1,4 @@
-"""When events run.  Moments are 'YYYY-MM-DD HH:MM:SS' in UTC, as the catalog keeps them."""
+"""Event schedules.  Times are 'YYYY-MM-DD HH:MM:SS' in UTC, as in the catalog."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ INTERVAL_MAX: Final = timedelta(days=366 * 999)
 
 
 def interval_text(value: object, letter: str, unit: str) -> str:
-    """As SHOW CREATE EVENT has it; "" for one that is not positive, or too long."""
+    """Format an interval as SHOW CREATE EVENT does; return "" if it is not positive or is too long."""
     months, microseconds = interval_of(value, letter, unit) or (0, 0)
     if not (0 < months <= INTERVAL_MONTHS_MAX or 0 < microseconds <= INTERVAL_MAX // timedelta(microseconds=1)):
         return ""
@@ -30,7 +30,7 @@ def interval_text(value: object, letter: str, unit: str) -> str:
 
 
 def interval_number(event: Event) -> int:
-    """As `mysql.event` has it: in the smallest part of its unit, weeks in days and quarters in months."""
+    """Return the interval as `mysql.event` stores it: in its unit's smallest part, with weeks in days and quarters in months."""
     months, microseconds = interval_of(event.interval.strip("'"), "s", event.unit) or (0, 0)
     if event.unit in COMPOUND and not months:
         return microseconds // COMPOUND[event.unit][-1]
@@ -91,7 +91,7 @@ def _later(start: datetime, months: int, microseconds: int) -> datetime:
 
 
 def local(event: Event, moment: str) -> str:
-    """In the event's time zone."""
+    """Convert a UTC time to the event's time zone."""
     return timestamp_from_utc(moment, event.time_zone, 0) if moment else ""
 
 

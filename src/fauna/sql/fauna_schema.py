@@ -1,17 +1,16 @@
-"""The system database `fauna`: what a FaunaDB has that MySQL has not, as tables.
+"""The system database `fauna`, whose tables expose the features that MySQL does not have.
 
-    fauna.shards        the shards: their slots, rows and bytes, and how much is committed on them
-    fauna.follower      of a follower: how far each shard is, and its source; else without rows
+    fauna.shards        each shard's slots, rows, bytes and commit position
+    fauna.follower      on a follower, each shard's progress and the source; otherwise empty
     fauna.policies      the row policies of all tables
     fauna.checkpoints   the latest signed checkpoints of the chains, oldest first
-    fauna.audit         the audit trail: a table of the catalog, which there is once something was to be recorded; until then
-                        it is one without rows
+    fauna.audit         the audit trail: a catalog table created with the first record, and shown as empty until then
 
-and what the chains have, as rows that are made while they are read (see `fauna.changes.chain_rows`); times are UTC:
+The following tables stream their rows from the chains (see `fauna.changes.chain_rows`); times are UTC:
 
     fauna.blocks         the headers of all blocks
-    fauna.transactions   what was committed, with its blocks on all shards
-    fauna.changes        what was changed, row by row, as change streams tell it
+    fauna.transactions   the committed transactions, with their blocks on all shards
+    fauna.changes        the row changes, as change streams report them
 """
 
 from __future__ import annotations
@@ -48,7 +47,7 @@ _LONGTEXT: Final = SqlType(Kind.LONGTEXT, 4_294_967_295, collation=DEFAULT_COLLA
 GTRID_COLLATION: Final = "utf8mb4_bin"
 """Names of transactions are told apart by every byte."""
 STREAMED: Final = frozenset({"blocks", "changes", "transactions"})
-"""Those whose rows are not made before they are read."""
+"""The tables whose rows are generated while they are read."""
 COLUMNS: Final[dict[str, tuple[ResultColumn, ...]]] = {
     "audit": _columns(
         "audit",

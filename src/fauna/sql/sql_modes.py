@@ -46,12 +46,12 @@ SQL_MODES: Final = (
 
 
 def bits_of(modes: str) -> int:
-    """As a column of type SET holds them."""
+    """Return the modes as the bits of a SET column."""
     given = modes.split(",")
     return sum(1 << bit for bit, mode in enumerate(SQL_MODES) if mode in given)
 
 
 def in_order(modes: Iterable[str]) -> str:
-    """As the variable shows them."""
+    """Return the modes in the order in which @@sql_mode shows them."""
     given = frozenset(modes)
     return ",".join(mode for mode in SQL_MODES if mode in given)

@@ -1,8 +1,8 @@
-"""What the parser makes of a statement's text: names and syntax, nothing resolved, nothing typed.
+"""The syntax tree: names and syntax only, with nothing resolved or typed.
 
-Every literal carries `index`, its number in the order of the statement's liftable literals (numbers, strings, hex and
-bit literals, counted by the lexer from 0); None when it has no slot of its own.  `parser/normalize.py` lifts them in the same
-order, so that a plan made for one text serves every text of the same shape.
+Every literal carries `index`, its position among the statement's extractable literals (numbers, strings, hex and bit
+literals, counted by the lexer from 0), or None if it has no slot of its own.  `parser/normalize.py` extracts them in the same
+order, so that a plan made for one text serves every text with the same digest.
 
 All node classes are frozen dataclasses; the parser never returns anything else.
 """
@@ -357,7 +357,7 @@ class TableName:
 
 @dataclass(frozen=True, slots=True)
 class TableRef:
-    """One item of FROM: exactly one of the subclasses."""
+    """The base class of the items of FROM."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -397,7 +397,7 @@ class JsonResponse:
 
 @dataclass(frozen=True, slots=True)
 class JsonColumn:
-    """One entry of JSON_TABLE's COLUMNS.  NESTED has only a path and columns, ORDINALITY only a name."""
+    """An entry of JSON_TABLE's COLUMNS.  NESTED has only a path and columns, ORDINALITY only a name."""
 
     kind: OneOf["PATH", "EXISTS", "ORDINALITY", "NESTED"]
     name: str = ""
@@ -686,17 +686,18 @@ class Partitioned:
 
 
 class PartitionAction:
-    """What ALTER TABLE does to partitions, see there."""
+    """The base class of ALTER TABLE's partition actions; see `ast.partitions`."""
 
     __slots__ = ()
 
 
 @dataclass(frozen=True, slots=True)
 class TableOptions:
-    """What follows the parenthesis.
+    """The table options that follow the column list.
 
-    shard_key      of PARTITION BY KEY (…); () is KEY ()
-    partition_by   see `ast.partitions`"""
+    shard_key      the columns of PARTITION BY KEY (…); () is KEY ()
+    partition_by   see `ast.partitions`
+    """
 
     engine: str | None = None
     charset: str | None = None
@@ -1010,7 +1011,7 @@ class ProcedureParameter:
 
 @dataclass(frozen=True, slots=True)
 class Characteristics:
-    """What a procedure says of itself.  Of these only its SECURITY matters."""
+    """The characteristics of a routine.  Only SQL SECURITY has an effect."""
 
     comment: str = ""
     security: str = "DEFINER"
@@ -1094,7 +1095,7 @@ class Xid:
 
     @property
     def key(self) -> tuple[bytes, bytes]:
-        """What tells it from others: the format is not asked, as in MariaDB."""
+        """Return the XID's identity, which excludes the format id, as in MariaDB."""
         return self.gtrid, self.bqual
 
 

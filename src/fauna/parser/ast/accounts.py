@@ -1,4 +1,4 @@
-"""Statements about accounts, roles and privileges, as `ast` has the others."""
+"""Syntax tree nodes for statements about accounts, roles and privileges."""
 
 from __future__ import annotations
 
@@ -84,7 +84,7 @@ class DropRole(Statement):
 
 @dataclass(frozen=True, slots=True)
 class Privilege:
-    """As it is written, in upper case; columns: () for the whole of it."""
+    """A privilege as written, in upper case.  `columns` is () if it applies to the whole object."""
 
     name: str
     columns: tuple[str, ...] = ()

@@ -1,4 +1,4 @@
-"""CREATE, ALTER and DROP EVENT, as `ast` has the other statements."""
+"""Syntax tree nodes for CREATE, ALTER and DROP EVENT."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ class Schedule:
 
 @dataclass(frozen=True, slots=True)
 class Times:
-    """What a schedule comes to when it is made: as in `catalog.events`."""
+    """The evaluated times of a schedule, in the form of `catalog.events`."""
 
     execute_at: str = ""
     interval: str = ""
@@ -53,7 +53,7 @@ class CreateEvent(Statement):
 
 @dataclass(frozen=True, slots=True)
 class AlterEvent(Statement):
-    """None: as it was."""
+    """ALTER EVENT.  A field that is None stays unchanged."""
 
     event: TableName
     schedule: Schedule | None = None

@@ -1,4 +1,4 @@
-"""PARTITION BY and what ALTER TABLE does to partitions, as `ast` has the other statements."""
+"""Syntax tree nodes for PARTITION BY and the partition actions of ALTER TABLE."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""CREATE, ALTER and DROP POLICY, as `ast` has the other statements."""
+"""Syntax tree nodes for CREATE, ALTER and DROP POLICY."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ class CreatePolicy(Statement):
 
 @dataclass(frozen=True, slots=True)
 class AlterPolicy(Statement):
-    """None: as it was."""
+    """ALTER POLICY.  A field that is None stays unchanged."""
 
     name: str
     table: TableName
@@ -43,12 +43,12 @@ class AlterPolicy(Statement):
 
 
 Grantees = Mapping[tuple[str, str, str], tuple[tuple[str, str], ...]]
-"""By database, table and name of a policy, whom it is for."""
+"""The grantees of each policy, by database, table and policy name."""
 
 
 @dataclass(frozen=True, slots=True)
 class SetGrantees(Statement):
-    """What renaming an account does to policies; nobody writes it."""
+    """An internal statement, without SQL syntax, that updates policies when an account is renamed."""
 
     grantees: Grantees
 

@@ -1,6 +1,6 @@
-"""What only a routine's body has: blocks, declarations, control, cursors, conditions.  All other statements are `parser.ast`'s.
+"""Syntax tree nodes specific to routine bodies: blocks, declarations, flow control, cursors and conditions.
 
-A body is one statement.  Names are as written; `sql.routines` finds out what they mean.
+A body is one statement.  Names are as written; `sql.routines` resolves them.  All other statements are in `parser.ast`.
 """
 
 from __future__ import annotations
@@ -39,10 +39,10 @@ class DeclareVariables:
 
 @dataclass(frozen=True, slots=True)
 class Condition:
-    """What a handler is for, or a name stands for.
+    """A condition value in a handler or a condition declaration.
 
-    kind   'ERROR' (value: its number), 'SQLSTATE' (value: its five letters), 'NAME' (value: of a declared condition),
-           'SQLWARNING', 'NOT FOUND', 'SQLEXCEPTION'
+    kind   'ERROR' (value: the error number), 'SQLSTATE' (value: the five characters), 'NAME' (value: a declared condition),
+           'SQLWARNING', 'NOT FOUND' or 'SQLEXCEPTION'
     """
 
     kind: OneOf["ERROR", "SQLSTATE", "NAME", "SQLWARNING", "NOT FOUND", "SQLEXCEPTION"]

@@ -1,4 +1,4 @@
-"""CREATE and DROP TRIGGER, as `ast` has the other statements."""
+"""Syntax tree nodes for CREATE and DROP TRIGGER."""
 
 from __future__ import annotations
 

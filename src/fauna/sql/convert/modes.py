@@ -1,4 +1,4 @@
-"""Why a value is converted, for which column, and how what goes wrong is reported."""
+"""Conversion modes, the label of the target column, and the reporting of conversion errors."""
 
 from __future__ import annotations
 
@@ -66,7 +66,7 @@ def note(condition: str, *args: object) -> None:
 
 
 class Reporter:
-    """What storing in one column reports: each method raises under strict mode, else warns and returns."""
+    """An error reporter for assignments to one column.  Each method raises in strict mode, and otherwise warns and returns."""
 
     __slots__ = ("label",)
 
@@ -89,7 +89,7 @@ class Reporter:
         note("WARN_DATA_TRUNCATED", self.label.column, current().row)
 
     def too_long(self) -> None:
-        """Under lax mode the text is cut, which is reported as a truncation."""
+        """Report a string that is too long.  Outside strict mode it is cut, which is reported as a truncation."""
         condition = "DATA_TOO_LONG" if current().strict else "WARN_DATA_TRUNCATED"
         self._report(condition, self.label.column, current().row)
 

@@ -23,7 +23,7 @@ PLAIN_MAX: Final = 80
 
 
 class Rest(Enum):
-    """What follows the number at the start of a text."""
+    """The kind of text that follows a leading number."""
 
     NOTHING = 0
     SPACES = 1
@@ -116,7 +116,7 @@ def nearest_even(value: float) -> int:
 
 
 def as_int64(value: float) -> int:
-    """As the processor converts: what is out of range becomes the smallest number."""
+    """Convert to a 64-bit integer as the processor does: a value out of range becomes the minimum."""
     return int(value) if -(2.0**63) <= value < 2.0**63 else INT64_MIN
 
 
@@ -134,7 +134,7 @@ def text_of_bytes(value: bytes | str) -> str:
 
 
 def exact_reader(source: SqlType) -> tuple[Callable[[Any], int], int]:
-    """How to read the scaled integer out of a stored value of an exact or temporal type, and its scale."""
+    """Return a function that reads the scaled integer from a stored exact or temporal value, and its scale."""
     kind = source.kind
     if kind is Kind.DECIMAL:
         return (scaled_of if source.wide else _same), source.scale
@@ -152,7 +152,7 @@ def _same(value: Any) -> Any:
 
 
 def is_exact(source: SqlType) -> bool:
-    """Whether `exact_reader` reads this type."""
+    """Return whether `exact_reader` supports this type."""
     return source.kind in EXACT or source.kind in (
         Kind.DATE,
         Kind.DATETIME,

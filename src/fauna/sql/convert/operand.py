@@ -271,7 +271,7 @@ def _finite(value: float) -> tuple[int, int]:
 
 
 def decimal_finisher(target: SqlType, mode: Mode) -> Callable[[int], int | bytes]:
-    """From a scaled integer to the stored form, clipped to the type's digits."""
+    """Return a function that converts a scaled integer to its stored form, clipped to the type's digits."""
     high = 10**target.length - 1
     low = 0 if target.unsigned else -high
     wide = target.wide

@@ -1,7 +1,7 @@
-"""What a column stores of a plain value: one that fits, and of which there is nothing to say.
+"""The fast path for storing plain values: those that fit their column without any warning.
 
-`fauna.native` reads such values itself, when there are many; a value that it does not take goes through `store_conversion`, which
-gives the same for those that it takes.
+`fauna.native` converts such values in bulk.  A value that it rejects goes through `store_conversion`, which gives the same
+results for the values that it accepts.
 """
 
 from __future__ import annotations
@@ -18,7 +18,7 @@ from fauna.sqltypes import BLOBS, BYTES_MAX, INT64_MAX, INTEGERS, TEXTS, Kind, S
 
 Members = dict[str, int | bytes] | Callable[[str], str | None] | None
 PlainStore = tuple[int, int, int, int, int, int, Members]
-"""As native/stores.h has it: kind, scale, nullable, reach, low, high, members."""
+"""The descriptor of native/stores.h: kind, scale, nullable, reach, low, high, members."""
 
 _INTEGER: Final = 1
 _DECIMAL: Final = 2
@@ -38,7 +38,7 @@ _MEMBERS_MAX: Final = 64
 
 
 def plain_store(column: Column, time_zone: str) -> PlainStore | None:
-    """How plain values of a column are stored; None: it has none.  time_zone: the session's."""
+    """Return the descriptor for a column's plain values; None if it has none.  `time_zone` is the session's."""
     if column.secret or column.declared or column.generated:
         return None
     found = _store(column.sql_type, time_zone)

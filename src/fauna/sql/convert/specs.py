@@ -37,7 +37,7 @@ def _same(value: Any) -> Any:
 
 
 def _rounds(source: SqlType, target: SqlType, mode: Mode) -> bool:
-    """Whether a conversion that is chosen now rounds fractions of a second."""
+    """Return whether a conversion chosen under the current sql_mode rounds fractions of a second."""
     if target.kind not in ROUNDED_KINDS or mode not in (Mode.STORE, Mode.CAST) and source.kind in TEMPORAL:
         return False
     rounds = PLAN_ROUNDS_FRACTIONS.get(current().dates.round_fractions)
@@ -46,7 +46,7 @@ def _rounds(source: SqlType, target: SqlType, mode: Mode) -> bool:
 
 @lru_cache(maxsize=4096)
 def _conversion(source: SqlType, target: SqlType, mode: Mode, label: StoreLabel, rounds: bool) -> Converter | None:
-    """Over values that are not NULL."""
+    """Return the converter for values that are not NULL."""
     if source.kind is Kind.NULL:
         return None
     if rounds:
@@ -67,12 +67,12 @@ def _null_safe(source: SqlType, target: SqlType, mode: Mode, label: StoreLabel, 
 
 
 def conversion(source: SqlType, target: SqlType, mode: Mode) -> Callable[[Stored], Stored] | None:
-    """How a value of `source` becomes one of `target`; None: it is one already.  NULL stays NULL."""
+    """Return the converter from `source` to `target`; None if none is needed.  NULL stays NULL."""
     return _null_safe(source, target, mode, NO_LABEL, _rounds(source, target, mode))
 
 
 def store_conversion(source: SqlType, target: SqlType, label: StoreLabel) -> Callable[[Stored], Stored] | None:
-    """As `conversion` under Mode.STORE, with the column's name for messages."""
+    """Return the `conversion` for Mode.STORE, with the column's name for messages."""
     return _null_safe(source, target, Mode.STORE, label, _rounds(source, target, Mode.STORE))
 
 
@@ -107,7 +107,7 @@ _by_spec: BoundedCache[str, Converter] = BoundedCache(SPECS_MAX)
 
 
 def _converter_of(text: str) -> Converter:
-    """Over values that are not NULL; kept for the next value."""
+    """Return the cached converter of a spec, for values that are not NULL."""
     mode, source, target, *rest = text.split(";")
     label = NO_LABEL
     if rest:
@@ -144,4 +144,4 @@ def register_conversions(connection: apsw.Connection) -> None:
 
 
 _BITS: Final = bytes([8 * INT_BYTES.get(Kind(kind), 0) for kind in range(Kind.BIGINT + 1)])
-"""Of the whole numbers of each kind."""
+"""The width in bits of each integer kind."""

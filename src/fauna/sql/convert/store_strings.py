@@ -79,7 +79,7 @@ def store_enum(source: SqlType, target: SqlType, reporter: Reporter) -> Converte
 
 
 def _member_text_reader(source: SqlType, target: SqlType, is_member: Callable[[str], bool]) -> Callable[[Any], str]:
-    """What names members.  Bytes are in the column's character set, as dumps have them, or else in UTF-8."""
+    """Return a function that reads member names.  Bytes are in the column's character set, as in dumps, or else in UTF-8."""
     if source.kind not in BYTES:
         return text_reader(source) or text_form(source) or str
     own = string_codec(target.collation)

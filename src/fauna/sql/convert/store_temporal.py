@@ -77,7 +77,7 @@ def _allowed(year: int, month: int, day: int, timestamp: bool) -> bool:
 
 
 def _checked_dates(source: SqlType, target: SqlType, reporter: Reporter) -> Converter:
-    """Between date types: digits are cut or added; what sql_mode forbids is refused."""
+    """Return a converter between date types that adjusts the fractional digits and refuses dates that sql_mode forbids."""
     is_date, digits = target.kind is Kind.DATE, target.scale
     what = "date" if is_date else "datetime"
     zero = ZERO_DATE if is_date else zero_datetime(digits)

@@ -117,7 +117,7 @@ def _time_of_date(whole: int) -> TimeFields | None:
 
 
 def is_plain_date(text: str) -> bool:
-    """Whether the text is exactly 'YYYY-MM-DD', and a date with no zero part."""
+    """Return whether the text is exactly 'YYYY-MM-DD', and a date with no zero part."""
     if len(text) != 10 or text[4] != "-" or text[7] != "-":
         return False
     try:
@@ -128,7 +128,7 @@ def is_plain_date(text: str) -> bool:
 
 
 def is_plain_datetime(text: str) -> bool:
-    """Whether the text is exactly 'YYYY-MM-DD HH:MM:SS' or that with '.ffffff', with no zero part in the date."""
+    """Return whether the text is exactly 'YYYY-MM-DD HH:MM:SS[.ffffff]', with no zero part in the date."""
     if len(text) != 19 and not (len(text) == 26 and text[19] == "." and text[20:].isdigit()):
         return False
     if text[4] + text[7] + text[10] + text[13] + text[16] != "-- ::" or text[11:13] > "23":
@@ -199,7 +199,7 @@ def _number_reader(source: SqlType, of_number: Callable[[int, int], Any]) -> Cal
 
 
 def text_reader(source: SqlType) -> Callable[[Any], str] | None:
-    """How to get the text of a string-like value; None for other types."""
+    """Return a function that gives the text of a string-like value; None for other types."""
     kind = source.kind
     if kind in BYTES:
         return text_of_bytes
@@ -219,7 +219,7 @@ def _str(value: Any) -> str:
 
 
 def message_text(source: SqlType) -> Callable[[Any], str | bytes]:
-    """How a value of this type is quoted in a message about a temporal value."""
+    """Return a function that formats a value of this type for a message about a temporal value."""
     kind = source.kind
     if kind in BYTES:
         return lambda value: value

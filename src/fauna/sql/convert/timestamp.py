@@ -1,7 +1,7 @@
-"""Between a TIMESTAMP column, which holds UTC, and the session's time zone.
+"""Conversion between a TIMESTAMP column, which holds UTC, and the session's time zone.
 
-Texts are 'YYYY-MM-DD HH:MM:SS[.ffffff]'.  The zero value stands for itself.  A local time that clocks skip is taken for
-the first moment after the gap; one that comes twice is the earlier, as in MariaDB.
+Texts are 'YYYY-MM-DD HH:MM:SS[.ffffff]'.  The zero value is not converted.  As in MariaDB, a local time that clocks skip
+becomes the first moment after the gap, and one that occurs twice is the earlier.
 """
 
 from __future__ import annotations
@@ -68,7 +68,7 @@ def _system_zone() -> datetime.tzinfo:
 
 @lru_cache(maxsize=256)
 def is_utc(tz_name: str) -> bool:
-    """Whether the zone never differs from UTC."""
+    """Return whether the zone never differs from UTC."""
     tz = zone(tz_name)
     return isinstance(tz, datetime.timezone) and not tz.utcoffset(None)
 
@@ -78,7 +78,7 @@ def is_zero(text: str) -> bool:
 
 
 def in_gap(text: str, tz_name: str) -> bool:
-    """Whether the local time is one that clocks skip."""
+    """Return whether the local time is one that clocks skip."""
     tz = zone(tz_name)
     if isinstance(tz, datetime.timezone):
         return False
@@ -96,7 +96,7 @@ def _offset_in_utc_hour(tz_name: str, hour: str) -> datetime.timedelta | None:
 
 @lru_cache(maxsize=8192)
 def _offset_in_local_hour(tz_name: str, hour: str) -> datetime.timedelta | None:
-    """The same for an hour of the zone's own clock; None also where the hour is skipped or comes twice."""
+    """Return the UTC offset during a local hour; None if it changes, or if the hour is skipped or repeated."""
     start = datetime.datetime.fromisoformat(hour + ":00:00")
     tz = zone(tz_name)
     offsets = {tz.utcoffset(moment.replace(fold=fold)) for moment in (start, start + _LAST_SECOND) for fold in (0, 1)}
@@ -120,7 +120,7 @@ def timestamp_to_utc(text: str, tz_name: str) -> str | None:
 
 
 def plain_utc(tz_name: str, text: str) -> str | None:
-    """As `timestamp_to_utc`; None also in an hour in which the zone's clocks change."""
+    """Convert like `timestamp_to_utc`, but also return None in an hour in which the zone's clocks change."""
     return timestamp_to_utc(text, tz_name) if _offset_in_local_hour(tz_name, text[:13]) is not None else None
 
 
@@ -162,7 +162,7 @@ def timestamp_from_utc(text: str, tz_name: str, digits: int) -> str:
 
 
 def shown_timestamp(tz_name: str, digits: int, value: Stored) -> Stored:
-    """As `timestamp_from_utc`, of a value that may be NULL."""
+    """Convert like `timestamp_from_utc`, for a value that may be NULL."""
     return timestamp_from_utc(value, tz_name, digits) if isinstance(value, str) else value
 
 

@@ -1,13 +1,18 @@
-"""Full-text search: how texts are cut into words, what a search means, and what an index is asked.
+"""Full-text search: tokenization, search syntax and index queries.
 
-For: the words that an index keeps of a text (`words`), searches as InnoDB reads them (`syntax`), which rows they match as an
-expression of SQLite's FTS5 (`matching`), the relevance of a row (`relevance`), and the functions by which SQLite calls this
-(`callbacks`).  Not for: which columns have an index (ddl.fulltext_keys), names and types in MATCH (sql.bind.fulltext),
-where stop words of one's own come from (session.stop_words).
+words      the tokens that an index stores for a text
+syntax     the parser of searches, following InnoDB
+matching   the translation of a search to an expression for SQLite's FTS5
+relevance  the relevance of a row
+callbacks  the functions through which SQLite calls this package
 
-How.  An index is a contentless FTS5 table that triggers keep with the rows.  It is given words instead of texts: each cut as
-InnoDB does and spelled so that equal words are the same characters, whatever their case and accents.  Words that are too short,
-too long or stop words are kept with a mark, for phrases alone.
+Index definitions are in `ddl.sqlite.fulltext_keys`, the binding of MATCH in `sql.bind.fulltext`, and custom stop words in the
+session layer.
 
-Known limits: `"…" @distance` looks within one column.  Letters that are in Unicode since MariaDB's tables were made are letters.
+An index is a contentless FTS5 table maintained by triggers.  It receives tokens instead of texts: split as InnoDB does, and
+folded so that equal words are identical whatever their case and accents.  Stop words and words that are too short or too long
+are stored with a mark, so that only phrases find them.
+
+Known limits: `"…" @distance` searches within one column.  Letters added to Unicode after MariaDB's tables were made count as
+letters.
 """

@@ -1,10 +1,10 @@
-"""What SQLite calls back for full-text indexes.
+"""SQLite callbacks for full-text indexes.
 
-ft_words(rules, column, …)                     what an index is given of a row
-ft_search(rules, mode, text)                   the expression that MATCH is given
-ft_rank(index, name, rules, mode, text, alone) a row's relevance among all that the index has; alone: as if it had no other
-a_ft_expanded(text, column, …, rules)          a text, and each word of all rows once
-ft_relevance(rules, mode, text, column, …)     that of a row that is in no index
+ft_words(rules, column, …)                     the tokens of a row, for the index
+ft_search(rules, mode, text)                   the FTS5 expression for MATCH
+ft_rank(index, name, rules, mode, text, alone) a row's relevance within the index; alone: as if it were the only row
+a_ft_expanded(text, column, …, rules)          a text, followed by each distinct word of all rows
+ft_relevance(rules, mode, text, column, …)     the relevance of a row that is in no index
 """
 
 from __future__ import annotations

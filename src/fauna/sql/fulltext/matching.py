@@ -1,8 +1,8 @@
-"""Which rows a search matches, as an expression for FTS5, and what each of its phrases adds to a row's relevance.
+"""Translation of a search to an FTS5 expression, with the weight of each phrase in a row's relevance.
 
-InnoDB goes through a search with a set of rows in hand: first it adds what the words without + and - have, then it keeps what
-each + has, then it takes away what each - has.  A pair of parentheses has a set of its own.  Here the same steps are taken with
-expressions in the place of sets, so that what matches is the same, also where the steps come in an unexpected order.
+InnoDB evaluates a search on a set of rows: it adds the matches of the words without + or -, intersects with the matches of
+each +, and subtracts those of each -.  A parenthesized group has its own set.  This module takes the same steps with
+expressions instead of sets, so that the same rows match even where the order of the steps is surprising.
 """
 
 from __future__ import annotations
@@ -26,11 +26,12 @@ Rows = Term | Phrase | tuple[str, "list[Rows]"] | None
 
 
 class Weight(NamedTuple):
-    """What a phrase does for the relevance of a row.
+    """The contribution of a phrase to a row's relevance.
 
-    counts  1: as much as it is often there and rare elsewhere; 0: not at all
-    adds    by being there
-    alone   the expression of this phrase"""
+    counts  1 if its frequency and rarity count, otherwise 0
+    adds    the amount added if it is present
+    alone   the expression for this phrase alone
+    """
 
     counts: int
     adds: float
@@ -61,7 +62,7 @@ class _Steps:
         self._of_lists: dict[int, str] = {}  # the operator before a list in which something was left for later
 
     def visit(self, operator: str, items: Items, step: Step = "") -> bool:
-        """One level of the tree, with the operator that holds there; whether something was left for a later step."""
+        """Process one level of the tree under `operator`; return whether anything was left for a later step."""
         left = left_below = again = False
         for node in items.items:
             if isinstance(node, Items):
@@ -132,7 +133,7 @@ def _either(one: Rows, other: Rows) -> Rows:
 
 
 def _leaves(rows: Rows) -> Iterator[Term | Phrase]:
-    """What speaks for a row."""
+    """Yield the terms and phrases that count in favor of a row."""
     if isinstance(rows, tuple):
         operator, operands = rows
         for each in operands[:1] if operator == "NOT" else operands:
@@ -182,7 +183,7 @@ class _Writer:
         return "(" + " AND ".join([text, *[self._word(f'"{word}"', counts, 0.0) for word in leaf.words if is_found(word)]]) + ")"
 
     def _near(self, phrase: Phrase, adds: float) -> str:
-        """All words within so many, which may be of several columns: the borders between those do not count."""
+        """Return the expression for all words within a distance, which may span columns; column boundaries do not count."""
         found: list[str] = []
         for crossed in _borders(self._columns):
             borders = [self._word(f'"{border(number)}"', 0, 0.0) for number in crossed]
@@ -196,7 +197,7 @@ class _Writer:
 
 
 def _borders(columns: int) -> Iterator[range]:
-    """Those that words may stand on both sides of."""
+    """Yield the ranges of column boundaries that a match may span."""
     yield range(0)
     for first in range(1, columns):
         for end in range(first + 1, columns + 1):

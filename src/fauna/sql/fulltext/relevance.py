@@ -1,4 +1,4 @@
-"""How relevant a row is: InnoDB's figure, for each word how often it is there times the square of how rare it is."""
+"""InnoDB's relevance formula: the sum, over the words, of the frequency times the square of the rarity."""
 
 from __future__ import annotations
 
@@ -15,15 +15,15 @@ from fauna.sql.fulltext.syntax import Mode
 from fauna.sql.fulltext.words import indexer
 
 OPTIONS: Final = """content='', contentless_delete=1, tokenize="ascii tokenchars '_-'\""""
-"""Of every index: words come as they are to be found, with spaces between them."""
+"""The FTS5 options of every index, whose input is already tokenized and separated by spaces."""
 _IN_ALL: Final = math.log10(1.0001)  # as rare as a word is that every row has
 _FLOAT: Final = struct.Struct("f")
 Count = Callable[[str], int]
-"""How many rows match an expression."""
+"""A function that counts the rows matching an expression."""
 
 
 def rarity(rows: int, having: int) -> float:
-    """Its square is what each mention of a word counts."""
+    """Return a word's inverse document frequency, whose square is the weight of each occurrence."""
     return _IN_ALL if having >= rows or not having else math.log10(rows / having)
 
 
@@ -36,12 +36,12 @@ def weighed(found: Search, rows: int, count: Count) -> list[tuple[int, float, fl
 
 
 def by_mentions(found: Search) -> list[tuple[int, float, float]]:
-    """The same where nothing is known of other rows: each mention counts 1."""
+    """Return the weights to use without statistics of other rows: each occurrence counts 1."""
     return [(number, float(weight.counts), weight.adds) for number, weight in enumerate(found.weights)]
 
 
 def rank(api: Any, weights: Sequence[tuple[int, float, float]]) -> float:
-    """Of the row where FTS5 is.  In single precision, as InnoDB's."""
+    """Return the relevance of FTS5's current row, in single precision like InnoDB's."""
     relevance = 0.0
     for number, mention, adds in weights:
         mentions = sum(map(len, api.phrase_locations(number)))
@@ -68,7 +68,7 @@ _alone = _Alone()
 
 
 def relevance_of(texts: Sequence[str | None], text: str, rules: str, mode: Mode) -> float:
-    """Of a row with these texts, where nothing is known of others: each mention counts 1."""
+    """Return the relevance of a row with these texts without statistics of other rows: each occurrence counts 1."""
     found = search(text, rules, mode)
     if not found.weights:
         return 0.0

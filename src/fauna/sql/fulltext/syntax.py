@@ -1,11 +1,11 @@
-"""What AGAINST is given, read as InnoDB reads it: a tree of words, phrases and operators.
+"""The parser of AGAINST strings, which follows InnoDB and returns a tree of words, phrases and operators.
 
     search  =  { item }
     item    =  [prefix] ( word ['*'] | '"' text '"' ['@' distance] | '(' search ')' )
     prefix  =  + - ~ < >
 
-A word of the search may have characters that are not of words: `well-known,fact` is `well`, minus `known` and `fact`.
-Without IN BOOLEAN MODE there are only words and phrases.
+A search word may contain non-word characters: `well-known,fact` is `well`, minus `known` and `fact`. Without IN BOOLEAN MODE
+there are only words and phrases.
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ class Phrase:
 
 @dataclass(slots=True, eq=False)
 class Group:
-    """Of a pair of parentheses."""
+    """A parenthesized subexpression."""
 
     items: Items
 

@@ -1,4 +1,4 @@
-"""Texts as an index has them: words, or runs of n characters, in one spelling for all that are equal."""
+"""The full-text tokenizer: it splits texts into words or n-grams, and folds equal ones to one spelling."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from typing import Final
 from fauna.sql.runtime.collation import character_weights
 
 MARK: Final = "-"
-"""Before what only phrases find: stop words, and words too short or too long."""
+"""The prefix of tokens that only phrases find: stop words, and words that are too short or too long."""
 STOP_WORDS: Final = tuple(
     "a about an are as at be by com de en for from how i in is it la of on or that the this to was what when where who will with "
     "und the www".split()
@@ -30,14 +30,14 @@ Spell = Callable[[str], str]
 
 @dataclass(frozen=True, slots=True)
 class Rules:
-    """How an index cuts its texts.  They stay as they were when it was made.
+    """The tokenizer settings of an index, fixed when it is created.
 
-    collation  of its columns: which words are equal
-    ngram      0: words; else how many characters each run has
-    shortest, longest   words that are found by themselves
-    stops      whether stop words are not
-    columns    how many texts a row has
-    own_stops  the stop words as a JSON array; "": InnoDB's
+    collation  the columns' collation, which decides which words are equal
+    ngram      the n-gram length; 0 for words
+    shortest, longest   the length limits of words that are searchable by themselves
+    stops      whether stop words are excluded from that
+    columns    the number of indexed columns
+    own_stops  the custom stop words as a JSON array; "" for InnoDB's
     """
 
     collation: str
@@ -49,12 +49,12 @@ class Rules:
     own_stops: str = ""
 
     def dump(self) -> str:
-        """One text, for the catalog and for SQLite's functions."""
+        """Serialize the rules for the catalog and for SQLite's functions."""
         text = f"{self.collation} {self.ngram} {self.shortest} {self.longest} {int(self.stops)} {self.columns}"
         return f"{text} {self.own_stops}" if self.own_stops else text
 
     def stopping(self, words: Iterable[str]) -> Rules:
-        """With these stop words in the place of InnoDB's."""
+        """Return the rules with these stop words instead of InnoDB's."""
         return replace(self, own_stops=json.dumps(sorted(set(words)), separators=(",", ":")))
 
     @staticmethod
@@ -91,7 +91,7 @@ def _apart(weight: str) -> str:
 
 @lru_cache(maxsize=64)
 def _spelling(collation: str) -> tuple[Spell, bool]:
-    """How texts of a collation are spelled; and whether `str.lower` does the same to ASCII."""
+    """Return a collation's folding function, and whether `str.lower` is equivalent to it for ASCII."""
     table = _Spelling(collation)
     letters = "".join(map(chr, range(128)))
     plain = all(letter.translate(table) == letter.lower() for letter in letters if letter.isalnum() or letter == "_")
@@ -123,7 +123,7 @@ def runs(text: str, size: int) -> Iterator[str]:
 
 
 def spelled(rules: Rules, words: Iterable[str]) -> list[str]:
-    """As the index has them.  Those that are not found by themselves have the mark."""
+    """Fold words as the index stores them, and mark those that are not searchable by themselves."""
     spell, _ = _spelling(rules.collation)
     stops = _stop_words(rules.collation, rules.own_stops) if rules.stops else frozenset()
     if rules.ngram:
@@ -146,7 +146,7 @@ def _stop_words(collation: str, own: str) -> frozenset[str]:
 
 
 def is_found(word: str) -> bool:
-    """Whether a word that is `spelled` is found by itself."""
+    """Return whether a word returned by `spelled` is searchable by itself."""
     return not word.startswith(MARK)
 
 
@@ -157,7 +157,7 @@ def border(number: int) -> str:
 
 @lru_cache(maxsize=256)
 def indexer(rules: str) -> Callable[[Sequence[str | None]], str]:
-    """What makes of a row's texts what its index is given."""
+    """Return a function that turns a row's texts into the input of its index."""
     loaded = Rules.load(rules)
     words = _words_of(loaded)
     if loaded.columns == 1:

@@ -77,7 +77,7 @@ def _utf8_size(text: str) -> int:
 
 
 class BitCounter:
-    """How many values have each bit, so that values can leave again."""
+    """Per-bit counts of the values, so that a window frame can remove values again."""
 
     def __init__(self) -> None:
         self._counts = [0] * 64
@@ -342,7 +342,7 @@ class DecimalAverage(DecimalSum):
 
 
 class BigIntSum(DecimalSum):
-    """The same for BIGINT UNSIGNED, whose large values are 8 bytes."""
+    """The sum of BIGINT UNSIGNED values, of which large ones are stored as 8 bytes."""
 
     def step(self, value: int | bytes | None, *_more: int) -> None:
         super().step(int.from_bytes(value, "big") if isinstance(value, bytes) else value)

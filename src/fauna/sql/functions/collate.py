@@ -63,7 +63,7 @@ def fold(text: str, collation: str) -> str:
 
 
 def pads(collation: str) -> bool:
-    """Whether trailing spaces do not count."""
+    """Return whether the collation ignores trailing spaces."""
     return "nopad" not in collation and "_0900_" not in collation and collation != "binary"
 
 

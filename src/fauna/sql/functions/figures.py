@@ -37,7 +37,7 @@ class Figure(NamedTuple):
                 yield from member.simple()
 
     def lines(self) -> Iterator[Line]:
-        """Its lines and rings; a point is a line of one."""
+        """Yield the figure's lines and rings; a point is a line with one vertex."""
         for kind, parts in self.simple():
             yield from parts if kind == POLYGON else [parts] if kind == LINE else [[parts]]
 
@@ -88,7 +88,7 @@ class _Reader:
 
 
 def figure_of(data: bytes) -> Figure | None:
-    """Of four bytes of SRID and well-known binary; None for other bytes.  It is never changed."""
+    """Decode a four-byte SRID and well-known binary; return None for other bytes.  The result must not be modified."""
     return _remembered(data) if _FEW_BYTES < len(data) <= _MANY_BYTES else _read(data)
 
 

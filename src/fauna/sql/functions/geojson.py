@@ -81,7 +81,7 @@ def _point(numbers: Any) -> Point:
 
 
 def _ring(coordinates: Any) -> Line:
-    """It ends where it begins."""
+    """Read a ring, which must end where it begins."""
     ring: list[Point] = _figure(LINE, coordinates).parts
     return ring if ring[0] == ring[-1] else [*ring, ring[0]]
 

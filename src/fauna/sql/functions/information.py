@@ -1,4 +1,4 @@
-"""What a session can ask about itself and the server; SLEEP and the named locks."""
+"""Information functions about the session and the server, SLEEP, and the named locks."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ _USER_CHARS: Final = 384
 
 
 def _system_text(chars: int) -> TypeRule:
-    """What the server says of itself is in its own character set."""
+    """Return the type rule for strings in the server's system character set."""
     return fixed(string_type(chars, "utf8mb3_general_ci"))
 
 
@@ -44,10 +44,11 @@ _session("CURRENT_ROLE", "current_role", text_of(_USER_CHARS))
 
 
 def leave_the_event_loop() -> None:
-    """Before a wait: on the server's event loop raise MustMove, so that the statement runs again in a worker thread.
+    """Raise MustMove if running on the server's event loop, so that the statement restarts in a worker thread before it
+    waits.
 
-    The planner should know from `Function.blocking`; this is what holds when it does not.  A program that runs statements
-    in an event loop of its own is one that may wait.
+    This is a fallback for when the planner could not tell from `Function.blocking`.  A program that runs statements in its
+    own event loop is allowed to wait.
     """
     if current().session.may_wait():
         return

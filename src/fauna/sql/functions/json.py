@@ -109,7 +109,7 @@ def _document(text: str, argument: int, function: str) -> Any:
 
 
 def _document_or_null(text: str) -> Any:
-    """Of functions that answer NULL for what is no JSON, without a warning."""
+    """Parse a document for the functions that return NULL, without a warning, for invalid JSON."""
     try:
         return parse(text)
     except JsonError:

@@ -1,4 +1,4 @@
-"""JSON that is one value, as the number that MariaDB takes it for."""
+"""Conversion of JSON scalars to numbers, as in MariaDB."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from fauna.sqltypes import INT64_MAX, INT64_MIN
 
 
 def number_text(json: str | None) -> str | None:
-    """How the number is written, or the string that may begin with one; true is 1, and what is no scalar 0."""
+    """Return the text of a JSON number, or a string that may begin with one.  true is 1, and a non-scalar is 0."""
     if json is None:
         return None
     if json[:1] == '"':

@@ -1,4 +1,4 @@
-"""Whether a text is JSON, and how deep it nests, without making its values: a document may have megabytes."""
+"""JSON validity and nesting checks that do not build the values, because a document may have megabytes."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ _NO_BRACKETS: Final = bytes(set(range(256)) - set(b'[]{}"'))
 
 
 def nests_below(text: str, depth_max: int) -> bool:
-    """Whether arrays and objects are less than `depth_max` deep in each other.  `text` is JSON."""
+    """Return whether the valid JSON `text` nests arrays and objects less than `depth_max` deep."""
     if text.count("[") + text.count("{") < depth_max:
         return True
     brackets = _brackets(text.encode("utf-8", "surrogatepass"))
@@ -25,7 +25,7 @@ def nests_below(text: str, depth_max: int) -> bool:
 
 
 def _brackets(data: bytes) -> bytes:
-    """Those outside of strings, in order, all of one kind."""
+    """Return the brackets outside strings, in order and converted to one kind."""
     if b"\\" in data:
         data = data.replace(b"\\\\", b"").replace(b'\\"', b"")
     data = data.translate(_ALIKE, _NO_BRACKETS)
@@ -49,7 +49,7 @@ _CHECKERS: Final = _Checkers()
 
 
 def is_plainly_json(text: str) -> bool:
-    """Whether `text` is JSON by RFC 8259.  MySQL takes a little more."""
+    """Return whether `text` is JSON according to RFC 8259.  MySQL accepts slightly more."""
     if "\0" in text:  # where SQLite would stop reading
         return False
     try:

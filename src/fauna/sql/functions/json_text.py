@@ -90,7 +90,7 @@ _LONG: Final = 1024  # characters from which on it pays to ask SQLite first
 
 
 def is_json(text: str) -> bool:
-    """Whether `parse` takes it."""
+    """Return whether `parse` accepts the text."""
     if len(text) > _LONG and is_plainly_json(text) and nests_below(text, DEPTH_MAX):
         return True
     try:
@@ -241,7 +241,7 @@ class _Parser:
         return found
 
     def separator(self, closing: str) -> bool:
-        """Whether the container ends here; else a comma was passed."""
+        """Return whether the container ends here; otherwise consume a comma."""
         self.skip()
         char = self.text[self.pos : self.pos + 1]
         if char not in (closing, ",") or not char:
@@ -527,7 +527,7 @@ def is_wild(steps: tuple[Step, ...]) -> bool:
 
 
 class _Nothing:
-    """What a path that leads nowhere finds."""
+    """The result of a path that matches nothing."""
 
 
 NOTHING: Final = _Nothing()
@@ -552,7 +552,7 @@ def find_one(value: Any, steps: tuple[Step, ...]) -> Any:
 
 
 class Hit(NamedTuple):
-    """What a path found: where (its own path, and the places of its ancestors among their siblings), and the value."""
+    """A path match: its own path, the positions of its ancestors among their siblings, and the value."""
 
     path: str
     value: Any
@@ -569,7 +569,7 @@ def find_all(value: Any, steps: tuple[Step, ...]) -> list[Hit]:
 
 
 def _with_descendants(hits: list[Hit]) -> list[Hit]:
-    """Each value once, however many of its ancestors are among the hits."""
+    """Return the hits and their descendants, each once however many of its ancestors are hits."""
     found: dict[tuple[int, ...], Hit] = {}
     while hits:
         at = hits.pop()

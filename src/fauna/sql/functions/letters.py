@@ -22,10 +22,10 @@ _PREDICATES: Final = frozenset({
 
 
 def letters_of(args: Sequence[Typed]) -> str:
-    """One letter per argument, as `type_letter` has them.
+    """Return one `type_letter` per argument.
 
-    What an expression is decides, not its type alone: TRUE and comparisons are booleans while 1 is a number, though both
-    are INT(1); the result of a JSON function is JSON while a string that looks like it is a string.
+    The letter depends on the expression, not only on its type.  TRUE and comparisons are booleans while 1 is a number,
+    although both are INT(1).  The result of a JSON function is JSON, while a string that looks like JSON is a string.
     """
     return "".join(_letter(arg) for arg in args)
 

@@ -31,7 +31,7 @@ def when_affordable(steps: int, compute: Callable[[], Result]) -> Result:
 
 
 def fits(size: int, name: str) -> bool:
-    """Whether a result of `size` bytes is within max_allowed_packet; a warning when it is not."""
+    """Return whether a result of `size` bytes is within max_allowed_packet, and warn if it is not."""
     limit = current().limits.max_allowed_packet
     if size <= limit:
         return True
@@ -49,7 +49,7 @@ def size_of(value: object) -> int:
 
 
 def all_fit(parts: Iterable[object], name: str) -> bool:
-    """Whether `parts` together are within max_allowed_packet, as `fits` has it."""
+    """Return whether `parts` together are within max_allowed_packet, and warn if they are not."""
     return fits(sum(map(size_of, parts)), name)
 
 

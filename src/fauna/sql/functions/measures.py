@@ -1,9 +1,9 @@
-"""What is known of geometries from their coordinates alone, so without a library.
+"""Geometry functions that are computed from the coordinates without a library.
 
-For: their parts, length and area, the rectangles around them, distances on the globe, and where a point is to another geometry.
-Not for: how two lines or surfaces lie to each other, and what is made of two (see `shapes`).
+They cover parts, length, area, bounding rectangles, spherical distances, and the relation of a point to another geometry.
+Relations between lines or surfaces, and operations on two geometries, are in `shapes`.
 
-What has no such part or measure gives NULL, as in MariaDB.
+A geometry without the requested part or measure gives NULL, as in MariaDB.
 """
 
 from __future__ import annotations
@@ -137,7 +137,7 @@ def _holds(one: Box, other: Box) -> bool:
 
 
 def _overlap(one: Box, other: Box) -> bool:
-    """They share a surface, and neither holds the other."""
+    """Return whether two rectangles share an area without either containing the other."""
     wide = min(one[2], other[2]) > max(one[0], other[0]) and min(one[3], other[3]) > max(one[1], other[1])
     return wide and not _holds(one, other) and not _holds(other, one)
 
@@ -169,7 +169,7 @@ _boxes("MBROVERLAPS OVERLAPS", _overlap)
 
 
 def covers(figure: Figure, point: Point) -> bool:
-    """Whether the point is in it, or on its border.  No rounding decides that."""
+    """Return whether the point is inside the figure or on its boundary, without rounding errors."""
     if any(_is_on(line, point) for line in figure.lines()):
         return True
     return any(sum([_crossings(ring, point) for ring in parts]) % 2 for kind, parts in figure.simple() if kind == POLYGON)
@@ -184,7 +184,7 @@ def _is_on(line: Line, point: Point) -> bool:
 
 
 def _crossings(ring: Line, point: Point) -> int:
-    """How often a ray from the point to the right crosses the ring."""
+    """Count how often a ray from the point to the right crosses the ring."""
     y = point[1]
     return sum([(_side(a, b, point) > 0) == (b[1] > y) for a, b in pairwise(ring) if (a[1] > y) != (b[1] > y)])
 
@@ -199,7 +199,7 @@ def _side(a: Point, b: Point, point: Point) -> float | Fraction:
 
 
 def distance(figure: Figure, point: Point) -> float | None:
-    """To the nearest place of it; None: it is empty."""
+    """Return the distance to the figure's nearest point; None if the figure is empty."""
     if covers(figure, point):
         return 0.0
     ways = [way for line in figure.lines() for way in pairwise([*line, *line[-1:]])]
@@ -230,7 +230,7 @@ def _on_sphere(one: bytes, other: bytes, radius: float = EARTH_RADIUS_M) -> floa
 
 
 def _place(point: Point) -> Point:
-    """In radians."""
+    """Check a longitude and latitude, and convert them to radians."""
     for degrees, most, what in zip(point, (180, 90), ("Longitude", "Latitude"), strict=True):
         if not -most <= degrees <= most:
             raise error("GIS_OUT_OF_RANGE", f"{what} should be [-{most},{most}]", "ST_Distance_Sphere")

@@ -1,4 +1,4 @@
-"""Functions that fit nowhere else."""
+"""Miscellaneous functions."""
 
 from __future__ import annotations
 

@@ -191,7 +191,7 @@ class Random:
 
 
 def _rand(*seed: int | None) -> float:
-    """RAND() and RAND(expression), which seeds anew in every row."""
+    """Compute RAND(), or RAND(expression), which is reseeded for every row."""
     return Random(seed[0] or 0).next() if seed else random.random()
 
 
@@ -211,7 +211,7 @@ _sites = itertools.count(1)
 
 
 def _rand_native(types: Sequence[SqlType]) -> Operation | None:
-    """Each RAND(n) of a statement has a sequence of its own, so each gets a number."""
+    """Give each RAND(n) of a statement a number, because each has its own sequence."""
     if not types or types[0].kind not in INTEGERS:
         return None
     return Ours("f_rand_sequence", (next(_sites),))

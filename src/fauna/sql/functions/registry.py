@@ -38,8 +38,10 @@ class Arg(Enum):
 
 @dataclass(frozen=True, slots=True)
 class ArgInfo:
-    """What a type rule may know of an argument.  value is set for constants whose value is known when binding (and
-    asking for it pins the literal)."""
+    """The facts about an argument that a type rule may use.
+
+    `value` is set for constants that are known at bind time; reading it pins the literal.
+    """
 
     type: SqlType
     nullable: bool
@@ -108,7 +110,7 @@ class Function:
     native_for: Callable[[Sequence[SqlType]], Operation | None] | None = None
 
     def takes(self, count: int) -> bool:
-        """Whether it can be called with so many arguments."""
+        """Return whether the function accepts `count` arguments."""
         return self.min_args <= count and (self.max_args is None or count <= self.max_args)
 
 
@@ -137,7 +139,7 @@ def register(function: Function, *synonyms: str) -> None:
 
 
 def register_of_shapes(function: Function, *synonyms: str) -> None:
-    """The same for one whose byte strings are geometries."""
+    """Register a function whose binary string arguments are geometries."""
     register(replace(function, of_shapes=True, cost=8), *synonyms)
 
 

@@ -98,12 +98,12 @@ def bytes_of(size: int) -> TypeRule:
 
 
 def same_width(factor: int = 1, extra: int = 0) -> TypeRule:
-    """As long as the first argument, times `factor`, plus `extra`."""
+    """Return a rule whose length is that of the first argument, times `factor`, plus `extra`."""
     return lambda args: string_type(width(args[0].type) * factor + extra, collation_of(args[:1]))
 
 
 def sum_of_widths(first: int = 0, *, separator: bool = False) -> TypeRule:
-    """As long as all arguments from `first` on together."""
+    """Return a rule whose length is the sum of the lengths of the arguments from `first` on."""
 
     def rule(args: Sequence[ArgInfo]) -> SqlType:
         chars = sum(width(arg.type) for arg in args[first:])

@@ -1,13 +1,13 @@
-"""How geometries lie to each other, and how they are combined: by shapely, which is GEOS in Python.
+"""Spatial relations and operations, computed by shapely (the Python binding of GEOS).
 
-For: relations and operations over geometries as MySQL stores them.
-Not for: what needs no library: their forms and constructors (`geometry`, `geojson`), parts and measures (`measures`).  That has
-the distance of a point, too, and whether it is in another geometry.
+Functions that need no library are elsewhere: formats and constructors in `geometry` and `geojson`; parts, measures, and a
+point's distance and containment in `measures`.
 
-shapely is an extra of the package and loaded when it is first asked for: it takes 30 MB of memory.  Without it these functions
-are error 1235, which says how to get it.
+shapely is an optional extra and is loaded on first use, because it takes 30 MB of memory.  Without it these functions raise
+error 1235, which explains how to install it.
 
-Where MariaDB differs from the standard it is followed: what lies on a border is contained, and what has no such measure is NULL.
+Where MariaDB differs from the standard, FaunaDB follows MariaDB: a boundary counts as contained, and an undefined measure is
+NULL.
 """
 
 from __future__ import annotations
@@ -70,7 +70,7 @@ def _computed(work: Callable[..., Any], *arguments: Any) -> Any:
 
 
 def _of_one(work: Callable[[Shape], Any], *kinds: str) -> Callable[..., Any]:
-    """Of a geometry of one of these kinds; NULL for any other."""
+    """Wrap a function of one geometry, so that it returns NULL unless the geometry is of one of `kinds`."""
 
     def call(data: bytes, *more: Any) -> Any:
         shape = _shape(data)
@@ -80,7 +80,7 @@ def _of_one(work: Callable[[Shape], Any], *kinds: str) -> Callable[..., Any]:
 
 
 def _made(work: Callable[..., Any], *kinds: str) -> Callable[..., bytes | None]:
-    """The same, which makes another geometry in the same system."""
+    """Wrap, like `_of_one`, a function that returns a geometry in the same reference system."""
     found = _of_one(work, *kinds)
     return lambda data, *more: _stored(found(data, *more), int.from_bytes(data[:4], "little"))
 
@@ -156,7 +156,7 @@ _pair("ST_OVERLAPS", lambda one, other: int(one.overlaps(other)), BOOL)
 
 
 def _crosses(one: Shape, other: Shape) -> int | None:
-    """Of a surface that is not said."""
+    """Return whether `one` crosses `other`; NULL if `one` is a surface."""
     return None if one.geom_type in ("Polygon", "MultiPolygon") else int(one.crosses(other))
 
 

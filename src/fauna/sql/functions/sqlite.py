@@ -1,9 +1,11 @@
-"""Makes the library known to an SQLite connection: `f_<name>` for functions, `a_<name>` for aggregates, and
-`with_setting(name, value, …)` for a function whose setting does not have its default.
+"""Registration of the function library with an SQLite connection.
 
-The wrappers stand between SQLite's values and the plain values that functions take: NULL in, NULL out; a BIGINT
-UNSIGNED may arrive as 8 bytes and leaves so; a DECIMAL arrives as text.  They also count large arguments and results
-(`shard.work_meter`), and have long calls supervised.
+The names are `f_<name>` for functions, `a_<name>` for aggregates, and `with_setting(name, value, …)` for a function whose
+setting is not the default.
+
+The wrappers convert between SQLite's values and the plain values that functions take: NULL in, NULL out; a BIGINT UNSIGNED
+may arrive and leave as 8 bytes; a DECIMAL arrives as text.  They also count large arguments and results (`shard.work_meter`),
+and have long calls supervised.
 """
 
 from __future__ import annotations
@@ -32,7 +34,7 @@ _KEPT_BYTES: Final = 64  # that an aggregate may keep for a row, besides its str
 
 
 def _extras(function: Function) -> int:
-    """How many arguments are appended to the statement's own."""
+    """Return the number of arguments that are appended to the statement's own."""
     return len(function.session) + function.pass_scale + function.collate_args + function.pass_types
 
 
@@ -67,7 +69,7 @@ def _wrapped(function: Function) -> Call:
 
 
 def _paced(call: Call, function: Function, decode: Callable[[Values], Values] | None) -> Call:
-    """One closure does all of it: it runs for every row."""
+    """Wrap a call with all checks in a single closure, because it runs for every row."""
     null_aware, cost, has_decimal = function.null_aware, function.cost, Arg.DECIMAL in function.args
     small, is_pure = SMALL_BYTES // cost, not function.blocking
 
@@ -187,7 +189,7 @@ class _Window:
 
 
 class _PacedWindow(_Window):
-    """The same for an aggregate that may keep its arguments."""
+    """A window wrapper that meters the work of an aggregate that may keep its arguments."""
 
     __slots__ = ("_pace",)
 

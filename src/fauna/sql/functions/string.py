@@ -317,7 +317,7 @@ def _substring_rule(args: Sequence[ArgInfo]) -> SqlType:
 
 
 def _substring_index(text: Text, delimiter: Text, count: int, single_byte: int = 0) -> Text:
-    """Where delimiters overlap, MariaDB counts from the right only in a character set of single bytes."""
+    """Compute SUBSTRING_INDEX.  MariaDB counts overlapping delimiters from the right only in single-byte character sets."""
     text, delimiter = _same(text, delimiter)
     if not delimiter or not count or not text:
         return text[:0]
@@ -782,7 +782,7 @@ _PLACEHOLDER = re.compile(r"\{\{|\}\}|\{(\d{0,16}+)(?::([^{}]{0,256}+))?\}|[{}]|
 
 
 class _BadFormat(Exception):  # noqa: N818
-    """A format string has a lone brace, or too wide a field."""
+    """A format string has an unmatched brace, or a field that is too wide."""
 
 
 def _sformat(pattern: str, *rest: Any) -> str | None:

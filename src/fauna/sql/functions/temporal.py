@@ -234,7 +234,7 @@ register(Function("QUARTER", (Arg.DATE,), 1, 1, int_type(1), lambda date: (int(d
 
 
 def _whole(date: str) -> bool:
-    """Whether a date has no zero parts; a warning when it has."""
+    """Return whether a date has no zero parts, and warn if it has."""
     if date[5:7] == "00" or date[8:10] == "00":
         warn_incorrect("datetime", date[:10])
         return False
@@ -832,7 +832,7 @@ def _as_interval(value: Any, letter: str) -> int | None:
 
 
 def _is_datetime_number(value: Any, letter: str) -> bool:
-    """Whether a number is too large for a time, and is a date or a datetime."""
+    """Return whether a number is too large for a time, and is a date or a datetime."""
     if letter not in "idr":
         return False
     whole, microsecond = split_number(value)

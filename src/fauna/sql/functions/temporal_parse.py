@@ -129,7 +129,7 @@ class _Reader:
         return False
 
     def separator(self) -> bool:
-        """Between date and time: T, spaces, or one punctuation character."""
+        """Consume the separator between date and time: T, spaces, or one punctuation character."""
         if self.pos >= self.end:
             return True
         if self.text[self.pos] == "T" or self.text[self.pos] in _PUNCTUATION:
@@ -270,7 +270,7 @@ def _plain(text: str) -> Fields | None:
 
 
 def is_valid(fields: Fields) -> bool:
-    """Whether every part is within its range; zero months and days are allowed."""
+    """Return whether every part is within its range; zero months and days are allowed."""
     if fields.year > 9999 or fields.month > 12 or fields.day > 31:
         return False
     if fields.hour > 23 or fields.minute > 59 or fields.second > 59:
@@ -419,7 +419,7 @@ def _with_century(number: int, year_unit: int) -> int:
 
 
 def datetime_from_number(number: int, microsecond: int = 0) -> tuple[str, int, bool] | None:
-    """As `parse_datetime`, for a number."""
+    """Convert a number as `parse_datetime` converts a text."""
     fields = fields_from_number(number, microsecond)
     return None if fields is None else (fields.text(), fields.digits, False)
 

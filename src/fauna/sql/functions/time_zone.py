@@ -127,7 +127,7 @@ def _change_before(seconds: int, zone: tzinfo) -> int:
 
 
 def convert(fields: Fields, source: tzinfo, target: tzinfo) -> Fields:
-    """The same moment on another clock; datetimes outside TIMESTAMP's range stay as they are."""
+    """Convert a datetime to another time zone.  Values outside TIMESTAMP's range stay unchanged."""
     seconds = unix_from_local(fields, source)
     if not seconds:
         return fields

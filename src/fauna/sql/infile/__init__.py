@@ -1,14 +1,13 @@
-"""The text files of LOAD DATA: bytes to records of fields, as MariaDB takes them apart.
+"""The LOAD DATA file parser, which splits bytes into records and fields as MariaDB does.
 
-What it is for: `FileText` makes text of a file's bytes and bytes of that text again; `Layout` is what the FIELDS and LINES
-clauses say; `records` gives the fields of one line after another.
-What it is not for: columns and their types (`session.statements.loaded_values`), inserting (`session.statements.load_data`),
-where the bytes come from.
+`FileText` converts between a file's bytes and text, `Layout` holds the FIELDS and LINES clauses, and `records` yields the
+fields of each line.  Column types are handled in `session.statements.loaded_values`, and insertion in
+`session.statements.load_data`.  The caller supplies the bytes.
 
 Invariants
-  - No byte is taken for another: what is no character of the file's set stays as it is, for BLOB columns and for messages.
-  - Memory holds one record and one piece of the file; the cost of a record does not depend on how many there are.
+  - Bytes that are invalid in the file's character set are preserved, for BLOB columns and for messages.
+  - Memory holds one record and one chunk of the file.  The cost of a record does not depend on the number of records.
 
-Known limits: a record is at most 64 MB long (1153); character sets of which each character has several bytes
-(ucs2, utf16, utf32), and those without a codec in Python, are refused.
+Known limits: a record is at most 64 MB long (error 1153).  Character sets without single-byte characters (ucs2, utf16,
+utf32), and those without a Python codec, are refused.
 """

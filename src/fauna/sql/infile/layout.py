@@ -1,4 +1,4 @@
-"""What the FIELDS, LINES and IGNORE clauses of LOAD DATA say about a file."""
+"""The file layout given by the FIELDS, LINES and IGNORE clauses of LOAD DATA."""
 
 from __future__ import annotations
 

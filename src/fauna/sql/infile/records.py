@@ -25,7 +25,7 @@ Front = Callable[[str, int], tuple[Sequence[object], int]]
 read."""
 
 Run = Callable[[str, int], int]
-"""Where a run of ordinary characters ends that begins at a position."""
+"""A function that returns the end of the run of ordinary characters that begins at a position."""
 
 RECORD_MAX: Final = 64 * 1024 * 1024
 _ESCAPED: Final = {"0": "\0", "b": "\b", "n": "\n", "r": "\r", "t": "\t", "Z": "\x1a"}
@@ -49,7 +49,7 @@ class _Source:
         self._pieces = pieces
 
     def more(self) -> None:
-        """As much again as there is: a long record is looked at a few times, not once for each piece."""
+        """Double the buffered text, so that a long record is scanned a few times rather than once per chunk."""
         parts = [self.text[self.at :]]
         size = len(parts[0])
         if size > RECORD_MAX:
@@ -264,7 +264,7 @@ class _Reader:
             raise _Short
 
     def _end(self, text: str, at: int) -> tuple[int, int]:
-        """Which separator stands at `at`, and what comes behind it."""
+        """Return the kind of separator at `at`, and the position after it."""
         layout = self.layout
         if layout.line_end and text.startswith(layout.line_end, at):
             return _LINE, at + len(layout.line_end)
@@ -321,7 +321,7 @@ def _run(stops: str, character: str) -> Run:
 
 
 def _run_in_passing(stops: str, characters: Sequence[tuple[str, int]]) -> Run:
-    """As `_run`; it ends before a character that is cut off."""
+    """Return a scanner like `_run` that stops before a truncated character."""
     if not characters or not stops:
         return _run(stops, "")
     stopping, first = re.escape(stops), "".join(bytes_ for bytes_, _ in characters)
@@ -341,6 +341,6 @@ def _ends(pattern: str) -> Run:
 
 
 def _hidden(character: str, stops: str) -> Callable[[str, int, int], object]:
-    """Whether a line may hold a character with one of `stops`, which are ASCII, in it."""
+    """Return a test for whether a line may hold a multibyte character that contains one of the ASCII `stops`."""
     in_utf8 = r"[\xe0-\xf4][^\x80-\xbf]|[\xf0-\xf4][\s\S][^\x80-\xbf]"
     return re.compile(in_utf8 if LONG_UTF8 in character else rf"[\x81-\xfe][{re.escape(stops)}]").search

@@ -1,7 +1,7 @@
-"""What a field's bytes say in the file's character set.
+"""Decoding of fields in the file's character set.
 
-A file is taken apart byte by byte: each is one character of a `str`, U+0000 to U+00FF, because Python searches and cuts those
-quickly.  Only a field that is not plain ASCII is decoded.  A byte that is no character of the set becomes U+DC00 + the byte.
+A file is split byte by byte.  Each byte is held as one character of a `str`, U+0000 to U+00FF, because Python searches and
+slices those quickly.  Only fields that are not plain ASCII are decoded.  An invalid byte becomes U+DC00 + the byte.
 """
 
 from __future__ import annotations

@@ -106,7 +106,7 @@ _MYSQL_ROWS: Final = {**mysql_tables.ROWS, "proc": routines.proc, "event": trigg
 MYSQL_TABLES: Final[dict[str, InfoTable]] = {
     name: InfoTable(name, columns, _MYSQL_ROWS[name]) for name, columns in mysql_tables.COLUMNS.items()
 }
-"""Those of `mysql`."""
+"""The tables of the `mysql` database."""
 _BY_FOLDED: Final = {name.upper(): table for name, table in TABLES.items()}
 
 

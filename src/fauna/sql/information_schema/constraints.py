@@ -17,7 +17,7 @@ def _tables(context: InfoContext) -> Iterator[Table]:
 
 
 def _constrained(context: InfoContext) -> Iterator[Table]:
-    """Those of whose constraints one may know."""
+    """Yield the tables whose constraints the session may see."""
     return (table for table in _tables(context) if context.sees_constraints(table.schema, table.name))
 
 

@@ -1,4 +1,4 @@
-"""The session that a view or a procedure was made in, as far as it is kept with it."""
+"""The session settings that are stored with a view or a routine."""
 
 from __future__ import annotations
 

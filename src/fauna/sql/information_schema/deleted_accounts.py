@@ -1,6 +1,6 @@
-"""What is left of accounts and grants when a row of a table of `mysql` is gone: the other way round than `dumped_accounts`.
+"""The effect on accounts and grants of deleting a row from a `mysql` table; the inverse of `dumped_accounts`.
 
-An account takes all it was granted with it.  In MariaDB that stays behind, and is there again for the next account of that name.
+Deleting an account also deletes its grants.  In MariaDB they remain, and apply to the next account with that name.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ def _account(acl: AclSnapshot, row: Values) -> AclSnapshot:
 
 
 def _with_grants(acl: AclSnapshot, row: Values, changed: Callable[[Grants], Grants]) -> AclSnapshot:
-    """The same, when whose they were is gone already."""
+    """Apply `changed` to the grants of the row's grantee, unless that grantee is already gone."""
     document = acl.document(holder(row))
     if document is None:
         return acl
@@ -44,7 +44,7 @@ def _whole_table(acl: AclSnapshot, row: Values) -> AclSnapshot:
 
 
 def _tables_priv(acl: AclSnapshot, row: Values) -> AclSnapshot:
-    """What was granted on its columns goes with it."""
+    """Remove a table grant together with its column grants."""
     table = str(row["db"]), str(row["table_name"])
 
     def changed(grants: Grants) -> Grants:
@@ -84,6 +84,6 @@ DELETED: Final[Mapping[str, Callable[[AclSnapshot, Values], AclSnapshot]]] = {
     "global_priv": _account, "user": _account, "db": _db, "tables_priv": _tables_priv, "columns_priv": _columns_priv,
     "procs_priv": _procs_priv, "roles_mapping": _roles_mapping, "proxies_priv": _proxies_priv,
 }  # fmt: skip
-"""By table."""
+"""The handler for a deleted row, by table."""
 REPLACED: Final = {**DELETED, "tables_priv": _whole_table}
-"""The same, where another row comes in its place."""
+"""The handler for a row that another row replaces, by table."""

@@ -1,7 +1,7 @@
-"""What the rows say of accounts that a dump of all databases puts into the tables of `mysql`: the way back of `mysql_tables`.
+"""Accounts and grants from the rows that a full dump inserts into the `mysql` tables; the inverse of `mysql_tables`.
 
-A dump has these tables in the order of their names, so a grant may come before the account that has it: nobody gets in there
-until its own row comes.  Rows are of MariaDB's tables, or of MySQL's, whose accounts are in `user`.
+A dump lists these tables by name, so a grant may precede its account, which cannot log in until its own row arrives.  The
+rows may be from MariaDB's tables or from MySQL's, whose accounts are in `user`.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ from fauna.sql.information_schema.mysql_tables import (
 )
 
 Values = Mapping[str, Any]
-"""Of one row, by the names of its columns in lower case."""
+"""The values of one row, by lower-case column name."""
 _LIMITS: Final = ("max_questions", "max_updates", "max_connections", "max_user_connections")
 _OPTIONS: Final = (
     "ssl_type", "ssl_cipher", "x509_issuer", "x509_subject", *_LIMITS, "max_statement_time", "account_locked",
@@ -40,7 +40,7 @@ def holder(row: Values) -> Name:
 
 
 def _with(acl: AclSnapshot, name: Name) -> tuple[AclSnapshot, Document]:
-    """Where its account or role is there."""
+    """Return a snapshot in which the account or role exists, and its document."""
     if not name.host:
         return acl, acl.roles.get(name.user) or Document()
     if name not in acl.accounts:
@@ -49,7 +49,7 @@ def _with(acl: AclSnapshot, name: Name) -> tuple[AclSnapshot, Document]:
 
 
 def _granted(acl: AclSnapshot, name: Name, level: Level, privileges: Iterable[str], column: str = "") -> AclSnapshot:
-    """Of the server and of a whole database it has then what the row says, and nothing else."""
+    """Apply a grant row.  At the server and database levels, it replaces the privileges held before."""
     acl, document = _with(acl, name)
     grants, named = document.grants, set(privileges)
     if not column and named >= level.all & _MARIADB_S:
@@ -172,4 +172,4 @@ TAKERS: Final[Mapping[str, Callable[[AclSnapshot, Values], AclSnapshot]]] = {
     "procs_priv": _procs_priv, "roles_mapping": _roles_mapping,
     "proxies_priv": _proxies_priv,
 }  # fmt: skip
-"""By table."""
+"""The handler for an inserted row, by table."""

@@ -1,4 +1,4 @@
-"""What information_schema may know of the session and the server."""
+"""The session and server state that information_schema reads."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ class Process:
 
 @dataclass(frozen=True, slots=True)
 class SystemVariable:
-    """One row of SYSTEM_VARIABLES; scope is 'GLOBAL', 'SESSION' or 'SESSION ONLY'."""
+    """A row of SYSTEM_VARIABLES; scope is 'GLOBAL', 'SESSION' or 'SESSION ONLY'."""
 
     name: str
     session_value: str | None
@@ -122,11 +122,11 @@ class InfoContext:
 
     @property
     def sees_accounts(self) -> bool:
-        """Whether it may know of those of others."""
+        """Return whether the session may see other accounts."""
         return self.granted_privileges is None or not self.granted_privileges.lacks(RequiredPrivilege("SELECT", "mysql"))
 
     def sees_processes(self) -> bool:
-        """Whether it may know what others do."""
+        """Return whether the session may see the activity of other accounts."""
         return self.granted_privileges is None or not self.granted_privileges.lacks(RequiredPrivilege("PROCESS"))
 
     def narrowed(self, wanted: Wanted, columns: Collection[str]) -> InfoContext:
@@ -140,7 +140,7 @@ class InfoContext:
         )
 
     def sees_body(self, procedure: Procedure) -> bool:
-        """What it does is for its definer, and for who may know of everything of this kind."""
+        """Return whether the session may see a routine's body: as its definer, or with the privilege to see all routines."""
         if self.sees_accounts:
             return True
         definer = self.acl.definer(procedure.definer)
@@ -151,7 +151,7 @@ class InfoContext:
         return self.granted_privileges is None or self.granted_privileges.first_lacking(requirements) is None
 
     def sees_key(self, schema: str, table: str, columns: Iterable[str]) -> bool:
-        """One is told of a key when one may do something with each of its columns."""
+        """Return whether the session may see a key, which needs a privilege on each of its columns."""
         return self.granted_privileges is None or all(
             sees_column(self.granted_privileges, schema, table, column) for column in columns
         )
@@ -163,7 +163,7 @@ class InfoContext:
         return self.granted_privileges is None or sees_all_tables(self.granted_privileges, schema)
 
     def on_column(self, schema: str, table: str, column: str) -> str:
-        """What may be done with it, as COLUMNS and SHOW FULL COLUMNS say; "": it is not told of."""
+        """Return the privileges on a column as COLUMNS and SHOW FULL COLUMNS list them; "" if the column is hidden."""
         if self.granted_privileges is None:
             return ALL_ON_COLUMN
         return ",".join(on_column(self.granted_privileges, schema, table, column)).lower()

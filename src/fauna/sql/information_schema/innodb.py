@@ -1,7 +1,6 @@
-"""INNODB_TRX, INNODB_LOCKS, INNODB_LOCK_WAITS and SHOW ENGINE INNODB STATUS: which transactions are open, who has locked what and
-who waits for it.
+"""INNODB_TRX, INNODB_LOCKS, INNODB_LOCK_WAITS and SHOW ENGINE INNODB STATUS: open transactions, locks and lock waits.
 
-As in MariaDB, the locks that are listed are those that somebody waits for, and those that are in the way.
+As in MariaDB, only the locks that are waited for and the locks that block them are listed.
 """
 
 from __future__ import annotations
@@ -72,7 +71,7 @@ def lock_waits(context: InfoContext) -> Iterator[Row]:
 
 
 def monitor(context: InfoContext) -> str:
-    """What SHOW ENGINE INNODB STATUS prints, as far as it means something here."""
+    """Return the applicable parts of the output of SHOW ENGINE INNODB STATUS."""
     line = "=" * 37
     listed = _listed(context)
     text = [

@@ -1,7 +1,7 @@
-"""The tables of `mysql` that say who may do what, with MariaDB's columns, for tools that read them.  They are changed by CREATE
-USER, GRANT and their like, and by the rows of a dump (`dumped_accounts`).  Its other tables are there, and empty.
+"""The grant tables of `mysql`, with MariaDB's columns, for tools that read them.
 
-Who may read them is asked as of any table: SELECT on `mysql`.
+They are changed by CREATE USER, GRANT and similar statements, and by the rows of a dump (`dumped_accounts`).  The other
+tables of `mysql` exist but are empty.  Reading them needs SELECT on `mysql`, as for any table.
 """
 
 from __future__ import annotations
@@ -19,11 +19,11 @@ from fauna.sqltypes import BIGINT_TYPE, BYTES_MAX, Kind, ResultColumn, Row, SqlT
 
 SCHEMA: Final = "mysql"
 NEVER: Final = "0000-00-00 00:00:00"
-"""When something was granted is in the chain."""
+"""The placeholder for a grant's time, which is recorded in the chain instead."""
 _UNSAID: Final = ""  # who has granted it, too
 
 BITS: Final = (*MARIADB[:10], GRANT_OPTION, *MARIADB[10:])
-"""What each bit of `access` is about, in mysql.global_priv."""
+"""The privilege that each bit of `access` in mysql.global_priv stands for."""
 _SHORT: Final = {
     "SHOW DATABASES": "Show_db", "CREATE TEMPORARY TABLES": "Create_tmp_table", "REPLICATION SLAVE": "Repl_slave",
     "BINLOG MONITOR": "Repl_client", GRANT_OPTION: "Grant",
@@ -131,7 +131,7 @@ def _tables_priv(context: InfoContext) -> Iterator[Row]:
 
 
 def _of_columns(grants: Grants) -> dict[tuple[str, str], Privileges]:
-    """By table, what is granted on any of its columns."""
+    """Return, by table, the privileges granted on any of its columns."""
     found: dict[tuple[str, str], Privileges] = {}
     for (database, table, _), privileges in grants.columns.items():
         found[database, table] = found.get((database, table), frozenset()) | privileges

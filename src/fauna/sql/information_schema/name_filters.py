@@ -1,6 +1,6 @@
-"""Which databases and tables a question to information_schema is about, told from its conditions before a row is made.
+"""Name filters, which derive the relevant databases and tables from an information_schema query before rows are built.
 
-Only work is saved: whoever asks looks at the conditions again, except at a name that is looked up (`Condition`).
+They only save work: the caller evaluates the conditions again, except for a name that is looked up (`Condition`).
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ COLUMNS: Final[Mapping[str, What]] = {
 
 
 def said_by(table: str, column: str) -> What | None:
-    """What the column of a table of information_schema says; None: nothing that helps."""
+    """Return the kind of name that an information_schema column holds; None if it is of no use for filtering."""
     if table == "REFERENTIAL_CONSTRAINTS" and column == "CONSTRAINT_NAME":
         return "foreign_key"
     return COLUMNS.get(column)
@@ -78,7 +78,7 @@ ALL: Final = Wanted()
 
 
 def users_databases(catalog: Catalog) -> list[Database]:
-    """By name.  What `fauna` has in the catalog is among its own tables."""
+    """Return the user databases sorted by name.  The catalog tables of `fauna` are listed with its other tables."""
     return sorted([each for each in catalog.databases.values() if each.name != FAUNA], key=lambda each: each.name)
 
 
@@ -111,7 +111,7 @@ class Names:
         self._owners: dict[What, dict[object, list[Table]]] = {}
 
     def wanted(self, conditions: Iterable[Condition]) -> Wanted:
-        """What fits all conditions."""
+        """Return the databases and tables that meet all conditions."""
         databases = users_databases(self.catalog)
         own, own_tests, mysql = True, [], False
         narrowing: list[Condition] = []
@@ -130,7 +130,7 @@ class Names:
         return Wanted(databases, found, own, lambda name: all(test(name) for test in own_tests), mysql=mysql)
 
     def _relations_of(self, databases: Sequence[Database], conditions: Sequence[Condition]) -> list[Relation]:
-        """By one condition that finds, and the others that test."""
+        """Look up relations by the cheapest condition, and filter them by the others."""
         first = min(conditions, key=lambda each: _COSTS[each.what, each.how])
         names = {database.name for database in databases}
         tests = [_test(each) for each in conditions if each.what == "table" and each is not first]

@@ -452,7 +452,7 @@ def _partitions_of(table: Table, by: Partitioning, found: TableStatistics, rows:
 
 
 def partitions(context: InfoContext) -> Iterator[Row]:
-    """One row for each partition, or table; PARTITION BY KEY alone is one partition, since hash slots are nobody's to name."""
+    """Yield a row per partition or unpartitioned table.  PARTITION BY KEY alone is one partition, as slots have no names."""
     for table in _base_tables(context):
         if table.temporary:
             continue

@@ -1,4 +1,4 @@
-"""What information_schema may know of open transactions, and of what they wait for."""
+"""Descriptions of open transactions and their lock waits, for information_schema."""
 
 from __future__ import annotations
 
@@ -9,13 +9,13 @@ from fauna.sqltypes import Row
 
 @dataclass(frozen=True, slots=True)
 class WantedLock:
-    """What a transaction waits for.
+    """A lock that a transaction waits for.
 
-    shard, table  where; table: as `database`.`table`, "" for all that a shard has
-    index         whose value it is; "PRIMARY" of a row
-    data          the value, where that is known
-    since         when it began to wait; waited_s: how long ago that is
-    holders       numbers of the transactions that are in the way
+    shard, table  the lock's location; `table` is `database`.`table`, or "" for a whole shard
+    index         the index whose value is locked; "PRIMARY" for a row
+    data          the value, if known
+    since         the start of the wait; waited_s: its duration so far
+    holders       the numbers of the blocking transactions
     """
 
     shard: int
@@ -28,7 +28,7 @@ class WantedLock:
     holders: tuple[int, ...]
 
     def id_of(self, transaction: int) -> str:
-        """Of this lock as that transaction has it, or wants it."""
+        """Return the id of this lock as held or requested by `transaction`."""
         return f"{transaction}:{self.shard}:{self.table.replace('`', '')}:{self.index}:{self.data or 0}"[:81]
 
     def row(self, transaction: int) -> Row:

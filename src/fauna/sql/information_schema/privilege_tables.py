@@ -1,4 +1,4 @@
-"""What has been granted, as the standard's tables tell it: one's own; that of all others for who may read `mysql`."""
+"""The standard privilege tables.  An account sees its own grants, and those of all accounts if it may read `mysql`."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ _CATALOG = "def"
 
 
 def _seen(context: InfoContext) -> Iterator[tuple[str, Document]]:
-    """By grantee, as 'user'@'host'."""
+    """Yield the visible grantees, as 'user'@'host', with their documents."""
     for name, account in context.acl.accounts.items():
         if context.sees_accounts or name == context.user:
             yield str(name), account.document
@@ -35,7 +35,7 @@ def user_privileges(context: InfoContext) -> Iterator[Row]:
 
 
 def schema_privileges(context: InfoContext) -> Iterator[Row]:
-    """Of roles, too: here alone, as in MariaDB."""
+    """Yield the rows of SCHEMA_PRIVILEGES, the only one of these tables that includes roles, as in MariaDB."""
     roles = [(f"'{role}'@''", document) for role, document in context.acl.roles.items() if context.sees_accounts]
     for grantee, document in (*_seen(context), *roles):
         for database, privileges in document.grants.databases.items():
@@ -59,7 +59,7 @@ def column_privileges(context: InfoContext) -> Iterator[Row]:
 
 
 def applicable_roles(context: InfoContext) -> Iterator[Row]:
-    """Those that one may take, and those that they bring."""
+    """Yield the roles that the account may set, and the roles granted to those."""
     acl, name = context.acl, Name(*context.user)
     document = acl.document(name)
     if document is None:

@@ -20,7 +20,7 @@ from fauna.sqltypes import Row
 
 
 def _all(context: InfoContext) -> Iterator[Procedure]:
-    """By database and name."""
+    """Yield the routines in order of database and name."""
     for database in databases(context):
         found = [*database.procedures.values(), *database.functions.values()]
         yield from sorted(found, key=lambda each: (each.name.lower(), each.kind))
@@ -57,7 +57,7 @@ def routines(context: InfoContext) -> Iterator[Row]:
 
 
 def _typed(parameter: Parameter, at: int, sql_mode: str) -> Row:
-    """What is said of its type."""
+    """Return the columns that describe a parameter's type."""
     if parameter.is_row:
         return _of_row(parse_row_type(parameter.text, parse_flags_of(sql_mode)).like)
     if parameter.type_of:

@@ -1,4 +1,4 @@
-"""What the server itself has: engines, character sets, variables, connections, privileges, plugins, words."""
+"""Server-level tables: engines, character sets, variables, connections, privileges, plugins and keywords."""
 
 from __future__ import annotations
 

@@ -22,7 +22,7 @@ _STATES: Final = _MEMBERS["status"]
 
 
 def triggers(context: InfoContext) -> Iterator[Row]:
-    """Of the tables on which one may have some."""
+    """Yield the triggers of the tables on which the session has the TRIGGER privilege."""
     for table in relations(context):
         if not isinstance(table, Table) or not table.triggers or not may_know(context, "TRIGGER", table.schema, table.name):
             continue
@@ -39,7 +39,7 @@ def events(context: InfoContext) -> Iterator[Row]:
 
 
 def _known(context: InfoContext) -> Iterator[Event]:
-    """Of the databases in which one may have some."""
+    """Yield the events of the databases on which the session has the EVENT privilege."""
     for database in databases(context):
         if database.events and may_know(context, "EVENT", database.name):
             yield from [database.events[key] for key in sorted(database.events)]

@@ -19,7 +19,7 @@ from fauna.sqltypes import Row
 
 _EQUAL: Final = apsw.SQLITE_INDEX_CONSTRAINT_EQ
 _FUNCTIONS: Final[Mapping[str, int]] = {"is_named": 150, "is_like": 151}
-"""What the binder adds to a condition, so that it is seen here (`bind.info_lookups`); SQLite has numbers from 150 for that."""
+"""Functions that the binder adds to make a condition visible here (`bind.info_lookups`); SQLite numbers them from 150."""
 _HOW: Final[Mapping[int, How]] = {_EQUAL: "equal", 150: "named", 151: "like"}
 _WORKED_OUT: Final = COUNTED | {NUMBERED}
 _ROWS: Final = 20_000

@@ -1,9 +1,8 @@
-"""What a routine's body means: its syntax tree, compiled to a list of instructions.
+"""The routine compiler, which turns the syntax tree of a body into a list of instructions.
 
-For      `compile_body(body, surroundings)` gives `Code`, which `session.routines` runs.  Names are found out here once: which are
-         variables, which statement a LEAVE goes to, which handlers hold where.  What is wrong is MariaDB's error, so CREATE
-         compiles a body, too.
-Not for  types, tables or columns: they are looked up when the body runs, as in MariaDB.
+`compile_body(body, surroundings)` returns `Code`, which `session.routines` runs.  Variables, LEAVE targets and handler scopes
+are resolved here, once.  Mistakes raise MariaDB's errors, so CREATE compiles the body too.  Types, tables and columns are
+looked up only when the body runs, as in MariaDB.
 
-Reading order: code → names → markers → compiling; stored for what the catalog has.
+Reading order: code → names → markers → compiling; `stored` handles the routines in the catalog.
 """

@@ -1,4 +1,4 @@
-"""Which statements may stand in which kind of body."""
+"""The rules for which statements are allowed in each kind of body."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ _OF_BODIES: Final = tuple([each for each in vars(tree).values() if isinstance(ea
 
 
 def plain_statements(body: ast.Statement) -> Iterator[ast.Statement]:
-    """Those of SQL that stand in a body."""
+    """Yield the ordinary SQL statements in a body."""
     for node in walk(body):
         if isinstance(node, ast.Statement) and not isinstance(node, _OF_BODIES):
             yield node
@@ -36,7 +36,7 @@ class Place(NamedTuple):
 
     @property
     def is_within_statement(self) -> bool:
-        """It runs in the middle of a statement: it can neither end the transaction nor answer the client."""
+        """Return whether the body runs inside another statement, so that it can neither end the transaction nor send a result."""
         return self.kind in ("FUNCTION", "TRIGGER")
 
 
@@ -75,7 +75,7 @@ def must_be_allowed(statement: ast.Statement, place: Place) -> None:
 
 
 def must_be_definable(body: ast.Statement) -> None:
-    """What CREATE refuses in a body besides.  It is not asked of one that is stored."""
+    """Apply the additional checks of CREATE to a body.  They are not repeated for a stored one."""
     for statement in walk(body):
         if isinstance(statement, CreateTrigger):
             raise error("SP_NO_RECURSIVE_CREATE", "TRIGGER")
@@ -90,7 +90,7 @@ def must_be_definable(body: ast.Statement) -> None:
 
 
 def must_fit_within(statement: ast.Statement) -> None:
-    """In the middle of another statement, also by way of a procedure, nothing may end the transaction."""
+    """Refuse a statement that would end the transaction inside another statement, even through a procedure."""
     if isinstance(statement, ast.SetStatement) and any(map(_is_autocommit, statement.items)):
         raise error("SP_CANT_SET_AUTOCOMMIT")
     if isinstance(statement, _DYNAMIC):

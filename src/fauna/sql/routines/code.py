@@ -1,6 +1,6 @@
-"""What a body is compiled to: instructions, and beside them what each may have to do with.
+"""The compiled form of a body: its instructions and their supporting data.
 
-An instruction is its number in `Code.instructions`; a variable the number of its slot in the frame.
+An instruction is identified by its index in `Code.instructions`, and a variable by its slot in the frame.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ class Handler:
 
 
 class Handlers:
-    """Those of a block, and of the blocks around it."""
+    """The handlers of a block and of its enclosing blocks."""
 
     __slots__ = ("around", "own")
 
@@ -106,7 +106,7 @@ class DeclareRow(Instruction):
 
 
 class Pack(Instruction):
-    """All fields of a variable, or the values in ROW(…), go to one slot."""
+    """An instruction that stores all fields of a variable, or the values of ROW(…), in one slot."""
 
     __slots__ = ("slot", "source")
 

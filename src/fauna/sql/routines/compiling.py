@@ -1,4 +1,4 @@
-"""A body's syntax tree -> `Code`."""
+"""Compilation of a body's syntax tree to `Code`."""
 
 from __future__ import annotations
 
@@ -80,12 +80,12 @@ class _Compiler:
         return self._here - 1
 
     def _land(self, *jumps: int) -> None:
-        """These jump to here."""
+        """Point these jumps at the next instruction."""
         for each in jumps:
             self._code.instructions[each].to = self._here  # type: ignore[attr-defined]
 
     def _go_on_here(self, *instructions: int) -> None:
-        """Where a CONTINUE handler goes on after an error in one of these."""
+        """Make a CONTINUE handler resume here after an error in one of these instructions."""
         for each in instructions:
             self._code.instructions[each].after_error = self._here
 
@@ -140,7 +140,7 @@ class _Compiler:
             self.statement(node, names)
 
     def _set(self, node: ast.SetStatement, names: Names) -> None:
-        """Each item by itself, as MariaDB does."""
+        """Compile each item of SET separately, as MariaDB does."""
         for item in node.items:
             if isinstance(item, ast.SetUserVariable):
                 self._add(to.AssignUser("@" + item.name, self._expression(item.value, names, checked=False)))
@@ -305,7 +305,7 @@ class _Compiler:
         self._add(to.ClosedCursor(names.declare_cursor(node).number))
 
     def _handler(self, node: tree.DeclareHandler, names: Names, around: Handlers | None) -> Handler:
-        """Its body stands where it is declared, and is jumped over.  Of its own block no handler holds in it."""
+        """Compile a handler's body in place, with a jump over it.  The handlers of its own block do not apply inside it."""
         handler = Handler(tuple([names.condition(each) for each in node.conditions]), node.goes_on)
         over = self._add(to.Jump())
         own = self._handlers if self._handlers is not around else None

@@ -33,7 +33,7 @@ class _Marking:
         self.targets: list[Target] = []
 
     def marked(self, part: object) -> object | None:
-        """As `replaced` asks."""
+        """Return the replacement for a node, or None, as the callback of `replaced`."""
         if isinstance(part, ast.Name):
             slot = self._names.slot(part.parts)
             if slot is None:

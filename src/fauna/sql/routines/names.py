@@ -11,7 +11,11 @@ from fauna.sql.routines.code import Code, Row
 
 
 class Label:
-    """Where LEAVE and ITERATE go to.  leaving: jumps that are told when that is known; next_round: of a loop; None: a block."""
+    """A target of LEAVE and ITERATE.
+
+    leaving     the jumps to patch once the end is known
+    next_round  the start of a loop's next iteration; None for a block
+    """
 
     __slots__ = ("leaving", "name", "next_round")
 
@@ -33,9 +37,10 @@ class Cursor:
 
 
 class Names:
-    """What can be named in a block: its own names, and those around it.
+    """The scope of a block: its own names and those of the enclosing blocks.
 
-    in_handler: it is a handler's body, which LEAVE and ITERATE do not leave"""
+    in_handler  the block is a handler's body, which LEAVE and ITERATE cannot leave
+    """
 
     __slots__ = ("_around", "_code", "_conditions", "_cursors", "_labels", "_variables", "in_handler")
 
@@ -60,7 +65,7 @@ class Names:
     # variables
 
     def new_slot(self, name: str) -> int:
-        """One that has no name in the body."""
+        """Allocate a slot that the body cannot refer to by name."""
         self._code.names.append(name)
         return len(self._code.names) - 1
 
@@ -119,7 +124,7 @@ class Names:
         self._conditions[name.lower()] = condition
 
     def condition(self, given: Condition) -> Condition:
-        """What a name stands for; others are what they are."""
+        """Resolve a named condition; return any other condition unchanged."""
         if given.kind != "NAME":
             return given
         key = str(given.value).lower()

@@ -1,4 +1,4 @@
-"""What the body of a routine in the catalog is, and does."""
+"""Analysis of the bodies of the routines in the catalog."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def is_aggregate(routine: Procedure) -> bool:
 
 
 def has_effects(catalog: Catalog, function: Procedure) -> bool:
-    """Whether it shows how often a function has run: it may write rows or set user variables."""
+    """Return whether the function has side effects: it may write rows or set user variables."""
     return _has_any(catalog, function, _EFFECTS)
 
 
@@ -49,7 +49,7 @@ def sets_user_variables(catalog: Catalog, function: Procedure) -> bool:
 
 
 def _has_any(catalog: Catalog, function: Procedure, kinds: Set[type]) -> bool:
-    """In its body, or in that of a function which it calls."""
+    """Return whether the function's body, or that of a function it calls, has a node of one of `kinds`."""
     seen, left = {id(function)}, [function]
     while left:
         caller = left.pop()
@@ -65,7 +65,7 @@ def _has_any(catalog: Catalog, function: Procedure, kinds: Set[type]) -> bool:
 
 
 class _Doing(NamedTuple):
-    """Of one body.  kinds: of its nodes; calls: functions of any kind, by database and name."""
+    """A summary of one body: the `kinds` of its nodes, and the functions that it `calls`, by database and name."""
 
     kinds: frozenset[type]
     calls: frozenset[tuple[str | None, str]]

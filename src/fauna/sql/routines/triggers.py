@@ -31,7 +31,7 @@ class Body(NamedTuple):
 
 
 def compiled(name: str, time: Time, event: RowEvent, body: ast.Statement, *, is_new: bool = False) -> Body:
-    """With a slot for each column of NEW and OLD that is named; error 1362 or 1363 where the row is not there, or not set."""
+    """Compile a trigger with a slot for each NEW and OLD column it names; raise 1362 or 1363 for a read-only or absent row."""
     rows = {row: Row(row, refusal=_refusal(row, time, event)) for row in ("NEW", "OLD")}
     found = compile_body(body, Place("TRIGGER", name), (), rows, is_new=is_new)
     for row, fields in rows.items():
@@ -63,7 +63,7 @@ def _assigned(found: Code) -> Iterator[code.Target]:
 
 
 def _calls(found: Code) -> Iterator[ast.Call]:
-    """Of functions, where they may have OUT parameters."""
+    """Yield the function calls that may have OUT parameters."""
     for each in found.instructions:
         in_row = each.source if isinstance(each, code.Pack) and isinstance(each.source, tuple) else ()
         for expression in (*[getattr(each, part, None) for part in ("value", "condition", "default")], *in_row):
@@ -85,7 +85,7 @@ def columns_set(catalog: Catalog, table: Table, body: Body) -> tuple[tuple[str, 
 
 @lru_cache(maxsize=512)
 def body_of(trigger: Trigger) -> Body:
-    """Of one that the catalog has."""
+    """Compile the body of a trigger in the catalog."""
     return compiled(trigger.name, trigger.time, trigger.event, parse_body(trigger.body, parse_flags_of(trigger.sql_mode)))
 
 

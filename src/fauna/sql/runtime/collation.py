@@ -157,7 +157,7 @@ class WeightTable(dict[int, str]):
 
 
 class _ContractingTable(WeightTable):
-    """One level of uca1400 together with its contractions."""
+    """A uca1400 weight table for one level, with its contractions."""
 
     def __init__(self, suffix: str) -> None:
         super().__init__("uca1400" + suffix)
@@ -280,7 +280,7 @@ def _own_table(charset: str, padded_name: str) -> str | None:
 
 
 def is_supported(collation: str) -> bool:
-    """Whether strings can be compared by it; raises 1273 for an unknown name."""
+    """Return whether strings can be compared in the collation; raise error 1273 for an unknown name."""
     return _table_name(collation) is not None
 
 
@@ -361,7 +361,7 @@ def compare(collation: str) -> Compare:
 
 
 def _compare_latin1_bin(pads: bool) -> Compare:
-    """By the byte; only '€' and the other characters of 0x80 … 0x9F are elsewhere in Unicode."""
+    """Return a comparison by latin1 byte.  Only '€' and the others of 0x80 … 0x9F have different code points in Unicode."""
     by_code_point = _compare_code_points_padded if pads else _compare_code_points
 
     def compare_bytes(a: str, b: str) -> int:
@@ -454,7 +454,7 @@ def _compare_weights(table: str, pads: bool) -> Compare:
 
 
 def equal(collation: str) -> Callable[[str, str], bool]:
-    """Whether the two strings are the same under the collation."""
+    """Return a function that tests whether two strings are equal in the collation."""
     order = compare(collation)
     return lambda a, b: order(a, b) == 0
 
@@ -500,7 +500,7 @@ def character_weights(collation: str) -> Mapping[int, str] | None:
 
 
 def primary_weights(collation: str) -> Mapping[int, str] | None:
-    """The same for the first level alone.  Where these weights differ, they decide the order of two texts."""
+    """Return the first-level weights.  Where they differ, they decide the order of two texts."""
     name = _must_table(collation)
     return None if name == "" else _table(name)
 
@@ -561,7 +561,7 @@ def sort_key(collation: str) -> Callable[[str], bytes]:
 
 @lru_cache(maxsize=512)
 def sort_keys(collation: str) -> Callable[[list[str]], Sequence[Any]]:
-    """What orders, and is equal, as these texts do, among themselves alone.  Most are found in a few steps for all."""
+    """Return a function that computes sort keys for a list of texts, mostly in bulk.  Keys compare only within their list."""
     key = sort_key(collation)
     table = _must_table(collation)
     if collation == "binary" or not _pads(collation) or table not in _PLAIN_TABLES:
@@ -583,12 +583,12 @@ def sort_keys(collation: str) -> Callable[[list[str]], Sequence[Any]]:
 
 
 def _ends_with_space(lines: bytes) -> bool:
-    """Whether one of them does."""
+    """Return whether any line ends with a space."""
     return lines.find(b" ") >= 0 and (lines.endswith(b" ") or lines.find(b" \n") >= 0)
 
 
 def _ascii_weights(table: str) -> bytes:
-    """For bytes.translate: the weights of ASCII from the space on; what stands before it becomes `_CONTROL`."""
+    """Return a bytes.translate table of the ASCII weights from the space on; lower bytes become `_CONTROL`."""
     return _CONTROL * 32 + _key(table)("".join(map(chr, range(32, 128)))).encode() + _CONTROL * 128
 
 
@@ -646,7 +646,7 @@ def _representatives(table: str) -> _Representatives:
 
 @lru_cache(maxsize=128)
 def _is_ascii_ci(table: str) -> bool:
-    """Whether ASCII letters are equal to their upper-case ones, and no other two characters of ASCII are equal."""
+    """Return whether ASCII letters equal their upper-case forms, and no other two ASCII characters are equal."""
     if table in _LANGUAGES or table in ("unicode", "unicode_520", *_WITH_LEVELS):
         return table != "turkish"  # 'i' and 'I' are two letters
     weights = _table(table)
@@ -656,7 +656,7 @@ def _is_ascii_ci(table: str) -> bool:
 
 
 def _fold(table: str) -> Fold:
-    """Each character to one that stands for it: lengths stay, so that `_` is one character."""
+    """Return a function that folds each character to one representative, keeping lengths so that `_` matches one character."""
     if table in _PLAIN_TABLES:
         return _key(table)
     if not _is_ascii_ci(table):
@@ -681,13 +681,13 @@ def language_fold(collation: str) -> Fold | None:
 
 
 def folds_of_pages(collation: str) -> Callable[[int], list[str]] | None:
-    """For LIKE, what stands for 256 characters each, by the number of their page; None when each stands for itself."""
+    """Return a function that gives LIKE's folded characters for a page of 256; None if folding changes nothing."""
     fold = _fold(_character_table(collation))
     return None if fold is _same else lambda page: [fold(chr(point)) for point in range(page * _PAGE, (page + 1) * _PAGE)]
 
 
 def like(collation: str, pattern: str, escape: str = "\\") -> Callable[[str], bool]:
-    """Whether a text matches the LIKE pattern, character by character under the collation; spaces count."""
+    """Return a function that matches texts against the LIKE pattern, character by character; trailing spaces count."""
     return (_like if len(pattern) <= LIKE_CACHED_MAX else _like.__wrapped__)(collation, pattern, escape)
 
 

@@ -1,8 +1,8 @@
-"""What SQLite calls back for texts: collations by MySQL's names, and functions.  In C where that is compiled.
+"""SQLite callbacks for strings: collations under MySQL's names, and functions.  C versions are used if compiled.
 
 sk(collation, text)                     sort key, for ORDER BY, GROUP BY and DISTINCT
 lk(collation, text, pattern, escape)    LIKE
-is_new(0, value, …)                     0: the row was there before, and DISTINCT may leave it out; 1: perhaps not
+is_new(0, value, …)                     0: the row was seen before, and DISTINCT may skip it; 1: it may be new
 """
 
 from __future__ import annotations

@@ -1,5 +1,4 @@
-"""Collations as C compares by them.  C takes the weights of characters from `fauna.sql.runtime.collation`, and gives the same
-answers."""
+"""Collations implemented in C, with the weights from `fauna.sql.runtime.collation` and the same results."""
 
 from __future__ import annotations
 
@@ -24,7 +23,7 @@ def _made(name: str) -> Any:
 
 
 def folding_in_c(name: str) -> Any:
-    """The same, for LIKE: each character has the weight of one that stands for all that are equal."""
+    """Return the C collation for LIKE, in which equal characters have the weight of one representative."""
     return None if native.compiled() is None else _made_to_fold(name)
 
 

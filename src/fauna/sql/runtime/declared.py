@@ -41,15 +41,17 @@ def word_of_variable(sql_type: SqlType) -> str:
 
 
 def checked(word: str, label: StoreLabel) -> Callable[[Stored], Stored]:
-    """What to do to a value that is stored in a column declared as `word` (lower case)."""
+    """Return the function that validates and normalizes a value stored in a column declared as `word` (lower case)."""
     if word.upper() in GEOMETRIES:
         return lambda value: _geometry(value, word, label)
     return lambda value: _text(value, word, label)
 
 
 def compared(word: str, *, quiet: bool = False) -> Callable[[Stored], Stored]:
-    """What to do to a text that is compared with such a column, or to the bytes of such a value; NULL, with a warning unless
-    `quiet`, for what is no such value."""
+    """Return the function that normalizes a text or byte string that is compared with such a column.
+
+    An invalid value gives NULL, with a warning unless `quiet`.
+    """
 
     def form(value: Stored) -> Stored:
         try:

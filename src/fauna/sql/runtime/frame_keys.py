@@ -10,7 +10,7 @@ import apsw
 
 DAY: Final = 86_400_000_000
 MONTH: Final = 32 * DAY
-"""On the scale for intervals of months, every month has this length."""
+"""The length of every month on the scale used for intervals of months."""
 
 
 def _frame_key(*arguments: Any) -> int | None:

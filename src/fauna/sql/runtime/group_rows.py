@@ -29,7 +29,7 @@ class GroupRows:
 
 
 def rows_in(group: bytes) -> Iterator[Row]:
-    """Of what `GroupRows` has made."""
+    """Yield the rows of a value produced by `GroupRows`."""
     source = io.BytesIO(group)
     while source.tell() < len(group):
         yield marshal.load(source)

@@ -1,4 +1,4 @@
-"""HASHED columns while a statement runs: what is stored, what is the same, and what is shown."""
+"""Run-time support for HASHED columns: storing, comparing and showing values."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from fauna.errors import error
 from fauna.plan.context import current
 
 _MARK: Final = secrets.token_hex(16)
-"""Before a hash that one HASHED column gives another.  No text that a client sends begins so."""
+"""The prefix of a hash that is copied between HASHED columns.  No text from a client begins with it."""
 
 
 def _hashes() -> Hashes:
@@ -29,8 +29,10 @@ def _text(value: Any) -> str:
 
 
 def hashed(value: Any, column: str, *, loads: bool) -> Any:
-    """What the column stores of a value.  loads: under a dump's sql_mode a hash is taken as it is; else it is refused, for nobody
-    could log in with it."""
+    """Return the value that the column stores.
+
+    loads  accept an existing hash unchanged, under a dump's sql_mode; otherwise a hash is refused, as no login could match it
+    """
     if value is None:
         return None
     text = _text(value)

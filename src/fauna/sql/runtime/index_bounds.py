@@ -110,7 +110,7 @@ def like_bound(pattern: Any, escape: Any, collation: str, length: int, side: int
 
 
 def _whole_range(collation: str, length: int) -> tuple[Stored, Stored]:
-    """Under PAD SPACE the empty text is not the least one.  SQLite sorts all bytes after all texts."""
+    """Return bounds that include every string.  Under PAD SPACE '' is not the least; SQLite sorts bytes after all texts."""
     if collation == "binary":
         return b"", b"\xff" * length
     return _least_character(collation) * (length + 1), b""

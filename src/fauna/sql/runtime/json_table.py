@@ -83,7 +83,7 @@ def _level(path: str, columns: list[Any], nested: list[Any]) -> Level:
 
 
 class _Reader:
-    """One evaluation of a JSON_TABLE."""
+    """The state of one evaluation of a JSON_TABLE."""
 
     def __init__(self, alias: str, text: str, width: int, context: StatementContext) -> None:
         self._alias = alias

@@ -69,7 +69,7 @@ def _expression(parts: Parts) -> str:
 
 
 class _Run:
-    """What stands between two '%'.  words: its literals, with their offsets."""
+    """The part of a pattern between two '%'.  `words` holds its literals with their offsets."""
 
     def __init__(self) -> None:
         self.size = 0

@@ -1,4 +1,4 @@
-"""The way out of narrow decimals: what is raised when a scaled integer leaves 64 bits."""
+"""The exception raised when the scaled integer of a narrow decimal overflows 64 bits."""
 
 from __future__ import annotations
 

@@ -43,8 +43,11 @@ def show_create_table(table: Table, next_auto_increment: int = 0, *, bare: bool 
 
 
 def _body(table: Table) -> str:
-    """All but the options.  A table of the catalog never changes, so what it comes to is kept under its identity; the entry
-    keeps the table alive, so that an id is never another one's."""
+    """Return the definition without the table options.
+
+    Catalog tables are immutable, so the text is cached by identity.  The entry keeps the table alive, so its id is not
+    reused.
+    """
     known = _kept.get(id(table))
     if known is not None and known[0] is table:
         return known[1]
@@ -152,7 +155,7 @@ def _partition(table: Table) -> str:
 
 
 def view_text(view: View, catalog: Catalog, database: str | None) -> str:
-    """Its query, for who uses that database."""
+    """Return the view's query as shown to a session whose current database is `database`."""
     statement = parse(view.text)
     assert isinstance(statement, ast.QueryStatement)
     bare = without_database(statement.query, view.schema) if database == view.schema else None

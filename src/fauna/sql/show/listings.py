@@ -111,7 +111,7 @@ def _filtered(result: ShowResult, statement: ast.Show, column: int) -> ShowResul
 
 
 def _matching(statement: ast.Show) -> Callable[[str], bool] | None:
-    """What LIKE asks of a name; None: nothing.  Databases and tables are told apart by case, as they are on Linux."""
+    """Return the LIKE filter for names, or None.  Database and table names are case-sensitive, as on Linux."""
     if statement.like is None or statement.what in _LIKE_IS_A_NAME:
         return None
     in_any_case = like(COLLATION, statement.like)
@@ -377,7 +377,7 @@ def _scoped(listing: _List, statement: ast.Show, context: ShowContext) -> tuple[
 
 
 def _tables_wanted(statement: ast.Show, info: InfoContext, schema: str) -> Wanted:
-    """Of SHOW TABLES and SHOW TABLE STATUS."""
+    """Return the table filter of SHOW TABLES and SHOW TABLE STATUS."""
     matches = _matching(statement)
     if matches is None:
         return in_database(info.catalog, schema)
@@ -700,7 +700,7 @@ _SLAVE_HEADS: Final = _heads(
 
 
 def _slave_status(statement: ast.Show, context: ShowContext) -> ShowResult:
-    """Of MariaDB's columns those that mean something here."""
+    """Return the columns of MariaDB's SHOW SLAVE STATUS that apply to FaunaDB."""
     found = context.replica
     return ShowResult(_SLAVE_HEADS, [tuple([found[head.name] for head in _SLAVE_HEADS])] if found is not None else [])
 

@@ -1,4 +1,4 @@
-"""Row policies as statements would make them again, and as rows of `fauna.policies`."""
+"""Row policies as CREATE statements, and as rows of `fauna.policies`."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ def show_create_policy(table: Table, policy: Policy) -> str:
 
 
 def table_options(table: Table) -> str:
-    """What SHOW CREATE TABLE has of them: each a comment to MariaDB."""
+    """Return the policy options for SHOW CREATE TABLE, each in a form that MariaDB reads as a comment."""
     words = ["ENABLE ROW LEVEL SECURITY"] if table.row_security.enabled else []
     words += ["FORCE ROW LEVEL SECURITY"] if table.row_security.forced else []
     words += [_in_comment(f"POLICY {quote_name(policy.name)}{_definition(policy)}") for policy in table.row_security.policies]
@@ -51,7 +51,7 @@ def _grantee(name: tuple[str, str]) -> str:
 
 
 def row(table: Table, policy: Policy) -> Row:
-    """Of `fauna.policies`."""
+    """Return a policy's row in `fauna.policies`."""
     return (
         table.schema, table.name, policy.name, "RESTRICTIVE" if policy.restrictive else "PERMISSIVE",
         _grantees(policy.to), policy.command, policy.using or None, policy.check or None, int(table.row_security.enabled),

@@ -1,4 +1,4 @@
-"""SHOW PRIVILEGES: where each may be granted, for programs that show a table of them; MariaDB's, and ours."""
+"""SHOW PRIVILEGES: MariaDB's and FaunaDB's privileges, with the levels at which each may be granted."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Procedures and functions as CREATE PROCEDURE and CREATE FUNCTION have them."""
+"""The text of CREATE PROCEDURE and CREATE FUNCTION for stored routines."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def show_create_routine(procedure: Procedure, name: str) -> str:
 
 
 def parameters_text(routine: Procedure) -> str:
-    """As they were written; routines of older data directories have no such text."""
+    """Return the parameter list as written, or rebuild it for routines from older data directories."""
     return routine.parameter_list or ", ".join(f"IN {quote_name(p.name)} {p.text}" for p in routine.parameters)
 
 

@@ -1,4 +1,4 @@
-"""Triggers and events as CREATE TRIGGER and CREATE EVENT have them."""
+"""The text of CREATE TRIGGER and CREATE EVENT for stored triggers and events."""
 
 from __future__ import annotations
 
