@@ -20,7 +20,7 @@ from tests.router.cluster import Cluster
 class FixedPrimary:
     def __init__(self, cluster: Cluster) -> None:
         self.group = Group.from_json((cluster.directory / "group").read_bytes())
-        self.backend = self.group.members["node1"].backend
+        self.address = self.group.members["node1"].address
         self.look: Callable[[], None] = lambda: None
         self.changed = asyncio.sleep
 
