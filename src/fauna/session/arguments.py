@@ -1,4 +1,4 @@
-"""What a client binds to the parameters of a prepared statement."""
+"""Argument types for the parameters of a prepared statement."""
 
 from __future__ import annotations
 
@@ -9,11 +9,11 @@ from fauna.sqltypes import SqlType, Stored
 
 
 class Absent(Enum):
-    """In place of a value, in a bulk.  DEFAULT: the column's default; IGNORE: the column is not named, so UPDATE leaves it."""
+    """An indicator that replaces a value in bulk execution.  DEFAULT uses the column's default; IGNORE omits the column."""
 
     DEFAULT = 2
     IGNORE = 3
 
 
 BulkRow = Sequence[tuple[SqlType, Stored] | Absent]
-"""One set of arguments."""
+"""The arguments of one execution."""

@@ -1,4 +1,4 @@
-"""Times as a session writes them, and `system_versioning_asof`, by which every query may read the past."""
+"""Time conversions for `system_versioning_asof`, which makes every query read historical data."""
 
 from __future__ import annotations
 
@@ -9,13 +9,15 @@ from fauna.errors import error
 from fauna.sql.convert.timestamp import TIMESTAMP_MAX, is_zero, timestamp_from_utc, timestamp_to_utc
 
 _EPOCH: Final = datetime.datetime(1970, 1, 1)
-_LATEST: Final = 1 << 62  # what is later than a TIMESTAMP can be
+_LATEST: Final = 1 << 62  # for times beyond the TIMESTAMP range
 DEFAULT: Final = "DEFAULT"
 
 
 def microseconds(text: str, zone: str) -> int:
-    """Since 1970 in UTC, of a local time 'YYYY-MM-DD HH:MM:SS[.ffffff]'.  What no TIMESTAMP can be is the beginning of time, or
-    far in the future."""
+    """Convert a local time 'YYYY-MM-DD HH:MM:SS[.ffffff]' to microseconds since 1970 UTC.
+
+    A time outside the TIMESTAMP range becomes 0 or a time far in the future.
+    """
     utc = timestamp_to_utc(text, zone)
     if utc is None or is_zero(utc):
         return 0 if text < TIMESTAMP_MAX else _LATEST
@@ -24,7 +26,7 @@ def microseconds(text: str, zone: str) -> int:
 
 
 def as_of_value(name: str, value: Any, zone: str) -> str:
-    """What is kept of a value for `system_versioning_asof`: 'DEFAULT', or a time in UTC.  zone: the session's."""
+    """Return the stored value of `system_versioning_asof`: 'DEFAULT' or a UTC time.  `zone` is the session's time zone."""
     if isinstance(value, str) and value.upper() == DEFAULT:
         return DEFAULT
     if isinstance(value, (int, float)):
@@ -52,5 +54,5 @@ def _time_text(value: Any) -> str | None:
 
 
 def as_of_shown(value: str, zone: str) -> str:
-    """The variable as the session sees it."""
+    """Return the variable's value in the session's time zone."""
     return value if value == DEFAULT else timestamp_from_utc(value, zone, 6)

@@ -1,4 +1,4 @@
-"""A plan for a statement, bound for the session that runs it."""
+"""Binding and planning of a statement for a session."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 
 
 def bind(session: State, statement: ast.Statement, marker_types: tuple[SqlType, ...] = (), args: Sequence[Stored] = ()) -> Plan:
-    """A plan for a statement whose literals are constants, to be run with these arguments."""
+    """Return a plan that treats the statement's literals as constants, for these arguments."""
     return planned(session, bind_context(session, SlotTypes(marker_types), args), statement)
 
 
@@ -40,7 +40,7 @@ def planned(
     statement: ast.Statement,
     ask: Callable[[State, RequiredPrivileges], None] = must_hold_all,
 ) -> Plan:
-    """The plan, if the session may run it.  Each run asks that again."""
+    """Return the plan if the session has the required privileges.  Each execution checks them again."""
     try:
         plan = long_planning.bound(session, bind_statement, context, statement)
     except SqlError as problem:
@@ -54,7 +54,7 @@ def planned(
 
 
 def bind_context(session: State, slots: SlotTypes, args: Sequence[Stored] | None = ()) -> BindContext:
-    """args: of the run that it is bound for; None when they are not known yet."""
+    """Return the session's bind context.  `args` are the execution's arguments, or None if they are not yet known."""
     scope = session.current_scope()
     past, by_row = session.instance.past, session.statement.constants_by_row
     settings = scope.settings
@@ -62,7 +62,7 @@ def bind_context(session: State, slots: SlotTypes, args: Sequence[Stored] | None
     if postponed:  # PREPARE succeeds; each EXECUTE is checked
         settings = replace(settings, safe_updates=False, max_join_size=None)
     return BindContext(
-        session.seen(scope.catalog),  # not a newer one: the plan is kept under this one's version
+        session.seen(scope.catalog),  # not a newer catalog: the plan is cached under this version
         settings,
         slots,
         _parse_query,
@@ -90,7 +90,7 @@ def _constant_value(session: State, expr: ast.Expr) -> Stored:
 
 
 def _parse_query(text: str) -> ast.Query:
-    """The query of a view or of a stored expression, whose text is in the default sql_mode."""
+    """Parse the query of a view or stored expression, whose text is in the default sql_mode."""
     statement = parse(text, 0)
     assert isinstance(statement, ast.QueryStatement)
     return statement.query

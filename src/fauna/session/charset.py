@@ -1,7 +1,7 @@
-"""The character sets that clients speak: collation number -> set, and text to and from its bytes.
+"""Client character sets: lookup by collation number, encoding and decoding.
 
-Names, numbers and codecs are the catalog's.  A client that asks for a collation that there is none of gets the server's, as with
-MariaDB.
+Names, numbers and codecs come from the catalog.  As in MariaDB, a client that requests an unknown collation gets the
+server's.
 """
 
 from __future__ import annotations
@@ -24,16 +24,16 @@ class Charset:
     collation_id: int
 
     def collated(self, collation: str) -> Charset:
-        """The same set, strings in it having this collation."""
+        """Return this character set with another collation."""
         number = collation_id(collation)
         return self if number == self.collation_id else replace(self, collation_id=number)
 
     def encode(self, text: str) -> bytes:
-        """Characters the set lacks become '?', as MySQL's conversion does."""
+        """Encode text, replacing unsupported characters with '?' as MySQL does."""
         return text.encode(self.codec, "replace")
 
     def encode_message(self, text: str) -> bytes:
-        """As `encode`, but a character that the set lacks is told by its number, as MariaDB does in errors: \\4E2D."""
+        """Encode an error message, writing unsupported characters as code points as MariaDB does: \\4E2D."""
         try:
             return text.encode(self.codec)
         except UnicodeEncodeError:
@@ -43,11 +43,11 @@ class Charset:
         try:
             return char.encode(self.codec)
         except UnicodeEncodeError:
-            sign = "." if self.name == "swe7" else "\\"  # in its place swe7 has a letter
+            sign = "." if self.name == "swe7" else "\\"  # swe7 has a letter in place of the backslash
             return self.encode(f"{sign}{ord(char):04X}" if char <= "\uffff" else "?")
 
     def decode(self, data: bytes) -> str:
-        """Bytes that are no character of this set are kept as surrogates: they may be a picture, within quotes."""
+        """Decode a statement.  Invalid bytes become surrogates, because they may be binary data in a string literal."""
         return of_statement(data, self.codec)
 
 
@@ -55,7 +55,7 @@ _BYTES_MIN: Final = {"ucs2": 2, "utf16": 2, "utf16le": 2, "utf32": 4}
 
 
 def _charset(known: catalog.Charset) -> Charset:
-    # What is text for a client that speaks `binary` (names, messages) is UTF-8.
+    # Names and messages are UTF-8 for a client that uses `binary`.
     codec = "utf-8" if known.name == "binary" else known.codec
     default = catalog.COLLATIONS[known.default_collation].id
     return Charset(known.name, codec, known.maxlen, _BYTES_MIN.get(known.name, 1), default)
@@ -66,7 +66,7 @@ COLLATION_NAMES: Final = {number: known.name for number, known in catalog.COLLAT
 UTF8MB4: Final = CHARSETS["utf8mb4"]
 BINARY: Final = CHARSETS["binary"]
 DEFAULT_COLLATION_ID: Final = 45
-LONG_BYTES: Final = 128 * 1024  # a text of more is not even read on an event loop
+LONG_BYTES: Final = 128 * 1024  # a longer text is not even decoded on an event loop
 
 
 def charset_named(name: str) -> Charset | None:
@@ -75,12 +75,12 @@ def charset_named(name: str) -> Charset | None:
 
 
 def charset_of_collation(collation_id: int) -> Charset:
-    """utf8mb4 for a number that is no collation's."""
+    """Return the character set of a collation number, or utf8mb4 if the number is unknown."""
     known = catalog.COLLATIONS_BY_ID.get(collation_id)
     return UTF8MB4 if known is None else CHARSETS[known.charset]
 
 
 def collation_id(name: str) -> int:
-    """The number of a collation; the default's for an unknown one."""
+    """Return the number of a collation, or the default number if the name is unknown."""
     known = catalog.find_collation(name)
     return DEFAULT_COLLATION_ID if known is None else known.id

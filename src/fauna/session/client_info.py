@@ -1,4 +1,4 @@
-"""Who is at the other end of a session."""
+"""The identity and capabilities of a session's client."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from fauna.access.acl import Name
 
 
 class Certificate(NamedTuple):
-    """Whose it is and who says so, as `/C=SE/O=Shop/CN=ann`."""
+    """The subject and issuer of a client certificate, in the form `/C=SE/O=Shop/CN=ann`."""
 
     subject: str
     issuer: str
@@ -18,17 +18,17 @@ class Certificate(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class ClientInfo:
-    """Who connected and what the client can do.
+    """The identity and capabilities of a client.
 
     host                  'localhost' for a loopback address, else the numeric address
-    found_rows            affected rows are to count matched rows (CLIENT_FOUND_ROWS)
-    charset_collation_id  the collation that the handshake asked for; a number that is no collation's means the server's
+    found_rows            affected rows count matched rows (CLIENT_FOUND_ROWS)
+    charset_collation_id  the collation requested in the handshake; an unknown number means the server's
     interactive           `wait_timeout` starts at `interactive_timeout`
-    tls_cipher, tls_version  of the connection; '' without TLS
-    tls_certificate       the client's own, which has been checked
-    account               the account that it has logged in to; None: a program that has the files itself, and may do everything
-    disconnect            ends this connection soon; safe from any thread (KILL CONNECTION calls it)
-    traffic               bytes received from it and sent to it
+    tls_cipher, tls_version  '' without TLS
+    tls_certificate       the client's verified certificate
+    account               the authenticated account; None for an embedded session, which has all privileges
+    disconnect            closes the connection soon; thread-safe (KILL CONNECTION calls it)
+    traffic               bytes received from and sent to the client
     """
 
     connection_id: int

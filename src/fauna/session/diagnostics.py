@@ -1,4 +1,4 @@
-"""What the last statement left: its warnings, and what LAST_INSERT_ID(), ROW_COUNT() and FOUND_ROWS() say."""
+"""The diagnostics area: the last statement's warnings, and LAST_INSERT_ID(), ROW_COUNT() and FOUND_ROWS()."""
 
 from __future__ import annotations
 
@@ -6,8 +6,11 @@ from fauna.plan.context import StatementContext
 
 
 class Diagnostics:
-    """context   of the running statement, or the last one
-    reusable  the same, as long as the next statement may have it too"""
+    """The diagnostics of a session.
+
+    context   the context of the running or last statement
+    reusable  that context, as long as the next statement may reuse it
+    """
 
     __slots__ = ("context", "found_rows", "last_insert_id", "reusable", "row_count")
 
@@ -19,5 +22,5 @@ class Diagnostics:
         self.found_rows = 0
 
     def keep_context(self) -> None:
-        """The present context is still in use when the next statement begins."""
+        """Prevent the next statement from reusing the current context, which is still in use."""
         self.reusable = None

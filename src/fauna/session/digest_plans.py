@@ -1,4 +1,4 @@
-"""Plans for texts whose literals are lifted out: looked up under the text's shape, or made and kept for the next such text."""
+"""Plans for normalized statements: looked up by digest, or built and cached."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ WRONG_VALUE_COUNT: Final = 1136
 
 
 class TogetherOnly(Exception):
-    """The rows of an INSERT are to be planned together."""
+    """A signal that the rows of an INSERT must be planned together."""
 
 
 def plan_key(session: State) -> int:
@@ -36,10 +36,10 @@ def plan_key(session: State) -> int:
 
 
 def plan_of(session: State, normalized: Normalized, parsed: Parsed | None) -> Plan:
-    """A kept one, if one serves the text.  parsed: its syntax tree, if it is known already."""
+    """Return a cached plan that fits the text, or a new one.  `parsed` is the syntax tree, if it is already known."""
     plan: Plan | None = None
     plans, key = session.instance.plans, plan_key(session)
-    if not session.statement.wide:  # else it needs a plan of its own kind
+    if not session.statement.wide:  # a wide statement needs its own plan
         plan = plans.find(normalized.digest, key, normalized)
         if plan is not None:
             return plan
@@ -93,7 +93,7 @@ def _bound(session: State, normalized: Normalized, parsed: Parsed | None = None)
 
 
 def insert_plans(session: State, normalized: Normalized) -> list[tuple[InsertPlan, list[tuple[Any, ...]]]]:
-    """Rows of one shape share a plan.  Raises TogetherOnly when the rows do not go by plans of their own."""
+    """Return plans and arguments; rows with one digest share a plan.  Raise TogetherOnly if rows cannot be planned separately."""
     segments = [normalized, *normalized.more]
     found: list[tuple[InsertPlan, list[tuple[Any, ...]]]] = []
     statement, plans, key = session.statement, session.instance.plans, session.scope.key
@@ -106,12 +106,12 @@ def insert_plans(session: State, normalized: Normalized) -> list[tuple[InsertPla
             plan = plan or _bound(session, segment)
         except SqlError as problem:
             if problem.errno == WRONG_VALUE_COUNT and len(segments) > 1 or problem.in_row and found:
-                raise TogetherOnly from None  # which row is it?
+                raise TogetherOnly from None  # the error needs the right row number
             raise
         if not isinstance(plan, InsertPlan):
             raise error("UNKNOWN_ERROR", "an INSERT was expected")
         if statement.times or plan.locks:
-            raise TogetherOnly  # which rows name the times of the statement, and lock rows?
+            raise TogetherOnly  # times and row locks apply to the whole statement
         if not plans.serves(segment, key, plan, rows[1:]):
             raise TogetherOnly
         found.append((plan, rows))
@@ -119,7 +119,7 @@ def insert_plans(session: State, normalized: Normalized) -> list[tuple[InsertPla
 
 
 def _rows(normalized: Normalized) -> list[tuple[Any, ...]]:
-    """The arguments of each row."""
+    """Return the arguments of each row."""
     literals, tail = normalized.literals, normalized.tail
     if normalized.rows == 1:
         return [(*literals, *tail)]
@@ -128,7 +128,7 @@ def _rows(normalized: Normalized) -> list[tuple[Any, ...]]:
 
 
 def literals_at(normalized: Normalized | None, row: int) -> Sequence[Stored]:
-    """Those of the row that the statement is at."""
+    """Return the literals of the given row."""
     if normalized is None:
         return ()
     if normalized.rows == 1 and not normalized.more:

@@ -1,4 +1,4 @@
-"""Plans on the shards of this process: the engine's part in what a session does."""
+"""Plan execution on the shards of this process."""
 
 from __future__ import annotations
 
@@ -25,11 +25,11 @@ if TYPE_CHECKING:
     from fauna.session.state import State
 
 Args = Sequence[Stored]
-_SNAPSHOT_WAIT_S = 1.0  # nothing is locked by a snapshot that only reads
+_SNAPSHOT_WAIT_S = 1.0  # a read-only snapshot holds no locks
 
 
 class EmbeddedShards:
-    """Implements `execute.executor.Executor`."""
+    """The `execute.executor.Executor` for local shards."""
 
     def __init__(self, session: State) -> None:
         self._session: Final = session
@@ -112,7 +112,7 @@ class EmbeddedShards:
             gate.pass_through(inline=inline)
 
     def _must_be_there(self, transaction: Transaction | None) -> None:
-        """The rows that have been read, where the plan looked for them."""
+        """Raise RowsMoved if the read used another slot map than the plan."""
         session = self._session
         if session.storage.gate is not None and _slots_read(session, transaction) is not session.scope.slots:
             raise RowsMoved
@@ -122,7 +122,7 @@ class EmbeddedShards:
         if not isinstance(step, OnOneShard):
             if inline:
                 raise MustMove
-            # All shards have what was at one moment, whatever they are doing now.
+            # All shards hold the state of that moment, regardless of current writes.
             return _rows(session, step, args, _reads_past(session))
         params = statement.params.build(args, session.supply)
         rows = session.storage.shards[step.shard].autocommit_query(statement.sql, params, inline=inline, watch=session.watch)
@@ -152,7 +152,7 @@ class EmbeddedShards:
         return _kept(session, session.statement.past_states, rows)
 
     def lock(self, transaction: Transaction, step: WriteOnShards) -> None:
-        """In the order of their numbers, as everybody does it."""
+        """Lock the shards in ascending order, as all transactions do."""
         for shard in step.shards:
             transaction.writer(shard).branch.lock()
         self._session.must_be_current()
@@ -198,14 +198,16 @@ class EmbeddedShards:
 
 
 def _reads_past(session: State) -> scatter_gather.Read:
-    """Outside of any transaction, whose connections may see an older state of the history than there is."""
+    """Return a reader outside any transaction, because a transaction's connections may see outdated history."""
     shards, watch = session.storage.shards, session.watch
     return lambda n, sql, params: shards[n].autocommit_query(sql, params, inline=False, watch=watch)
 
 
 def _kept(session: State, states: Sequence[tuple[int, int]], rows: Rows) -> Rows:
-    """The rows, which are open.  Retention notes what it is going to remove before it does: who has been let in a moment before,
-    and may not find all, is told here."""
+    """Return the open rows after checking retention again.
+
+    Retention records its limit before it removes history, so a reader that was admitted just before gets an error here.
+    """
     if states:
         try:
             system_time.must_be_kept(session, states)
@@ -220,7 +222,7 @@ def _keeping(session: State, states: Sequence[tuple[int, int]], read: scatter_ga
 
 
 def _slots_read(session: State, transaction: Transaction | None) -> SlotMap:
-    """Where the rows were, or still are, in what has just been read."""
+    """Return the slot map of the data that has just been read."""
     slots = transaction.slots if transaction is not None else None
     return slots if slots is not None else session.storage.catalog.slots
 
@@ -232,11 +234,11 @@ def _on_several(
     if transaction is not None and not transaction.reads_latest:
         transaction.open_snapshot()  # before several threads ask for it
         statements = transaction.reader
-        # It may have to wait for locks, or to move its snapshots: that concerns all branches.
+        # Waiting for locks or advancing snapshots involves all branches.
         one_by_one = transaction.has_written or transaction.holds_lock
         one_by_one = one_by_one or any(statements(n).branch.reads_lock for each in step.gathers for n in each.shards)
     elif transaction is not None and transaction.has_written:
-        transaction.lock()  # the state stands still on all shards, and has this transaction's own writes
+        transaction.lock()  # freezes all shards, and includes this transaction's writes
         statements = transaction.writer
     else:
         storage = session.storage
@@ -264,7 +266,7 @@ def _rows(
 ) -> Rows:  # fmt: skip
     read_past = _reads_past(session)
     states = session.statement.past_states
-    if states:  # each shard's rows are opened when it is their turn
+    if states:  # each shard's rows are opened in turn
         read, read_past = _keeping(session, states, read), _keeping(session, states, read_past)
     context = session.diagnostics.context
     run = scatter_gather.Run(read, args, session.supply, context, session.watch, locking, session.statement.noted, read_past)

@@ -1,4 +1,4 @@
-"""Expressions outside any query: what SET, DO, CALL, KILL and the like are given."""
+"""Evaluation of expressions outside a query, for SET, DO, CALL, KILL and similar statements."""
 
 from __future__ import annotations
 
@@ -27,9 +27,10 @@ _ONE: Final = ast.Limit(ast.Literal(ast.LiteralKind.INTEGER, 1))
 
 
 def evaluate(session: State, expr: ast.Expr, *, in_utc: bool = False) -> tuple[SqlType, Stored]:
-    """Type and value of an expression outside any query; its markers are the parameters of the running statement.
+    """Return the type and value of an expression; its markers are the parameters of the running statement.
 
-    in_utc: a TIMESTAMP is returned as a routine's variable holds it."""
+    in_utc: a TIMESTAMP is returned as a routine's variable holds it.
+    """
     return _replanned(session, lambda: _evaluated(session, expr, in_utc))
 
 
@@ -51,14 +52,14 @@ def _replanned(session: State, attempt: Callable[[], _Found]) -> _Found:
 
 
 def argument_value(session: State, expr: ast.Expr, *, in_utc: bool = False) -> tuple[SqlType, Stored]:
-    """As `evaluate`, but a parameter of the statement keeps its type and needs no query."""
+    """Evaluate like `evaluate`, except that a statement parameter keeps its type and needs no query."""
     if isinstance(expr, ast.Marker) and session.statement.params[expr.index][0].kind is not Kind.TIMESTAMP:
         return session.statement.params[expr.index]
     return evaluate(session, expr, in_utc=in_utc)
 
 
 def evaluated_text(session: State, expr: ast.Expr) -> str:
-    """The text that an expression gives, 'NULL' for NULL; a byte string is in the character set of the connection."""
+    """Return an expression's value as text, or 'NULL'.  Bytes are decoded in the connection's character set."""
     _, value = evaluate(session, expr)
     if isinstance(value, bytes):
         return of_statement(value, string_codec(session.current_scope().settings.collation))
@@ -66,7 +67,8 @@ def evaluated_text(session: State, expr: ast.Expr) -> str:
 
 
 def _evaluated(session: State, expr: ast.Expr, in_utc: bool) -> tuple[SqlType, Stored]:
-    query = ast.Select((ast.SelectItem(expr, "v", ""),), limit=_ONE)  # one of its own: sql_select_limit is not for this
+    # An explicit LIMIT, so that sql_select_limit does not apply
+    query = ast.Select((ast.SelectItem(expr, "v", ""),), limit=_ONE)
     types, rows = queried(session, query, in_utc=in_utc, is_kept=True)
     if len(rows) > 1:
         raise error("SUBQUERY_NO_1_ROW")
@@ -74,9 +76,10 @@ def _evaluated(session: State, expr: ast.Expr, in_utc: bool) -> tuple[SqlType, S
 
 
 def queried(session: State, query: ast.Query, *, in_utc: bool = False, is_kept: bool = False) -> tuple[list[SqlType], list[Row]]:
-    """The types of the columns, and all rows, of a query that is a part of the running statement.
+    """Return the column types and all rows of a query that is part of the running statement.
 
-    is_kept: the values become variables or arguments, so they must not be masks."""
+    is_kept: the values become variables or arguments, so they must not be masks.
+    """
     args = [value for _, value in session.statement.params]
     types = tuple([sql_type for sql_type, _ in session.statement.params])
     plan = bind(session, ast.QueryStatement(query, is_value=True, in_utc=in_utc), types, args)

@@ -1,4 +1,4 @@
-"""What a client is told of a statement that failed."""
+"""Translation of statement failures into client errors."""
 
 from __future__ import annotations
 
@@ -35,8 +35,11 @@ def failed(
     session: State, problem: BaseException, args: Callable[[], Sequence[Stored]] = tuple, types: Sequence[SqlType] = (), *,
     undoes: bool = True,
 ) -> BaseException:  # fmt: skip
-    """What the client is told, after undoing the statement; args: of the statement, for errors that quote it.
-    undoes: else it is a part of another one, which may go on."""
+    """Undo the statement and return the error for the client.
+
+    args    the statement's arguments, for errors that quote them
+    undoes  False if the statement is part of another one, which may continue
+    """
     explicit, raised = session.transactions.explicit, problem
     if undoes:
         session.transactions.statement_failed(problem)
@@ -65,7 +68,7 @@ def failed(
                 problem if all(sees_table(granted_privileges, *table) for table in problem.tables) else without_names(problem)
             )
         if problem.errno in STOPPED:
-            problem = session.watch.stop_reason() or problem  # which may be that its time was up while it waited
+            problem = session.watch.stop_reason() or problem  # the statement may have timed out while it waited
         if problem.errno == _DEADLOCK and undoes:
             session.status_counters["Innodb_deadlocks"] += 1
         if problem.errno in _INTERRUPTED and explicit and not session.transactions.explicit:
@@ -84,7 +87,7 @@ def failed(
 
 
 def discreet(session: State, text: str, problem: SqlError) -> SqlError:
-    """A syntax error quotes the statement, and applications write errors into their logs."""
+    """Remove secrets from a syntax error, which quotes the statement and may end up in application logs."""
     own = session.temporaries.by_name.values()
     names = secret_names(session.storage.catalog, own) if problem.errno == PARSE_ERROR else frozenset[str]()
     hidden = secrets_in(text, names) if names else None
@@ -95,7 +98,7 @@ def discreet(session: State, text: str, problem: SqlError) -> SqlError:
 
 
 def _disk_full(problem: BaseException, *, ended: bool) -> SqlError:
-    """ended: the engine has given up the transaction, not the statement alone."""
+    """Return the disk-full error.  `ended` means that the engine rolled back the whole transaction."""
     if ended:
         return error("DISK_FULL_IN_TRANSACTION", "nothing of it is stored")
     if isinstance(problem, SqlError) and problem.errno != UNKNOWN_ERROR:

@@ -1,4 +1,4 @@
-"""Statements in the middle of which stored functions run, and those that functions and triggers run there."""
+"""Rules for statements that call stored functions, and for the statements that functions and triggers run inside them."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ _WRITES: Final = ("INSERT", "UPDATE", "DELETE")
 
 
 def begin_calls(session: State, plan: Plan) -> None:
-    """Of a plan that calls functions: they may take long, and may not write its tables."""
+    """Prepare for a plan that calls functions, which may take long and must not write the plan's tables."""
     if session.statement.inline:
         raise MustMove
     session.statement.calls, session.diagnostics.reusable = True, None
@@ -27,14 +27,14 @@ def begin_calls(session: State, plan: Plan) -> None:
 
 
 def end_calls(session: State) -> None:
-    """Of one that gives a value and no answer: what they have written outside of transactions is committed."""
+    """Finish a plan that yields a value instead of a result: commit what its functions wrote outside a transaction."""
     durable = session.transactions.end_statement()
     if durable is not None:
         durable.wait()
 
 
 def must_not_be_used(session: State, plan: Plan) -> None:
-    """Error 1442 for a function or trigger that writes a table of the statement around it."""
+    """Raise error 1442 if a function or trigger writes a table of the calling statement."""
     used = session.statement.used
     for requirement in _of_tables(plan) if used else ():
         if requirement.privilege in _WRITES and (requirement.database, requirement.table) in used:

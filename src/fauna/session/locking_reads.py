@@ -1,4 +1,4 @@
-"""FOR UPDATE and FOR SHARE: of a query, and of the parts of any statement."""
+"""Locking reads (FOR UPDATE and FOR SHARE), in queries and in the subqueries of any statement."""
 
 from __future__ import annotations
 
@@ -23,12 +23,12 @@ if TYPE_CHECKING:
     from fauna.session.state import State
 
 LOCKED_ROWS_MAX: Final = 10_000
-"""Who locks more on several shards at once locks all that is read."""
+"""The row limit of a locking read on several shards; beyond it, everything that is read is locked."""
 Args = Sequence[Stored]
 
 
 def read(session: State, transaction: Transaction, plan: QueryPlan, args: Args) -> Rows:
-    """The rows of a query that locks some."""
+    """Return the rows of a locking query."""
     if plan.locks:
         lock_parts(session, transaction, plan.locks, args)
     reads = plan.reads(args, session.supply)
@@ -45,7 +45,7 @@ def read(session: State, transaction: Transaction, plan: QueryPlan, args: Args) 
 
 
 def all_rows(session: State, plan: QueryPlan, args: Args) -> list[Row]:
-    """Of a query that locks some, and gives a value and no answer: outside of transactions its locks go at once."""
+    """Return the rows of a locking query that yields a value.  Outside a transaction, its locks are released immediately."""
     session.must_be_writable()
     transactions = session.transactions
     with closing(read(session, transactions.for_locking(), plan, args)) as rows:
@@ -57,9 +57,9 @@ def all_rows(session: State, plan: QueryPlan, args: Args) -> list[Row]:
 
 
 def lock_parts(session: State, transaction: Transaction, locks: Sequence[InnerLock], args: Args) -> None:
-    """Before the statement runs.  It warns of what there is to say of its parts itself."""
+    """Lock the rows of subqueries before the statement runs.  The statement itself reports their warnings."""
     if session.statement.inline:
-        raise MustMove  # later it would begin anew, and take more rows
+        raise MustMove  # moving later would restart the statement and lock more rows
     context, wait_s = session.diagnostics.context, transaction.lock_wait_timeout_s
     taken: dict[str, str] = {}
     session.statement.taken = taken
@@ -80,7 +80,7 @@ def lock_parts(session: State, transaction: Transaction, locks: Sequence[InnerLo
 
 
 def with_parts_locked(session: State, run: Run, locks: Sequence[InnerLock], args: Args) -> Run:
-    """For a statement that writes."""
+    """Lock the rows of a write statement's subqueries, and return the `Run` to use."""
     lock_parts(session, run.transaction, locks, args)
 
     def read_latest(
@@ -93,17 +93,17 @@ def with_parts_locked(session: State, run: Run, locks: Sequence[InnerLock], args
 
 
 def _pass_over(locks: Sequence[InnerLock]) -> bool:
-    """Then the statement reads the latest state: its snapshot may not have the rows that were taken."""
+    """Return whether the statement must read the latest state, because its snapshot may lack the locked rows."""
     return any(lock.aliases for lock in locks)
 
 
 def _match(session: State, transaction: Transaction, plan: QueryPlan, args: Args) -> MatchCheck | None:
-    """The rows that a locking read aims at; None: they are too many to tell apart."""
+    """Return the rows that a locking read targets, or None if they are too many to track individually."""
     skips = plan.locking == SKIP_LOCKED
     if plan.match_distribution is None:
         found = [(each.find, each.find.params.build(args, session.supply), each.table) for each in plan.match]
         return _together([MatchCheck(find.sql, params, table, skips) for find, params, table in found])
-    # Each shard by itself would lock as many rows as all of them together may: first see which they are.
+    # Each shard would lock as many rows as the whole query may, so find the rows first.
     looking = _together([MatchCheck("", (), each.table, skips, looks=True) for each in plan.match])
     locking = Locking(looking, plan.shared, session.statement.inline)
     rows = reading.lock_and_read(session, transaction, plan.match[0].find, plan.match_distribution, args, (), locking)

@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 Result = TypeVar("Result")
 LONG_CHARACTERS: Final = 16_384
-"""Of a text whose parsing is supervised."""
+"""The text length above which parsing is supervised."""
 _GRACE_S: Final = 0.06
 _IN_SERVER: Final = threading.Event()
 
@@ -38,7 +38,7 @@ def bound(session: State, bind: Callable[..., Result], *arguments: Any) -> Resul
 
 
 def scanned(session: State, scan: Callable[..., Result], text: str, *others: Any) -> Result:
-    """Call a pure function that parses `text`, or lifts its literals."""
+    """Call a pure function that parses or normalizes `text`."""
     return _limited(session, scan, (text, *others), False) if len(text) > LONG_CHARACTERS else scan(text, *others)
 
 

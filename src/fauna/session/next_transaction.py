@@ -1,4 +1,4 @@
-"""How the next transaction begins: as SET TRANSACTION has said of it alone, else as the session's variables say."""
+"""Characteristics of the next transaction: from SET TRANSACTION, or else from the session's variables."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ _LEVELS: Final = {
 
 
 class NextTransaction:
-    """isolation, read_only  None: as the variables say"""
+    """The overrides of SET TRANSACTION.  None in `isolation` or `read_only` means the session's variable."""
 
     __slots__ = ("_variables", "isolation", "read_only")
 
@@ -33,11 +33,11 @@ class NextTransaction:
 
     @property
     def is_read_only(self) -> bool:
-        """Whether it may not write."""
+        """Return whether the next transaction is read-only."""
         return self.read_only if self.read_only is not None else bool(self._variables.values["transaction_read_only"])
 
     def take_isolation(self) -> Isolation:
-        """For the transaction that begins now."""
+        """Return the isolation level of the transaction that begins now, and clear the override."""
         level, self.isolation = self.isolation, None
         return level if level is not None else _LEVELS[self._variables.values["transaction_isolation"]]
 

@@ -1,5 +1,4 @@
-"""Syntax trees of short texts that have just been parsed: clients send the same SET and SHOW again and again, and a query whose
-shape is new is looked at twice."""
+"""The parse cache for short statements: clients repeat SET and SHOW, and a query with a new digest is parsed twice."""
 
 from __future__ import annotations
 
@@ -9,7 +8,7 @@ from fauna.bounded_cache import BoundedCache
 from fauna.parser import Parsed, ast, parse_full
 
 TEXTS_MAX: Final = 512
-CHARACTERS_MAX: Final = 512  # of a text that is kept
+CHARACTERS_MAX: Final = 512  # length limit of a cached text
 # No statement that may hold a password.
 _KEPT: Final = (
     ast.QueryStatement, ast.SetStatement, ast.Show, ast.Describe, ast.Savepoint, ast.Rollback, ast.Commit, ast.StartTransaction,
@@ -17,13 +16,13 @@ _KEPT: Final = (
 
 
 class ParseCache:
-    """Used by one thread at a time under the GIL's atomic dictionary operations; a lost entry is only parsed again."""
+    """A cache of syntax trees.  It relies on the GIL's atomic dictionary operations; a lost entry is only parsed again."""
 
     def __init__(self) -> None:
         self._texts: BoundedCache[tuple[str, int], Parsed] = BoundedCache(TEXTS_MAX)
 
     def parse(self, text: str, flags: int) -> Parsed:
-        """The text without markers, under the parser's flags."""
+        """Parse a text without markers, under the given parser flags."""
         found = self._texts.get((text, flags))
         if found is None:
             found = parse_full(text, flags, markers=False)

@@ -1,4 +1,4 @@
-"""Finished plans by statement shape, shared by all sessions; bounded, oldest out first."""
+"""The plan cache: plans by digest, shared by all sessions.  It is bounded and evicts the oldest first."""
 
 from __future__ import annotations
 
@@ -12,34 +12,34 @@ from fauna.plan.plan import CachedPlan, Plan
 from fauna.session.parse_cache import ParseCache
 from fauna.sql.bind.used_variables import VariableRead
 
-VARIANTS_MAX: Final = 16  # plans of one shape that differ in the literals that they depend on
+VARIANTS_MAX: Final = 16  # plans of one digest that differ in their pinned literals
 SCOPES_MAX: Final = 4096
-LONG_CHARACTERS: Final = 4096  # of a shape and its pinned literals; a plan takes some 60 bytes for each
-LONG_CHARACTERS_MAX: Final = 1_000_000  # of all long ones together
+LONG_CHARACTERS: Final = 4096  # of a digest and its pinned literals; a plan takes about 60 bytes per character
+LONG_CHARACTERS_MAX: Final = 1_000_000  # total for all long plans
 
 
 def with_variables(digest: str, values: Sequence[object]) -> str:
-    """The shape under which the plan for these values of its system variables is kept; no text has it."""
+    """Return the cache key of a plan for these system variable values; it equals no statement's digest."""
     return f"{digest}\0{values!r}"
 
 
 class PlanCache:
-    """Used by one thread at a time under the GIL's atomic dictionary operations; a lost entry is only bound again."""
+    """A cache of plans.  It relies on the GIL's atomic dictionary operations; a lost entry is only bound again."""
 
     def __init__(self, plans_max: int) -> None:
         self.texts = ParseCache()
         self._plans: BoundedCache[tuple[str, int], list[CachedPlan]] = BoundedCache(plans_max)
-        self._past: BoundedCache[tuple[str, int], list[CachedPlan]] = BoundedCache(plans_max)  # of statements that name times
+        self._past: BoundedCache[tuple[str, int], list[CachedPlan]] = BoundedCache(plans_max)  # for historical queries
         self.settings: BoundedCache[tuple[str, int], tuple[tuple[ast.SetSystemVariable, ...] | None]] = BoundedCache(plans_max)
         """The settings of SET STATEMENT … FOR, by digest and parser flags; `(None,)` for any other text."""
         self.variables: BoundedCache[tuple[str, int], tuple[VariableRead, ...]] = BoundedCache(plans_max)
-        """The system variables whose values the plans of a shape hold: these are kept under `with_variables`."""
-        self._long: dict[tuple[str, int], int] = {}  # the characters of long ones, oldest first
+        """The system variables whose values a digest's plans contain; such plans are cached under `with_variables`."""
+        self._long: dict[tuple[str, int], int] = {}  # the lengths of long plans, oldest first
         self._scopes: dict[Hashable, int] = {}
         self._next_scope = 1
 
     def scope_key(self, scope: Hashable) -> int:
-        """A small number for a scope; equal scopes share it."""
+        """Return a small integer that identifies the scope; equal scopes share it."""
         key = self._scopes.get(scope)
         if key is None:
             if len(self._scopes) >= SCOPES_MAX:
@@ -63,7 +63,7 @@ class PlanCache:
         return cached.plan if cached is not None else None
 
     def kept(self, digest: str, scope: int, normalized: Normalized) -> CachedPlan | None:
-        """The same with what it depends on."""
+        """Find a plan like `find`, and return it with its validity conditions."""
         variants = self._plans.get((digest, scope))
         if variants is not None:
             for cached in variants:
@@ -72,7 +72,7 @@ class PlanCache:
         return None
 
     def find_past(self, digest: str, scope: int) -> Sequence[CachedPlan]:
-        """The plans of a shape that names times: which of them serves a text depends on those, too."""
+        """Return the plans of a historical query; which of them is valid also depends on the times that it names."""
         return tuple(self._past.get((digest, scope)) or [])
 
     def serves(self, normalized: Normalized, scope: int, plan: Plan, rows: Sequence[Sequence[object]]) -> bool:
@@ -86,7 +86,7 @@ class PlanCache:
         self.variables.put((digest, scope), variables)
 
     def _has_room(self, key: tuple[str, int], characters: int) -> bool:
-        """Whether a long plan may be kept; older ones go for it."""
+        """Return whether a long plan may be cached, evicting older ones for it."""
         if characters > LONG_CHARACTERS_MAX // 4:
             return False
         long = self._long

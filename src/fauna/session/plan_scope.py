@@ -1,4 +1,4 @@
-"""What a session's plans depend on, as it is now."""
+"""The plan scope: the session state that plans depend on."""
 
 from __future__ import annotations
 
@@ -13,16 +13,16 @@ from fauna.sql.bind.context import SessionScope
 
 @dataclass(frozen=True, slots=True)
 class PlanScope:
-    """Made anew when a variable, the database, the temporary tables or the catalog change.
+    """The plan scope, rebuilt when a variable, the database, the temporary tables or the catalog change.
 
-    settings   what binding looks at
-    key        stands for all of it in the plan cache
-    catalog    of the node, when this was made
-    slots      where plans look for rows: those of the open snapshot, if there is one
-    old_slots  rows have moved since that was taken
-    flags      the parser's, under the sql_mode
-    status     the protocol's, outside a transaction
-    home       what a statement that is prepared now keeps
+    settings   the settings that the binder reads
+    key        identifies the scope in the plan cache
+    catalog    the instance's catalog when the scope was built
+    slots      the slot map for plans: that of the open snapshot, if there is one
+    old_slots  rows have moved since that snapshot was taken
+    flags      the parser flags for the sql_mode
+    status     the protocol status flags outside a transaction
+    home       the context that a statement prepared now keeps
     """
 
     settings: SessionScope

@@ -1,4 +1,4 @@
-"""One prepared statement, and the plans that are kept for it."""
+"""A prepared statement and its cached plans."""
 
 from __future__ import annotations
 
@@ -18,24 +18,24 @@ from fauna.sql.parameter_substitution import deciding, filled
 from fauna.sqltypes import ResultColumn, SqlType, Stored
 
 PLANS_MAX: Final = 32  # combinations of parameter types kept for one statement
-VARIANTS_MAX: Final = 64  # of one statement, by which of its parameters are absent
-PAST_PLANS_MAX: Final = 16  # for one of these, of those that differ in the catalogs of the times that it names
+VARIANTS_MAX: Final = 64  # per statement, by the set of absent parameters
+PAST_PLANS_MAX: Final = 16  # per combination of types, for the catalogs of the times that the statement names
 
 
 class KeyedWrite:
-    """What changes a row by its key with plain arguments, see `fastpath_write` and `lone_insert`.
+    """A cached single-row write by key with plain arguments; see `fastpath.point_write` and `fastpath.autocommit_insert`.
 
-    text       of the statement
-    requirements      of the plan that it was made for
-    scope_key  what the plan depends on
-    stores     how the arguments are stored, in the order in which the plan's statement takes them
-    constants  what is stored besides them, where they leave room
-    arguments  reads them from a client's packet, if they come in one
-    key_at     which of them is the row's number
-    change     what is done
-    updates    it is an UPDATE
-    counted    the table, if it is an INSERT whose row's number may be the highest of its AUTO_INCREMENT column
-    takes_all  the arguments are all that is stored
+    text          the statement
+    requirements  the privileges that its plan requires
+    scope_key     the key of the session scope that the plan depends on
+    stores        how the arguments are stored, in the order of the plan's parameters
+    constants     the values for the positions that arguments do not fill
+    arguments     decodes the arguments from a client's packet, if they come in one
+    key_at        the index of the row id among them
+    change        the change to apply
+    updates       the statement is an UPDATE
+    counted       the table, for an INSERT whose row id may raise its AUTO_INCREMENT counter
+    takes_all     all stored values are arguments
     """
 
     __slots__ = (
@@ -47,7 +47,7 @@ class KeyedWrite:
         self, text: str, plan: InsertPlan | UpdatePlan | DeletePlan, scope_key: int, stores: Any,
         constants: tuple[Stored, ...], key_at: int, *, takes_all: bool,
     ) -> None:  # fmt: skip
-        """plan: it writes one row by its key."""
+        """Create the write from a plan that writes one row by its key."""
         point = plan.point
         assert point is not None
         self.text = text
@@ -65,12 +65,13 @@ class KeyedWrite:
 
 
 class PreparedStatement:
-    """statement_id, param_count and columns are the protocol's; plans by (scope, parameter types).
+    """A prepared statement, with plans by (scope, parameter types).  statement_id, param_count and columns are the
+    protocol's.
 
-    home      None for a statement that means what it would mean now, each time it runs
-    deciding  parameters whose values the plan depends on; `decided` has a statement for each set of them
-    written   what changes a row with the arguments in a packet, if anything does, by the plan `written_by` with arguments of the
-              types `written_with`"""
+    home      None if each execution uses the current database and collation
+    deciding  parameters whose values the plan depends on; `decided` has a statement for each set of values
+    written   the keyed write, if any, for the plan `written_by` and the argument types `written_with`
+    """
 
     __slots__ = (
         "columns", "decided", "deciding", "home", "last_plan", "last_scope", "last_types", "param_count", "past_plans", "plans",
@@ -88,7 +89,7 @@ class PreparedStatement:
         self.decided: BoundedCache[tuple[tuple[SqlType, Stored], ...], PreparedStatement] = BoundedCache(PLANS_MAX)
         self.columns: tuple[ResultColumn, ...] | None = None
         self.plans: BoundedCache[tuple[int, tuple[SqlType, ...]], Plan] = BoundedCache(PLANS_MAX)
-        # Of `plans`, the one that ran last: to compare costs less than to look up.
+        # The plan that ran last: a comparison is cheaper than a lookup.
         self.last_plan: Plan | None = None
         self.last_scope = 0
         self.written: KeyedWrite | None = None
@@ -101,11 +102,11 @@ class PreparedStatement:
         self.variants: BoundedCache[frozenset[tuple[int, Absent]], PreparedStatement] = BoundedCache(VARIANTS_MAX)
 
     def like(self, statement: ast.Statement) -> PreparedStatement:
-        """One with the same parameters."""
+        """Return a prepared statement with the same parameters for another syntax tree."""
         return PreparedStatement(self.statement_id, self.text, statement, self.param_count)
 
     def with_values(self, types: Sequence[SqlType], args: Sequence[Stored]) -> PreparedStatement:
-        """The statement with the values that decide its plan written into it."""
+        """Return the statement with the values that decide its plan substituted."""
         params = {index: (types[index], args[index]) for index in self.deciding}
         found = self.decided.get(tuple(params.values()))
         if found is None:
@@ -124,7 +125,7 @@ class PreparedStatement:
 
 
 class Home(NamedTuple):
-    """Where a statement was prepared."""
+    """The database and literal collation in effect when a statement was prepared."""
 
     database: str | None
     literal_collation: str

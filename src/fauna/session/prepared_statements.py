@@ -50,7 +50,7 @@ class PreparedStatements:
         self._next = 1
 
     def add(self, text: str) -> PreparedStatement:
-        """Parse `text`; its result columns are told when they can be known without parameters."""
+        """Prepare `text`, and determine its result columns if they do not depend on parameters."""
         statement = self._by_id[self._next] = self._counted(text, self._next)
         self._next += 1
         return statement
@@ -85,12 +85,12 @@ class PreparedStatements:
         try:
             plan = planned(self._session, context, statement)
         except SystemTableWritten:
-            return None  # who may do that, and how, is settled when it is executed
+            return None  # permission and handling are decided at execution
         except SqlError as problem:
-            # What a parameter's type would settle is asked again when it is executed.
+            # Errors that depend on a parameter's type are checked again at execution.
             if problem.errno in (1267, 1210, 1582):
                 return None
-            # So is what there was at a time that is not known yet.
+            # So are tables and columns at a time that is not known yet.
             if context.times.moments and problem.errno in (1146, 1054):
                 return None
             raise
@@ -101,7 +101,7 @@ class PreparedStatements:
         return plan.returning if isinstance(plan, InsertPlan) else None
 
     def anonymous(self, text: str) -> PreparedStatement:
-        """A statement of the in-process SDK, kept by its text."""
+        """Return a statement of the embedded API, cached by its text."""
         key = (text, self._session.current_scope().flags)
         statement = self._anonymous.get(key)
         if statement is None:
@@ -119,7 +119,7 @@ class PreparedStatements:
         kept[key] = statement
 
     def inner(self, statement: ast.Statement) -> PreparedStatement:
-        """A part of another statement, kept by the very syntax tree."""
+        """Return a nested statement, cached by the identity of its syntax tree."""
         found = self._inner.get(id(statement))
         if found is None or found.statement is not statement:
             found = PreparedStatement(0, "", statement, 0)
@@ -128,7 +128,7 @@ class PreparedStatements:
 
     @contextmanager
     def at_home(self, home: Home) -> Iterator[None]:
-        """The session as it was when a statement was prepared: it reads and writes that database, whichever is in use."""
+        """Switch temporarily to the database and literal collation under which a statement was prepared."""
         session = self._session
         database = session.database
         session.database, session.variables.literal_collation = home
@@ -142,7 +142,7 @@ class PreparedStatements:
             session.scope_changed()
 
     def once(self, text: str) -> PreparedStatement:
-        """EXECUTE IMMEDIATE."""
+        """Prepare a statement for EXECUTE IMMEDIATE."""
         parsed = scanned(self._session, parse_full, text, self._session.current_scope().flags)
         _must_be_preparable(parsed)
         return PreparedStatement(0, text, parsed.statement, parsed.markers)

@@ -1,4 +1,4 @@
-"""Rows that a statement needs on its way: a session chooses what is done for them, and has it done."""
+"""Reads during a statement: the session chooses the read step, and the executor runs it."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ def read(
     session: State, transaction: Transaction | None, statement: ShardStatement, distribution: Distribution | None, args: Args,
     reads: Sequence[TableAccess], inline: bool = False,
 ) -> Rows:  # fmt: skip
-    """The rows of a query.  transaction: None reads the latest committed state.  inline: MustMove if it takes long."""
+    """Return the rows of a query; without a transaction, of the latest committed state.  With `inline`, it may raise MustMove."""
     shards = session.scope.slots.shards
     step = to_read(distribution, args, session.supply, shards, in_transaction=transaction is not None)
     return session.executor.read(transaction, step, statement, args, reads, inline=inline)
@@ -38,7 +38,7 @@ def lock_and_read(
     session: State, transaction: Transaction, statement: ShardStatement, distribution: Distribution | None, args: Args,
     reads: Sequence[TableAccess], locking: Locking,
 ) -> Rows:  # fmt: skip
-    """The same, locked and at the latest state."""
+    """Lock and return the rows of a query, at the latest state."""
     step = to_read(distribution, args, session.supply, session.scope.slots.shards, in_transaction=True)
     return session.executor.lock_and_read(transaction, step, statement, args, reads, locking)
 

@@ -1,4 +1,4 @@
-"""One run of a finished plan: in which transaction, in which context, and what its result says."""
+"""Execution of a plan: its transaction, its statement context and its result."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ Args = Sequence[Stored]
 
 
 def run(session: State, plan: Plan, args: Args, forms: PacketForms | None = None) -> Result:
-    """Run `plan` once.  forms: the answer of a query may be given in packets."""
+    """Run `plan` once.  With `forms`, a query's result may be returned as packets."""
     if isinstance(plan, QueryPlan):
         result = query(session, plan, args, forms) if not plan.requirements.hashes else _with_known_hashes(session, plan, args)
         session.status_counters["Com_select"] += 1
@@ -75,7 +75,7 @@ def query(session: State, plan: QueryPlan, args: Args, forms: PacketForms | None
     if session.variables.values["max_execution_time"]:
         _limit_time(session)
     if plan.locking:
-        session.must_be_writable()  # it would keep blocks from being applied
+        session.must_be_writable()  # its locks would block a follower from applying blocks
     if plan.requirements.calls:
         begin_calls(session, plan)
     context = session.new_context(storing=False)
@@ -102,7 +102,7 @@ def query(session: State, plan: QueryPlan, args: Args, forms: PacketForms | None
         result = _in_c(session, transaction, step, plan, args, forms)
         if result is not None:
             return result
-        del context.warnings[warnings:]  # the arguments are made again, and tell of the same
+        del context.warnings[warnings:]  # the arguments are converted again and repeat these warnings
         context.warnings_count = count
     if transaction is None:
         if plan.tables:
@@ -130,7 +130,7 @@ def _limit_time(session: State) -> None:
 
 
 def _with_known_hashes(session: State, plan: QueryPlan, args: Args) -> Result:
-    """A query that compares hashes is read to its end before anything is answered; a long result is then read once more."""
+    """Run a query that compares hashes to its end before replying; a long result is then read again."""
     with session.hashes.ahead():
         result = query(session, plan, args)
         listed = list(islice(result.rows, BATCH_ROWS))
@@ -145,7 +145,7 @@ def _with_known_hashes(session: State, plan: QueryPlan, args: Args) -> Result:
 
 
 def _past_query(session: State, plan: QueryPlan, statement: ShardStatement, args: Args, sort: ShortSort | None) -> Result:
-    """What was is the same in every transaction."""
+    """Run a historical query, whose result is the same in every transaction."""
     session.transactions.must_open_tables()
     if not session.transactions.explicit:
         session.transactions.stood_alone()
@@ -179,7 +179,7 @@ def _in_transaction(
 
 
 def _counted_rows(session: State, transaction: Transaction | None, plan: QueryPlan, args: Args) -> int:
-    """What FOUND_ROWS() gives under SQL_CALC_FOUND_ROWS."""
+    """Return the value of FOUND_ROWS() under SQL_CALC_FOUND_ROWS."""
     assert plan.count is not None
     reads = plan.reads(args, session.supply)
     rows = reading.read(session, transaction, plan.count, plan.count_distribution, args, reads)
@@ -187,7 +187,7 @@ def _counted_rows(session: State, transaction: Transaction | None, plan: QueryPl
 
 
 def _all_at_once(session: State, plan: QueryPlan, rows: Rows, context: StatementContext, args: Args) -> Result:
-    """Read to the end before answering: values of sequences may run out, and a lock of the statement alone must go."""
+    """Read all rows before replying: sequence values may run out, and statement-level locks must be released."""
     listed: list[Row] = []
     while batch := rows.fetch(BATCH_ROWS):
         listed += batch
@@ -213,7 +213,7 @@ def _result(
         if context.insert_id is not None:
             session.diagnostics.last_insert_id = context.insert_id
         return Result(plan.columns, iter(listed), warnings=context.warnings_count, status=session.status, ready=True)
-    session.diagnostics.keep_context()  # the stream's, while other statements run
+    session.diagnostics.keep_context()  # the stream uses it while other statements run
     result = Result(plan.columns, _stream(session, rows, context, plan, args), status=session.status, close=rows.close)
     result.streamed_warnings = partial(_warnings_of, context)
     return result
@@ -226,7 +226,7 @@ def _warnings_of(context: StatementContext) -> int:
 def _in_c(
     session: State, transaction: Transaction | None, step: OnOneShard, plan: QueryPlan, args: Args, forms: PacketForms
 ) -> Result | None:
-    """The result as packets.  None: it has to be read as rows, and nothing was done."""
+    """Return the result as packets; or None, having done nothing, if it must be read as rows."""
     executor, context = session.executor, session.diagnostics.context
     if session.statement.inline:
         packets = executor.packets(transaction, step, plan, args, forms)
@@ -235,7 +235,7 @@ def _in_c(
     if source is None:
         return None
     session.diagnostics.row_count = -1
-    session.diagnostics.keep_context()  # the source's, while other statements run
+    session.diagnostics.keep_context()  # the source uses it while other statements run
     result = Result(plan.columns, None, warnings=0, status=session.status, close=source.close)
     result.source = PacketRows(session, plan, source, context, args)
     result.streamed_warnings = partial(_warnings_of, context)
@@ -279,7 +279,7 @@ def _stream(session: State, rows: Rows, context: StatementContext, plan: QueryPl
 
 
 def _into(session: State, plan: QueryPlan, rows: Rows) -> Result:
-    """SELECT … INTO @a, @b."""
+    """Run SELECT … INTO @a, @b."""
     listed = rows.fetch(2)
     rows.close()
     if len(listed) > 1:
@@ -302,7 +302,7 @@ def _into(session: State, plan: QueryPlan, rows: Rows) -> Result:
 
 
 def writable(session: State) -> Transaction:
-    """The transaction to write in."""
+    """Return the transaction to write in."""
     session.must_be_writable()
     transactions = session.transactions
     transaction = transactions.for_writing()
@@ -312,14 +312,14 @@ def writable(session: State) -> Transaction:
 
 
 def locked(session: State, plan: InsertPlan) -> Transaction:
-    """The transaction to write in, with the plan's shards locked; it must have been made for the catalog as it is now."""
+    """Return the transaction to write in, with the plan's shards locked.  The plan must match the current catalog."""
     transaction = writable(session)
     _lock(session, transaction, plan, ())
     return transaction
 
 
 def insert(session: State, plans: Sequence[tuple[InsertPlan, Iterable[Args]]]) -> Result:
-    """Insert the rows of plans that differ in the shape of their rows alone."""
+    """Insert the rows of plans that differ only in the digest of their rows."""
     plan, first = plans[0]
     if session.security.audited:
         hooks.planned(session, plan)
@@ -343,7 +343,7 @@ def insert(session: State, plans: Sequence[tuple[InsertPlan, Iterable[Args]]]) -
         return done
     transaction = writable(session)
     named = not many and plan.point is not None and session.transactions.explicit
-    # One row's shard is known, and locked, once the row is.  Who will need others too takes all of them, in their order.
+    # A single row's shard is locked once the row is known.  A statement that needs other shards locks all, in order.
     others = bool(plan.parents or plan.late_keys or plan.spread_keys and transaction.has_written)
     spreads = bool(many or plan.triggered or plan.requirements.calls)  # what these write may be on any shard
     if not named and (spreads or plan.place is None or others or not plan.is_plain):
@@ -377,7 +377,7 @@ def insert(session: State, plans: Sequence[tuple[InsertPlan, Iterable[Args]]]) -
 
 
 def written(session: State, plan: Plan, run: Run, write: Callable[[Run], Counts]) -> Counts:
-    """What `write` comes to, which writes rows of the plan; they meet the triggers that there are."""
+    """Call `write`, which writes the plan's rows, with the tables' triggers active; return its counts."""
     if isinstance(plan, InsertPlan):
         triggered = plan.triggered
     else:
@@ -390,7 +390,7 @@ def written(session: State, plan: Plan, run: Run, write: Callable[[Run], Counts]
 
 
 def change(session: State, plan: ChangePlan, args: Args) -> Result:
-    """UPDATE or DELETE."""
+    """Run an UPDATE or DELETE."""
     if session.security.audited:
         hooks.planned(session, plan)
     if plan.requirements.held_by is not session.security.granted_privileges:
@@ -463,7 +463,7 @@ def run_of(session: State, transaction: Transaction, context: StatementContext) 
 
 
 def finished(session: State, counts: Counts, info: str, returning: tuple[ResultColumn, ...] | None) -> Result:
-    """The answer to a change, committed when it stands alone."""
+    """Return the result of a write, and commit it in autocommit mode."""
     states = session.statement.past_states
     if states:
         system_time.must_be_kept(session, states)  # rows may have been written by a statement that read the past itself
@@ -486,8 +486,11 @@ def explain(
     session: State, problem: EngineError, table: Table, row: Sequence[Stored] | None, columns: Sequence[Any],
     catalog: Catalog | None = None,
 ) -> SqlError:  # fmt: skip
-    """MySQL's error for a broken constraint.  columns: of `row`, or their lower-case names.  catalog: one that has
-    the table, if the session's does not yet."""
+    """Return MySQL's error for a constraint violation.
+
+    columns  the columns of `row`, or their lower-case names
+    catalog  a catalog that has the table, if the session's does not yet
+    """
     if isinstance(problem, (NoSuchObject, Overflow)):
         raise problem
     violation = explain_violation(catalog or session.catalog, problem.text)
@@ -503,7 +506,7 @@ def explain(
 
 
 def _shown(session: State, table: Table, column: Column, value: Stored) -> Stored:
-    """A key's value as the statement has given it; where it was read of a row, as the session may see it."""
+    """Return a key value for an error: as the statement gave it or, if it was read from a row, as the session may see it."""
     if not column.is_deterministic or value is None:
         return value
     name = table.secret_name(column)
@@ -514,7 +517,7 @@ def _shown(session: State, table: Table, column: Column, value: Stored) -> Store
 
 
 def _key_value(session: State, table: Table, name: str, given: dict[str, Stored]) -> Stored:
-    """A key's value in a row that is being inserted; what a generated column would hold is computed."""
+    """Return a key value of a row that is being inserted, computing it for a generated column."""
     column = table.column(name)
     if column is None or not column.generated or name in given:
         return given.get(name)

@@ -17,14 +17,14 @@ from fauna.errors import error
 from fauna.shard.shard import Shard, Statements, Transaction, locked
 from fauna.sqltypes import INT64_MAX
 
-RESERVED_MIN: Final = 1000  # values reserved at a time; CACHE of the sequence when that is more
+RESERVED_MIN: Final = 1000  # values reserved at a time, unless the sequence's CACHE is larger
 READY_MIN: Final = 100  # fewer than this in memory: reserve before a statement starts
 
 _READ: Final = "SELECT next, cycles FROM {}"
 
 
 class NoValuesLeft(Exception):
-    """The statement wants more values of sequence `number` than are in memory.  Reserve, then run it again."""
+    """A signal that the statement needs more values of sequence `number` than are in memory.  Reserve, then run it again."""
 
     def __init__(self, number: int) -> None:
         super().__init__(number)
@@ -33,10 +33,13 @@ class NoValuesLeft(Exception):
 
 @dataclass(slots=True)
 class _Pool:
-    """next      the value that comes next
-    left      how many may be given before the file has to be told
-    uncached  the first behind those that CACHE holds ready, as reading the sequence shows it
-    cycles    how often it has begun again"""
+    """The reserved values of a sequence.
+
+    next      the next value
+    left      the number of values left before the file must be updated
+    uncached  the first value after those that CACHE holds, as a SELECT from the sequence shows it
+    cycles    the number of times that the sequence has wrapped around
+    """
 
     next: int
     left: int
@@ -45,7 +48,7 @@ class _Pool:
 
 
 class Sequences:
-    """The node's pools.  What a transaction reserves under its own lock stays with its session until it has committed."""
+    """The instance's pools.  Values that a transaction reserves under its own lock stay private until it commits."""
 
     def __init__(self, shard: Shard, catalog: Callable[[], Catalog]) -> None:
         self._shard = shard
@@ -58,7 +61,7 @@ class Sequences:
         return pool is not None and pool.left >= READY_MIN
 
     def reserve(self, number: int, wanted: int = 0) -> None:
-        """Have values in memory, in a transaction of its own.  May wait for the write lock: never with it in hand."""
+        """Reserve values in a separate transaction.  This may wait for the write lock, so the caller must not hold it."""
         branch = locked(self._shard)
         try:
             with self._lock:
@@ -70,7 +73,7 @@ class Sequences:
             raise
 
     def reserve_privately(self, number: int, writer: Statements, wanted: int = 0) -> _Pool:
-        """The same inside the transaction of `writer`, which holds the lock: a pool for it alone."""
+        """Reserve a private pool inside the transaction of `writer`, which holds the write lock."""
         with self._lock:
             pool = self._advance(number, writer, wanted)
             count = pool.left + max(wanted, self._chunk(number))
@@ -80,7 +83,7 @@ class Sequences:
             return private
 
     def give_back(self, number: int, private: _Pool, *, committed: bool) -> None:
-        """What a transaction did not use; after a rollback the file does not know that it was reserved."""
+        """Take back a transaction's unused values; after a rollback, the file does not record them as reserved."""
         with self._lock:
             pool = self._pools.get(number)
             if pool is not None and not pool.left and pool.next == self._after(number, private.next, private.left):
@@ -88,7 +91,7 @@ class Sequences:
                 pool.uncached, pool.cycles = private.uncached, private.cycles
 
     def take(self, number: int, private: _Pool | None = None) -> int:
-        """The next value; error 4084 at the end of a sequence that does not cycle."""
+        """Return the next value; raise error 4084 at the end of a sequence that does not cycle."""
         with self._lock:
             sequence = self.must_get(number)
             pool = private or self._pools.get(number)
@@ -110,7 +113,7 @@ class Sequences:
             return value
 
     def read(self, number: int, private: _Pool | None = None) -> tuple[int, int]:
-        """The first value that is not cached, and how often the sequence has begun again.  Takes none."""
+        """Return the first uncached value and the cycle count, without consuming a value."""
         with self._lock:
             pool = private or self._pools.get(number)
             if pool is not None:
@@ -119,7 +122,7 @@ class Sequences:
             return int(following), int(cycles)  # type: ignore[arg-type]
 
     def set(self, number: int, value: int, used: bool) -> int | None:
-        """SETVAL: only ever forward.  The caller reserves afterwards, which writes it down."""
+        """Run SETVAL, which only moves forward.  The caller then reserves, which persists the value."""
         with self._lock:
             sequence = self.must_get(number)
             pool = self._pools[number]
@@ -131,7 +134,7 @@ class Sequences:
             return value
 
     def forget(self, number: int) -> None:
-        """DDL has changed or restarted it."""
+        """Discard the pool after DDL has changed or restarted the sequence."""
         with self._lock:
             self._pools.pop(number, None)
 
@@ -149,7 +152,7 @@ class Sequences:
         return max(min(start + count * (self.must_get(number).increment or 1), INT64_MAX), -INT64_MAX)
 
     def _advance(self, number: int, writer: Statements, wanted: int) -> _Pool:
-        """Write that more values are taken; memory, where it knows, is ahead of the file."""
+        """Record a further reservation in the file.  A pool in memory, if any, takes precedence over the file."""
         physical = self.must_get(number).physical
         pool = self._pools.get(number)
         if pool is None:
@@ -161,13 +164,13 @@ class Sequences:
 
 
 class SessionSequences:
-    """What NEXTVAL, LASTVAL and SETVAL of one session see."""
+    """The state of NEXTVAL, LASTVAL and SETVAL in one session."""
 
     def __init__(self, shared: Sequences) -> None:
         self._shared = shared
         self._private: dict[int, _Pool] = {}
         self._last: dict[int, int] = {}
-        self.moved: list[int] = []  # SETVAL has to be written down
+        self.moved: list[int] = []  # sequences whose SETVAL must be persisted
 
     def next(self, number: int) -> int:
         value = self._last[number] = self._shared.take(number, self._private.get(number))
@@ -191,7 +194,7 @@ class SessionSequences:
         return private.left >= READY_MIN if private is not None else self._shared.ready(number)
 
     def reserve(self, number: int, transaction: Transaction | None, wanted: int = 0) -> None:
-        """transaction: that holds the write lock, when this session does."""
+        """Reserve values.  `transaction` is the session's transaction if it holds the write lock."""
         writer = transaction.writer(SINGLE_SHARD) if transaction is not None else None
         if writer is None or not writer.branch.holds_lock:
             self._shared.reserve(number, wanted)

@@ -1,4 +1,4 @@
-"""A session: text and arguments in, results out.  Read this first."""
+"""The session: statement text and arguments in, results out.  Read this file first."""
 
 from __future__ import annotations
 
@@ -72,12 +72,12 @@ if TYPE_CHECKING:
 
 INLINE_ROWS_MAX = 16
 REPLANS_MAX = 8
-PLANNED_INLINE_CHARACTERS_MAX = 4096  # of one that is planned there
-SHOWN_CHARACTERS_MAX = 65_536  # of a text that a session keeps when it is done
+PLANNED_INLINE_CHARACTERS_MAX = 4096  # the longest text that is planned on the event loop
+SHOWN_CHARACTERS_MAX = 65_536  # the longest text that a session keeps after its statement
 REPLAN_ERRORS = (
     NoSuchObject, NarrowOverflow, Overflow, ConstantRefused, HashesPending, SystemTableWritten, NoValuesLeft,
 )  # fmt: skip
-"""What `guarded` knows an answer to."""
+"""The exceptions that `guarded` handles."""
 CACHED = (ast.QueryStatement, ast.Insert, ast.Update, ast.Delete)
 
 
@@ -85,7 +85,7 @@ _NORMALIZED = ("select", "insert", "update", "delete", "replace", "with", "(")
 
 
 class Session(State):
-    """One client.  One thread at a time, `interrupt` excepted."""
+    """The session of one client.  Only one thread may use it at a time, except for `interrupt`."""
 
     def __init__(self, instance: Instance, client: ClientInfo) -> None:
         super().__init__(instance, client)
@@ -94,27 +94,27 @@ class Session(State):
         self.named = self.prepared = PreparedStatements(self)
         self._closed = False
         self.packet_forms: PacketForms | None = None
-        self.called_again = False  # with the statement that it was called with last
+        self.called_again = False  # the next call repeats the previous statement
         if client.database:
             self.use(client.database)
         instance.sessions.opened(self)
 
     def answer_in(self, forms: PacketForms) -> None:
-        """Queries may be answered in packets (`Result.packets`) from now on."""
+        """Allow query results to be returned as packets (`Result.packets`) from now on."""
         self.packet_forms = forms
 
     # ── the text protocol ──
 
     def read(self, data: bytes, start: int, charset: Charset) -> str:
-        """The text of `data` from `start` on, which is long; `split` and `execute` take it."""
+        """Decode a long statement from `data[start:]`, for `split` and `execute`."""
         return take_out(data, start, self.current_scope().flags, charset)
 
     def split(self, text: str) -> list[str]:
-        """The statements of a multi-statement text."""
+        """Split a multi-statement text into its statements."""
         return split_statements(text, self.current_scope().flags)
 
     def execute(self, text: str, *, inline: bool) -> Result | LocalInfile:
-        """Run one statement.  MustWait and MustMove: nothing was done, call again."""
+        """Run one statement.  After MustWait or MustMove, nothing was done and the caller repeats the call."""
         running = self._begin(text, (), inline)
         normalized: Normalized | None = None
         try:
@@ -141,7 +141,7 @@ class Session(State):
                 if normalized is not None and self.instance.plans.find_past(normalized.digest, scope.key):
                     return self._run_normalized(normalized)
                 return self._run_text(text, normalized)
-            except UnicodeEncodeError:  # a string holds bytes that are no characters: it is a byte string then, in no kept plan
+            except UnicodeEncodeError:  # a literal has invalid bytes: it is a binary string, and the plan is not cached
                 self.transactions.statement_failed()
                 return self._run_unlifted()
         except (MustWait, MustMove):
@@ -155,7 +155,7 @@ class Session(State):
                 self.statement.text = text[:SHOWN_CHARACTERS_MAX]
 
     def _put_off(self, running: Statement) -> None:
-        """The statement is run again, and counts then."""
+        """Mark the statement as retried, so that it is counted only when it runs again."""
         self.hashes.goes_on = self.hashes.used
         self.called_again = self.statement.retried = running.retried = True
         self.statement.note = None
@@ -189,7 +189,7 @@ class Session(State):
         self.transactions.pause(retried=self.statement.retried)
 
     def _run_normalized(self, normalized: Normalized, parsed: Parsed | None = None, plan: Plan | None = None) -> Result:
-        """parsed, plan: its syntax tree, and the kept plan that serves it, if they are known already."""
+        """Run a normalized statement.  `parsed` and `plan` are its syntax tree and cached plan, if they are already known."""
         if normalized.rows > 1 or normalized.more:
             return self._run_rows(normalized)
         known = [plan] if plan is not None else []  # for the first attempt
@@ -205,7 +205,7 @@ class Session(State):
             return self._run_unlifted()
 
     def _run_rows(self, normalized: Normalized) -> Result:
-        """INSERT … VALUES of many rows."""
+        """Run a multi-row INSERT … VALUES."""
         if self.statement.inline and normalized.rows > INLINE_ROWS_MAX:
             raise MustMove
         try:
@@ -214,7 +214,7 @@ class Session(State):
             return self._run_unlifted()
 
     def _run_listed(self, first: Normalized, rows: BulkRows) -> Result:
-        """INSERT … VALUES of many rows, all of them plain."""
+        """Run a multi-row INSERT … VALUES whose values are all plain."""
         if self.statement.inline and len(rows) > INLINE_ROWS_MAX:
             raise MustMove
 
@@ -226,7 +226,7 @@ class Session(State):
         return self.guarded(insert)
 
     def _run_unlifted(self) -> Result:
-        """Without a plan that is kept."""
+        """Run the statement without normalizing it or caching its plan."""
         statement = self.statement
         parsed = scanned(self, partial(parse, markers=False), statement.text, self.scope.flags)
         result = self.run_statement(parsed, (), statement.inline)
@@ -244,7 +244,7 @@ class Session(State):
             try:
                 parsed = scanned(self, texts.parse, normalized.text, flags)
             except SqlError:
-                parsed = scanned(self, texts.parse, text, flags)  # whose error quotes the text as it is
+                parsed = scanned(self, texts.parse, text, flags)  # this error quotes the original text
             if isinstance(parsed.statement, CACHED):
                 return self._run_normalized(normalized, parsed)
         if normalized is not None and normalized.text[:3].lower() == "set":
@@ -258,7 +258,7 @@ class Session(State):
     # ── running ──
 
     def run_statement(self, statement: ast.Statement, params: Params, inline: bool) -> Result | LocalInfile:
-        """Any statement from its syntax tree; plans are not kept."""
+        """Run any statement from its syntax tree, without caching plans."""
         self.statement.params = params
         self.statement.inline = inline
         if not isinstance(statement, CACHED):
@@ -271,7 +271,7 @@ class Session(State):
         return functions.value_of(self, schema, name, text, signature, values)
 
     def guarded(self, attempt: Callable[[], Found]) -> Found:
-        """Plan and run; anew when the schema moved under it, a DECIMAL did not fit 64 bits, or a sequence ran short."""
+        """Plan and run; retry if the schema changed, a DECIMAL did not fit 64 bits, or a sequence ran out of reserved values."""
         saved = self.variables.save_user_defined()
         try:
             return self._attempts(attempt, saved)
@@ -299,7 +299,7 @@ class Session(State):
                 self.transactions.statement_failed()
                 gate, storage = self.storage.gate, self.storage
                 if gate is not None and self.scope.catalog is storage.catalog:
-                    gate.pass_through(inline=False)  # one shard may show a definition of which the catalog does not tell yet
+                    gate.pass_through(inline=False)  # a shard may have committed DDL that is not yet in the catalog
                 if self.scope.catalog is storage.catalog and not lost_temporary_tables.restore(self):
                     if self.transactions.explicit or not self.transactions.autocommit:  # its snapshot is older
                         raise error("TABLE_DEF_CHANGED") from None
@@ -326,7 +326,7 @@ class Session(State):
         raise error("UNKNOWN_ERROR", "The table definition keeps changing; try again")
 
     def supply(self, name: str) -> Any:
-        """The value of a SessionValue: a stored one, or what only the engine's own functions understand."""
+        """Return the value of a SessionValue: a stored value, or an object for the engine's functions."""
         return supplied(self, name)
 
     # ── prepared statements ──
@@ -344,36 +344,36 @@ class Session(State):
         return self.run_prepared(self.prepared.must_get(statement_id, "mysqld_stmt_execute"), params, inline=inline)
 
     def fastpath_select(self, statement_id: int, query: PacketQuery, arguments_of: ArgumentsOf) -> FastPathSelect | None:
-        """What `answer` takes, for a statement that has just run; None: it cannot be answered so."""
+        """Return the cached form for `answer` of a statement that has just run, or None if the fast path does not apply."""
         return fastpath_select(self, self.prepared.must_get(statement_id, "mysqld_stmt_execute"), query, arguments_of)
 
     def answer(self, read: FastPathSelect, packet: bytes) -> Packets | None:
-        """Run a query with the arguments in a COM_STMT_EXECUTE.  None: nothing was done, `execute_prepared` is to be called."""
+        """Run a query with the arguments in a COM_STMT_EXECUTE.  On None, nothing was done: call `execute_prepared`."""
         return answer(self, read, packet)
 
     def text_read(self, text: str, columns: tuple[ResultColumn, ...], query: PacketQuery) -> tuple[FastPathSelect, str] | None:
-        """What `offload_socket` takes for texts like this one, which was answered with these columns, and their template."""
+        """Return the fast path that `offload_socket` uses for texts like this one, with these columns, and their template."""
         return text_read(self, text, columns, query)
 
     def offload_socket(
         self, reads: Sequence[tuple[FastPathSelect, OffloadedRead]], socket: OffloadedSocket
     ) -> ReadOffload | None:
-        """Have a reader thread answer these on the client's socket.  None: it stays with the loop."""
+        """Let a worker thread serve these reads on the client's socket; return None if the socket stays with the event loop."""
         return offload_socket(self, reads, socket)
 
     def count_offloaded(self, answered: OffloadedCounts, rows: int, all_stats: Sequence[tuple[StatementStats, int]]) -> None:
         count_offloaded(self, answered, rows, all_stats)
 
     def fastpath_write(self, statement_id: int, types: bytes, codes: bytes) -> KeyedWrite | None:
-        """What `write` takes, for a statement that has just run; None: it cannot be run so."""
+        """Return the cached form for `write` of a statement that has just run, or None if the fast path does not apply."""
         return fastpath_write(self, self.prepared.must_get(statement_id, "mysqld_stmt_execute"), types, codes)
 
     def write(self, kept: KeyedWrite, packet: bytes) -> Counts | None:
-        """Change a row with the arguments in a COM_STMT_EXECUTE.  None: it is not done, `execute_prepared` is to be called."""
+        """Change a row with the arguments in a COM_STMT_EXECUTE.  On None, nothing was changed: call `execute_prepared`."""
         return write(self, kept, packet)
 
     def execute_bulk(self, statement_id: int, rows: Sequence[BulkRow], *, inline: bool) -> Result:
-        """The same statement for each of `rows`: all of it is done, or nothing."""
+        """Run the statement for each of `rows`, atomically."""
         statement = self.prepared.must_get(statement_id, "mysqld_stmt_execute")
         running = self._begin(statement.text, (), inline)
         try:
@@ -394,7 +394,7 @@ class Session(State):
         return self._run_begun(self._begin(statement.text, params, inline), statement, params, inline, 1)
 
     def run_named(self, statement: PreparedStatement, params: Params) -> Result | LocalInfile:
-        """The watch is that of the statement around it: a KILL is not forgotten, and its time goes on."""
+        """Run a statement for EXECUTE.  It shares the enclosing statement's pending KILL and time limit."""
         inline = self.statement.inline
         if self.security.restricted:
             must_go_on(self, statement.text, again=True)
@@ -424,14 +424,14 @@ class Session(State):
             self._end(running, count)
 
     def run_inner(self, statement: ast.Statement) -> Result | LocalInfile:
-        """A statement that is a part of the running one; its plan is kept as long as the syntax tree of that is."""
+        """Run a nested statement; its plan is cached as long as its syntax tree is."""
         running = self.statement
         if isinstance(statement, CACHED):
             return self.run_cached(self.prepared.inner(statement), running.params)
         return self.run_statement(statement, running.params, running.inline)
 
     def _run_again(self, statement: PreparedStatement, params: Params) -> Result | None:
-        """By the plan by which it ran last.  None: that does not serve now, and nothing was done."""
+        """Run the statement with its last plan; return None, having done nothing, if that plan is no longer valid."""
         plan, types = statement.last_plan, statement.last_types
         if plan is None or statement.last_scope != self.scope.key or self.temporaries.missed or len(types) != len(params):
             return None
@@ -461,7 +461,7 @@ class Session(State):
         return self.guarded(lambda: run_plans.run(self, self.plan_prepared(statement, types, args), args, forms))
 
     def plan_prepared(self, statement: PreparedStatement, types: tuple[SqlType, ...], args: Sequence[Stored]) -> Plan:
-        """The plan for parameters of these types, which may be kept."""
+        """Return the plan, possibly cached, for parameters of these types."""
         running, scope = self.statement, plan_key(self)
         cached_serve = not running.wide
         plan = statement.last_plan
@@ -494,12 +494,12 @@ class Session(State):
     # ── the rest of the protocol ──
 
     def must_be_free(self) -> None:
-        """Before a command that is no statement."""
+        """Check a restricted session before a command that is not a statement."""
         if self.security.restricted:
             must_be_free(self)
 
     def field_list(self, table: str, wild: str) -> tuple[ResultColumn, ...]:
-        """COM_FIELD_LIST."""
+        """Return the columns for COM_FIELD_LIST."""
         if self.database is None:
             raise error("NO_DB")
         query = ast.Select((ast.SelectItem(ast.Star(), None, "*"),), ast.NamedTable(ast.TableName(table)))
@@ -516,11 +516,11 @@ class Session(State):
         return self.instance.sessions.statistics()
 
     def debug(self) -> None:
-        """COM_DEBUG: nothing is written to the log, which tells what goes wrong anyway."""
+        """Handle COM_DEBUG.  Nothing is logged, because the log already reports problems."""
         must_hold(self, (RequiredPrivilege("SUPER"),))
 
     def reset(self, *, inline: bool = False) -> None:
-        """COM_RESET_CONNECTION: as just connected, the database and FOUND_ROWS() kept."""
+        """Handle COM_RESET_CONNECTION: reset the session except for its database and FOUND_ROWS()."""
         if inline and self.temporaries.by_name:
             raise MustMove
         self.transactions = self.transactions.leave()
@@ -536,7 +536,7 @@ class Session(State):
         self.new_context(storing=False)
 
     def set_option(self, multi_statements: bool) -> None:
-        """COM_SET_OPTION: the wire splits statements; nothing to keep here."""
+        """Accept COM_SET_OPTION.  The protocol layer splits statements, so the session stores nothing."""
 
     def state_changes(self) -> StateChanges | None:
         return state_changes(self)
@@ -564,7 +564,7 @@ def _values_of(params: Params) -> list[Stored]:
 
 
 def may_decrypt(session: State, database: str = "", table: str = "", column: str = "") -> bool:
-    """Whether who runs the statement has the DECRYPT right on the column; without names, on everything."""
+    """Return whether the session has DECRYPT on the column, or on everything if no names are given."""
     granted_privileges = session.security.granted_privileges
     return granted_privileges is None or not granted_privileges.lacks(
         RequiredPrivilege(DECRYPT, database, table, (column,) if column else None)

@@ -1,4 +1,4 @@
-"""What a plan may ask of the session that runs it, by the name of a SessionValue."""
+"""Session values that a plan requests at run time, by the name of a SessionValue."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 
 def supplied(session: State, name: str) -> Any:
-    """A stored value, or what only the engine's own functions understand."""
+    """Return a stored value, or an object for the engine's functions."""
     if name[0] == "@":
         found = session.variables.user_defined.get(name[1:])
         return kept(*found)[1] if found is not None else None

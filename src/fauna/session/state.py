@@ -1,6 +1,6 @@
-"""What lasts of a client's session between two statements: who it is, what it has set, where it is, its transaction.
+"""Session state that lasts between statements: identity, variables, current database and transaction.
 
-Each family of statements is a module of functions that are handed this.
+Each family of statements is a module of functions that take this state.
 """
 
 from __future__ import annotations
@@ -57,7 +57,7 @@ STATUS_NO_BACKSLASH_ESCAPES = 0x0200
 SELECT_LIMIT_NONE = (1 << 63) - 1
 
 Found = TypeVar("Found")
-"""What an attempt gives."""
+"""The result type of an attempt."""
 
 
 class NamedStatements(Protocol):
@@ -84,17 +84,17 @@ class LoadedDump:
 
 
 class State:
-    """One client.  One thread at a time.
+    """The state of one client's session, used by one thread at a time.
 
-    security     whose session it is, and what that may do
-    asked        rises whenever its rights are asked anew
-    statement    the running one, or the last
-    scope        what plans depend on, as `current_scope` found it last
-    temporaries  the session's own tables, by schema and lower-case name
-    executor     what carries out its plans
-    hashes       what the running statement has had hashed
-    status_counters        what it has done so far, for SHOW STATUS
-    bodies       of routines and triggers, as it runs them
+    security         the session's identity and privileges
+    asked            a generation that rises whenever the privileges are reloaded
+    statement        the running or last statement
+    scope            the plan scope that `current_scope` last computed
+    temporaries      the session's temporary tables, by schema and lower-case name
+    executor         runs the session's plans
+    hashes           the hashes computed for the running statement
+    status_counters  the counters for SHOW STATUS
+    bodies           the linked bodies of routines and triggers
     """
 
     def __init__(self, instance: Instance, client: ClientInfo) -> None:
@@ -131,12 +131,12 @@ class State:
             self.variables.values["wait_timeout"] = self.variables.values["interactive_timeout"]
 
     def timed(self) -> None:
-        """A statement that took its time is over."""
+        """Count the finished statement as slow if it reached long_query_time."""
         if time.time() - self.statement.started_s >= self.variables.values["long_query_time"]:
             self.status_counters["Slow_queries"] += 1
 
     def forget(self) -> None:
-        """What a client can set is as it is at the start; its transaction must be over."""
+        """Reset everything that a client can set.  The transaction must have ended."""
         client = self.client
         self.variables: SessionVariables = SessionVariables(self.instance.variables)
         self.variables.values["pseudo_thread_id"] = client.connection_id
@@ -150,7 +150,7 @@ class State:
         self.transactions = Transactions(self.storage, user, self.variables, self.watch, self._transaction_ended)
 
     def refresh_privileges(self) -> None:
-        """Have those that its account and its role have now: asked whenever any account has changed, from any thread."""
+        """Reload the privileges of the account and role.  Any thread may call this after an account has changed."""
         self.security.ask(killed=self.killed)
         self.scope_is_old = True
         self.asked.rise()
@@ -161,7 +161,7 @@ class State:
         return self.seen(self.storage.catalog)
 
     def seen(self, catalog: Catalog) -> Catalog:
-        """That of the node, as this session sees it."""
+        """Return the instance's catalog as this session sees it."""
         if self.scope.old_slots:
             catalog = replace(catalog, slots=self.scope.slots)
         own = self.temporaries.by_name
@@ -171,14 +171,14 @@ class State:
         return bool(self.variables.values["mask_secrets"]) and self.security.may_mask()
 
     def scope_changed(self) -> None:
-        """A variable, the database or the temporary tables changed: plans are looked up anew."""
+        """Invalidate the plan scope after a variable, the database or the temporary tables have changed."""
         self.scope_is_old = True
 
     def current_scope(self) -> PlanScope:
         catalog = self.storage.catalog
         if not self.scope_is_old and self.scope.catalog is catalog:
             return self.scope
-        self.scope_is_old = False  # what changes from here on is seen the next time
+        self.scope_is_old = False  # later changes are seen by the next call
         values = self.variables.values
         home = Home(self.database, self.variables.literal_collation or values["collation_connection"])
         modes = frozenset(values["sql_mode"].split(",")) - {""}
@@ -229,7 +229,9 @@ class State:
         return self.scope
 
     def _left_alone(self) -> None:
-        """There was one shard when the transaction began, and there are several now: 1213, unless the statement is all of it."""
+        """Roll back a transaction that began before one shard became several; raise error 1213 unless it is a single
+        statement.
+        """
         explicit = self.transactions.explicit
         self.transactions.rollback()
         if explicit:
@@ -237,7 +239,7 @@ class State:
             raise error("LOCK_DEADLOCK")
 
     def zone(self) -> str:
-        """The session's time zone; UTC by that name, however it is set."""
+        """Return the session's time zone, normalizing every spelling of UTC to "UTC"."""
         name = str(self.variables.values["time_zone"])
         if name == "SYSTEM" and time.timezone == 0 and not time.daylight:
             return "UTC"
@@ -264,8 +266,10 @@ class State:
         return self.variables.get(name, scope)
 
     def must_be_current(self) -> None:
-        """The write lock is held: a plan made for an older catalog is made anew.  Error 1213 in a transaction whose snapshot has
-        rows where they are no more."""
+        """Force a new plan if the catalog has changed.  The caller holds the write lock.
+
+        Raise error 1213 if rows have moved since the transaction's snapshot.
+        """
         if self.scope.catalog is not self.storage.catalog:
             raise NoSuchObject("the catalog changed")
         if self.scope.old_slots:
@@ -280,16 +284,16 @@ class State:
             self.besides_left(committed=committed)
 
     def besides_left(self, *, committed: bool) -> None:
-        """The transaction is over, or prepared, without what was to be committed with it."""
+        """Handle the audit records that an ended or prepared transaction did not commit."""
         raise NotImplementedError
 
     def new_context(self, *, storing: bool) -> StatementContext:
-        """The context of the statement that starts now; its warnings replace the last one's."""
+        """Return the context of the statement that starts now; its warnings replace those of the last statement."""
         self.statement.has_context = True
         last, scope = self.diagnostics, self.scope
         context = last.reusable
         if context is not None and context is last.context and not context.warnings_count and not context.scratch:
-            # Nothing came of the last statement that SHOW WARNINGS or a function might still want.
+            # The last statement left nothing that SHOW WARNINGS or a function might still need.
             context.strict = scope.strict
             context.storing = storing
             context.row = 1
@@ -330,7 +334,7 @@ class State:
         return context
 
     def now(self, *, utc: bool = False) -> str:
-        """The statement's start, 'YYYY-MM-DD HH:MM:SS.ffffff'."""
+        """Return the statement's start time as 'YYYY-MM-DD HH:MM:SS.ffffff'."""
         moment = self.variables.values["timestamp"] or self.statement.started_s
         stamp = datetime.fromtimestamp(moment, UTC)
         name = str(self.variables.values["time_zone"])
@@ -339,12 +343,12 @@ class State:
         return stamp.strftime("%Y-%m-%d %H:%M:%S.%f")
 
     def must_be_writable(self) -> None:
-        """Error 1290 for what writes, on a server that only follows."""
+        """Raise error 1290 on a follower, which is read-only."""
         if self.storage.read_only:
             raise error("OPTION_PREVENTS_STATEMENT", "--read-only")
 
     def sequences_ready(self, numbers: Sequence[int]) -> None:
-        """Have values of the sequences that the statement takes from."""
+        """Ensure that the statement's sequences have reserved values."""
         self.must_be_writable()
         for number in numbers:
             if not self.sequences.ready(number):
@@ -353,12 +357,12 @@ class State:
                 self.sequences.reserve(number, self.transactions.locked)
 
     def sequences_moved(self) -> None:
-        """Write down what SETVAL did."""
+        """Persist the changes made by SETVAL."""
         while self.sequences.moved:
             self.sequences.reserve(self.sequences.moved.pop(), self.transactions.locked)
 
     def use(self, database: str) -> None:
-        """Error 1044 for a database of which it may not know, 1049 for one that there is not."""
+        """Set the default database; raise error 1044 if it is not visible, or 1049 if it does not exist."""
         must_see(self.security.granted_privileges, self.security.account, database)
         if not self.has_database(database):
             raise error("WRONG_DB_NAME" if len(database) > NAME_MAX else "BAD_DB", database)
@@ -382,41 +386,41 @@ class State:
         return self.variables.get(name)
 
     def done(self, *, affected: int = 0, info: str = "") -> Result:
-        """An OK without rows, for statements that are no plan."""
+        """Return an OK result for a statement without a plan."""
         self.diagnostics.row_count = affected
         warnings = self.diagnostics.context.warnings_count
         return Result(warnings=warnings, status=self.status).after(affected, info=info)
 
-    # ── what a statement may ask of the session that it runs in ──
+    # ── methods that Session implements ──
 
     def stored_function(self, schema: str, name: str, text: str, signature: str, values: tuple[Any, ...]) -> Stored:
-        """What a stored function gives: see `SessionCalls`."""
+        """Return the value of a stored function; see `SessionCalls`."""
         raise NotImplementedError
 
     def supply(self, name: str) -> Any:
-        """The value of a SessionValue: a stored one, or what only the engine's own functions understand."""
+        """Return the value of a SessionValue: a stored value, or an object for the engine's functions."""
         raise NotImplementedError
 
     def run_statement(self, statement: ast.Statement, params: Params, inline: bool) -> Result | LocalInfile:
-        """Any statement from its syntax tree; plans are not kept."""
+        """Run any statement from its syntax tree, without caching plans."""
         raise NotImplementedError
 
     def run_inner(self, statement: ast.Statement) -> Result | LocalInfile:
-        """A statement that is a part of the running one; its plan is kept as long as the syntax tree of that is."""
+        """Run a nested statement; its plan is cached as long as its syntax tree is."""
         raise NotImplementedError
 
     def run_cached(self, statement: PreparedStatement, params: Params) -> Result:
-        """Likewise of one whose plans are kept with it."""
+        """Run a nested statement whose plans are cached in `statement`."""
         raise NotImplementedError
 
     def run_named(self, statement: PreparedStatement, params: Params) -> Result | LocalInfile:
-        """What EXECUTE names, with bound parameters."""
+        """Run the statement that EXECUTE names, with bound parameters."""
         raise NotImplementedError
 
     def plan_prepared(self, statement: PreparedStatement, types: tuple[SqlType, ...], args: Sequence[Stored]) -> Plan:
-        """The plan for parameters of these types, which may be kept."""
+        """Return the plan, possibly cached, for parameters of these types."""
         raise NotImplementedError
 
     def guarded(self, attempt: Callable[[], Found]) -> Found:
-        """Plan and run; anew when the schema moved under it, a DECIMAL did not fit 64 bits, or a sequence ran short."""
+        """Plan and run; retry if the schema changed, a DECIMAL did not fit 64 bits, or a sequence ran out of reserved values."""
         raise NotImplementedError

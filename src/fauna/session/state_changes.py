@@ -1,6 +1,6 @@
-"""What a client is told that its session has become: variables it has set, and the default database (session tracking).
+"""Session state tracking: reports changed variables and the default database to the client.
 
-Drivers go by it: one that sees `SET NAMES koi8r` in the answer reads what follows in that character set.
+Drivers rely on it: one that sees `SET NAMES koi8r` in the reply decodes later results in that character set.
 https://mariadb.com/kb/en/ok_packet/#session-state-info
 """
 
@@ -17,9 +17,12 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class StateChanges:
-    """variables  name and value of those that were set, as `session_track_system_variables` asks for them
-    schema        the default database, '' for none; None when it was not chosen anew
-    any           something was set at all, and `session_track_state_change` is on"""
+    """The session state changes to report.
+
+    variables  the names and values that were set, filtered by `session_track_system_variables`
+    schema     the default database, '' for none; None if it was not selected again
+    any        something was set, and `session_track_state_change` is on
+    """
 
     variables: tuple[tuple[str, str], ...]
     schema: str | None
@@ -27,7 +30,7 @@ class StateChanges:
 
 
 def state_changes(session: State) -> StateChanges | None:
-    """What was set since the last call; None for nothing that the client wants to know."""
+    """Return the changes since the last call, or None if the client tracks none of them."""
     variables = session.variables
     names, schema_chosen = variables.names_set, variables.schema_chosen
     if not names and not schema_chosen:

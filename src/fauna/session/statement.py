@@ -1,4 +1,4 @@
-"""One run of a statement."""
+"""The state of one execution of a statement."""
 
 from __future__ import annotations
 
@@ -15,29 +15,29 @@ _NO_TABLES: Final[frozenset[tuple[str, str]]] = frozenset()
 
 
 class Statement:
-    """Made for each run of what a client sent, text or prepared, and thrown away.
+    """The state of one execution of a text or prepared statement.
 
-    text              as the client sent it, or prepared it
-    params            for its markers
-    inline            it runs on the event loop, so it may not wait
-    started_s         when it began, by the commits' clock: AS OF NOW(6) has all that was committed before
-    runs              it is not over yet
-    retried           it is run again: after a wait, in another thread, or by the general path after a fast path gave up
-    has_context       it has a list of warnings of its own
-    wide              planned with wide DECIMALs, for it left 64 bits with narrow ones
-    calls             stored functions run in the middle of it
-    constants_by_row  planned so that a constant is refused only where a row asks for it
-    times             that it names, if it names any
-    past_states       tables, and the times as of which it reads them
-    noted             gets what is fetched from several shards, for EXPLAIN ANALYZE
-    used              tables of the statements that it runs in the middle of, by database and name
-    writes            it, or a statement that it runs in the middle of, is a write that calls functions or meets triggers
-    assigns           it, or a statement that it runs in the middle of, keeps what its functions return, as `SET @v` does
+    text              the text as sent or prepared
+    params            the values of its markers
+    inline            it runs on the event loop, so it must not wait
+    started_s         the start time on the commit clock, so that AS OF NOW(6) sees all earlier commits
+    runs              it has not finished
+    retried           it runs again: after a wait, in another thread, or on the general path after a fast path gave up
+    has_context       it has its own warning list
+    wide              it is planned with wide DECIMALs, because narrow ones overflowed 64 bits
+    calls             it calls stored functions
+    constants_by_row  it is planned so that an invalid constant fails only when a row needs it
+    times             the points in time that it names
+    past_states       the tables that it reads, each with its AS OF time
+    noted             collects the fetches from several shards, for EXPLAIN ANALYZE
+    used              the tables of the enclosing statements, by database and name
+    writes            it, or an enclosing statement, is a write that calls functions or fires triggers
+    assigns           it, or an enclosing statement, stores what its functions return, as `SET @v` does
     takes             its rows go to a routine's variables
-    outermost         the client's statement, if this is a part of a routine
-    mask              of a client's statement: the error for storing the mask that a routine has taken; see `masked_values`
-    taken             rowids, as JSON, that its parts with SKIP LOCKED have locked, by the name that it asks for them
-    note              what the audit trail is to say of it; None: nothing, or nothing yet
+    outermost         the client's statement, if this one is part of a routine
+    mask              in a client's statement, the error for storing a mask that a routine has taken; see `masked_values`
+    taken             the row ids that its SKIP LOCKED subqueries have locked, as JSON, by the name that requests them
+    note              its audit state; None if it is not audited, or not yet
     """
 
     __slots__ = (

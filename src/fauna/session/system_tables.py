@@ -1,4 +1,4 @@
-"""The tables that are no table of anybody: information_schema, `fauna` and `mysql`, by schema and lower-case name."""
+"""The system tables of information_schema, `fauna` and `mysql`, by schema and lower-case name."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Time travel, the session's part: which times a statement names, and whether what was then can be read yet."""
+"""Historical queries in a session: the times that a statement names, and whether their data is readable yet."""
 
 from __future__ import annotations
 
@@ -20,8 +20,10 @@ if TYPE_CHECKING:
 
 
 class SessionPastReader:
-    """What binding asks of the past, for a run with these arguments.  args: None when there are none yet (PREPARE): then every
-    time is now, and nothing is waited for.  Implements `bind.times.PastReader`."""
+    """The `bind.times.PastReader` for an execution with these arguments.
+
+    `args` is None during PREPARE; then every time is the present, and nothing is waited for.
+    """
 
     __slots__ = ("_args", "_past", "_present", "_session", "times")
 
@@ -82,12 +84,13 @@ def fate_of(session: State, then: Table, present: Catalog) -> Fate:
     if session.statement.inline:
         raise MustMove
     fate = past.fate(then)
-    is_reused = not isinstance(present.relation(fate.table.schema, fate.table.name), (Table, type(None)))  # by a view, say
+    # For example by a view
+    is_reused = not isinstance(present.relation(fate.table.schema, fate.table.name), (Table, type(None)))
     return Fate(fate.table, fate.level or "DATABASE") if is_reused else fate
 
 
 def cached_plan(session: State, kept: Sequence[CachedPlan], args: Sequence[Stored], text: str = "") -> Plan | None:
-    """The plan among these that was made for the catalogs of the times that the arguments come to."""
+    """Return the cached plan that was built for the catalogs of the times given by the arguments."""
     past = session.instance.past
     if past is None:
         return None
@@ -102,13 +105,15 @@ def cached_plan(session: State, kept: Sequence[CachedPlan], args: Sequence[Store
 
 
 def _states(moments: Sequence[Moment], times: Sequence[int | None]) -> list[tuple[int, int]]:
-    """The tables that are read as of one time, each with that time."""
+    """Return the tables that are read as of a point in time, each with that time."""
     return [(table, us) for moment, us in zip(moments, times, strict=True) if us is not None for table in moment.tables]
 
 
 def must_be_kept(session: State, states: Sequence[tuple[int, int]]) -> None:
-    """Error 1525 when retention has removed what tables were at some times (`Statement.past_states`).  Asked once rows are open,
-    or have been read: then none of them was missing."""
+    """Raise error 1525 if retention has removed any of the `Statement.past_states`.
+
+    Call this after the rows are opened or read; success then proves that none was missing.
+    """
     past = session.instance.past
     for table, us in states:
         assert past is not None
@@ -129,7 +134,7 @@ def _times(session: State, past: Past, moments: Sequence[Moment], args: Sequence
 
 
 def _reached(session: State, past: Past, moment: Moment, us: int | None) -> tuple[int, Catalog]:
-    """See `bind.times.PastReader.resolve`.  Row versions are known up to then; MustMove when they are not."""
+    """Resolve a time (see `bind.times.PastReader.resolve`); raise MustMove if row versions are not yet indexed that far."""
     if us is None or moment.kind != "POINT":
         now = past.now_us()
         us = now if us is None else min(us, now)
@@ -141,7 +146,7 @@ def _reached(session: State, past: Past, moment: Moment, us: int | None) -> tupl
 
 
 def _time(session: State, moment: Moment, args: Sequence[Stored]) -> int | None:
-    """None for NULL.  Error 1525 for what is no time."""
+    """Return a time in microseconds, or None for NULL; raise error 1525 if the value is not a time."""
     if moment.kind == "NOW":
         return None
     if moment.make is not None:

@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 _WRITING: Final = frozenset({"INSERT", "UPDATE", "DELETE", "CREATE", "DROP", "ALTER", "INDEX", "TRIGGER"})
 _ROUTINES: Final = ("mysql", "proc")
-# The only definitions that a session may run while it holds table locks.
+# The only DDL statements that a session may run while it holds table locks.
 _UNDER_LOCK: Final = frozenset({
     "CreateTable", "AlterTable", "DropTable", "TruncateTable", "CreateTrigger", "DropTrigger", "LoadData", "FlashbackTable",
 })  # fmt: skip
@@ -33,7 +33,7 @@ def is_restricted(session: State) -> bool:
 
 
 def accesses(session: State, requirements: Iterable[RequiredPrivilege], *, writes: bool = False) -> dict[TableKey, bool]:
-    """List the shared tables among the needs; `writes` counts all of them as written."""
+    """List the non-temporary tables in the required privileges; `writes` counts all of them as written."""
     found: dict[TableKey, bool] = {}
     for requirement in requirements:
         key = (requirement.database, requirement.table)

@@ -22,8 +22,10 @@ def estimated_rows(session: State, table: Table) -> int:
 
 
 def readers_of(session: State, table: Table) -> list[Read]:
-    """What reads `table`, from each shard that has rows of it: a temporary one may have been made in the session's
-    transaction."""
+    """Return a reader for each shard that has rows of `table`.
+
+    A temporary table is read through the session's transaction, which may have created it.
+    """
     transaction = session.transactions.current
     if table.temporary and transaction is not None and transaction.is_open:
         reader = transaction.reader(SINGLE_SHARD)

@@ -1,4 +1,4 @@
-"""A session's own tables."""
+"""The temporary tables of a session."""
 
 from __future__ import annotations
 
@@ -6,8 +6,11 @@ from fauna.catalog.schema import Table
 
 
 class TemporaryTables:
-    """by_name  by schema and lower-case name
-    missed   one is not there that should be: what made it was undone (see `ddl.lost_temporary_tables`)"""
+    """A session's temporary tables.
+
+    by_name  the tables by schema and lower-case name
+    missed   a table is missing because its creation was rolled back (see `ddl.lost_temporary_tables`)
+    """
 
     __slots__ = ("by_name", "missed")
 

@@ -1,4 +1,4 @@
-"""A session's transaction: which one a statement runs in, when it begins and ends."""
+"""Transaction state of a session: the transaction that a statement runs in, and its beginning and end."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ Placed = Callable[[tuple[Stored, ...], Collection[int]], tuple[int, tuple[Stored
 
 
 class Opened(NamedTuple):
-    """Of the transaction that was begun last: its number, which later ones have higher, and when."""
+    """The most recently begun transaction: its increasing number, start time and isolation level."""
 
     number: int
     at_s: float
@@ -31,11 +31,10 @@ _numbers: Final = itertools.count(1)
 
 
 class Besides:
-    """What is committed with a transaction, written just before.
+    """Extra statements that are written just before a transaction commits.
 
     lines   SQL and its parameters
-    placed  given the parameters of one and the shards that the transaction has changed: which of these it goes to, and with what
-            parameters; None: to none of them
+    placed  maps a statement's parameters and the changed shards to its target shard and parameters, or to None
     """
 
     __slots__ = ("_written", "lines", "placed")
@@ -46,8 +45,10 @@ class Besides:
         self._written = 0
 
     def write(self, transaction: Transaction) -> None:
-        """MustWait leaves the rest for the call that is made again.  A transaction goes to no other shard for this: it would wait
-        for others' transactions, and they for it."""
+        """Write the pending statements; after MustWait, the repeated call writes the rest.
+
+        No further shard is locked for this, because that could deadlock with other transactions.
+        """
         shards = transaction.written if transaction.spans_shards else (SINGLE_SHARD,)
         for sql, params in self.lines[self._written :]:
             found = self.placed(params, shards) if shards else None
@@ -57,12 +58,12 @@ class Besides:
             self._written += 1
 
     def committed(self) -> None:
-        """The transaction is, with those that were written."""
+        """Drop the statements that were committed with the transaction."""
         del self.lines[: self._written]
         self._written = 0
 
     def commit(self, transaction: Transaction) -> Ticket:
-        """The transaction, with them."""
+        """Write the pending statements and commit the transaction."""
         if self.lines:
             self.write(transaction)
         ticket = transaction.commit()
@@ -71,16 +72,22 @@ class Besides:
         return ticket
 
     def take(self) -> list[tuple[str, tuple[Stored, ...]]]:
-        """The transaction is over without them."""
+        """Remove and return the statements that the ended transaction did not commit."""
         left, self.lines, self._written = self.lines, [], 0
         return left
 
 
 class Transactions:
-    """explicit: a transaction is open until COMMIT or ROLLBACK.  current: the transaction that has begun, or that of an
-    autocommit write which waits for its lock.  two_phase: the transaction may be prepared (XA).
-    within: how many bodies of functions and triggers are running: their statements are parts of one, which `part` says has begun.
-    besides: what is committed with it.  status_elsewhere: the protocol's flags when another server has it, else -1."""
+    """The transaction state of a session.
+
+    explicit          a transaction is open until COMMIT or ROLLBACK
+    current           the open transaction, or that of an autocommit write which waits for its lock
+    two_phase         the transaction may be prepared (XA)
+    within            the number of running function and trigger bodies, whose statements are parts of one statement
+    part              that enclosing statement has begun
+    besides           extra statements that commit with the transaction
+    status_elsewhere  the protocol status flags if another server runs the transaction, else -1
+    """
 
     __slots__ = (
         "_ended",
@@ -105,7 +112,7 @@ class Transactions:
     def __init__(
         self, storage: Storage, user: str, variables: SessionVariables, watch: Watch, ended: Callable[..., None]
     ) -> None:
-        """user: in whose name they are sealed."""
+        """Create the state.  `user` is recorded in the blocks of its commits."""
         self._storage = storage
         self._user = user
         self._variables = variables
@@ -119,36 +126,36 @@ class Transactions:
         self.next = NextTransaction(variables)
         self._two_phase = False
         self.besides: Besides = Besides()
-        self._ended = ended  # told of each end, committed or not
+        self._ended = ended  # called after every commit or rollback
         self.status_elsewhere = -1
         self.within = 0
         self.part = False
 
     @property
     def locked(self) -> Transaction | None:
-        """The current one when it holds the write lock."""
+        """Return the current transaction if it holds the write lock."""
         return self.current if self.current is not None and self.current.holds_lock else None
 
     @property
     def takes_long(self) -> bool:
-        """Whether its end is nothing for the event loop."""
+        """Return whether ending the transaction is too slow for the event loop."""
         return self.heavy or self.current is not None and self.current.is_large
 
     def set_next(self, isolation: str | None, read_only: bool | None) -> None:
-        """SET TRANSACTION without a scope."""
+        """Apply SET TRANSACTION without a scope."""
         if self.explicit:
             raise error("CANT_CHANGE_TX_CHARACTERISTICS")
         self.next.set(isolation, read_only)
 
     def begin(self, *, read_only: bool | None = None, consistent_snapshot: bool = False) -> None:
-        """START TRANSACTION; the caller has committed what was open."""
+        """Run START TRANSACTION; the caller has committed the open transaction."""
         self.explicit = True
         self.read_only = read_only if read_only is not None else self.next.take_read_only()
         isolation = self.next.take_isolation()
         if consistent_snapshot:
             self.current = self._open(isolation, consistent_snapshot=True)
         else:
-            self.next.isolation = isolation  # its first statement opens it, whatever the session's level is by then
+            self.next.isolation = isolation  # the first statement opens it at this level, even if the session's changes
 
     def characteristics(self) -> tuple[Isolation | None, bool | None]:
         """Return the level and the access mode that AND CHAIN passes on; None: the session's."""
@@ -185,11 +192,11 @@ class Transactions:
 
     @property
     def is_about_to_begin(self) -> bool:
-        """Whether a statement would open one that lasts beyond it."""
+        """Return whether a statement would open a transaction that outlasts it."""
         return self.current is None and (self.explicit or not self.autocommit)
 
     def for_reading(self, *, tables: bool = True) -> Transaction | None:
-        """The transaction a query runs in; None: the latest state, outside any transaction.  tables: it reads some."""
+        """Return a query's transaction, or None to read the latest state.  `tables` says whether it reads any table."""
         if self.current is not None and not self.current.is_open:
             self._forget()
         if not self.explicit and (not tables or self._variables.values["autocommit"]):
@@ -197,15 +204,15 @@ class Transactions:
         return self._begun()
 
     def stood_alone(self) -> None:
-        """A query outside any transaction was the one that SET TRANSACTION spoke of."""
+        """Clear the SET TRANSACTION settings, which an autocommit query has consumed."""
         self.next.isolation = self.next.read_only = None
 
     def stood_alone_writing(self) -> None:
-        """A statement that was a transaction by itself is committed, without having opened one here."""
+        """Report the commit of an autocommit write that opened no transaction here."""
         self._ended(committed=True)
 
     def for_locking(self) -> Transaction:
-        """The transaction a locking read runs in: as for writing, but READ ONLY transactions may, too."""
+        """Return the transaction for a locking read: as for writing, but READ ONLY transactions are allowed."""
         if self.explicit or not self.autocommit:
             if self.current is not None and not self.current.is_open:
                 self._forget()
@@ -213,10 +220,10 @@ class Transactions:
         return self.for_writing()
 
     def for_writing(self) -> Transaction:
-        """As `_for_writing`; what a function or a trigger writes is undone with the statement that it runs in."""
+        """Return the transaction for a write.  Writes of functions and triggers are undone with the enclosing statement."""
         transaction = self._for_writing()
         if self.within and not self.part:
-            transaction.lock()  # of all shards: a wait for one of them later would not undo what is written by then
+            transaction.lock()  # all shards: a later wait would not undo what is written by then
             transaction.begin_statement()
             self.part = True
         return transaction
@@ -227,12 +234,12 @@ class Transactions:
             self.current.end_statement(keep=keep)
 
     def _for_writing(self) -> Transaction:
-        """The transaction a write runs in; outside a transaction one of its own, which the statement commits."""
+        """Return the transaction for a write; in autocommit mode, a new one that the statement commits."""
         if self.current is not None and not self.current.is_open:
             self._forget()
         if self.explicit or not self._variables.values["autocommit"]:
             if not self.explicit and self.next.is_read_only:
-                self._begun()  # the transaction that SET TRANSACTION spoke of begins, though with an error
+                self._begun()  # the transaction of SET TRANSACTION begins despite the error
             if self.read_only:
                 raise error("READ_ONLY_TRANSACTION")
             return self._begun()
@@ -242,8 +249,10 @@ class Transactions:
         return self.for_statement()
 
     def for_statement(self) -> Transaction:
-        """A statement's own transaction, with autocommit=0 too: whoever begins it anew after waiting finds it again.  The
-        caller has committed what was open."""
+        """Return a single-statement transaction, even with autocommit=0; a retry after a wait gets the same one.
+
+        The caller has committed the open transaction.
+        """
         if self.current is None:
             self.current = self._open(Isolation.READ_COMMITTED, alone=True)
         return self.current
@@ -258,15 +267,16 @@ class Transactions:
         return self.current
 
     def _lock_wait_timeout_s(self) -> float:
-        """At most as long as the statement may run."""
+        """Return the lock wait timeout, capped by the statement's remaining time."""
         wait_s = float(self._variables.values["innodb_lock_wait_timeout"])
         deadline_s = self._watch.deadline_s
         return max(0.0, min(wait_s, deadline_s - time.monotonic())) if deadline_s else wait_s
 
     def pause(self, *, retried: bool = False) -> None:
-        """A statement is over, its transaction is not: others may write meanwhile.
+        """End a statement in an open transaction, allowing others to write meanwhile.
 
-        retried: the statement will run again, so its pending lock requests stay.  Otherwise they are withdrawn."""
+        retried: the statement will run again, so its pending lock requests stay.  Otherwise they are withdrawn.
+        """
         if self.within:
             return
         if self.part:
@@ -277,7 +287,7 @@ class Transactions:
             self.current.pause()
 
     def end_statement(self) -> Ticket | None:
-        """After a write: commit when it was on its own."""
+        """End a write, committing it in autocommit mode."""
         if self.within:
             return None
         if self.part:
@@ -295,7 +305,7 @@ class Transactions:
         return ticket
 
     def statement_failed(self, problem: BaseException | None = None) -> None:
-        """After an error, `problem`: the transaction of an autocommit statement goes; an engine may have ended any."""
+        """Clean up after `problem`: roll back an autocommit transaction.  The engine may have ended any transaction."""
         if self.current is None or self.within and self.current.is_open:
             return
         if self.part:
@@ -326,16 +336,16 @@ class Transactions:
         return False
 
     def must_be_ordinary(self) -> None:
-        """For a statement that ends the open transaction: an XA transaction is ended by XA statements alone."""
+        """Check a statement that ends the transaction; `XaTransactions` refuses it, as only XA statements may do that."""
 
     def must_open_tables(self) -> None:
-        """For a statement that looks at a table outside of transactions: an XA transaction may be past that."""
+        """Check a statement that reads a table outside the transaction; the state of an XA transaction may forbid it."""
 
     def must_repeat(self) -> None:
-        """For a statement that changes what is not rows: an XA transaction, which may be prepared, cannot."""
+        """Check a statement that changes something other than rows; an XA transaction refuses, since it may be prepared."""
 
     def leave(self) -> Transactions:
-        """The client goes away, or is as if it had come just now: what it has open is rolled back.  The session's from now on."""
+        """Roll back on disconnect or reset, and return the `Transactions` that the session uses from now on."""
         self.rollback()
         return self
 
@@ -356,7 +366,7 @@ class Transactions:
             return
         transaction, name = self.for_writing() if self.within else self._begun(), self._scoped(name)
         if name in self.savepoints:
-            self.savepoints.remove(name)  # set anew: the old one is out of reach
+            self.savepoints.remove(name)  # the new savepoint replaces the old one
         transaction.savepoint(name)
         self.savepoints.append(name)
 
@@ -383,7 +393,7 @@ class Transactions:
         del self.savepoints[position:]
 
     def _scoped(self, name: str) -> str:
-        """Each running function or trigger has a namespace of its own."""
+        """Return the savepoint's name in the namespace of the running function or trigger."""
         return f"{self.within} {name.lower()}"
 
     def _position(self, name: str) -> int:

@@ -1,4 +1,4 @@
-"""Triggers, as a session carries them out: in their definer's name, for one row after another."""
+"""Trigger execution: row by row, with the definer's privileges."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ _JSON: Final = SqlType(Kind.JSON, BYTES_MAX[Kind.LONGTEXT], collation="utf8mb4_b
 
 
 class Firing:
-    """Implements `execute.triggers.Fire`, for one statement."""
+    """The `execute.triggers.Fire` of one statement."""
 
     def __init__(self, session: State) -> None:
         self._session = session
@@ -53,7 +53,7 @@ class Firing:
                     new[name] = over.values[slot][1]
 
     def _given(self, table: Table, body: Body, old: RowValues, new: RowValues) -> list[Value]:
-        """The columns that the body names, in their slots."""
+        """Return the initial variables: the NEW and OLD columns that the body names, in their slots."""
         values: list[Value] = [(NULL_TYPE, None)] * len(body.code.names)
         for row, name, slot in body.given:
             column, known = table.by_name[name], new if row == "NEW" else old
@@ -62,7 +62,7 @@ class Firing:
         return values
 
     def _computed(self, table: Table, column: Column, row: RowValues) -> Stored:
-        """A generated column of a row that is not written yet."""
+        """Compute a generated column of a row that is not written yet."""
         session = self._session
         text, held = compile_generated(session, table, column)
         known = [(each, row[each.name.lower()]) for each in table.columns if each.name.lower() in row]
@@ -82,7 +82,7 @@ def _type_in_body(table: Table, column: Column) -> SqlType:
 
 
 def _linked(session: State, table: Table, trigger: Trigger) -> tuple[Body, Linked]:
-    """With what it names found in the table as it is now."""
+    """Link a trigger's body against the table's current definition."""
     body = body_of(trigger)
     body = body._replace(sets=columns_set(session.catalog, table, body))
     check_columns(table, body)
@@ -98,7 +98,7 @@ def _linked(session: State, table: Table, trigger: Trigger) -> tuple[Body, Linke
 
 
 def _definer_must_hold(session: State, table: Table, trigger: Trigger, body: Body) -> None:
-    """Who has made it may still have triggers on the table, and use the columns that this one does."""
+    """Check that the definer still has TRIGGER on the table and privileges on the columns that the trigger uses."""
     acl = session.instance.accounts.acl
     must_exist(acl, trigger.definer)
     granted_privileges = acl.definer_privileges(trigger.definer)
@@ -115,8 +115,7 @@ def _definer_must_hold(session: State, table: Table, trigger: Trigger, body: Bod
 
 @contextmanager
 def done_once(session: State) -> Iterator[None]:
-    """Of a statement that writes rows and what triggers write, which is undone with them.  When it has to begin anew user
-    variables are as they were before it."""
+    """Make a statement and its triggers' writes one atomic unit.  If it restarts, user variables are restored."""
     variables, transactions = session.variables, session.transactions
     before, part = variables.save_user_defined(), transactions.part
     transactions.part = True

@@ -52,7 +52,7 @@ Check = Callable[[str, Value], Value]
 
 @dataclass(frozen=True, slots=True)
 class Variable:
-    """scope: 'both', 'global' or 'session'; check turns a given value into the one kept, raising 1231/1232."""
+    """A system variable.  `scope` is 'both', 'global' or 'session'; `check` normalizes a value or raises error 1231 or 1232."""
 
     name: str
     default: Value
@@ -127,7 +127,7 @@ def _real(name: str, value: Value) -> Value:
 
 
 def _timestamp(name: str, value: Value) -> Value:
-    """Seconds since 1970, as far as TIMESTAMP goes; 0 for the clock."""
+    """Accept seconds since 1970 within the TIMESTAMP range; 0 selects the clock."""
     seconds = _real(name, value)
     if not 0 <= seconds <= 2147483647:
         raise error("WRONG_VALUE_FOR_VAR", name, value)
@@ -157,7 +157,7 @@ _MODES_NOT_SUPPORTED: Final = frozenset({
 
 
 def sql_mode(name: str, value: Value) -> str:
-    """The modes of a list, combined ones spelled out, in MySQL's order."""
+    """Normalize a list of modes: expand combination modes, and use MySQL's order."""
     if isinstance(value, int):
         if value >> len(SQL_MODES):
             raise error("WRONG_VALUE_FOR_VAR", "sql_mode", value)
@@ -186,7 +186,7 @@ def _charset(name: str, value: Value) -> Value:
 
 
 def _client_charset(name: str, value: Value) -> Value:
-    """Statements must have ASCII as it is."""
+    """Accept only a character set that encodes ASCII unchanged, as statements require."""
     charset = _charset(name, value)
     if charset in _NOT_FOR_CLIENTS:
         raise error("WRONG_VALUE_FOR_VAR", name, charset)
@@ -197,7 +197,7 @@ _NOT_FOR_CLIENTS: Final = frozenset({"ucs2", "utf16", "utf16le", "utf32"})
 
 
 def _tracked(name: str, value: Value) -> Value:
-    """Names of variables, or * for all."""
+    """Accept variable names, or * for all."""
     if value is None:
         raise error("WRONG_VALUE_FOR_VAR", name, "NULL")
     names = [part.strip().lower() for part in str(value).split(",")]
@@ -411,7 +411,7 @@ _ROWS: Final[tuple[Variable, ...]] = (
     Variable("datadir", "", "global", read_only=True),
     Variable("basedir", "", "global", read_only=True),
     Variable("require_secure_transport", False, "global", read_only=True),
-    # What monitors read and set; they change nothing here.
+    # Monitoring tools read and set these; they have no effect.
     Variable("innodb_buffer_pool_size", 134217728, "global", read_only=True),
     Variable("concurrent_insert", "AUTO", "global", read_only=True),
     Variable("innodb_log_buffer_size", 16777216, "global", read_only=True),
@@ -448,7 +448,7 @@ INERT: Final[Mapping[str, tuple[str, ...]]] = {
     ),
 }  # fmt: skip
 """Variables that accept any value because no result depends on them, by reason."""
-# Two names for one thing.
+# Alternative names of variables.
 SYNONYMS: Final = {
     "tx_isolation": "transaction_isolation",
     "tx_read_only": "transaction_read_only",
@@ -458,7 +458,7 @@ SYNONYMS: Final = {
 
 
 def must_variable(name: str) -> Variable:
-    """The variable of that name; error 1193."""
+    """Return the variable of that name; raise error 1193 if it is unknown."""
     found = VARIABLES.get(name.lower())
     if found is None:
         _, dot, rest = name.rpartition(".")
@@ -469,7 +469,7 @@ def must_variable(name: str) -> Variable:
 
 
 def shown(value: Value) -> str:
-    """A value as SHOW VARIABLES prints it."""
+    """Format a value as SHOW VARIABLES prints it."""
     if isinstance(value, bool):
         return "ON" if value else "OFF"
     if isinstance(value, float):
@@ -497,7 +497,7 @@ class GlobalVariables:
 
 
 def checked(variable: Variable, value: Value, name: str = "") -> Value:
-    """The value that is kept; errors speak of `name`, as it was given."""
+    """Validate and normalize a value; errors use `name` as it was given."""
     return variable.check(name.lower() or variable.name, value) if variable.check is not None else value
 
 
@@ -518,13 +518,13 @@ UserDefined = dict[str, tuple[SqlType, Stored]]
 
 
 class SessionVariables:
-    """A session's own values over the global ones.
+    """A session's variables, layered over the global ones.
 
-    names_set          the variables that were set since the client was last told, in order
-    schema_chosen      whether the database was, since then
-    results_collation  what texts of results are announced in; SET NAMES names it, character_set_results alone has its default
-    literal_collation  of a prepared statement that runs, where it is not the connection's
-    user_defined       the ones with an @, by lower-case name
+    names_set          the variables set since the last report to the client, in order
+    schema_chosen      the default database was selected since then
+    results_collation  the collation announced for results: from SET NAMES, or the default of character_set_results
+    literal_collation  the collation of the running prepared statement, if it differs from the connection's
+    user_defined       user variables (@name), by lower-case name
     """
 
     __slots__ = ("_globals", "literal_collation", "names_set", "results_collation", "schema_chosen", "user_defined", "values")
@@ -560,7 +560,7 @@ class SessionVariables:
         return self._seen(variable.name, values[variable.name])
 
     def _seen(self, name: str, value: Value) -> Value:
-        """A value in the session's time zone, if it is a time."""
+        """Return the value, converted to the session's time zone if it is a time."""
         return as_of_shown(value, self.values["time_zone"]) if name == "system_versioning_asof" else value
 
     def set(self, name: str, value: Value) -> None:
@@ -579,7 +579,7 @@ class SessionVariables:
         return variable.default if of_global or variable.scope == "session" else self._globals.values[variable.name]
 
     def rows(self, scope: str | None) -> list[tuple[str, str]]:
-        """Name and value of every variable, in order."""
+        """Return the name and value of every variable, sorted by name."""
         out = []
         for variable in sorted(VARIABLES.values(), key=lambda v: v.name):
             if scope == "GLOBAL" and variable.scope == "session":
@@ -590,7 +590,7 @@ class SessionVariables:
         return out
 
     def names(self, charset: str, collation: str | None) -> None:
-        """SET NAMES."""
+        """Apply SET NAMES."""
         known = must_charset(charset)
         chosen = must_collation(collation).name if collation else known.default_collation
         if collation and must_collation(collation).charset != known.name:
@@ -600,9 +600,10 @@ class SessionVariables:
         self.values["collation_connection"] = self.results_collation = chosen
 
     def speak(self, collation_id: int) -> None:
-        """The character set and the collation that a client logged in with; a number that is no collation's leaves the server's.
+        """Apply the character set and collation from the handshake; an unknown number leaves the server's.
 
-        Its set's default collation serves where strings cannot be compared by the one it asked for."""
+        An unsupported collation is replaced by the default of its character set.
+        """
         known = COLLATIONS_BY_ID.get(collation_id)
         if known is not None and known.name not in MYSQL_COLLATIONS:
             self.names(known.charset, known.name if is_supported(known.name) else None)

@@ -80,10 +80,10 @@ def test_errors(db: Database) -> None:
 
 def test_what_cannot_be_one(db: Database) -> None:
     for name, call, told in (
-        ("concat", slug, "own"),
-        ("a b", slug, "no name"),
-        ("f", lambda: 1, "what it returns"),
-        ("f", 5, "not a function"),
+        ("concat", slug, "is a built-in function"),
+        ("a b", slug, "not a valid function name"),
+        ("f", lambda: 1, "specify the return type"),
+        ("f", 5, "expected a function"),
     ):
         with pytest.raises(fauna.InterfaceError, match=told):
             db.create_function(name, call)  # type: ignore[arg-type]

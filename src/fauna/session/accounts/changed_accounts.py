@@ -1,4 +1,4 @@
-"""What all statements have in common that change accounts or roles."""
+"""Common steps of statements that change accounts or roles."""
 
 from __future__ import annotations
 
@@ -18,8 +18,10 @@ if TYPE_CHECKING:
 
 
 def change(session: State, changed: Callable[[AclSnapshot], AclSnapshot]) -> None:
-    """Commit the open transaction, as MariaDB does, and make of the accounts what `changed` says: all of it, durable on return,
-    or nothing.  Never on an event loop: a cluster's accounts are the group's, which is asked on that loop."""
+    """Commit the open transaction, as MariaDB does, and apply `changed` to the accounts, atomically and durably.
+
+    The function never runs on an event loop, because a cluster's accounts are accessed through that loop.
+    """
     if session.statement.inline:
         raise MustMove
     session.transactions.must_be_ordinary()
@@ -27,20 +29,20 @@ def change(session: State, changed: Callable[[AclSnapshot], AclSnapshot]) -> Non
     if ticket is not None:
         ticket.wait()
     accounts = session.instance.accounts
-    changed(accounts.acl)  # fails here, and hashes passwords here, while nobody waits for the shard
+    changed(accounts.acl)  # raise errors and hash passwords before the shard is locked
     record = hooks.line(session)
     by = f"{session.client.user}@{session.client.host}"
     accounts.change(changed, by=by, besides=() if record is None else (record,))
 
 
 def must_administer(session: State) -> None:
-    """Error 1227 for who may not make accounts."""
+    """Raise error 1227 unless the session has CREATE USER."""
     if lacks(session, RequiredPrivilege("CREATE USER")):
         raise error("SPECIFIC_ACCESS_DENIED", "CREATE USER")
 
 
 def cannot(operation: str, names: Iterable[Name]) -> SqlError:
-    """Error 1396."""
+    """Return error 1396 for an account operation that failed."""
     return error("CANNOT_USER", operation, ",".join(map(str, names)))
 
 

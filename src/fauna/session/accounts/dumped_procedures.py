@@ -1,5 +1,7 @@
-"""Procedures and functions as a dump of all databases has them without --routines: rows of `mysql.proc`, before their databases
-are made."""
+"""Restore of stored routines from rows of `mysql.proc`.
+
+A dump of all databases without --routines contains these rows, before it creates the routines' databases.
+"""
 
 from __future__ import annotations
 
@@ -21,14 +23,18 @@ _NEEDED: Final = frozenset(
 
 
 def take(session: State, row: Mapping[str, Any]) -> None:
-    """Make it, or put it off until this session makes its database.  What cannot be made is a warning."""
+    """Create the routine, or defer it until this session creates its database.  A failure is a warning."""
     database = str(row["db"])
     if is_reserved(database):
         return
     if row["type"] not in ("PROCEDURE", "FUNCTION"):
-        session.diagnostics.context.warn("ROUTINE_NOT_TAKEN", row["type"], database, row["name"], "it is no routine")
+        session.diagnostics.context.warn(
+            "ROUTINE_NOT_TAKEN", row["type"], database, row["name"], "it is neither a procedure nor a function"
+        )
     elif not row.keys() >= _NEEDED:
-        session.diagnostics.context.warn("ROUTINE_NOT_TAKEN", row["type"], database, row["name"], "a part of it is missing")
+        session.diagnostics.context.warn(
+            "ROUTINE_NOT_TAKEN", row["type"], database, row["name"], "its row lacks a required column"
+        )
     elif session.has_database(database):
         _make(session, row)
     elif sum(map(len, session.dump.procedures.values())) < _PUT_OFF_MAX:
@@ -41,7 +47,7 @@ def database_made(session: State, database: str) -> None:
 
 
 def _make(session: State, row: Mapping[str, Any]) -> None:
-    """Under the sql_mode that it was written in."""
+    """Create the routine under its original sql_mode."""
     user, _, host = _text(row["definer"]).rpartition("@")
     data_access = str(row["sql_data_access"]).replace("_", " ")
     returns = f" RETURNS {_text(row['returns'])}" if row["type"] == "FUNCTION" else ""

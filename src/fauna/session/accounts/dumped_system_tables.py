@@ -1,6 +1,6 @@
-"""What a dump of all databases does to the database `mysql`, which it makes, fills and locks as any other.
+"""Restore of the `mysql` database, which a dump of all databases creates, fills and locks like any other.
 
-Rows about accounts become accounts; all else is passed over with a warning.  See `information_schema.dumped_accounts`.
+Account rows become accounts; everything else is skipped with a warning.  See `information_schema.dumped_accounts`.
 """
 
 from __future__ import annotations
@@ -30,14 +30,14 @@ _MYSQL_S: Final = frozenset({
     "replication_asynchronous_connection_failover", "replication_asynchronous_connection_failover_managed",
     "replication_group_configuration_version", "replication_group_member_actions",
 })  # fmt: skip
-"""Of MySQL, or of an older MariaDB."""
+"""System tables of MySQL or of older MariaDB versions."""
 
 
 # ── definitions ──────────────────────────────────────────────────────────────────────────────────────────────────
 
 
 def defines(session: State, statement: ast.Statement) -> bool:
-    """Whether it is about what a dump has of `mysql`."""
+    """Return whether the statement is DDL that a dump runs on `mysql`."""
     if isinstance(statement, ast.CreateDatabase):
         return statement.name == mysql_tables.SCHEMA and statement.if_not_exists
     if isinstance(statement, ast.CreateTable) and not (statement.temporary or statement.like or statement.query):
@@ -56,7 +56,7 @@ def _is_known(session: State, table: ast.TableName) -> bool:
 
 
 def passed_over(session: State, statement: ast.Statement) -> Result:
-    """The columns of a table are kept in mind for its rows: MySQL's and MariaDB's of various versions differ."""
+    """Skip the DDL, but remember a table's columns for its rows: they differ between MySQL and MariaDB versions."""
     session.new_context(storing=False)
     if isinstance(statement, ast.CreateTable):
         columns = [each.name.lower() for each in statement.elements if isinstance(each, ast.ColumnDef)]
@@ -75,7 +75,7 @@ def passed_over(session: State, statement: ast.Statement) -> Result:
 
 
 def write(session: State, refused: SystemTableWritten) -> Result:
-    """What is written to a table of `mysql`, by who may do everything; the error for others, and for any other system table."""
+    """Apply a write to a table of `mysql`.  Re-raise `refused` unless the session has all privileges and the table is there."""
     if refused.schema != mysql_tables.SCHEMA or session.security.granted_privileges is not None:
         raise refused
     session.new_context(storing=False)
@@ -83,7 +83,7 @@ def write(session: State, refused: SystemTableWritten) -> Result:
     if isinstance(statement, ast.Update | ast.Delete):
         return mysql_table_writes.write(session, refused.name, statement)
     if not isinstance(statement, ast.Insert):
-        raise refused  # a part of something else
+        raise refused  # the write is nested in another statement
     return _insert(session, refused.name, statement)
 
 
@@ -96,7 +96,7 @@ def _insert(session: State, table: str, statement: ast.Insert) -> Result:
         context.warn("SYSTEM_ROWS", table)
         return session.done()
     if table == "user" and table not in session.dump.columns:
-        raise error("VIEW_INVALID", mysql_tables.SCHEMA, table)  # as in MariaDB; it is a table in dumps that make it
+        raise error("VIEW_INVALID", mysql_tables.SCHEMA, table)  # as in MariaDB; `user` is a table only in dumps that create it
     if statement.query is not None or statement.on_duplicate:
         raise unsupported(f"INSERT … SELECT and ON DUPLICATE KEY UPDATE for mysql.{table}")
     if session.instance.audit.rules.on:
@@ -120,7 +120,7 @@ def _insert(session: State, table: str, statement: ast.Insert) -> Result:
 
 
 def _rows(session: State, table: str, statement: ast.Insert) -> list[dict[str, Any]]:
-    """By the names of columns."""
+    """Return the inserted rows, keyed by column name."""
     names = statement.columns or session.dump.columns.get(table) or [each.name for each in mysql_tables.COLUMNS[table]]
     rows: list[dict[str, Any]] = []
     for values in statement.rows:

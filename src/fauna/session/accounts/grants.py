@@ -1,4 +1,4 @@
-"""GRANT and REVOKE of privileges.  Of several accounts all get them, or none."""
+"""GRANT and REVOKE of privileges.  A statement on several accounts is atomic."""
 
 from __future__ import annotations
 
@@ -68,7 +68,7 @@ def _may_set_options(session: State, name: Name) -> None:
 
 
 def _receiver(session: State, acl: AclSnapshot, spec: AccountSpec, passwords: NewPasswords) -> tuple[AclSnapshot, Name]:
-    """An account that does not exist is made when the statement says how it proves who it is."""
+    """Resolve a grantee.  A missing account is created if the statement specifies its authentication."""
     name = account_or_role(session, acl, spec.name)
     if spec.authentication is None:
         name = existing(session, name)
@@ -87,7 +87,7 @@ def _receiver(session: State, acl: AclSnapshot, spec: AccountSpec, passwords: Ne
 
 
 def grant_proxy(session: State, statement: GrantProxy) -> Result:
-    """Kept and shown.  A password says who one is, and never that one is another."""
+    """Run GRANT PROXY.  The grant is stored and shown, but password authentication never acts as another account."""
     on = account_of(session, statement.on)
     _may_grant_proxy(session, on)
 
@@ -124,7 +124,7 @@ def revoke_proxy(session: State, statement: RevokeProxy) -> Result:
 
 
 def _may_grant_proxy(session: State, on: Name) -> None:
-    """Who may do everything, who is it himself, and who has it WITH GRANT OPTION: for the account, or for all."""
+    """Require all privileges, being the proxied account, or PROXY WITH GRANT OPTION on that account or on all accounts."""
     own = current_account(session)
     proxies = (session.instance.accounts.acl.document(own) or Document()).proxies
     if not (session.security.granted_privileges is None or on == own or proxies.get(on) or proxies.get(_ANYBODY)):
@@ -135,7 +135,7 @@ _ANYBODY: Final = Name("", "%")
 
 
 def revoke(session: State, statement: Revoke) -> Result:
-    """Sessions that are open may do less at once."""
+    """Run REVOKE.  Open sessions lose the privileges immediately."""
     level = _level(session, statement.level)
     privileges = _privileges(level, statement.privileges)
     _may_grant(session, level, _grantable(session, level, statement.privileges), revokes=True)
@@ -157,13 +157,13 @@ def revoke(session: State, statement: Revoke) -> Result:
 
 
 def _holds_columns(grants: Grants, level: Level, privileges: Granted) -> bool:
-    """Whether there is something granted on each column that is named."""
+    """Return whether every named column has a grant."""
     named = {column.lower() for columns in privileges.values() for column in columns}
     return named <= {column.lower() for database, table, column in grants.columns if (database, table) == level[:2]}
 
 
 def revoke_all(session: State, statement: RevokeAll) -> Result:
-    """Roles too."""
+    """Revoke all privileges and roles."""
 
     def changed(acl: AclSnapshot) -> AclSnapshot:
         for each in statement.of:
@@ -186,7 +186,7 @@ def _no_such_grant(name: Name, level: Level) -> SqlError:
     return error("NONEXISTING_GRANT", name.user, name.host)
 
 
-# ── what is granted ──
+# ── privilege lists ──
 
 
 def _level(session: State, written: PrivilegeLevel) -> Level:
@@ -203,7 +203,7 @@ def _level(session: State, written: PrivilegeLevel) -> Level:
 
 
 def _privileges(level: Level, written: tuple[Privilege, ...]) -> Granted:
-    """Errors 1144 and 1221 for what is not granted there."""
+    """Resolve a privilege list; raise error 1144 or 1221 for a privilege that is invalid at this level."""
     found: dict[str, tuple[str, ...]] = {}
     for each in written:
         if each.columns and (level.routine or not level.table):
@@ -216,7 +216,7 @@ def _privileges(level: Level, written: tuple[Privilege, ...]) -> Granted:
             if level.database and not level.table and each.name not in ON_DATABASE:
                 raise error("WRONG_USAGE", "DB GRANT", "GLOBAL PRIVILEGES")
             raise error("ILLEGAL_GRANT_FOR_TABLE")
-        # On the whole of it, if it is named both ways.
+        # A privilege named both with and without columns applies to the whole table.
         whole = each.name in found and not found[each.name]
         found[each.name] = () if whole or not each.columns else (*found.get(each.name, ()), *each.columns)
     return found
@@ -244,7 +244,7 @@ def _granted_at(session: State, level: Level) -> GrantedPrivileges | None:
 
 
 def _existing(session: State, level: Level, privileges: Granted) -> Granted:
-    """With columns as the catalog writes them; the error for a table, column or routine that does not exist."""
+    """Return the privileges with the catalog's column names; raise an error for a missing table, column or routine."""
     if level.routine:
         is_ours = level.database == system_procedures.SCHEMA and level.table in system_procedures.NAMES
         kind: OneOf["PROCEDURE", "FUNCTION"] = "FUNCTION" if level.routine == "FUNCTION" else "PROCEDURE"
@@ -256,7 +256,7 @@ def _existing(session: State, level: Level, privileges: Granted) -> Granted:
         return privileges
     relation = session.storage.catalog.relation(level.database, level.table)
     if relation is None and "CREATE" not in privileges:
-        _may_grant(session, level, privileges)  # else he learns nothing of it
+        _may_grant(session, level, privileges)  # do not reveal whether the table exists
         raise error("NO_SUCH_TABLE", level.database, level.table)
     if not any(privileges.values()):
         return privileges
@@ -300,7 +300,7 @@ def _may_grant(session: State, level: Level, privileges: Granted, *, revokes: bo
     client = session.client
     lacked = [
         requirement.privilege for requirement in requirements if granted_privileges.lacks(requirement._replace(columns=()))
-    ]  # on each of its columns, too
+    ]  # lacking on the columns as well
     if not lacked and lacking.columns:
         column = next(each for each in lacking.columns if granted_privileges.lacks(lacking._replace(columns=(each,))))
         raise error("COLUMNACCESS_DENIED", lacking.privilege, client.user, client.host, column, table)

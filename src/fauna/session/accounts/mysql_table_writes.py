@@ -1,6 +1,7 @@
-"""UPDATE and DELETE of rows about accounts in `mysql`, as scripts that harden a server have them.
+"""UPDATE and DELETE of account rows in `mysql`, as used by server hardening scripts.
 
-They count at once.  MariaDB waits for FLUSH PRIVILEGES: a password that was replaced lets in until then, as the scripts expect.
+The changes take effect immediately.  MariaDB waits for FLUSH PRIVILEGES, so a replaced password stays valid until then, as
+the scripts expect.
 """
 
 from __future__ import annotations
@@ -33,9 +34,9 @@ Values = dict[str, Any]
 
 
 def write(session: State, table: str, statement: ast.Update | ast.Delete) -> Result:
-    """By who may do everything."""
+    """Run the UPDATE or DELETE for a session that has all privileges."""
     if table == "user" and isinstance(statement, ast.Update):
-        raise error("VIEW_INVALID", mysql_tables.SCHEMA, table)  # a view in MariaDB, too, and one that only deletes
+        raise error("VIEW_INVALID", mysql_tables.SCHEMA, table)  # in MariaDB, `user` is a view that allows only DELETE
     if session.statement.inline:
         raise MustMove
     session.must_be_writable()
@@ -100,7 +101,7 @@ def _update(session: State, table: str, statement: ast.Update) -> Result:
 
 
 def _until_flush(before: AclSnapshot, after: AclSnapshot, name: Name) -> AclSnapshot:
-    """The account's old password lets in, too, unless it has a second one anyway."""
+    """Keep the old password valid until FLUSH PRIVILEGES, unless the account already has a secondary password."""
     if name not in before.accounts:
         return after
     old, new = before.accounts[name], after.accounts[name]
@@ -111,7 +112,7 @@ def _until_flush(before: AclSnapshot, after: AclSnapshot, name: Name) -> AclSnap
 
 
 def _must_open(before: Values, after: Values) -> None:
-    """Error 1524 where a password would no longer open an account, and what is to open it instead is not there."""
+    """Raise error 1524 if the change replaces password authentication with an unavailable plugin."""
     try:
         was, document = json.loads(before["priv"]), json.loads(after["priv"] or "")
     except ValueError:
@@ -132,7 +133,7 @@ def _must_open(before: Values, after: Values) -> None:
 def _rows(
     session: State, table: str, statement: ast.Update | ast.Delete, assignments: Sequence[ast.Assignment]
 ) -> list[tuple[Values, Values]]:
-    """What the statement is about: each row as it is, and as the assignments make it, by the names of columns."""
+    """Return each matching row before and after the assignments, keyed by column name."""
     columns = {each.name.lower(): each for each in mysql_tables.COLUMNS[table]}
     names = [each.column.parts[-1].lower() for each in assignments]
     for name, assignment in zip(names, assignments, strict=True):
@@ -153,7 +154,7 @@ def _rows(
 
 
 def _shown(sql_type: SqlType, value: Stored) -> Any:
-    """Words for ENUM and SET, as dumps have them."""
+    """Return ENUM and SET values as text, as in dumps."""
     if not isinstance(value, int):
         return value
     if sql_type.kind is Kind.ENUM:
@@ -164,7 +165,7 @@ def _shown(sql_type: SqlType, value: Stored) -> Any:
 
 
 def _assigned(column: str, sql_type: SqlType, value: Stored, row: int) -> Any:
-    """Errors 1048 and 1265."""
+    """Validate an assigned value; raise error 1048 or 1265."""
     if value is None:
         raise error("BAD_NULL", column)
     if sql_type.kind not in (Kind.ENUM, Kind.SET):

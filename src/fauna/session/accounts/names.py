@@ -1,4 +1,4 @@
-"""Whom a statement means by an account's or a role's name."""
+"""Resolution of account and role names in statements."""
 
 from __future__ import annotations
 
@@ -22,21 +22,20 @@ def current_account(session: State) -> Name:
 
 
 def account_of(session: State, name: AccountName) -> Name:
-    """An account, whether it exists or not; no role."""
+    """Resolve the name as an account, never a role.  The account need not exist."""
     if name in (CURRENT_USER, CURRENT_ROLE):
         return current_account(session)
     return Name(name[0], "%" if name[1] == UNSAID else name[1])
 
 
 def existing(session: State, account: Name) -> Name:
-    """Whom a statement means that makes nobody: `root`@`localhost`, which tutorials name, is the root for everywhere while there
-    is no other."""
+    """Resolve an account that must already exist: a missing `root`@`localhost`, which tutorials use, means `root`@`%`."""
     accounts = session.instance.accounts.acl.accounts
     return ROOT_EVERYWHERE if account == ROOT_HERE and ROOT_HERE not in accounts and ROOT_EVERYWHERE in accounts else account
 
 
 def account_or_role(session: State, acl: AclSnapshot, name: AccountName) -> Name:
-    """A name without a host is a role's, if there is such a role."""
+    """Resolve a name without a host as a role if that role exists, and otherwise as an account."""
     if name == CURRENT_ROLE:
         if not session.security.role:
             raise error("NONEXISTING_GRANT", *session.security.effective)
@@ -56,6 +55,6 @@ def lacks(session: State, requirement: RequiredPrivilege) -> bool:
 
 
 def must_see_accounts(session: State) -> None:
-    """Error 1044 for who may not know of others: MariaDB asks for SELECT on its database `mysql`."""
+    """Raise error 1044 unless the session may see other accounts, which as in MariaDB requires SELECT on `mysql`."""
     if lacks(session, RequiredPrivilege("SELECT", "mysql")):
         raise error("DBACCESS_DENIED", *session.security.effective, "mysql")

@@ -1,4 +1,4 @@
-"""What the stored password of an account becomes when a statement gives it a new one."""
+"""Password changes: hashing, secondary passwords and reuse rules."""
 
 from __future__ import annotations
 
@@ -16,12 +16,15 @@ from fauna.session.privileges.account_rules import DAY_S
 if TYPE_CHECKING:
     from fauna.session.state import State
 
-PREVIOUS_MAX: Final = 100  # that are kept of an account
+PREVIOUS_MAX: Final = 100  # previous passwords stored per account
 
 
 class NewPasswords:
-    """The new ones are kept in clear until the change is made: `remember` then has those accounts' clients get in without TLS
-    too.  What takes long is done once, though a change is worked out twice."""
+    """The new passwords of one statement.
+
+    They are held in plain text until the change is made; `remember` then lets these accounts log in without TLS too.  Slow
+    hashing is done once, although a change is computed twice.
+    """
 
     def __init__(self, session: State) -> None:
         self._accounts = session.instance.accounts
@@ -30,7 +33,9 @@ class NewPasswords:
         self._compared: dict[tuple[str, str], bool] = {}
 
     def given(self, account: StoredAccount, how: Authentication) -> StoredAccount:
-        """The account with this password.  As in MySQL, a second one stays until it is discarded, or the plugin is another."""
+        """Return the account with this password.  As in MySQL, a secondary one stays until it is discarded or the plugin
+        changes.
+        """
         after, before = self._given(account, how), account.authentication_string
         if how.retains and before in ("", NOBODY_S):
             raise error("SECOND_PASSWORD_EMPTY", *account.name)
@@ -55,7 +60,7 @@ class NewPasswords:
             found = stored_form(plugin, how.text, only=True)
             assert found is not None
             if found == (account.plugin, account.authentication_string):
-                return account  # a dump says it again with the account's grants
+                return account  # a dump repeats the password with the account's grants
             return _changed(account, *found)
         if not how.text:
             raise error("NOT_VALID_PASSWORD")
@@ -66,7 +71,7 @@ class NewPasswords:
         return _changed(account, plugin, self._stored[plugin, how.text])
 
     def _must_be_new(self, account: StoredAccount, password: str) -> None:
-        """Error 3638 for one that PASSWORD HISTORY or PASSWORD REUSE INTERVAL is against."""
+        """Raise error 3638 if PASSWORD HISTORY or PASSWORD REUSE INTERVAL forbids the password."""
         since_s = time.time() - int(account.document.options.get("password_reuse_days", 0)) * DAY_S
         last = int(account.document.options.get("password_history", 0))
         for number, (changed_s, stored) in enumerate(_past(account)):
@@ -79,7 +84,7 @@ class NewPasswords:
         return self._compared[stored, password]
 
     def remember(self) -> None:
-        """The change is made."""
+        """Add the new passwords to the authentication cache, after the change is made."""
         acl = self._accounts.acl
         for name, password in self._plain.items():
             if name in acl.accounts:
@@ -87,7 +92,7 @@ class NewPasswords:
 
 
 def _past(account: StoredAccount) -> tuple[tuple[int, str], ...]:
-    """When it was chosen, and what is stored of it: the present one first."""
+    """Return the change time and hash of each password, starting with the current one."""
     chosen_s = int(account.document.options.get("password_last_changed", 0)) or int(time.time())
     return ((chosen_s, account.authentication_string), *account.document.previous)
 

@@ -1,7 +1,7 @@
-"""Row policies name accounts and roles: who is renamed keeps those that are for him, and who is named by one stays.
+"""Accounts and roles named by row policies: a rename updates the policies, and a drop is refused.
 
-A new account of a dropped one's name would come in for his policies, and a policy that forbids would hold nobody any more.  So it
-is as in PostgreSQL: first the policy, then the role.
+A new account with a dropped account's name would inherit its policies, and a restrictive policy would no longer apply to
+anyone.  As in PostgreSQL, the policy must be dropped before the role.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 
 def must_be_unnamed(session: State, operation: str, names: Collection[Name]) -> None:
-    """Error 1396 for who cannot be dropped."""
+    """Raise error 1396 if a policy names one of the accounts or roles."""
     for (schema, table, policy), to in _grantees(session).items():
         named = next((name for name in names if name in to), None)
         if named is not None:
@@ -31,7 +31,7 @@ def must_be_unnamed(session: State, operation: str, names: Collection[Name]) -> 
 
 @contextmanager
 def following(session: State, renamed: Sequence[tuple[Name, Name]]) -> Iterator[None]:
-    """Inside, accounts are renamed; meanwhile their policies are for both names, so that a crash takes nobody's away."""
+    """Update policies around a rename of accounts.  Meanwhile they apply to both names, so that a crash loses none."""
     before = {policy: to for policy, to in _grantees(session).items() if any(old in to for old, _ in renamed)}
     after = {policy: tuple([_now(tuple(name), renamed) for name in to]) for policy, to in before.items()}
     _set(session, {policy: tuple(dict.fromkeys((*to, *after[policy]))) for policy, to in before.items()})
@@ -50,7 +50,7 @@ def _now(name: tuple[str, ...], renamed: Sequence[tuple[Name, Name]]) -> tuple[s
 
 
 def _grantees(session: State) -> Grantees:
-    """Of all policies that are not for everybody."""
+    """Return the grantees of every policy that does not apply to all accounts."""
     return {
         (table.schema, table.name, policy.name): policy.to
         for database in session.storage.catalog.databases.values()

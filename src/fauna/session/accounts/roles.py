@@ -1,4 +1,4 @@
-"""Roles: made, dropped, granted, revoked, and taken by a session."""
+"""Role statements: CREATE ROLE, DROP ROLE, GRANT, REVOKE and SET ROLE."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
 
 
 def create_role(session: State, statement: CreateRole) -> Result:
-    """Whoever makes a role may grant it, unless the statement says who else."""
+    """Run CREATE ROLE.  The creator may grant the role, unless the statement names another administrator."""
     notes: list[SqlError] = []
     for role in statement.roles:
         if role.upper() in ("", "NONE", PUBLIC):
@@ -58,13 +58,13 @@ def create_role(session: State, statement: CreateRole) -> Result:
 
 
 def must_be_short(text: str, what: str, most: int) -> None:
-    """Error 1470."""
+    """Raise error 1470 if the text is longer than `most` characters."""
     if len(text) > most:
         raise error("WRONG_STRING_LENGTH", text[:67] + "..." if len(text) > 70 else text, what, most)
 
 
 def drop_role(session: State, statement: DropRole) -> Result:
-    """Who had it has it no more, at once."""
+    """Run DROP ROLE.  Grantees lose the role immediately."""
     notes: list[SqlError] = []
 
     def changed(acl: AclSnapshot) -> AclSnapshot:
@@ -119,7 +119,7 @@ def revoke_role(session: State, statement: RevokeRole) -> Result:
 
 
 def may_grant_roles(session: State, acl: AclSnapshot, roles: tuple[str, ...]) -> None:
-    """Who has them WITH ADMIN OPTION may, and who may do everything."""
+    """Require the roles WITH ADMIN OPTION, or all privileges."""
     document = acl.document(session.security.effective) or Document()
     reached = [document, *(acl.roles[role] for role in acl.reached(document))]
     for role in roles:
@@ -129,11 +129,11 @@ def may_grant_roles(session: State, acl: AclSnapshot, roles: tuple[str, ...]) ->
             raise error("ACCESS_DENIED_HERE", *session.security.effective)
 
 
-# ── the session's ──
+# ── active role ──
 
 
 def set_role(session: State, statement: SetRole) -> Result:
-    """What it may do changes at once."""
+    """Run SET ROLE.  The session's privileges change immediately."""
     if statement.role is not None:
         _must_have(session, session.security.effective, statement.role)
     act_as(session, Principal(session.security.definer, statement.role or ""))
@@ -141,7 +141,7 @@ def set_role(session: State, statement: SetRole) -> Result:
 
 
 def set_default_role(session: State, statement: SetDefaultRole) -> Result:
-    """Sessions have it from their start on."""
+    """Run SET DEFAULT ROLE, which sets the role that new sessions start with."""
     name = account_of(session, statement.user)
     if name != session.security.effective and lacks(session, RequiredPrivilege("UPDATE", "mysql")):
         raise error("DBACCESS_DENIED", *session.security.effective, "mysql")
@@ -164,7 +164,7 @@ def _must_have(session: State, name: Name, role: str) -> None:
     if role not in acl.roles or role == PUBLIC:
         raise error("INVALID_ROLE", role)
     if document is None and session.client.account is None:
-        return  # a program that has the files itself
+        return  # an embedded session
     if document is None or role not in document.roles:
         if lacks(session, RequiredPrivilege("SELECT", "mysql")) and role not in acl.reached(document or Document()):
             raise error("INVALID_ROLE", role)

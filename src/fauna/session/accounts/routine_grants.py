@@ -1,5 +1,7 @@
-"""What making and dropping a routine does to the accounts, as MariaDB's automatic_sp_privileges has it: who makes one may
-call, change and drop it, and with a routine goes what was granted on it."""
+"""Automatic routine privileges, as with MariaDB's automatic_sp_privileges.
+
+The creator of a routine may call, alter and drop it.  Dropping a routine removes the grants on it.
+"""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""SHOW GRANTS and SHOW CREATE USER: of oneself always, of others with the right to read `mysql`."""
+"""SHOW GRANTS and SHOW CREATE USER.  Showing another account requires SELECT on `mysql`."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ def _grants(session: State, statement: ast.Show, acl: AclSnapshot) -> tuple[Name
         raise error("NONEXISTING_GRANT", name.user, name.host or "%")
     quick = _quick(session)
     lines = grants_of(acl, name, quick)
-    if statement.user is None:  # with what the session has besides
+    if statement.user is None:  # include the grants of the active role and of PUBLIC
         for role in (session.security.role, PUBLIC):
             lines += grants_of(acl, Name(role), quick) if role in acl.roles else []
     return name, lines
@@ -58,7 +58,7 @@ def _create_user(session: State, statement: ast.Show, acl: AclSnapshot) -> tuple
 
 
 def _quick(session: State) -> Quick:
-    """For who may do everything, so that a dump of accounts loads into MariaDB with their passwords."""
+    """Return a lookup of cached password hashes, so that a dump of accounts loads into MariaDB.  It requires all privileges."""
     known = session.instance.accounts.known
 
     def quick(account: StoredAccount) -> str:

@@ -1,4 +1,4 @@
-"""SHOW POLICIES and SHOW CREATE POLICY, and the rows of `fauna.policies`: of the tables that one may do anything with."""
+"""SHOW POLICIES, SHOW CREATE POLICY and the rows of `fauna.policies`, for tables on which the session has any privilege."""
 
 from __future__ import annotations
 

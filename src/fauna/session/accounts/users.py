@@ -1,4 +1,4 @@
-"""CREATE, ALTER, DROP and RENAME USER, and SET PASSWORD.  Of several accounts all are changed, or none."""
+"""CREATE, ALTER, DROP and RENAME USER, and SET PASSWORD.  A statement on several accounts is atomic."""
 
 from __future__ import annotations
 
@@ -60,7 +60,7 @@ def _made(passwords: NewPasswords, name: Name, spec: AccountSpec, options: Mappi
 
 
 def _with_default_role(session: State, acl: AclSnapshot, name: Name, options: Mapping[str, Option], *, made: bool) -> AclSnapshot:
-    """MySQL's DEFAULT ROLE: who is made with a role is granted it, others must have it."""
+    """Apply MySQL's DEFAULT ROLE: a new account is granted the role, and an existing one must already have it."""
     if "default_role" not in options:
         return acl
     role = str(options["default_role"])
@@ -79,12 +79,12 @@ def with_options(account: StoredAccount, options: Mapping[str, Option]) -> Store
     if "attribute" in options:
         options["attribute"] = _merged(str(document.options.get("attribute", "")), str(options["attribute"]))
     if "password_lifetime" in options and "password_last_changed" not in document.options:
-        options = {"password_last_changed": int(time.time()), **options}  # a root of a first start: its time begins now
+        options = {"password_last_changed": int(time.time()), **options}  # the initial root account has no change time yet
     return replace(account, document=replace(document, options={**document.options, **options}))
 
 
 def alter_user(session: State, statement: AlterUser) -> Result:
-    """A new password for oneself needs no privilege; a second one does."""
+    """Run ALTER USER.  Changing one's own password requires no privilege, but managing a secondary password does."""
     specs = {existing(session, account_of(session, spec.name)): spec for spec in statement.users}
     second = any(spec.discards or (spec.authentication is not None and spec.authentication.retains) for spec in statement.users)
     if statement.options or second or any(name != current_account(session) for name in specs):
@@ -94,7 +94,7 @@ def alter_user(session: State, statement: AlterUser) -> Result:
     def changed(acl: AclSnapshot) -> AclSnapshot:
         missing = [name for name in specs if name not in acl.accounts]
         if missing:
-            # As MariaDB says it: with a host, if it had to look for one.
+            # As in MariaDB, the message has a host only if one had to be looked up.
             bare = {name for name, spec in specs.items() if spec.name[1] == UNSAID and spec.authentication is None}
             refused = cannot("ALTER USER", [Name(name.user) if name in bare else name for name in missing])
             if not statement.if_exists:
@@ -120,7 +120,7 @@ def alter_user(session: State, statement: AlterUser) -> Result:
 
 
 def _must_know(session: State, account: StoredAccount, current: str | None) -> None:
-    """Errors 3891 to 3893: whether one's old password has to be given for a new one, as PASSWORD REQUIRE CURRENT says."""
+    """Check the current password as PASSWORD REQUIRE CURRENT demands; raise errors 3891 to 3893."""
     own = account.name == current_account(session)
     if current is not None and not own:
         raise error("CURRENT_PASSWORD_NOT_REQUIRED")
@@ -131,7 +131,7 @@ def _must_know(session: State, account: StoredAccount, current: str | None) -> N
 
 
 def _merged(before: str, patch: str) -> str:
-    """A JSON object with the keys of another; those that are null are gone."""
+    """Merge `patch` into a JSON object; null values remove their keys."""
     try:
         given = json.loads(patch)
     except ValueError:
@@ -143,7 +143,7 @@ def _merged(before: str, patch: str) -> str:
 
 
 def drop_user(session: State, statement: DropUser) -> Result:
-    """Its open sessions go on, and may do nothing any more."""
+    """Run DROP USER.  The account's open sessions continue without privileges."""
     names, notes = [account_of(session, each) for each in statement.users], list[SqlError]()
 
     def changed(acl: AclSnapshot) -> AclSnapshot:
@@ -159,7 +159,7 @@ def drop_user(session: State, statement: DropUser) -> Result:
 
 
 def rename_user(session: State, statement: RenameUser) -> Result:
-    """Its open sessions are the renamed account's."""
+    """Run RENAME USER.  Open sessions follow the renamed account."""
     pairs = [(account_of(session, before), account_of(session, after)) for before, after in statement.pairs]
     for _, after in pairs:
         _check_name(after)
@@ -173,7 +173,7 @@ def rename_user(session: State, statement: RenameUser) -> Result:
             acl = acl.without_accounts([before]).with_account(renamed)
         return acl
 
-    changed(session.instance.accounts.acl)  # an error comes before anything is done
+    changed(session.instance.accounts.acl)  # raise errors before anything is changed
     with following(session, pairs):
         change(session, changed)
     for before, after in pairs:
@@ -187,7 +187,7 @@ def _check_name(name: Name) -> None:
 
 
 def change_password(session: State, statement: ast.SetPassword) -> Result:
-    """SET PASSWORD.  Open sessions of the account go on."""
+    """Run SET PASSWORD.  The account's open sessions continue."""
     name = current_account(session)
     if statement.user is not None:
         name = existing(session, Name(statement.user, (statement.host or "%").lower()))

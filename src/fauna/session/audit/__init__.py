@@ -1,19 +1,19 @@
-"""The audit trail: who came in, who did not, and who did what, as rows of the table `fauna.audit`.
+"""The audit trail: logins, failed logins and statements, as rows of the table `fauna.audit`.
 
-For      choosing what is recorded, and writing it: with the change that it is about where there is one, else soon after.
-Not for  who may read it (a privilege on the table), and proving that it was not altered: its rows are sealed as all others are.
+For      choosing what is recorded, and writing it: together with the change that it describes, if any, or else soon after.
+Not for  read access (a privilege on the table), or tamper evidence: its rows are sealed like all others.
 
-    rules.py       what is recorded, from the variables server_audit_…; pure
+    rules.py       recording rules, from the server_audit_… variables; pure
     record.py      one row
-    floods.py      failures that are counted together; pure
-    journal.py     what waits to be written, and the thread that does it
-    table.py       the table: its definition, and what is too old
-    trail.py       all of that for one database
-    noted.py       what sessions tell: each statement, as it runs
+    rate_limit.py  aggregation of repeated failures; pure
+    journal.py     the queue of unwritten records and its writer thread
+    table.py       the table's definition and retention
+    trail.py       the audit trail of one instance
+    hooks.py       the hooks that sessions call for each statement
 
 Invariants
-  - A statement that changes something is recorded in the transaction that changes it: both are there, or neither.
-    On several shards a record's id is chosen so that it belongs to one that the transaction has written to.
-  - All else is written within a second, in batches, by nobody who is waited for.
-  - What waits is bounded.  What is too much is counted together, and never left out.
+  - A statement that changes data is recorded in the same transaction, so both commit or neither does.  With several shards,
+    the record's id is chosen to belong to a shard that the transaction has written to.
+  - All other records are written within a second, in batches, in the background.
+  - The queue is bounded.  Excess records are aggregated, never dropped.
 """

@@ -1,8 +1,8 @@
-"""What sessions tell the audit trail: each statement that its rules are about, as it runs.
+"""Audit hooks, which sessions call for each statement that the rules cover.
 
-planned, stated    a statement begins of which something is to be recorded: it has a `Note` from then on
-sealed             it has changed something: its record goes into the transaction
-failed, ended      how it came out; all that is not in a transaction is recorded now
+planned, stated    an audited statement begins; it has a `Note` from then on
+sealed             the statement has changed data; its record joins the transaction
+failed, ended      the outcome is known; a record that is not in a transaction is queued now
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
     from fauna.session.state import State
 
 _DENIED: Final = frozenset({1044, 1045, 1142, 1143, 1227, 1370, 1410, 1698})
-"""Errors of who lacks a privilege."""
+"""Error numbers for missing privileges."""
 _ROWS: Final = ("SELECT", "INSERT", "UPDATE", "DELETE", "REPLACE", "WITH", "(", "LOAD", "VALUES")
 _ACCOUNT_STATEMENTS: Final = (
     ast.SetPassword, account_ast.CreateUser, account_ast.AlterUser, account_ast.DropUser, account_ast.RenameUser,
@@ -42,20 +42,20 @@ _RULING: Final = frozenset({
     "fauna.shred", "fauna.rotate_master_key", "fauna.prune", "fauna.backup", "fauna.shard_file", "fauna.shards_add",
     "fauna.shards_move", "fauna.shards_split",
 })  # fmt: skip
-"""Procedures that destroy, or give out, what is of everybody: as much a matter of rights as GRANT is."""
+"""Procedures that destroy or expose server-wide data; they are audited like GRANT."""
 _ASKED_AGAIN: Final = frozenset({"fauna.chain_heads", "fauna.blocks", "fauna.row_keys", "fauna.changes"})
-"""Procedures that a follower, or who reads a change stream, calls for ever; each record would be news for them."""
+"""Procedures that followers and change stream readers poll; recording a call would itself produce a new change."""
 _AUDIT: Final = "server_audit_"
 
 
 class Note:
-    """Of a statement that is recorded.
+    """The audit state of a running statement.
 
-    plan      that was begun last
-    objects   tables and accounts that it is about
-    hidden    what its text must not show
-    row       of its record, once that is in a transaction
-    errno     of its failure; 0: none
+    plan      the plan that started last
+    objects   the tables and accounts involved
+    hidden    the secrets to remove from its text
+    row       the row of its record, once that is in a transaction
+    errno     its error number, or 0
     """
 
     __slots__ = ("errno", "event", "hidden", "objects", "plan", "row")
@@ -69,14 +69,14 @@ class Note:
         self.errno = 0
 
 
-# ── it begins ────────────────────────────────────────────────────────────────────────────────────────────────────
+# ── statement start ──
 
 
 def planned(session: State, plan: Plan) -> None:
-    """A run of a plan begins, in a session whose reads and writes may have to be recorded."""
+    """Note the start of a plan in a session whose reads and writes may be audited."""
     before = session.statement.note
     if isinstance(before, Note) and before.plan is plan:
-        return  # one of many rows
+        return  # another row of the same statement
     requirements = plan.requirements
     named = {(requirement.database, requirement.table): None for requirement in requirements.tables}
     named |= {(requirement.database, requirement.table): None for view in requirements.views for requirement in view.requirements}
@@ -84,7 +84,7 @@ def planned(session: State, plan: Plan) -> None:
     if not session.instance.audit.rules.wants(session.client.user, DML, writes=not isinstance(plan, QueryPlan), tables=tables):
         return
     secret = any(_keeps_secrets(session.catalog, *name) for name in named) or _may_pass_secrets(session, plan, named)
-    if isinstance(before, Note) and before.row is None:  # a part of a statement that is recorded
+    if isinstance(before, Note) and before.row is None:  # part of a statement that is already audited
         before.objects |= dict.fromkeys(tables)
         before.hidden = "values" if secret else before.hidden
         before.plan = plan
@@ -93,9 +93,9 @@ def planned(session: State, plan: Plan) -> None:
 
 
 def stated(session: State, statement: ast.Statement) -> None:
-    """Any other statement begins."""
+    """Note the start of a statement that has no plan."""
     if isinstance(statement, ast.LoadData):
-        return  # its plan tells
+        return  # audited through its plan
     event, objects = _event_of(statement), _objects(session, statement)
     about_audit = isinstance(statement, ast.SetStatement) and _sets_audit(statement)
     if not (about_audit or session.instance.audit.rules.wants(session.client.user, event, writes=True, tables=objects)):
@@ -139,7 +139,7 @@ def _event_of(statement: ast.Statement) -> str:
 
 
 def _sets_audit(statement: ast.SetStatement) -> bool:
-    """Whether it changes what is recorded, which is recorded whoever does it."""
+    """Return whether the statement changes the audit rules, which is recorded for every user."""
     return any(isinstance(item, ast.SetSystemVariable) and item.name.lower().startswith(_AUDIT) for item in statement.items)
 
 
@@ -156,7 +156,7 @@ def _objects(session: State, statement: ast.Statement) -> list[str]:
 
 
 def _account(node: object) -> str:
-    """An account or a role, as statements about them name it; of a renamed one both names."""
+    """Format an account or role name; a rename shows both names."""
     if isinstance(node, account_ast.AccountSpec):
         return _account(node.name)
     if isinstance(node, tuple) and isinstance(node[0], tuple):
@@ -188,11 +188,11 @@ def _defines_secrets(text: str) -> bool:
     return "HASHED" in upper or "ENCRYPTED" in upper
 
 
-# ── how it comes out ─────────────────────────────────────────────────────────────────────────────────────────────
+# ── statement outcome ──
 
 
 def line(session: State) -> tuple[str, tuple[Stored, ...]] | None:
-    """What writes the record of the running statement, for the transaction that has its change; None: there is none to write."""
+    """Return the SQL and arguments that insert the running statement's record in its transaction, or None if there is none."""
     note = session.statement.note
     if not isinstance(note, Note) or note.row is not None:
         return None
@@ -203,7 +203,7 @@ def line(session: State) -> tuple[str, tuple[Stored, ...]] | None:
 
 
 def sealed(session: State) -> None:
-    """The running statement has changed something, which is to be committed now or later."""
+    """Add the record to the transaction, after the running statement has changed data."""
     found = line(session)
     if found is not None:
         besides = session.transactions.besides
@@ -212,7 +212,7 @@ def sealed(session: State) -> None:
 
 
 def failed(session: State, problem: BaseException) -> None:
-    """Also of a statement that failed before anything was known of it."""
+    """Note a failure, even of a statement that failed before it had a `Note`."""
     errno = problem.errno if isinstance(problem, SqlError) else 1105
     note = session.statement.note
     if isinstance(note, Note):
@@ -227,7 +227,7 @@ def failed(session: State, problem: BaseException) -> None:
 
 
 def ended(session: State) -> None:
-    """The statement is over, and has a note."""
+    """Finish the record of a statement that has a `Note`."""
     note = session.statement.note
     assert isinstance(note, Note)
     session.statement.note = None
@@ -238,8 +238,10 @@ def ended(session: State) -> None:
 
 
 def left(session: State, outcome: str) -> None:
-    """The open transaction is over without the records that it was to have: it was rolled back, or is prepared and may be, or it
-    has changed nothing on the shard where they are."""
+    """Queue the records that the transaction did not write.
+
+    The transaction was rolled back, or is prepared and may still be, or changed nothing on the records' shard.
+    """
     note = session.statement.note
     rows = [row for _, row in session.transactions.besides.take()]
     if isinstance(note, Note) and any(row is note.row for row in rows):

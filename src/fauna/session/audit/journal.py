@@ -1,4 +1,4 @@
-"""Records that stand alone wait here for a moment, to be written together by a thread of their own."""
+"""The queue of audit records that belong to no transaction, written in batches by a background thread."""
 
 from __future__ import annotations
 
@@ -13,21 +13,22 @@ from fauna.session.audit.rate_limit import RateLimiter
 from fauna.session.audit.record import Record
 
 TOGETHER_S: Final = 0.5
-"""So long the first record of a batch waits: with the writing, a kill can lose less than a second's."""
+"""The delay before a batch is written.  Including the write, a crash loses less than a second of records."""
 WAITING_MAX: Final = 10_000
-CHARACTERS_MAX: Final = 16 << 20  # of their texts
+CHARACTERS_MAX: Final = 16 << 20  # total text of queued records
 COUNTED_MAX: Final = 1_000
 _TEND_S: Final = 600.0
 _LOG: Final = logging.getLogger(__name__)
 
 
 class Journal:
-    """Any thread may add; none waits for the disk.
+    """A thread-safe queue of audit records; adding never waits for the disk.
 
-    Beyond WAITING_MAX records those that are alike are counted together, without their texts."""
+    Beyond WAITING_MAX records, similar ones are aggregated without their texts.
+    """
 
     def __init__(self, write: Callable[[Sequence[Record]], None], tend: Callable[[], None]) -> None:
-        """write: all of them, durably, or an error; tend: called every ten minutes."""
+        """Create the queue.  `write` stores all records durably or raises; `tend` is called every ten minutes."""
         self._write = write
         self._tend = tend
         self._changing = threading.Lock()
@@ -42,14 +43,14 @@ class Journal:
         self._failed = False
 
     def start(self) -> None:
-        """Idempotent."""
+        """Start the writer thread unless it is running."""
         with self._changing:
             if self._runner is None and not self._closing.is_set():
                 self._runner = threading.Thread(target=self._run, name="fauna-audit", daemon=True)
                 self._runner.start()
 
     def add(self, record: Record, *, counted: bool = False) -> None:
-        """counted: a failure, which is counted with others like it."""
+        """Queue a record.  `counted` marks a failure that is aggregated with similar ones."""
         with self._changing:
             if counted:
                 for each in self._floods.add(record, time.monotonic()):
@@ -71,7 +72,7 @@ class Journal:
         self._counted[key] = record._replace(connection=0, object="", statement="", alike=count)
 
     def flush(self, *, all_counted: bool = False) -> None:
-        """Write what waits; an error leaves it waiting.  all_counted: the failures of this minute too."""
+        """Write the queued records; an error leaves them queued.  `all_counted` includes this minute's aggregated failures."""
         with self._writing:
             with self._changing:
                 for each in self._floods.due(time.monotonic(), at_once=all_counted):
@@ -90,7 +91,7 @@ class Journal:
                 raise
 
     def close(self) -> None:
-        """Write what there is."""
+        """Write the remaining records and stop."""
         self._closing.set()
         self._added.set()
         if self._runner is not None:
@@ -116,12 +117,12 @@ class Journal:
         return max(until_s - time.monotonic(), 0.0)
 
     def _try(self, call: Callable[[], None]) -> None:
-        """What could not be done is tried again; it is said once."""
+        """Run `call`, and log only the first of repeated failures; the work is retried later."""
         try:
             call()
         except FaunaError as problem:
             if not self._failed:
-                _LOG.warning("the audit trail cannot be written, it is tried again: %s", problem)
+                _LOG.warning("the audit trail cannot be written; retrying: %s", problem)
             self._failed = True
         except Exception:  # noqa: BLE001 (a bug must not end the trail)
             _LOG.exception("the audit trail cannot be written")

@@ -1,7 +1,7 @@
-"""What may happen without end is counted, so that nobody can fill the disk by failing, or a follower by asking for what is new.
+"""Rate limiting of audit records, so that repeated failures or a polling follower cannot fill the disk.
 
-Within a minute the first failure of a user from a host is a record of its own, and those that follow it are one more at the
-minute's end, with their number.  Of so many users; then those of a host are one, and of so many hosts the rest are one.
+Within a minute, the first failure of a user from a host gets its own record, and later ones are summed in one record at the
+end of the minute.  Beyond OWN_MAX users, failures are summed per host; beyond OWN_MAX hosts, the rest are summed together.
 """
 
 from __future__ import annotations
@@ -11,11 +11,11 @@ from typing import Final
 from fauna.session.audit.record import Record
 
 MINUTE_S: Final = 60.0
-OWN_MAX: Final = 20  # users, and hosts, that are told apart
+OWN_MAX: Final = 20  # users, and hosts, that are counted separately
 
 
 class RateLimiter:
-    """Pure: who calls knows the time, and is one thread."""
+    """An aggregator of similar records.  It is pure and not thread-safe; the caller supplies the time."""
 
     def __init__(self) -> None:
         self._began_s = 0.0
@@ -23,7 +23,7 @@ class RateLimiter:
         self._hosts = 0
 
     def add(self, record: Record, now_s: float) -> list[Record]:
-        """What is to be written at once."""
+        """Count the record and return the records to write now."""
         due = self.due(now_s)
         if not self._more:
             self._began_s = now_s
@@ -45,7 +45,7 @@ class RateLimiter:
         return due
 
     def due(self, now_s: float, *, at_once: bool = False) -> list[Record]:
-        """What was counted, once its minute is over."""
+        """Return the aggregated records once their minute is over."""
         if not self._more or not at_once and now_s - self._began_s < MINUTE_S:
             return []
         found = [each for each in self._more.values() if each.alike]
@@ -55,5 +55,5 @@ class RateLimiter:
 
     @property
     def due_s(self) -> float | None:
-        """When that is; None: nothing is counted."""
+        """Return the end of the current minute, or None if nothing is being counted."""
         return self._began_s + MINUTE_S if self._more else None

@@ -1,4 +1,4 @@
-"""One row of `fauna.audit`."""
+"""The audit record: one row of `fauna.audit`."""
 
 from __future__ import annotations
 
@@ -15,12 +15,14 @@ PREPARED: Final = "PREPARED"
 
 
 class Record(NamedTuple):
-    """at_us    when; no two records have the same
-    event      a log-in, its end, or the kind of a statement
-    object     what it is about: tables, accounts
-    statement  its text, without secrets
+    """An audit record.
+
+    at_us      the time, unique among records
+    event      a login, a disconnect, or the kind of statement
+    object     the tables and accounts involved
+    statement  the text, without secrets
     outcome    DONE, ROLLED_BACK, PREPARED by XA, or 'ERROR' with its number
-    alike      how many like this it stands for
+    alike      the number of similar events that the record stands for
     """
 
     at_us: int
@@ -34,7 +36,7 @@ class Record(NamedTuple):
     alike: int = 1
 
     def row(self) -> tuple[int | str, ...]:
-        """As the table has it."""
+        """Return the record as a table row."""
         return (
             self.at_us, shown(self.at_us), _valid(self.user)[:128], self.host[:255], self.connection, self.event,
             _valid(self.object)[:1024], _valid(self.statement), self.outcome, self.alike,
@@ -42,7 +44,7 @@ class Record(NamedTuple):
 
 
 def _valid(text: str) -> str:
-    """Bytes that were no characters, as what a client sends may have, are written as \\udcNN."""
+    """Escape invalid bytes from a client as \\udcNN."""
     return text.encode("utf-8", "backslashreplace").decode()
 
 

@@ -1,4 +1,4 @@
-"""What is recorded: MariaDB's rules of server_audit, and one for tables."""
+"""Audit rules: those of MariaDB's server_audit, plus a table filter."""
 
 from __future__ import annotations
 
@@ -18,10 +18,12 @@ OTHER: Final = "QUERY"
 
 @dataclass(frozen=True, slots=True)
 class Rules:
-    """events  of EVENTS
-    only, but  the users whose statements are recorded, if any are named, and those whose are not
-    tables     patterns of the tables whose reads and writes are; none: all
-    characters_max  of a statement's text
+    """The rules that select audit records.
+
+    events          a subset of EVENTS
+    only, but       the users to include (if any are named) and to exclude
+    tables          patterns of the tables whose reads and writes are recorded; empty means all
+    characters_max  the length limit of a statement's text
     """
 
     events: frozenset[str] = frozenset()
@@ -36,15 +38,15 @@ class Rules:
 
     @property
     def connections(self) -> bool:
-        """Whoever it is, as in MariaDB."""
+        """Return whether connections are recorded.  As in MariaDB, the user filters do not apply."""
         return "CONNECT" in self.events
 
     def asks_of_rows(self, user: str) -> bool:
-        """Whether anything that this user reads or writes may have to be recorded."""
+        """Return whether this user's reads or writes may have to be recorded."""
         return self._is_meant(user) and not self.events.isdisjoint({"QUERY", "TABLE", DML, "QUERY_DML_NO_SELECT"})
 
     def wants(self, user: str, event: str, *, writes: bool = False, tables: Collection[str] = ()) -> bool:
-        """Whether a statement is recorded.  event: DCL, DDL, DML or OTHER; tables: that it reads or writes, 'database.table'."""
+        """Return whether a statement is recorded.  `event` is DCL, DDL, DML or OTHER; `tables` are 'database.table' names."""
         events = self.events
         if not self._is_meant(user):
             return False
@@ -64,7 +66,7 @@ NOTHING: Final = Rules()
 
 
 def rules_of(values: Mapping[str, Any]) -> Rules:
-    """From the global variables."""
+    """Build the rules from the global variables."""
     if not values["server_audit_logging"]:
         return NOTHING
     return Rules(
@@ -77,7 +79,7 @@ def rules_of(values: Mapping[str, Any]) -> Rules:
 
 
 def events(name: str, value: Any) -> str:
-    """A list of events as it is kept; error 1231."""
+    """Normalize a list of events; raise error 1231 if it is invalid."""
     found = [each.upper() for each in _listed("" if value is None else str(value))]
     for each in found:
         if each not in EVENTS:
@@ -86,7 +88,7 @@ def events(name: str, value: Any) -> str:
 
 
 def table_patterns(name: str, value: Any) -> str:
-    """'database.table', each with * and ? for others; error 1231."""
+    """Normalize a list of 'database.table' patterns with the wildcards * and ?; raise error 1231 if it is invalid."""
     found = _listed("" if value is None else str(value))
     for each in found:
         if "." not in each.strip("."):

@@ -1,5 +1,4 @@
-"""The table `fauna.audit`: an ordinary one, which is sealed, verified, backed up and read as all are, but written by the server
-alone."""
+"""The table `fauna.audit`.  It is sealed, verified, backed up and read like any table, but only the server writes it."""
 
 from __future__ import annotations
 
@@ -41,13 +40,13 @@ def find(catalog: Catalog) -> Table | None:
 
 
 def insertion(table: Table) -> str:
-    """What writes the row of a record, given its values."""
+    """Return the INSERT statement for one record."""
     columns = ", ".join([column.physical for column in table.columns])
     return f"INSERT INTO {table.physical} ({columns}) VALUES ({', '.join('?' * len(table.columns))})"
 
 
 def placed(storage: Storage, row: Row, shards: Collection[int]) -> tuple[int, Row] | None:
-    """One of these shards, and the row with an id by which it belongs there.  None: the trail has no place on them."""
+    """Return one of `shards`, and the row with an id that belongs there; None if the table has no rows on those shards."""
     table = find(storage.catalog)
     if table is None or spread_of(storage.catalog, table) != "HASH":
         return (SINGLE_SHARD, row) if table is not None and SINGLE_SHARD in shards else None
@@ -61,7 +60,7 @@ def placed(storage: Storage, row: Row, shards: Collection[int]) -> tuple[int, Ro
 
 
 def define(storage: Storage, retention: str, *, wait_s: float = LOCK_WAIT_S) -> None:
-    """Have the table, and the chain keep as much of it as it does itself.  Error 1205 when others write for so long."""
+    """Create the table, or update its history retention to match.  Raise error 1205 if writers block it for `wait_s`."""
     kept, found = retention_of(retention), find(storage.catalog)
     if found is None:
         _run(storage, _DEFINITION.format(kept), wait_s)
@@ -83,7 +82,7 @@ def _run(storage: Storage, text: str, wait_s: float) -> None:
 
 
 def write(storage: Storage, records: Sequence[Record]) -> None:
-    """In one transaction for each shard, durable on return."""
+    """Write the records durably, in one transaction per shard."""
     table = find(storage.catalog)
     assert table is not None
     by_shard: dict[int, list[Row]] = {}
@@ -96,7 +95,7 @@ def write(storage: Storage, records: Sequence[Record]) -> None:
 
 
 def remove_old(storage: Storage, retention: str) -> None:
-    """Remove records that are older, some at a time, so that nobody waits for long."""
+    """Delete expired records in small batches, so that writers are not blocked for long."""
     table, limit = find(storage.catalog), limit_us(retention_of(retention), storage.clock.now_us())
     if table is None or not limit:
         return
@@ -124,7 +123,7 @@ def _begun(storage: Storage, wait_s: float = LOCK_WAIT_S) -> Transaction:
 
 
 def _context() -> DdlContext:
-    """Of a definition that has no expressions."""
+    """Return a planning context for DDL without expressions."""
 
     def unasked(*arguments: object) -> NoReturn:
         raise AssertionError("the definition has no expressions")

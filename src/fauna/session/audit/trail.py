@@ -20,15 +20,15 @@ from fauna.txn.storage import Storage
 
 _LOG: Final = logging.getLogger("fauna.audit")
 _SOON_S: Final = 2.0
-_LOCK_WAIT_TIMEOUT: Final = 1205  # a transaction that XA has prepared may keep everybody out until its client ends it
+_LOCK_WAIT_TIMEOUT: Final = 1205  # a prepared XA transaction may block all writers until its client ends it
 _NAMES: Final = [column.name for column in fauna_schema.COLUMNS[table.NAME]]
 
 
 class Trail:
-    """rules: what is recorded now."""
+    """The audit trail of an instance.  `rules` holds the current rules."""
 
     def __init__(self, storage: Storage, retention: str, changed: Callable[[], None]) -> None:
-        """changed: called when the rules are others."""
+        """Create the trail.  `changed` is called when the rules change."""
         self._storage = storage
         self._retention = retention
         self._changed = changed
@@ -36,7 +36,7 @@ class Trail:
         self._journal = Journal(self._write, self._tend)
 
     def follow(self, values: Mapping[str, Any]) -> None:
-        """Record what the global variables say from now on.  Takes long when that is the first time."""
+        """Apply the rules in the global variables.  The first activation is slow."""
         rules = rules_of(values)
         if rules.on:
             if not self._storage.read_only:
@@ -46,19 +46,19 @@ class Trail:
         self._changed()
 
     def _define(self) -> None:
-        """Have the table now, if it can be had soon; else records wait for it."""
+        """Create the table if that is possible soon; otherwise records stay queued until it exists."""
         try:
             table.define(self._storage, self._retention, wait_s=_SOON_S)
         except SqlError as problem:
             if problem.errno != _LOCK_WAIT_TIMEOUT:
                 raise
-            _LOG.warning("others write, so the table fauna.audit is made later")
+            _LOG.warning("creating the table fauna.audit is postponed because other transactions are writing")
 
     def close(self) -> None:
-        """Write what waits."""
+        """Write the queued records and stop."""
         self._journal.close()
 
-    # ── what happens ──
+    # ── events ──
 
     def connected(self, user: str, host: str, connection: int) -> None:
         if self.rules.connections:
@@ -69,31 +69,31 @@ class Trail:
             self.add(self.record(user, host, connection, DISCONNECT))
 
     def refused(self, user: str, host: str, errno: int) -> None:
-        """Somebody could not log in."""
+        """Record a failed login."""
         if self.rules.connections:
             self.add(self.record(user, host, 0, FAILED_CONNECT, outcome=failed_with(errno)), counted=True)
 
     def record(self, user: str, host: str, connection: int, event: str, **more: str) -> Record:
-        """Of now."""
+        """Return a record with the current time."""
         return Record(self._storage.clock.next_us(), user, host, connection, event, **more)  # type: ignore[arg-type]
 
     def add(self, record: Record, *, counted: bool = False) -> None:
-        """To be written soon.  counted: those that are alike are counted together."""
+        """Queue a record.  With `counted`, similar records are aggregated."""
         self._journal.add(record, counted=counted)
 
-    # ── with the change that it is about ──
+    # ── records written with their transaction ──
 
     def line(self, record: Record) -> tuple[str, tuple[Stored, ...]] | None:
-        """What writes the record on the first shard, in any transaction; None: it has no table there yet."""
+        """Return the SQL and arguments that insert the record on the first shard, or None if the table is not there yet."""
         found, placed = table.find(self._storage.catalog), self.placed(record.row(), (SINGLE_SHARD,))
         return (table.insertion(found), placed[1]) if found is not None and placed is not None else None
 
     def placed(self, row: table.Row, shards: Collection[int]) -> tuple[int, table.Row] | None:
-        """On which of these shards the row of a record can be written, and what it is there."""
+        """Return one of `shards` that can store the row, and the row as stored there."""
         return table.placed(self._storage, row, shards)
 
     def left(self, rows: Sequence[tuple[Any, ...]], outcome: str) -> None:
-        """The transaction that was to write them did not, with this outcome."""
+        """Queue, with this outcome, the rows that their transaction did not write."""
         for at_us, _, *values in rows:
             self.add(Record(at_us, *values)._replace(outcome=outcome))
 

@@ -1,6 +1,6 @@
-"""CALL: procedures that users have made, and those of the schema `fauna`.
+"""CALL of stored procedures and of the system procedures in the schema `fauna`.
 
-For      `stored_procedures.call`, which CALL comes to; `system_procedures` names each `fauna.…` and what answers it.  Those of
-         one subject have a module: `backup`, `blocks` (what followers read), `change_streams`, `proofs`.
-Not for  CREATE PROCEDURE (`ddl`), or what the services themselves do (`backup`, `changes`, `chain`, `resharding`).
+For      `stored_procedures.call`, the entry point; `system_procedures` maps each `fauna.…` name to its handler.  Handlers are
+         grouped by subject: `backup`, `blocks` (for followers), `change_streams`, `proofs`, `secrets`.
+Not for  CREATE PROCEDURE (`ddl`), or the backup, change stream, chain and resharding services themselves.
 """

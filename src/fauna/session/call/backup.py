@@ -1,4 +1,4 @@
-"""CALL fauna.backup, backup_status, backup_stop and archive_status: who calls says where on the server's disk."""
+"""CALL fauna.backup, backup_status, backup_stop and archive_status.  Paths refer to the server's disk."""
 
 from __future__ import annotations
 
@@ -20,8 +20,7 @@ STATUS_COLUMNS: Final = tuple([ResultColumn(each.name, _TYPES[str(each.type)], F
 
 
 def start(session: State, target: str, full: int | None, passphrase_file: str | None, key_file: str | None) -> Result:
-    """Begin to add to the backup in directory `target`; full: not 0: with copies of the files anew.  Error 1105 when
-    it cannot begin."""
+    """Start adding to the backup in directory `target`; a nonzero `full` copies the files again.  Raise error 1105 on failure."""
     settings = session.instance.settings
     try:
         secret = secret_of(passphrase_file or "", key_file or "", settings.backup_passphrase, settings.backup_key_file)
@@ -32,12 +31,12 @@ def start(session: State, target: str, full: int | None, passphrase_file: str | 
 
 
 def status(session: State) -> Result:
-    """How far what was asked for last is."""
+    """Return the progress of the most recently requested backup."""
     return _row(session, session.instance.backups.progress())
 
 
 def archive_status(session: State) -> Result:
-    """How far what the server takes by itself is."""
+    """Return the progress of the server's automatic backup."""
     return _row(session, session.instance.backups.archive_progress())
 
 

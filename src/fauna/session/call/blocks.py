@@ -1,7 +1,7 @@
-"""CALL fauna.chain_heads, fauna.blocks and fauna.shard_file: what a follower reads of its source.
+"""CALL fauna.chain_heads, fauna.blocks and fauna.shard_file, with which a follower reads its source.
 
-The first two give the chains in cuts that no commit can join any more, and may wait for further blocks.  A wait takes no thread;
-KILL ends it, and so does the end of the server.
+The first two report cuts of the chains that no commit can still join, and may wait for new blocks.  A wait occupies no
+thread; KILL or a server shutdown ends it.
 """
 
 from __future__ import annotations
@@ -49,9 +49,10 @@ _FILE_COLUMNS: Final = (
 
 
 def chain_heads(session: State, after_us: int | None, wait_ms: int | None) -> Result:
-    """chain_heads([after_us, wait_ms]): the latest block of each shard, all up to one time, settled_us.
+    """Run chain_heads([after_us, wait_ms]): return the latest block of each shard as of one time, settled_us.
 
-    With arguments it answers when there is a block that is later than after_us, or when wait_ms are over."""
+    With arguments, wait up to wait_ms for a block later than after_us.
+    """
     cut = _when(session, wait_ms or 0, lambda cut: after_us is None or cut.latest_us > after_us)
     database, server_id = session.storage.database, _chain(session).server_id
     rows: list[Row] = [
@@ -61,11 +62,13 @@ def chain_heads(session: State, after_us: int | None, wait_ms: int | None) -> Re
 
 
 def blocks(session: State, shard: int, first: int, max_bytes: int, wait_ms: int) -> Result:
-    """blocks(shard, first_height, max_bytes, wait_ms): the blocks from first_height on, as many as max_bytes hold, one at least.
+    """Run blocks(shard, first_height, max_bytes, wait_ms): return blocks from first_height, up to max_bytes but at least
+    one.
 
-    A block is as many rows as it is stored in parts, the header in the first of them.  payload: a byte that says how it is packed
-    (0 not, 1 zstd), then encoded changes.  max_bytes 0: headers alone, parts 0.  While there is no such block it waits, wait_ms
-    at the most; then there are no rows."""
+    A block has one row per stored part, with the header in the first.  A payload is a compression byte (0 none, 1 zstd)
+    followed by encoded changes.  With max_bytes 0, only headers are returned and parts is 0.  If no such block appears within
+    wait_ms, there are no rows.
+    """
     if first < 1 or not 0 <= max_bytes <= BYTES_MAX:
         raise error("WRONG_ARGUMENTS", "fauna.blocks")
     heads = {head.shard: head.height for head in _when(session, wait_ms, lambda cut: _height(cut, shard) >= first).heads}
@@ -79,12 +82,12 @@ def blocks(session: State, shard: int, first: int, max_bytes: int, wait_ms: int)
 
 
 def shard_file(session: State, shard: int) -> Result:
-    """shard_file(shard): a copy of the shard's file as it is now, in parts of 1 MiB.  bytes: of the whole; content: packed with
-    zstd.
+    """Run shard_file(shard): return a current copy of the shard's file in parts of 1 MiB.
 
-    The last row has no content but the SHA-256 of the whole.  What the file has may not be on the source's disk yet:
-    chain_heads() that is called afterwards is about at least as much, and that is.  Error 1105 when there is no room for a copy,
-    or another one is being read."""
+    `bytes` is the total size, and `content` is compressed with zstd.  The last row has the SHA-256 of the file instead of
+    content.  The copy may contain commits that are not yet durable on the source; a later chain_heads() covers them and
+    reports only durable blocks.  Raise error 1105 if there is no space for a copy or another copy is being read.
+    """
     chain = _chain(session)
     found = next((each for each in session.storage.shards if each.number == shard), None)
     if found is None:
@@ -110,7 +113,7 @@ def _chain(session: State) -> ChainServices:
 
 
 def _height(cut: Cut, shard: int) -> int:
-    """Of a shard that there is not: as high as can be, for waiting is no use."""
+    """Return the shard's chain height; for an unknown shard, a huge value, so that the caller does not wait."""
     return next((head.height for head in cut.heads if head.shard == shard), 1 << 62)
 
 
@@ -134,7 +137,7 @@ def _rows(shard: ChainedShard, first: int, last: int, max_bytes: int) -> Generat
 
 
 def _when(session: State, wait_ms: int, enough: Callable[[Cut], bool]) -> Cut:
-    """The cut, once it is enough or the time is over."""
+    """Return the cut once it satisfies `enough` or the wait has timed out."""
     chain, growth = _chain(session), session.storage.growth
     if not 0 <= wait_ms <= WAIT_MAX_MS:
         raise error("WRONG_ARGUMENTS", f"CALL of a procedure that waits: from 0 to {WAIT_MAX_MS} ms")
@@ -149,6 +152,6 @@ def _when(session: State, wait_ms: int, enough: Callable[[Cut], bool]) -> Cut:
         return cut
     session.calls.news = news
     session.watch.stop_waiting = news.interrupt
-    if session.watch.interrupted:  # just before we said how
+    if session.watch.interrupted:  # interrupted just before `stop_waiting` was set
         news.interrupt()
     raise MustWait(news)

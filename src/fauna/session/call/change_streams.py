@@ -1,11 +1,11 @@
-"""CALL fauna.changes and CALL fauna.history: change streams, and the versions of a row, for clients of SQL.
+"""CALL fauna.changes and CALL fauna.history: change streams and row versions for SQL clients.
 
     fauna.changes('position', limit, wait_ms [, 'db.table, db.table'])     position, event
     fauna.history('db.table', key, …)     op, row_start, row_end, transaction, user, and the columns of the table
 
-`fauna.changes` answers with the events after the position, at most `limit`.  When there are none it waits for up to `wait_ms`;
-then it answers with one row, whose event is NULL and whose position says how far it has looked.  While it waits it holds no
-thread, and KILL ends it.  The session keeps its place, so that the next call with the position that it was given goes on there.
+`fauna.changes` returns at most `limit` events after the position.  If there are none, it waits up to `wait_ms` and then
+returns one row with a NULL event and the position that it has reached.  The wait occupies no thread, and KILL ends it.  The
+session keeps the stream open, so that a call with the returned position continues there.
 """
 
 from __future__ import annotations
@@ -58,11 +58,11 @@ class OpenStream:
         self._deadline_s = 0.0
 
     def serves(self, begin: str | None, tables: Sequence[str]) -> bool:
-        """Whether it is where that call wants to read: it is that call's, or was left there by the one before."""
+        """Return whether the stream is at the call's position: it belongs to that call, or the previous call ended there."""
         return self._tables == tables and self._begin == begin and (begin is not None or self._ticket is not None)
 
     def read(self, session: State, limit: int, wait_ms: int) -> list[Row]:
-        """The next events; MustWait to be called again when there may be some."""
+        """Return the next events; raise MustWait to be called again when there may be some."""
         ticket, self._ticket = self._ticket, None
         if ticket is None:
             self._deadline_s = time.monotonic() + wait_ms / 1000
@@ -121,7 +121,7 @@ def changes(session: State, args: Args) -> Result:
 
 
 def close(session: State) -> None:
-    """Let go of the session's place in the stream, if it has one."""
+    """Close the session's change stream, if it has one."""
     stream, session.calls.stream = session.calls.stream, None
     if isinstance(stream, OpenStream):
         stream.close()
@@ -131,7 +131,7 @@ def _number(name: str, value: Stored, least: int, most: int) -> int:
     if isinstance(value, str) and value.strip().isdigit():
         value = int(value)
     if not isinstance(value, int) or not least <= value <= most:
-        raise error("UNKNOWN_ERROR", f"fauna.changes: {name} is a number from {least} to {most}, not {value!r}")
+        raise error("UNKNOWN_ERROR", f"fauna.changes: {name} must be a number from {least} to {most}, not {value!r}")
     return value
 
 
@@ -172,7 +172,7 @@ def history(session: State, args: Args) -> Result:
 
 
 def _seen(session: State, found: row_history.RowHistory) -> Sequence[row_history.Version]:
-    """The versions that row policies allow, and that one of these was deleted."""
+    """Return the versions that row policies allow, and the deletions of those versions."""
     visible, seen, before = RowVisibility(session), [], False
     for version in reversed(found.versions):
         before = before if version.table is None else visible.sees(version.table, version.stored)
@@ -182,7 +182,7 @@ def _seen(session: State, found: row_history.RowHistory) -> Sequence[row_history
 
 
 class _HistoryAccess:
-    """Applies the privileges on a table as it is today to the versions of a row."""
+    """A check of a table's current privileges against the versions of a row."""
 
     def __init__(self, session: State) -> None:
         self._session = session
@@ -207,7 +207,7 @@ class _HistoryAccess:
 
 
 def _local(value: Stored, sql_type: SqlType, zone: str) -> Stored:
-    """As a SELECT in that time zone gives it."""
+    """Return the value as a SELECT in that time zone would."""
     if sql_type.kind is Kind.TIMESTAMP and isinstance(value, str):
         return timestamp_from_utc(value, zone, sql_type.scale)
     return value

@@ -1,4 +1,4 @@
-"""CALL fauna.proof, checkpoint, checkpoint_key and consistency: what an outsider needs to check the chains, as JSON."""
+"""CALL fauna.proof, checkpoint, checkpoint_key and consistency: JSON documents for verifying the chains externally."""
 
 from __future__ import annotations
 
@@ -27,9 +27,10 @@ _KEY_COLUMNS: Final = (
 
 
 def prove(session: State, block: int, shard: int | None, change: int | None, given: str | None) -> Result:
-    """proof(block[, shard[, change[, checkpoint]]]): of a block of shard 0 unless another is named, and of its change.
+    """Run proof(block[, shard[, change[, checkpoint]]]): prove a block (of shard 0 by default) and optionally one change.
 
-    It is for the checkpoint that is given, else for the latest one that has the block, else for one that is made now."""
+    The proof refers to the given checkpoint, else to the latest one that covers the block, else to a new one.
+    """
     must_see_all(session, session.catalog.secured_tables(), "fauna.proof")
     source = _source(session, shard or 0)
     try:
@@ -44,7 +45,7 @@ def prove(session: State, block: int, shard: int | None, change: int | None, giv
 
 
 def make_checkpoint(session: State) -> Result:
-    """checkpoint(): of all chains, as they are now."""
+    """Run checkpoint(): sign the current heads of all chains."""
     _sources(session)
     try:
         made = _new_checkpoint(session)
@@ -54,7 +55,7 @@ def make_checkpoint(session: State) -> Result:
 
 
 def show_key(session: State) -> Result:
-    """checkpoint_key(): by what key others know our checkpoints."""
+    """Run checkpoint_key(): return the public key that verifies checkpoints."""
     try:
         key = session.instance.checkpoints.public_key()
     except ProofError as problem:
@@ -64,7 +65,7 @@ def show_key(session: State) -> Result:
 
 
 def prove_consistency(session: State, given: str) -> Result:
-    """consistency(checkpoint): from an earlier checkpoint to one that is made now."""
+    """Run consistency(checkpoint): prove that a new checkpoint extends the given one."""
     sources = _sources(session)
     try:
         earlier = _given(given)
@@ -90,7 +91,7 @@ def _source(session: State, shard: int) -> ChainSource:
 
 
 def _given(text: str) -> Checkpoint:
-    # Only the document itself: the name of a file would be one of the server's.
+    # Accept only the document itself: a file name would refer to the server's disk.
     if text.lstrip()[:1] != "{":
         raise ProofError("a checkpoint must be given as its JSON text", "CALL fauna.checkpoint() makes one")
     found = checkpoint.parse(text)
@@ -101,7 +102,7 @@ def _given(text: str) -> Checkpoint:
 def _checkpoint_for(session: State, source: ChainSource, block: int) -> Checkpoint:
     height = source.height()
     if not 1 <= block <= height:
-        raise ProofError(f"shard {source.shard} has no block {block}, it has {height}", "blocks count from 1")
+        raise ProofError(f"shard {source.shard} has no block {block}; its latest block is {height}", "blocks count from 1")
     found = session.instance.checkpoints.covering(source.shard, block)
     if found is not None and consistency.continues(found.head_of(source.shard), source):
         return found

@@ -1,6 +1,7 @@
 """CALL fauna.shred, rotate_master_key and row_keys.
 
-A row is shredded: what a row's ENCRYPTED columns ever held can be read no more; that it was there can still be proved."""
+Shredding makes all past and present values of a row's ENCRYPTED columns unreadable; the row's existence remains provable.
+"""
 
 from __future__ import annotations
 
@@ -40,8 +41,10 @@ Args = Sequence[tuple[SqlType, Stored]]
 
 
 def shred(session: State, args: Args) -> Result:
-    """Destroy the keys of the row with this primary key.  Answers how many there were, and where the list of destroyed keys is,
-    or why it could not be written there."""
+    """Destroy the keys of the row with this primary key.
+
+    Return their number, and the location of the list of destroyed keys or the reason why it could not be written.
+    """
     session.must_be_writable()
     session.transactions.must_be_ordinary()
     if len(args) < 2:
@@ -72,8 +75,10 @@ def shred(session: State, args: Args) -> Result:
 
 
 def rotate(session: State, file: str | None) -> Result:
-    """rotate_master_key(['file']): wrap all keys of encrypted columns with the master key in this file, or with the one that the
-    server's settings lead to now.  Others go on meanwhile."""
+    """Run rotate_master_key(['file']): rewrap all column keys with the master key in this file, or else the configured one.
+
+    Other sessions are not blocked.
+    """
     session.must_be_writable()
     try:
         new = find_master_key(file, "", "") if file else master_key_of(session.instance.settings)
@@ -86,9 +91,11 @@ def rotate(session: State, file: str | None) -> Result:
 
 
 def row_keys(session: State, after: int, shredded: int) -> Result:
-    """row_keys(after, shredded): for followers, the wrapped keys that were written after a change, see
-    `access.secrets.key_lines`; then
-    the numbers and times of all that were destroyed, if there are not as many as `shredded`."""
+    """Run row_keys(after, shredded) for a follower: return the wrapped keys written after a change
+    (`access.secrets.key_lines`).
+
+    If the number of destroyed keys differs from `shredded`, their numbers and times follow.
+    """
     keys = session.instance.secrets.keys
     if keys is None or (keys.change, keys.shredded_count()) == (after, shredded):
         return Result(_KEYS_COLUMNS, status=session.status, ready=True)
@@ -113,10 +120,11 @@ def _table(session: State, text: str) -> Table:
 
 
 class _Row:
-    """What identifies the encryption keys of one row.
+    """The data that identifies the encryption keys of one row.
 
-    keys    the primary key as given, and as the versions that are equal to it store it
-    values  what its encrypted columns hold, or held last: it may have brought its keys from another primary key"""
+    keys    the primary key as given, and as stored by the versions that equal it
+    values  the current or last values of its encrypted columns, whose keys may come from an earlier primary key
+    """
 
     def __init__(self) -> None:
         self.keys: set[tuple[Stored, ...]] = set()
@@ -152,7 +160,7 @@ def _find_row(session: State, table: Table, args: Args) -> dict[int, _Row]:
 
     chain = session.instance.chain
     if chain is not None:
-        with contextlib.suppress(SqlError):  # it is not in the past that is kept
+        with contextlib.suppress(SqlError):  # the row is not in the retained history
             row_history(session.storage.shards, chain.past, table.schema, table.name, args, Secrets(look, find))
     return found
 

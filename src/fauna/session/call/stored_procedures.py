@@ -35,7 +35,7 @@ _IN_A_ROW: Final = "?"
 
 
 def call(session: State, statement: ast.CallProcedure) -> Result:
-    """The first result of CALL.  When the call was interrupted by a wait that is over now, it goes on where it was."""
+    """Return the first result of CALL, or resume a call whose wait has ended."""
     params = session.statement.params
     if session.statement.inline:
         raise MustMove
@@ -53,7 +53,7 @@ def call(session: State, statement: ast.CallProcedure) -> Result:
 
 
 def run_compound(session: State, statement: Compound) -> Result:
-    """BEGIN NOT ATOMIC … END and its like: a body without a name."""
+    """Run an anonymous compound statement such as BEGIN NOT ATOMIC … END."""
     params = session.statement.params
     if session.statement.inline:
         raise MustMove
@@ -82,7 +82,7 @@ def _argument(session: State, arg: ast.Expr) -> tuple[SqlType, Stored]:
 
 
 def _target(arg: ast.Expr, using: Sequence[ast.Expr] | None) -> Target | None:
-    """Where a client's OUT argument goes: what is a parameter of the protocol comes back as a row."""
+    """Return the destination of an OUT argument.  A protocol parameter is returned in a row."""
     if isinstance(arg, ast.Marker):
         if using is None:
             return _IN_A_ROW
@@ -93,10 +93,10 @@ def _target(arg: ast.Expr, using: Sequence[ast.Expr] | None) -> Target | None:
 
 
 class ProcedureCall:
-    """One CALL under way."""
+    """A CALL in progress."""
 
     def __init__(self, session: State, running: Running, given: Params, found: Called | None = None) -> None:
-        """given: with which CALL was executed."""
+        """Create the call.  `given` holds the parameters with which CALL was executed."""
         self._session = session
         self._running = running
         self._given = given
@@ -106,14 +106,14 @@ class ProcedureCall:
         self._waiting: Ticket | None = None
 
     def resumes(self, text: str, params: Params) -> bool:
-        """Whether this is the call that the client is still in, after a wait that ended well."""
+        """Return whether the client is repeating this call after a successful wait."""
         if text != self._text or params != self._given or self._waiting is None or not self._waiting.done():
             self._running.give_up()
             return False
         return True
 
     def step(self, *, inline: bool) -> Result:
-        """Run up to the next result that has rows, or to the end.  MustWait: call again to go on."""
+        """Run up to the next result set, or to the end.  After MustWait, call again to continue."""
         if inline:
             raise MustMove
         session, running = self._session, self._running
@@ -134,7 +134,7 @@ class ProcedureCall:
         return found
 
     def _give_back(self) -> list[tuple[ResultColumn, Stored]]:
-        """What the procedure's parameters hold now, to the variables of the caller; returns the others."""
+        """Copy output parameters to the caller's variables, and return those that go into a row."""
         session, row = self._session, []
         if self._called is not None and self._running.last is not None:
             for target, name, (sql_type, value) in self._called.given_back(self._running.last):
@@ -146,7 +146,7 @@ class ProcedureCall:
         return row
 
     def _done(self, *, inline: bool) -> Result:
-        """The OK of the CALL itself."""
+        """Return the final OK result of the CALL."""
         running = self._running
         done = self._session.done(affected=running.affected)
         done.durable = running.durable
@@ -155,11 +155,11 @@ class ProcedureCall:
         return done
 
     def go_on(self, *, inline: bool) -> Result:
-        """`step` once the rows of the last one are sent; a failure ends the statement as one of `execute` would."""
+        """Run `step` after the previous rows are sent; a failure ends the statement as in `execute`."""
         try:
             return self.step(inline=inline)
         except (MustWait, MustMove):
-            self._session.calls.procedure = None  # it is this that is called again, and not CALL
+            self._session.calls.procedure = None  # the caller repeats this method, not CALL
             raise
         except Exception as problem:  # noqa: BLE001 (told to the client)
             raise failed(self._session, problem) from None

@@ -1,40 +1,40 @@
-"""CALL fauna.…: what a FaunaDB can be told that MySQL has no statement for.
+"""System procedures (CALL fauna.…): FaunaDB operations for which MySQL has no statement.
 
-    fauna.shards_add(n)                   n further shards, as many slots on each as on the others
-    fauna.shards_move('0-99, 200', to)    these slots to that shard
-    fauna.shards_split(shard)             a further shard with half of the slots of that one
-    fauna.shards_status()                 how far it is
-    fauna.shards_stop()                   go no further; what has moved stays where it is
-    fauna.verify(['table'])               is everything that is stored, or one table, what was sealed?
+    fauna.shards_add(n)                   add n shards and spread the slots evenly
+    fauna.shards_move('0-99, 200', to)    move these slots to that shard
+    fauna.shards_split(shard)             move half of the shard's slots to a new shard
+    fauna.shards_status()                 report the progress of resharding
+    fauna.shards_stop()                   stop resharding; moved slots stay where they are
+    fauna.verify(['table'])               check all stored data, or one table, against the chain
 
-    fauna.checkpoint()                    sign the heads of all chains: a JSON document for somebody outside to keep
-    fauna.checkpoint_key()                the public key of the signatures
-    fauna.proof(block[, shard[, change[, checkpoint]]])   that the block, and the change, are in the checkpoint's chains
-    fauna.consistency(checkpoint)         that nothing has been rewritten since that checkpoint
+    fauna.checkpoint()                    sign the heads of all chains, as a JSON document to keep externally
+    fauna.checkpoint_key()                return the public key of the signatures
+    fauna.proof(block[, shard[, change[, checkpoint]]])   prove that the checkpoint covers the block and the change
+    fauna.consistency(checkpoint)         prove that nothing has been rewritten since that checkpoint
 
     fauna.chain_heads([after_us, wait_ms])                the latest block of each shard
     fauna.blocks(shard, first_height, max_bytes, wait_ms) blocks, as a follower copies them
-    fauna.row_keys(change, shredded)                      wrapped keys of ENCRYPTED columns, and which were destroyed
+    fauna.row_keys(change, shredded)                      wrapped keys of ENCRYPTED columns, and the destroyed ones
     fauna.shard_file(shard)                               a copy of a shard's file, with which a follower begins
-    fauna.backup('/directory'[, full[, 'passphrase file'[, 'key file']]])   add to the backup there; full: 1: copy the files anew
-    fauna.backup_status()                 how far it is
-    fauna.backup_stop()                   go no further; the backup is what it was
-    fauna.archive_status()                what the server has backed up by itself
+    fauna.backup('/directory'[, full[, 'passphrase file'[, 'key file']]])   add to a backup; full = 1 copies the files again
+    fauna.backup_status()                 report the progress of the backup
+    fauna.backup_stop()                   stop, leaving the backup as it was
+    fauna.archive_status()                report on the server's automatic backup
 
-    fauna.prune()                         take out now what tables do not keep any more: SYSTEM_VERSIONING_RETENTION
+    fauna.prune()                         remove history older than SYSTEM_VERSIONING_RETENTION now
 
-The first three begin it and answer at once, with what shards_status() says then.  An argument in brackets may be NULL.
-So does the backup, whose directory and files are on the server's disk.
-
-Each takes the privilege on the server that `_PROCEDURES` says, or EXECUTE on the very procedure.
-
-    fauna.changes(…)                      what has been committed       (see change_streams)
+    fauna.changes(…)                      committed changes (see change_streams)
     fauna.history(…)                      the versions of a row
     fauna.shred('table', key, …)          destroy the keys of a row's ENCRYPTED columns (see secrets)
     fauna.rotate_master_key(['file'])     wrap the keys of ENCRYPTED columns with another master key
-verify() and prune() can be stopped by KILL QUERY and max_statement_time; what prune() has taken out by then stays so.
-verify() answers when it is done: a row for each finding, one for each note, and one for each shard on which all is as it was
-sealed; others write meanwhile.
+
+The first three start resharding and immediately return the result of shards_status().  backup() also returns immediately; its
+paths refer to the server's disk.  An argument in brackets may be NULL.
+
+Each procedure requires the global privilege listed in `_PROCEDURES`, or EXECUTE on that procedure.
+
+KILL QUERY and max_statement_time stop verify() and prune(); history that is already pruned stays pruned.  verify() does not
+block writers.  When finished, it returns a row for each finding, each note and each intact shard.
 """
 
 from __future__ import annotations
@@ -86,7 +86,7 @@ VERIFY_COLUMNS: Final = tuple(
 
 
 def call(session: State, name: str, args: Sequence[tuple[SqlType, Stored]]) -> Result:
-    """Carry out a procedure of `fauna`; error 1305 for one that there is not, 1318 for the wrong number of arguments."""
+    """Run a system procedure; raise error 1305 if it is unknown, or 1318 for the wrong number of arguments."""
     found = _PROCEDURES.get(name.lower())
     if found is None:
         raise error("SP_DOES_NOT_EXIST", "PROCEDURE", f"{SCHEMA}.{name}")
@@ -137,7 +137,7 @@ def _verify(session: State, table: str | None) -> Result:
         ("finding", each.shard, each.block, each.transaction, each.table, each.key, each.what) for each in report.findings
     ]
     if report.more:
-        rows.append(("finding", -1, 0, "", "", "", "there are more findings than are told here"))
+        rows.append(("finding", -1, 0, "", "", "", "further findings are omitted"))
     rows += [("note", -1, 0, "", "", "", note) for note in report.notes]
     blamed = {each.shard for each in report.findings}
     for shard in report.shards:
@@ -155,7 +155,7 @@ def _argument(name: str, value: Stored, wanted: type) -> Any:
     if wanted is str and isinstance(value, int):
         return str(value)
     if not isinstance(value, wanted):
-        raise error("UNKNOWN_ERROR", f"{SCHEMA}.{name} wants {'a number' if wanted is int else 'a text'}, not {value!r}")
+        raise error("UNKNOWN_ERROR", f"{SCHEMA}.{name} expects {'a number' if wanted is int else 'a string'}, not {value!r}")
     return value
 
 
@@ -166,9 +166,12 @@ def _status(session: State, progress: Progress) -> Result:
 
 @dataclass(frozen=True, slots=True)
 class _Procedure:
-    """right     a privilege on the server, or EXECUTE on this very procedure; else ANYBODY or ON_TABLES
-    types     of the arguments, of which the last `optional` may be left out; None: `run` takes them as they come
-    run       (session, …), with None for those"""
+    """A system procedure.
+
+    right  the global privilege that is required without EXECUTE on this procedure; or ANYBODY or ON_TABLES
+    types  the argument types, of which the last `optional` may be omitted; None passes the arguments unconverted
+    run    the handler, called as (session, …) with None for omitted arguments
+    """
 
     right: str
     types: tuple[type, ...] | None
@@ -204,7 +207,7 @@ def _prune(session: State) -> Result:
     found = chain.retention.prune(stop=lambda: session.watch.stop_reason() is not None, watch=session.watch)
     reason = session.watch.stop_reason()
     if reason is not None:
-        raise reason  # what has been taken out stays so: each batch is a transaction of its own
+        raise reason  # pruned history stays pruned: each batch is a separate transaction
     rows = [(each.shard, each.schema, each.name, each.changes, shown(each.kept_from_us)) for each in found]
     return Result(_PRUNED_COLUMNS, iter(rows), status=session.status, ready=True)
 
@@ -235,4 +238,4 @@ _PROCEDURES: Final = {
     "shred": _Procedure(ON_TABLES, None, secrets.shred),
 }
 NAMES: Final = frozenset(_PROCEDURES)
-"""All of them."""
+"""The names of all system procedures."""

@@ -1,4 +1,4 @@
-"""What a CALL keeps while it waits, or between two calls, so that the same CALL goes on where it was."""
+"""State that lets a CALL resume after a wait, or continue from the previous call."""
 
 from __future__ import annotations
 
@@ -12,11 +12,13 @@ if TYPE_CHECKING:
 
 
 class UnfinishedCalls:
-    """procedure  a CALL that waits for a lock in the middle
-    news       of further blocks, which fauna.chain_heads or fauna.blocks waits for
-    stream     where the client has got to in the change stream
-    using      the arguments of the EXECUTE that runs: where a prepared CALL puts what the procedure gives back; None: the
-               arguments are the client's, who gets a row
+    """The resumable CALL state of a session.
+
+    procedure  a CALL that is waiting for a lock
+    news       the wait of fauna.chain_heads or fauna.blocks for new blocks
+    stream     the client's position in the change stream
+    using      the arguments of the running EXECUTE, which receive a prepared CALL's output; None if the client bound the
+               arguments and receives a row
     """
 
     __slots__ = ("news", "procedure", "stream", "using")

@@ -1,6 +1,6 @@
-"""ALTER TABLE that changes the shard key: each shard has copied its own rows, and those that belong elsewhere now go there.
+"""ALTER TABLE that changes the shard key: after each shard has copied its own rows, misplaced rows move to their shards.
 
-They are part of the DDL statement, and so of the script that a shard runs which a crash kept from its commit.
+The moves are part of the DDL script, so a shard that crashed before its commit replays them.
 """
 
 from __future__ import annotations
@@ -19,15 +19,16 @@ from fauna.shard.shard import Transaction
 from fauna.sql.distribute.place import row_move, spread_of, written_names
 
 ROWS_MAX: Final = 100_000
-"""More rows are not moved by one DDL statement."""
+"""The maximum number of rows that one DDL statement moves."""
 
 
 def moves(
     before: Catalog, after: Catalog, transaction: Transaction, shards: int, gathered: int
 ) -> Mapping[int, list[ScriptLine]]:
-    """What each shard has to run after the DDL statement's own script, so that all rows are where they belong.
+    """Return the statements that each shard runs after the DDL script to put all rows on their shards.
 
-    gathered: the id of a table whose rows are all on the first shard, or 0."""
+    `gathered` is the id of a table whose rows are all on the first shard, or 0.
+    """
     if shards == 1:
         return {}
     lines: dict[int, deque[ScriptLine]] = {}

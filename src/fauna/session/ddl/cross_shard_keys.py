@@ -1,4 +1,4 @@
-"""DDL's part in keys that hold across shards: which are not possible, and whether the rows that are there fit a new one."""
+"""DDL checks for cross-shard keys: unsupported keys, and validation of existing rows against a new key."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ _BATCH_ROWS = 512
 
 
 def check(before: Catalog, after: Catalog) -> None:
-    """Error 1235 for a key that cannot be watched over with several shards."""
+    """Raise error 1235 for a key that cannot be enforced across shards."""
     if after.slots.shards == 1:
         return
     for table in _changed(before, after):
@@ -41,7 +41,7 @@ def _changed(before: Catalog, after: Catalog) -> list[Table]:
 
 
 def find_duplicates(session: State, transaction: Transaction, after: Catalog) -> None:
-    """Error 1062 when rows on two shards have the same value in a unique key that is new, or has other columns now."""
+    """Raise error 1062 if rows on two shards have the same value in a new or changed unique key."""
     before = session.storage.catalog
     if after.slots.shards == 1:
         return
@@ -58,13 +58,13 @@ def index_of(table: Table, key: SpreadKey) -> Index:
 
 
 def _unique_values(table: Table, index: Index) -> list[tuple[object, ...]]:
-    """What the key has of a row, in any order; the same for the table's copy."""
+    """Return an order-independent description of the key's columns, which is equal for a copy of the table."""
     columns = [(table.by_name[part.column.lower()], part.length) for part in index.parts]
     return sorted([(column.number, length or 0, column.sql_type, column.generated) for column, length in columns], key=repr)
 
 
 def find_orphans(session: State, transaction: Transaction, after: Catalog) -> None:
-    """Error 1452 when a row has no parent by a foreign key that is new to a table with rows."""
+    """Raise error 1452 if an existing row has no parent under a new foreign key."""
     before = session.storage.catalog
     if not session.variables.values["foreign_key_checks"]:
         return
@@ -122,7 +122,7 @@ def _scratch(session: State) -> Iterator[Scratch]:
 def _fetch(
     session: State, transaction: Transaction, scratch: Scratch, name: str, table: Table, columns: Sequence[Column]
 ) -> None:
-    """Columns of all rows of a table, in the order of their numbers."""
+    """Copy these columns of all rows into a scratch table, in row id order."""
     chosen = [column for column in columns if column is not table.rowid_column]
     rowid = table.rowid_column.physical if table.rowid_column is not None else "_rowid_"
     kinds = [f"{c.physical} {column_class(c)}{column_collation(c)}" for c in chosen]

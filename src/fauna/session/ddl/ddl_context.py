@@ -1,4 +1,4 @@
-"""What planning a DDL statement may ask of the session."""
+"""The session callbacks that DDL planning uses."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ from fauna.sqltypes import ResultColumn, SqlType
 
 
 def ddl_context(session: State) -> DdlContext:
-    """What planning may ask of this session."""
+    """Return the DDL planning context of this session."""
     return DdlContext(
         session.database,
         lambda table, expr: compile_expression(session, table, expr),
@@ -84,7 +84,7 @@ def _store_expression(session: State) -> Callable[[SqlType, SqlType, str, str], 
 
 
 def grantee(session: State, name: AccountName) -> Name:
-    """Whom a policy is for, or an error that there is no such account or role."""
+    """Resolve the grantee of a policy; raise an error if there is no such account or role."""
     acl = session.instance.accounts.acl
     found = account_or_role(session, acl, name)
     embedded = found == session.security.account and session.client.account is None
@@ -94,7 +94,7 @@ def grantee(session: State, name: AccountName) -> Name:
 
 
 def select_columns(session: State, query: ast.Query) -> list[SelectedColumn]:
-    """What a table has that is made of a query."""
+    """Return the columns of a table that is created from a query."""
     columns = _columns(session, planned(session, fresh_context(session), ast.QueryStatement(query)))
     found = secrets_of(QueryBinder(fresh_context(session)).bind(query))
     return [
@@ -104,9 +104,10 @@ def select_columns(session: State, query: ast.Query) -> list[SelectedColumn]:
 
 
 def view_columns(session: State, statement: ast.Statement, query: ast.Query) -> list[SelectedColumn]:
-    """Likewise of a view that is made: who may only write its tables may name them, too.
+    """Return the columns of a new view.  An account that may only write its tables may also name them.
 
-    A query other than the statement's own only lists the columns of its tables, which requires no privilege on each of them."""
+    A query other than the statement's own only lists the columns of its tables, which requires no privilege on each of them.
+    """
     is_probe = isinstance(statement, ast.CreateView) and query is not statement.query
 
     def ask(session: State, requirements: RequiredPrivileges) -> None:

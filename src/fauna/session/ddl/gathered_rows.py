@@ -20,8 +20,10 @@ from fauna.sql.distribute.place import spread_of, written_names
 
 @dataclass(frozen=True, slots=True)
 class Gathering:
-    """What runs before the statement's own script: `first` on the first shard, `others` on the others.  `copy` is the id of
-    the table that then has all rows."""
+    """The statements that gather rows before the DDL script: `first` on the first shard, `others` on the rest.
+
+    `copy` is the id of the table that then has all rows.
+    """
 
     first: list[ScriptLine]
     others: list[ScriptLine]

@@ -1,7 +1,7 @@
-"""Temporary tables and ROLLBACK: making one is not undone with the transaction it was made in, though its rows are.
+"""Temporary tables after ROLLBACK, which undoes their rows but must not undo their creation.
 
-The table itself is made in the transaction, on the first shard; when that is undone it is missing, and is made
-again, empty, once it is missed.
+The engine table is created inside the transaction, on the first shard.  After a rollback it is recreated, empty, when it is
+found missing.
 """
 
 from __future__ import annotations
@@ -17,8 +17,11 @@ if TYPE_CHECKING:
 
 
 def restore(session: State) -> bool:
-    """Make the session's temporary tables that are missing; False when none is.  May raise MustWait, having done nothing: then
-    it comes first when the statement is begun anew, which would else give up the lock that it has waited for."""
+    """Recreate the session's missing temporary tables; return False if none is missing.
+
+    MustWait may be raised before anything is done.  The retried statement then calls this first, because it would otherwise
+    release the lock that it waited for.
+    """
     if not session.temporaries.by_name:
         return False
     session.temporaries.missed = True
@@ -31,7 +34,7 @@ def restore(session: State) -> bool:
 
 
 def make_missing(session: State, writer: Statements) -> bool:
-    """The same in a transaction that holds the lock, as a part of it."""
+    """Recreate missing temporary tables inside a transaction that holds the write lock."""
     if not session.temporaries.by_name:
         return False
     from fauna.session.ddl.ddl_context import ddl_context

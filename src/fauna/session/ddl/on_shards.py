@@ -1,4 +1,4 @@
-"""The script of a planned definition, run on each shard with the catalog's own rows."""
+"""Execution of a DDL plan's script on each shard, together with the catalog rows."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ from fauna.txn.storage import Storage
 def run_on_shards(
     storage: Storage, transaction: Transaction, plan: DdlPlan, shards: Sequence[int], seen: Catalog | None = None
 ) -> None:
-    """In the transaction, which has the locks of these shards.  seen: the catalog with the session's temporary tables."""
+    """Run the script in `transaction`, which has locked these shards.  `seen` is the catalog including temporary tables."""
     before, after = storage.catalog, plan.catalog
     named = (seen or before, after.with_temporaries(plan.temporaries)) if plan.temporaries else (before, after)  # for errors
     changed = {table.physical for table in difference.lost_tables(before, after)}
@@ -60,10 +60,11 @@ def run_on_shards(
 def _make_indexes(
     writers: Sequence[Statements], script: Sequence[ScriptLine], changed: set[str], before: Catalog, after: Catalog
 ) -> None:
-    """On all shards at the same time: the engine sorts without the interpreter's lock.  The first error, once all have ended.
+    """Build indexes on all shards in parallel (SQLite sorts without the GIL); raise the first error after all have finished.
 
-    To wait for somebody's rows concerns all branches, so that comes first, in this thread; no key is unique, or a duplicate would
-    be another reason to wait."""
+    Waiting for row locks involves all branches, so it happens first, in this thread.  No key is unique, since a duplicate
+    would be another reason to wait.
+    """
     context = current()
 
     def make(writer: Statements) -> None:

@@ -1,4 +1,4 @@
-"""DDL in a session: planned against the catalog under every shard's lock, run with the catalog's own rows in one transaction."""
+"""DDL execution: a statement is planned under every shard's lock and runs in one transaction with the catalog rows."""
 
 from __future__ import annotations
 
@@ -44,16 +44,16 @@ from fauna.ticket import done_ticket
 if TYPE_CHECKING:
     from fauna.session.state import State
 
-# When a table is copied to add a column: by then SQLite's reading of all definitions takes longer than the copy.
+# With this many tables, adding a column copies the table: SQLite's reload of the schema would take longer than the copy.
 _MANY_TABLES = 50
 _DEADLOCK = 1213
 _ROWS_COPIED_MAX = 100
 _OF_EVENTS = (CreateEvent, AlterEvent, DropEvent, ast.DropDatabase)
-_CHILDREN_COPIED_MAX = 8  # whose foreign keys' triggers are made again
+_CHILDREN_COPIED_MAX = 8  # child tables whose foreign key triggers are recreated
 
 
 def run(session: State, statement: ast.Statement) -> Result:
-    """A DDL statement: commits the open transaction, then all of it or nothing."""
+    """Commit the open transaction and run a DDL statement atomically."""
     if session.statement.inline:
         raise MustMove
     temporary = _temporary(session, statement)
@@ -76,7 +76,7 @@ def run(session: State, statement: ast.Statement) -> Result:
     shards = range(len(session.storage.shards)) if plan.commits else (SINGLE_SHARD,)
 
     def publish() -> None:
-        """With the locks in hand: else it might put this catalog in the place of a later one."""
+        """Publish the new catalog.  The locks must be held, or it could replace a later catalog."""
         session.instance.numbers.auto_increments.forget(session.storage.catalog, plan.catalog)
         session.storage.catalog = plan.catalog
         if isinstance(statement, ast.CreateSequence) and statement.alter:
@@ -87,7 +87,7 @@ def run(session: State, statement: ast.Statement) -> Result:
     if plan.commits:
         transaction.published = publish
     cross_shard_keys.check(session.storage.catalog, plan.catalog)
-    read = 0  # rows of a copy that IGNORE may skip some of
+    read = 0  # source rows of a copy in which IGNORE may skip rows
     lost = difference.lost_tables(session.storage.catalog, plan.catalog) if plan.count_rows else []
     counted = shards[:1] if any(spread_of(session.storage.catalog, table) == "BROADCAST" for table in lost) else shards
     if plan.ordered_copy is not None and not context.strict:
@@ -101,7 +101,7 @@ def run(session: State, statement: ast.Statement) -> Result:
     if plan.fill is not None:
         affected = _fill(session, transaction, plan)
     if not plan.commits:
-        publish()  # only the version is another
+        publish()  # only the version changes
     commits = (plan.commits or ends_transaction) and session.transactions.explicit
     durable = session.transactions.commit() if commits else session.transactions.end_statement()
     if isinstance(statement, _OF_EVENTS):
@@ -135,7 +135,7 @@ def _lock_shards(session: State, transaction: Transaction, *, temporary: bool) -
         # A commit over several shards needed a write lock that this statement had already; nothing is done yet.
         session.transactions.rollback()
         raise MustWait(done_ticket()) from None
-    if not temporary:  # a row that it has waited for is now its own, and another DDL statement would wait for that in turn
+    if not temporary:  # release rows that the statement waited for, or another DDL statement would wait for them
         for shard in range(len(session.storage.shards)):
             transaction.writer(shard).release_rows()
 
@@ -172,7 +172,7 @@ def _run_script(session: State, transaction: Transaction, plan: DdlPlan, shards:
         session.transactions.rollback()
         raise awaited(session) from None
     except MustWait:
-        transaction.retreat()  # nothing of it is to be there when it is retried
+        transaction.retreat()  # the retry must find no partial work
         raise
     session.hashes.forget()
     if session.statement.note is not None:
@@ -199,7 +199,7 @@ def _count(transaction: Transaction, sql: str, shards: Sequence[int]) -> int:
 
 
 def _counts_records(statement: ast.Statement) -> bool:
-    """Whether the answer says how many rows were copied, be it none."""
+    """Return whether the result reports the number of copied rows, even if it is zero."""
     if isinstance(statement, ast.AlterTable):
         return not all(isinstance(action, ast.RenameTableTo) for action in statement.actions)
     return isinstance(statement, ast.CreateTable) and statement.query is not None
@@ -244,7 +244,7 @@ def _locked_for_filling(session: State) -> Transaction:
 
 def _drop_unfilled(session: State, name: ast.TableName) -> None:
     """Drop the base table, not a temporary one that hides it, and wait until that is visible."""
-    session.watch.clear()  # what has stopped the statement must not stop its undoing
+    session.watch.clear()  # the interruption of the statement must not stop its cleanup
     temporaries, session.temporaries.by_name = session.temporaries.by_name, {}
     session.scope_changed()
     try:
@@ -257,7 +257,7 @@ def _drop_unfilled(session: State, name: ast.TableName) -> None:
 
 
 def _temporary(session: State, statement: ast.Statement) -> bool:
-    """Whether the statement is about the session's own tables alone, and so commits nothing."""
+    """Return whether the statement affects only temporary tables, and so commits nothing."""
     if isinstance(statement, ast.CreateTable):
         return statement.temporary
     if isinstance(statement, ast.DropTable):
@@ -271,7 +271,7 @@ def _is_temporary(session: State, name: ast.TableName) -> bool:
 
 
 def _fill(session: State, transaction: Transaction, plan: DdlPlan) -> int:
-    """The INSERT of CREATE TABLE … SELECT, against the catalog to be."""
+    """Run the INSERT of CREATE TABLE … SELECT against the new catalog."""
     from fauna.sql.bind.inner_locks import inner_locks
     from fauna.sql.bind.insert import InsertBinder
 
@@ -279,7 +279,7 @@ def _fill(session: State, transaction: Transaction, plan: DdlPlan) -> int:
     catalog = plan.catalog.with_temporaries(plan.temporaries)
     context = bind_context(session, SlotTypes())
     context.catalog = plan.catalog if plan.commits else catalog
-    binder = InsertBinder(context, plan.fill)  # of the table that is made, even if a temporary one hides it
+    binder = InsertBinder(context, plan.fill)  # targets the new table, even if a temporary one hides it
     context.catalog = catalog
     context.statement, context.locking.collects = plan.fill, True
     insert = binder.bind()
@@ -310,7 +310,9 @@ def _fill(session: State, transaction: Transaction, plan: DdlPlan) -> int:
 
 
 def drop_temporaries(session: State) -> None:
-    """At the session's end its temporary tables go; those that cannot, because others write for too long, go with the next."""
+    """Drop the temporary tables of a closing session.  If writers block that for too long, the next session to close drops
+    them.
+    """
     if not (session.temporaries.by_name or session.instance.sessions.temporaries_left) or session.instance.sessions.closing:
         return
     left, session.instance.sessions.temporaries_left = session.instance.sessions.temporaries_left, []

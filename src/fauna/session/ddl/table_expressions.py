@@ -1,4 +1,4 @@
-"""Expressions that belong to a table, as SQLite's text: generated columns, CHECKs, defaults."""
+"""Compilation of table expressions to SQLite text: generated columns, CHECK constraints and defaults."""
 
 from __future__ import annotations
 
@@ -31,12 +31,12 @@ if TYPE_CHECKING:
 
 
 def fresh_context(session: State) -> BindContext:
-    """For binding something whose literals are constants."""
+    """Return a bind context in which literals are constants."""
     return bind_context(session, SlotTypes())
 
 
 def parse_expression(text: str) -> ast.Expr:
-    """An expression as the catalog keeps it."""
+    """Parse an expression stored in the catalog."""
     statement = parse(f"SELECT {text}", 0)
     assert isinstance(statement, ast.QueryStatement) and isinstance(statement.query, ast.Select)
     return statement.query.items[0].expr
@@ -45,10 +45,11 @@ def parse_expression(text: str) -> ast.Expr:
 def compile_expression(
     session: State, table: Table, expr: ast.Expr, *, as_instant: bool = False, once: bool = False
 ) -> tuple[str, SqlType]:
-    """SQLite text over the table's own columns; for generated columns and CHECKs.
+    """Compile a generated column or CHECK expression to SQLite text over the table's own columns.
 
     as_instant  the value is for a TIMESTAMP column.  It is in UTC if its type is TIMESTAMP, and a local time otherwise.
-    once        only the running statement evaluates the text, so NOW() and the like become constants"""
+    once        only the running statement evaluates the text, so NOW() and the like become constants
+    """
 
     def fixed(node: object) -> Typed | None:
         return Const(node.type, node.nullable, value_of(node)((), session.supply)) if isinstance(node, SessionValue) else None
@@ -60,7 +61,7 @@ def compile_expression(
         for c in table.columns
     ]
     scope.add(ScopeSource(table.name, table.schema, "", columns))
-    with using(replace(current(), muted=True)):  # nothing is left for a run to say
+    with using(replace(current(), muted=True)):  # no execution could report these warnings
         bound = unrounded(ExpressionBinder(context, scope, QueryBinder(context).subquery).scalar(expr))
         bound = instant_or_datetime(context, bound) if as_instant else bound
         bound = rewritten(bound, fixed) if once else bound
@@ -71,8 +72,10 @@ def compile_expression(
 
 
 def compile_generated(session: State, table: Table, column: Column) -> tuple[str, Callable[[Stored], Stored]]:
-    """SQLite text of a generated column's expression, and what makes of its value the column's.  That says nothing of what
-    does not fit: the writing of the row does."""
+    """Return the SQLite text of a generated column's expression, and the conversion of its value to the column's type.
+
+    The conversion is silent; writing the row reports values that do not fit.
+    """
     is_timestamp = column.sql_type.kind is Kind.TIMESTAMP
     text, source = compile_expression(session, table, parse_expression(column.generated), as_instant=is_timestamp)
     zone = session.zone() if is_timestamp and source.kind is not Kind.TIMESTAMP else "UTC"
@@ -87,7 +90,7 @@ def compile_generated(session: State, table: Table, column: Column) -> tuple[str
 
 
 def convert_constant(session: State, expr: ast.Expr, sql_type: SqlType, name: str) -> Stored:
-    """A constant as the value of a column of that name: what a strict assignment refuses is refused, what it notes is noted."""
+    """Convert a constant for a column of that name, with the errors and notes of a strict assignment."""
     context, column = fresh_context(session), Column(name, 1, sql_type)
     table = Table("", "t", 0, (column,))
     node = ExpressionBinder(context, Scope(), QueryBinder(context).subquery).scalar(expr)
@@ -96,7 +99,7 @@ def convert_constant(session: State, expr: ast.Expr, sql_type: SqlType, name: st
     value = stored(context, node, table, column)
     if isinstance(value, Const):
         return value.value
-    # What depends on sql_mode, a zero date for one, is no constant of a plan; here it is that of the running statement.
+    # A value that depends on sql_mode, such as a zero date, is not a plan constant; use the running statement's mode.
     running = current()
     strict = replace(running, strict=True, storing=True, row=0)
     given = stored(context, SessionValue(node.type, node.nullable, "default"), table, column)

@@ -1,4 +1,4 @@
-"""What there is to know of the runs of events; `event_scheduler` fills it in, and is told what has changed."""
+"""The run state of events, through which sessions notify the scheduler."""
 
 from __future__ import annotations
 
@@ -8,9 +8,11 @@ from fauna.catalog.events import Event
 
 
 class EventRuns:
-    """changed   called when there are other events, and when event_scheduler is set
-    close     ends what runs
-    last      when each ran last, in UTC, by database and lower-case name: since the server's start
+    """The scheduler's callbacks and run times.
+
+    changed   called when events change or event_scheduler is set
+    close     stops running events
+    last      the UTC time of each event's last run since the server started, by database and lower-case name
     """
 
     def __init__(self) -> None:

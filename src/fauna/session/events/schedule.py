@@ -1,4 +1,4 @@
-"""CREATE and ALTER EVENT: what their schedules come to."""
+"""Evaluation of the schedules in CREATE EVENT and ALTER EVENT."""
 
 from __future__ import annotations
 
@@ -56,7 +56,7 @@ def _interval(session: State, schedule: Schedule) -> str:
 
 
 def _moment(session: State, expr: ast.Expr, what: str) -> str:
-    """In UTC."""
+    """Evaluate a time expression and return it in UTC."""
     shown: Any = evaluate(session, expr)[1]
     with using(replace(session.diagnostics.context, strict=False, storing=False, muted=True)):
         value: Stored = evaluate(session, ast.Call("TIMESTAMP", (expr,)))[1]

@@ -1,7 +1,7 @@
-"""Carries out events at their time, each in a session and a thread of its own.
+"""The event scheduler, which runs each event in its own session and thread.
 
-The scheduler sleeps until the next one is due, or something has changed; there is no thread before event_scheduler is ON.
-Times that pass while nothing runs are left out, but for an event that runs once: it does so late.  One that fails is in the log.
+The scheduler sleeps until the next event is due or events change; its thread starts only when event_scheduler is ON.  Runs
+missed while it is off are skipped, except that a one-time event runs late.  Failures are logged.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ from fauna.sql.routines.compiling import compile_body
 from fauna.sqltypes import MustWait
 
 RUNNING_MAX: Final = 16
-"""Events that run at the same time; others wait for one to end."""
+"""The maximum number of concurrent events; further ones wait."""
 _FORM: Final = "%Y-%m-%d %H:%M:%S"
 _SECOND: Final = timedelta(seconds=1)
 _QUOTES_NO_VALUE: Final = frozenset({
@@ -49,7 +49,7 @@ Key = tuple[str, str]
 
 
 class EventScheduler:
-    """Of a node.  Safe to use from any thread."""
+    """The event scheduler of an instance.  It is thread-safe."""
 
     def __init__(self, instance: Instance) -> None:
         self._instance = instance
@@ -67,7 +67,7 @@ class EventScheduler:
         return self._instance.variables.values["event_scheduler"] == "ON" and not self._instance.storage.read_only
 
     def changed(self) -> None:
-        """There are other events, or they are to run from now on, or no more."""
+        """Wake the scheduler after events or event_scheduler have changed."""
         with self._changed:
             if self._thread is None and self._is_on and not self._closing:
                 self._thread = threading.Thread(target=self._schedule, name="fauna-event-scheduler", daemon=True)
@@ -75,7 +75,7 @@ class EventScheduler:
             self._changed.notify_all()
 
     def close(self) -> None:
-        """Nothing begins any more; what runs is interrupted, and undone."""
+        """Stop scheduling, and interrupt and roll back running events."""
         with self._changed:
             self._closing = True
             self._changed.notify_all()
@@ -87,7 +87,7 @@ class EventScheduler:
         for _ in range(RUNNING_MAX):
             self._room.acquire()
 
-    # ── when ──
+    # ── scheduling ──
 
     def _schedule(self) -> None:
         began = _now() - _SECOND
@@ -105,7 +105,7 @@ class EventScheduler:
             self._begin(due[0], due[1])
 
     def _next(self, began: datetime) -> tuple[Event, datetime] | None:
-        """The event that is due first, and when."""
+        """Return the next event that is due, and its time."""
         if not self._is_on:
             self._due = {}
             return None
@@ -138,7 +138,7 @@ class EventScheduler:
             return
         threading.Thread(target=self._run, args=(event, not following), name=f"fauna-event-{event.name}", daemon=True).start()
 
-    # ── what ──
+    # ── execution ──
 
     def _run(self, event: Event, is_last: bool) -> None:
         number = next(_connection_ids)
@@ -188,7 +188,7 @@ class EventScheduler:
         _LOG.warning("event %s failed: %s", printable(f"{event.schema}.{event.name}"), printable(message))
 
     def _complete(self, session: Session, event: Event) -> None:
-        """It has run for the last time: it goes, or is kept and disabled."""
+        """Drop an event after its last run, or disable it if it is preserved."""
         if self._instance.storage.catalog.event(event.schema, event.name) is not event:
             return
         name = ast.TableName(event.name, event.schema)
@@ -203,7 +203,7 @@ class EventScheduler:
 
 
 class _Stopped(Exception):
-    """The server is going to stop."""
+    """A signal that the server is shutting down."""
 
 
 def _now() -> datetime:

@@ -1,4 +1,4 @@
-"""What EXPLAIN tells of a statement: its SELECTs, and how the tables of each are read."""
+"""Access paths for EXPLAIN: a statement's SELECTs and how each reads its tables."""
 
 from __future__ import annotations
 
@@ -9,8 +9,13 @@ from fauna.catalog.schema import Table
 
 @dataclass(slots=True)
 class Access:
-    """How a table is read.  name: in the statement; alias: in the engine's; used: the parts of the key that are searched by;
-    ref: what each of them is compared with."""
+    """The access path of a table.
+
+    name   the table's name in the statement
+    alias  its alias in the engine's statement
+    used   the key parts that are searched
+    ref    the value that each of them is compared with
+    """
 
     name: str | None
     access: str | None
@@ -24,7 +29,7 @@ class Access:
 
 @dataclass(slots=True)
 class Select:
-    """One SELECT of the statement, as the rows of the answer show it."""
+    """A SELECT of the statement, as EXPLAIN shows it."""
 
     number: int
     kind: str

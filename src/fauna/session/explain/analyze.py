@@ -1,4 +1,4 @@
-"""ANALYZE: the statement is run, its rows are thrown away, and what it took is kept."""
+"""The ANALYZE statement, which runs a statement, discards its rows and keeps the measurements."""
 
 from __future__ import annotations
 
@@ -17,9 +17,11 @@ if TYPE_CHECKING:
 
 
 class Measured(NamedTuple):
-    """total_ms   of the whole statement
-    counted    rows that were read, and that were left, by the table's SQL alias: see `sql.bind.analyze`
-    changed    rows that an UPDATE or DELETE has met; None of a query
+    """The measurements of ANALYZE.
+
+    total_ms   the duration of the whole statement
+    counted    rows read and rows left after filtering, by the table's SQL alias: see `sql.bind.analyze`
+    changed    rows matched by an UPDATE or DELETE; None for a query
     """
 
     total_ms: float

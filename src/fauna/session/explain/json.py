@@ -1,7 +1,7 @@
-"""EXPLAIN FORMAT=JSON and ANALYZE FORMAT=JSON: a plan as the document that MariaDB makes of one.
+"""EXPLAIN FORMAT=JSON and ANALYZE FORMAT=JSON, in MariaDB's document format.
 
-What the engine does not tell is left out.  It does not guess how much of a table a condition will leave: `filtered` is 100, as in
-MariaDB of columns without statistics.
+Fields that the engine does not report are omitted.  It does not estimate selectivity, so `filtered` is 100, as in MariaDB for
+columns without statistics.
 """
 
 from __future__ import annotations
@@ -27,10 +27,12 @@ _MEMBERS: Final = frozenset({"UNION", "EXCEPT", "INTERSECT"})
 
 
 class RowsRead(NamedTuple):
-    """estimate   how many rows are expected; None: the engine does not say
-    loops      how often the table was looked into
-    read       rows read each time
-    left       of a hundred of them, how many the conditions left
+    """Row counts for one table of a plan.
+
+    estimate   the expected number of rows; None if the engine gives none
+    loops      the number of lookups in the table
+    read       rows read per lookup
+    left       the percentage of them that passed the conditions
     """
 
     estimate: int | None
@@ -40,7 +42,7 @@ class RowsRead(NamedTuple):
 
 
 def document(selects: Sequence[Select], rows: Rows, times: Measured | None, changes: str) -> str:
-    """changes: 'update' or 'delete', for a statement that does so."""
+    """Return the JSON document.  `changes` is 'update' or 'delete' for those statements."""
     if changes and len(selects[0].rows) < 2:
         found = _changed(selects[0], rows, times, changes)
         if len(selects) > 1:
@@ -58,7 +60,7 @@ def inserted(table: Table, times: Measured | None) -> str:
 
 
 def rows_read(select: Select, rows: Rows, times: Measured | None) -> list[RowsRead]:
-    """Of each table of a SELECT, in the order in which they are joined."""
+    """Return the row counts of each table of a SELECT, in join order."""
     found, loops = [], 1
     accesses: list[Access | None] = [*select.rows] or [None]
     for access in accesses:
@@ -111,7 +113,7 @@ def _timed(block: dict[str, Any], times: Measured) -> dict[str, Any]:
 
 
 def _block(select: Select, rows: Rows, times: Measured | None, below: Mapping[str | None, Any]) -> dict[str, Any]:
-    """below: the blocks of derived tables, by their names.  What is sorted or kept is inside of what does so."""
+    """Return a query block, in which sorting and buffering steps enclose their input.  `below` has derived tables by name."""
     block: dict[str, Any] = {"select_id": select.number}
     if not select.rows or select.rows[0].name is None:
         return block | {"table": {"message": "No tables used"}}
@@ -157,7 +159,7 @@ def _table(access: Access, read: RowsRead) -> dict[str, Any]:
 
 
 def key_length(access: Access) -> str | None:
-    """Bytes that MySQL says of the parts of a key."""
+    """Return the length in bytes of the used key parts, as MySQL reports it."""
     if access.table is None or not access.used:
         return None
     if access.access == "fulltext":

@@ -1,7 +1,7 @@
-"""Which partitions a statement reads, for the column of EXPLAIN PARTITIONS.
+"""The `partitions` column of EXPLAIN PARTITIONS.
 
-It is told from what the terms of WHERE ask of the column that the partitions are about: equal to a value, among several, or, of
-RANGE, between them.  The engine finds the rows of these by an index (`ddl.sqlite.partitions`).
+The partitions are derived from WHERE terms on the partitioning column: equality, IN and, for RANGE, comparisons.  The engine
+finds their rows with an index (`ddl.sqlite.partitions`).
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
     from fauna.session.state import State
 
 COLUMN: Final = ResultColumn("partitions", SqlType(Kind.MEDIUMTEXT, 16777215))
-_PLACE: Final = 3  # behind the table
+_PLACE: Final = 3  # after the `table` column
 _CASTS: Final = {Kind.DATE: "date", Kind.DATETIME: "datetime(6)", Kind.TIME: "time(6)"}
 _TURNED: Final = {"<": ">", ">": "<", "<=": ">=", ">=": "<=", "=": "="}
 
@@ -31,7 +31,7 @@ _TURNED: Final = {"<": ">", ">": "<", "<=": ">=", ">=": "<=", "=": "="}
 def with_partitions(
     session: State, statement: ast.Statement, rows: Sequence[Row], tables: Iterable[tuple[Table, str]]
 ) -> list[Row]:
-    """The rows of EXPLAIN with the column.  tables: those that the statement names, and the names that it gives them."""
+    """Add the `partitions` column to the rows of EXPLAIN.  `tables` are the statement's tables with their names in it."""
     known = {name: table for table, name in tables}
     read = {name: partitions_read(session, statement, table, name) for name, table in known.items()}
     return [(*row[:_PLACE], read.get(str(row[2])), *row[_PLACE:]) for row in rows]
@@ -73,7 +73,7 @@ def _terms(where: object) -> Iterator[ast.Expr]:
 
 
 def _allowed(session: State, by: Partitioning, kind: Kind, term: ast.Expr, name: str) -> set[int]:
-    """The partitions that may have rows for which the term holds."""
+    """Return the partitions that may have rows that satisfy the term."""
     every = set(range(len(by.partitions)))
     if len(by.columns) != 1:
         return every
@@ -107,14 +107,14 @@ def _compared(session: State, by: Partitioning, kind: Kind, operator: str, value
 
 
 def _with_value(expr: ast.Expr, value: ast.Expr) -> ast.Expr:
-    """In the place of the column."""
+    """Return the expression with `value` in place of the column."""
     changed = rebuilt(expr, lambda node: value if isinstance(node, ast.Name) else node)
     assert isinstance(changed, ast.Expr)
     return changed
 
 
 def _position(session: State, by: Partitioning, kind: Kind, value: ast.Expr) -> int | None:
-    """Of the partition that has rows with that value in the column."""
+    """Return the position of the partition that holds this column value."""
     given = _CASTS.get(kind)
     value = _with_value(parse_expression(f"cast(x as {given})"), value) if given else value
     _, found = evaluate(session, _with_value(parse_expression(number(by)), value))

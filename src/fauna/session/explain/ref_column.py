@@ -1,5 +1,4 @@
-"""EXPLAIN's `ref`: what the parts of a key are compared with.  The engine tells which parts it searches by; the statement's
-conditions tell what these equal."""
+"""The `ref` column of EXPLAIN.  The engine reports the key parts that it searches; the conditions give their values."""
 
 from __future__ import annotations
 
@@ -19,11 +18,11 @@ _BY_EQUALITY: Final = frozenset({"const", "eq_ref", "ref"})
 _WITH_WHERE: Final = (BoundSelect, ChangedRow, Delete, Matching, NewValues, Update)
 _NO_NODES: Final = (Table, Column, SqlType)
 Equal = dict[tuple[str, str], list[Typed]]
-"""By a table's SQL alias and a column's lower-case name: what it equals."""
+"""The expressions that equal a column, by the table's SQL alias and the column's lower-case name."""
 
 
 def note_refs(selects: Sequence[Select], statement: Statement) -> None:
-    """Set `Access.ref` wherever it is known of every part that is searched by; with an IN it is not."""
+    """Set `Access.ref` where the value of every searched key part is known, which it is not with IN."""
     equal = _equalities(statement)
     for select in selects:
         for at, access in enumerate(select.rows):
@@ -51,7 +50,7 @@ def _terms(statement: Statement) -> Iterator[Typed]:
 
 
 def _ref(equal: Equal, column: tuple[str, str], unread: Set[str]) -> str:
-    """What is known before these tables are read, and equals the column or another that equals it; "": nothing."""
+    """Return a value that equals the column, directly or transitively, and is known before `unread` is read; else ''."""
     columns = [column]
     for each in columns:
         for other in equal.get(each, ()):

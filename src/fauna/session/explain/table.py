@@ -1,7 +1,7 @@
 """EXPLAIN: SQLite's plan in MySQL's columns, with the names that the statement gives its tables.
 
-SQLite tells a tree of steps: `SEARCH a1 USING INDEX i7_2 (c2=?)`, `CO-ROUTINE a3`, `USE TEMP B-TREE FOR ORDER BY`. What it
-does not tell (the rows of a part of a table) is NULL.
+SQLite reports a tree of steps: `SEARCH a1 USING INDEX i7_2 (c2=?)`, `CO-ROUTINE a3`, `USE TEMP B-TREE FOR ORDER BY`.  Values
+that it does not report (the row count of part of a table) are NULL.
 """
 
 from __future__ import annotations
@@ -72,7 +72,7 @@ _SELECTS: Final = {
 }
 _TEMPORARY: Final = {"ORDER": "Using filesort", "GROUP": "Using temporary", "DISTINCT": "Using temporary"}
 _RANKED: Final = "ranked"  # where the relevance of rows is looked up
-_UNNAMED: Final = "(subquery-"  # what is around a member of a UNION, for the engine's grammar alone
+_UNNAMED: Final = "(subquery-"  # wraps a UNION member, only to satisfy SQLite's grammar
 Tables = Mapping[str, tuple[Table, str]]  # SQL alias -> table, its name in the statement
 
 
@@ -84,14 +84,14 @@ class Step:
 
 
 class Bound(NamedTuple):
-    """What planning has found of the statement.  written: what each text of the engine was made of"""
+    """The planner's findings about a statement.  `written` maps each SQLite text to its bound statement."""
 
     tables: Tables
     written: Mapping[str, Statement]
 
 
 def explained(selects: Sequence[Select], size: explain_json.Rows) -> list[Row]:
-    """The rows of EXPLAIN."""
+    """Return the rows of EXPLAIN."""
     return [row for select in selects for row in _rows(select, size)]
 
 
@@ -103,7 +103,7 @@ def selects_of(steps: Sequence[Step], tables: Tables) -> list[Select]:
         select = under.get(step.parent, selects[0])
         words = step.detail.split()
         if words[1:2] == [_RANKED] and words[0] in ("SCAN", "SEARCH"):
-            selects = [each for each in selects if each is not select]  # no query of the statement's own
+            selects = [each for each in selects if each is not select]  # an internal query
         elif len(words) == 2 and words[1].startswith(_UNNAMED):
             pass
         elif words[0] in _SELECTS:
@@ -114,7 +114,7 @@ def selects_of(steps: Sequence[Step], tables: Tables) -> list[Select]:
             select.extra.append(next((note for word, note in _TEMPORARY.items() if word in words), "Using temporary"))
         elif looked_up := _looked_up(step.detail, tables):
             if not select.rows and len(selects) > 1 and select is selects[-1]:
-                selects.pop()  # no query of the statement's own
+                selects.pop()  # an internal query
             _by_index(selects, *looked_up)
         elif access := _ACCESS.fullmatch(step.detail):
             select.rows.append(_access(access, tables, derived, joined=bool(select.rows)))
@@ -125,7 +125,7 @@ def selects_of(steps: Sequence[Step], tables: Tables) -> list[Select]:
 
 
 def _looked_up(detail: str, tables: Tables) -> tuple[str, Index] | None:
-    """The table's alias and its key, where a FULLTEXT or SPATIAL key is read, which is a table to the engine."""
+    """Return the table alias and index if the step reads a FULLTEXT or SPATIAL index, which is a virtual table in SQLite."""
     words = detail.split()
     if words[0] != "SCAN" or "VIRTUAL" not in words:
         return None
@@ -142,18 +142,18 @@ def _by_index(selects: Sequence[Select], alias: str, index: Index) -> None:
 
 
 def noted(rows: Sequence[Row], note: str) -> list[Row]:
-    """The rows with `note` before the first one's Extra: with several shards, where it is done."""
+    """Prefix the first row's Extra with `note`, which says on which shards the step runs."""
     (*first, extra), *others = rows
     return [(*first, f"{note}; {extra!s}" if extra else note), *others]
 
 
 def insert_row(table: Table) -> Row:
-    """Of an INSERT of VALUES."""
+    """Return the EXPLAIN row of INSERT … VALUES."""
     return (1, "INSERT", table.name, "ALL", None, None, None, None, None, None)
 
 
 def merge_row(step: GatherAndFinish) -> Row:
-    """What the query node does with what it has fetched."""
+    """Return the EXPLAIN row for merging the shards' results."""
     if step.final is not None:
         extra = "At the query node, on what was fetched"
     elif step.by_row:
@@ -164,7 +164,7 @@ def merge_row(step: GatherAndFinish) -> Row:
 
 
 def analyzed(step: ReadStep, fetched: Sequence[Fetched], rows: int, started: float, *, named: bool) -> str:
-    """EXPLAIN ANALYZE's tree.  started: on time.perf_counter(); named: one shard has its number, as there are others."""
+    """Return the tree of EXPLAIN ANALYZE.  `started` is a time.perf_counter() value; `named` shows a single shard's number."""
     total = f"(actual time={(time.perf_counter() - started) * 1000:.3f} ms rows={rows})"
     if isinstance(step, OnOneShard):
         return f"-> Run on shard {step.shard}  {total}" if named else f"-> Run  {total}"
@@ -234,7 +234,7 @@ def _index_of(table: Table | None, physical: str) -> Index | None:
 
 
 def explain(session: State, statement: ast.Explain) -> Result:
-    """The engine's own plan in EXPLAIN's columns."""
+    """Run EXPLAIN, showing the engine's plan."""
     if statement.format not in ("", "TRADITIONAL", "JSON"):
         raise unsupported(f"{'ANALYZE' if statement.analyze else 'EXPLAIN'} FORMAT={statement.format}")
     context = bind_context(session, SlotTypes())
@@ -243,7 +243,7 @@ def explain(session: State, statement: ast.Explain) -> Result:
     plan = planned(session, context, statement.statement)
     bound = Bound(context.tables, compiler.written)
     may_explain(session, plan.requirements)
-    if statement.analyze and context.guards and context.tables:  # it counts rows before row policies have left any out
+    if statement.analyze and context.guards and context.tables:  # ANALYZE counts rows before row policies filter them
         table = max([table for table, _ in context.tables.values()], key=lambda each: each.row_security.enabled)
         raise error("POLICY_HOLDS", "ANALYZE", table.schema, table.name)
     if not isinstance(plan, QueryPlan) or plan.tables:
@@ -293,7 +293,7 @@ def _in_detail(
     session: State, plan: Plan, bound: Bound, source: ShardStatement | None, distribution: Distribution | None,
     times: analyze.Measured | None, *, in_json: bool,
 ) -> Result:  # fmt: skip
-    """EXPLAIN FORMAT=JSON, and ANALYZE: how many rows there are, how many were read, and how long it took."""
+    """Run EXPLAIN FORMAT=JSON or ANALYZE, which report table sizes, rows read and times."""
     step = to_read(distribution, (), session.supply, session.scope.slots.shards)
     if isinstance(step, GatherAndFinish):
         gathers: list[tuple[ShardStatement | None, int]] = [(each.gather.statement, each.shards[0]) for each in step.gathers]
@@ -351,7 +351,7 @@ def _where(shards: Sequence[int]) -> str:
 
 
 def _explain_analyze(session: State, plan: Plan) -> Result:
-    """EXPLAIN ANALYZE: the query is run; rows and time of each step, as MySQL's tree."""
+    """Run the query and return the rows and time of each step, in MySQL's tree format."""
     if not isinstance(plan, QueryPlan) or plan.locking:
         raise unsupported("EXPLAIN ANALYZE of anything but a SELECT without locks")
     session.new_context(storing=False)

@@ -1,4 +1,4 @@
-"""An INSERT of one row that is a transaction by itself: written, sealed and committed in one step, without opening one."""
+"""The fast path for a single-row autocommit INSERT: written, sealed and committed in one step."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 
 def insert_alone(session: State, plan: InsertPlan, args: Sequence[Stored]) -> Result | None:
-    """For a plan of one row.  None: nothing was done, and the general way does it."""
+    """Run a single-row plan; return None, having done nothing, to fall back to the general executor."""
     if plan.point is None or plan.returning is not None or plan.ignore or plan.notes or plan.sequences:
         return None
     if not _is_alone(session):
@@ -44,7 +44,7 @@ def insert_alone(session: State, plan: InsertPlan, args: Sequence[Stored]) -> Re
 
 
 def cached_insert(session: State, statement: PreparedStatement) -> KeyedWrite | None:
-    """What `insert_again` takes, for a statement that has just run by itself."""
+    """Return the cached form for `insert_again` of a statement that has just run in autocommit mode."""
     plan = statement.last_plan
     if type(plan) is not InsertPlan or plan.returning is not None:
         return None
@@ -54,8 +54,10 @@ def cached_insert(session: State, statement: PreparedStatement) -> KeyedWrite | 
 
 
 def insert_again(session: State, kept: KeyedWrite, values: Any) -> tuple[int, Ticket] | None:
-    """The same with a program's own values: committed on return, and durable when the ticket is done; and the row's number, if
-    the client is told of it.  None: nothing was done, and the usual way does it."""
+    """Run a cached INSERT with Python values, and commit it.
+
+    Return the insert id, if one is reported, and a ticket for durability; or None, having done nothing, to fall back.
+    """
     if (
         not may_run(session, kept.scope_key, kept.requirements)
         or session.scope.old_slots
@@ -86,7 +88,7 @@ def _insert(session: State, kept: KeyedWrite, rowid: int, row: Sequence[Stored],
     try:
         durable = session.executor.insert_stored(kept.change, rowid, row, counter)
     except (SqlError, NoSuchObject):
-        return None  # the usual way meets the same, and says it
+        return None  # the general executor reports the error
     if durable is not None:
         session.diagnostics.row_count = 1
         session.status_counters.changed("INSERT", 1)
@@ -95,7 +97,7 @@ def _insert(session: State, kept: KeyedWrite, rowid: int, row: Sequence[Stored],
 
 
 def _insert_numbered(session: State, kept: KeyedWrite, table: Table, row: tuple[Stored, ...]) -> tuple[int, Ticket] | None:
-    """A row that gets its number from the table's counter."""
+    """Insert a row with an AUTO_INCREMENT value."""
     values, numbers = session.variables.values, _numbers(session)
     if values["auto_increment_increment"] != 1 or row[kept.key_at] == 0 and "NO_AUTO_VALUE_ON_ZERO" in values["sql_mode"]:
         return None
@@ -116,7 +118,7 @@ def _numbers(session: State) -> AutoIncrement:
 
 
 def _is_alone(session: State) -> bool:
-    """Whether the statement is a transaction, and nothing else is committed with it."""
+    """Return whether the statement is a transaction by itself."""
     transactions, statement = session.transactions, session.statement
     if transactions.explicit or transactions.current is not None or transactions.is_xa or transactions.within:
         return False

@@ -1,4 +1,4 @@
-"""INSERT of many rows whose values are plain: one plan serves them all, and none is looked at in Python."""
+"""The fast path for a multi-row INSERT of plain values: all rows share one plan, and Python inspects none."""
 
 from __future__ import annotations
 
@@ -25,18 +25,18 @@ if TYPE_CHECKING:
     from fauna.session.state import State
 
 CHARACTERS_MIN: Final = 1_000
-"""Of a text for which this is worth its while."""
+"""The minimum statement length at which this path pays off."""
 INLINE_CHARACTERS_MAX: Final = 4_096
 _LASTING: Final = frozenset({"now", "utc_now", "timestamp"})
-"""What is the same for all rows of a statement."""
+"""The session values that are constant for all rows of a statement."""
 _NAMED: Final = re.compile(r"\(([^()]*)\)\s*VALUES?\s*\Z", re.I)
 
 
 def plain_rows(session: State, text: str) -> tuple[Normalized, BulkRows] | None:
-    """What the plan of the rows is looked up by, and the rows; None: it is something else, or Python's."""
+    """Return the digest for the plan lookup, and the rows; None if this path does not apply."""
     try:
         return _plain_rows(session, text)
-    except UnicodeEncodeError:  # bytes that are no characters, in a name or a value
+    except UnicodeEncodeError:  # invalid bytes in a name or a value
         return None
 
 
@@ -51,7 +51,7 @@ def _plain_rows(session: State, text: str) -> tuple[Normalized, BulkRows] | None
     try:
         plan = plan_of(session, first.normalized, None)
     except SqlError:
-        return None  # it is told with the whole statement in sight
+        return None  # the general path reports it for the whole statement
     if not isinstance(plan, InsertPlan) or session.statement.times:
         return None
     named = _named_columns(plan, first.head)
@@ -71,10 +71,10 @@ def _plain_rows(session: State, text: str) -> tuple[Normalized, BulkRows] | None
 
 @dataclass(frozen=True, slots=True)
 class Stored:
-    """How plain fields become the stored values of a row.
+    """The mapping from plain fields to the stored values of a row.
 
-    stores     of each field
-    places     of each stored value, which field it is; -1: it comes from `constants`
+    stores     the conversion of each field
+    places     the field index of each stored value; -1 if it comes from `constants`
     """
 
     stores: tuple[PlainStore, ...]
@@ -83,8 +83,10 @@ class Stored:
 
 
 def stored_fields(session: State, plan: InsertPlan, named: Sequence[Column], *, utf8: bool) -> Stored | None:
-    """Of rows whose fields are for the columns `named`; None: the plan does more, or a column has no plain values.  utf8: that is
-    the text's character set."""
+    """Return the mapping for fields of the columns `named`; None if the plan does more or a column has no plain values.
+
+    `utf8` says whether the text is in UTF-8.
+    """
     values = plan.rows[0].values if len(plan.rows) == 1 else None
     if values is None or plan.requirements.hashes or len(values.sources) != len(plan.columns):
         return None

@@ -1,4 +1,4 @@
-"""A program's SELECT outside any transaction, run again with whole numbers and texts as they are given."""
+"""The fast path that repeats an embedded SELECT outside a transaction, with unconverted integer and string arguments."""
 
 from __future__ import annotations
 
@@ -20,8 +20,10 @@ if TYPE_CHECKING:
 
 
 class CachedSelect:
-    """scope_key  what the plan depends on
-    classes    of the values that it was made for
+    """A SELECT cached for the embedded fast path.
+
+    scope_key  the key of the session scope that the plan depends on
+    classes    the Python types of the arguments that it was built for
     """
 
     __slots__ = ("classes", "plan", "scope_key", "text")
@@ -34,7 +36,7 @@ class CachedSelect:
 
 
 def cached_select(session: State, statement: PreparedStatement, values: Sequence[Any], params: Params) -> CachedSelect | None:
-    """What `select_again` takes, for a statement that has just run with these values, bound as `params`."""
+    """Return the cached form for `select_again` of a statement that has just run with `values`, bound as `params`."""
     plan, types = last_plain_query(session, statement), statement.last_types
     if plan is None or session.transactions.explicit or not plan.statement.params.as_given == len(types) == len(values):
         return None
@@ -46,7 +48,7 @@ def cached_select(session: State, statement: PreparedStatement, values: Sequence
 
 
 def select_again(session: State, kept: CachedSelect, values: Sequence[Any]) -> list[Row] | None:
-    """All its rows.  None: nothing was done, and the usual way does it."""
+    """Return all rows; or None, having done nothing, to fall back to the general executor."""
     classes, transactions = kept.classes, session.transactions
     if len(values) != len(classes) or transactions.explicit or not transactions.autocommit or transactions.within:
         return None

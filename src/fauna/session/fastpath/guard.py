@@ -15,20 +15,20 @@ if TYPE_CHECKING:
 
 
 def plain_query(session: State, plan: Plan | None) -> QueryPlan | None:
-    """The plan, if it has no effect, reads the only shard, and finds as many rows as it sends."""
+    """Return the plan if it has no side effects, reads the only shard, and finds as many rows as it sends."""
     if type(plan) is not QueryPlan or not plan.in_c or plan.distribution is not None or session.storage.gate is not None:
         return None
     return plan if plan.offset is None else None
 
 
 def last_plain_query(session: State, statement: PreparedStatement) -> QueryPlan | None:
-    """The same of the plan by which it has run last, if that still serves."""
+    """Return the statement's last plan if it is still valid and passes `plain_query`."""
     is_at_home = statement.home is None or statement.home == session.scope.home
     return plain_query(session, statement.last_plan) if is_at_home and statement.last_scope == session.scope.key else None
 
 
 def may_run(session: State, scope_key: int, requirements: RequiredPrivileges) -> bool:
-    """Whether all is as it was that a plan and the right to run it depend on, and the usual way would do no more than run it."""
+    """Return whether the plan and its privilege check are still valid, and the general executor would only run the plan."""
     scope, security = session.scope, session.security
     if session.scope_is_old or scope.key != scope_key or scope.catalog is not session.storage.catalog:
         return False
@@ -45,7 +45,7 @@ def may_run(session: State, scope_key: int, requirements: RequiredPrivileges) ->
 
 
 def selected(session: State, context: StatementContext, rows: int) -> None:
-    """It was a query, which has found so many."""
+    """Update the counters and diagnostics after a query that found `rows` rows."""
     session.status_counters["Com_select"] += 1
     diagnostics = session.diagnostics
     diagnostics.row_count = -1

@@ -1,4 +1,4 @@
-"""A session whose socket is lent to a reader thread: what that may answer, and what the session learns of it."""
+"""Socket offload: the statements that a worker thread may serve, and the session updates that follow."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 def text_read(
     session: State, text: str, columns: tuple[ResultColumn, ...], query: PacketQuery
 ) -> tuple[FastPathSelect, str] | None:
-    """For texts that differ from this one only in literals which its plan takes as they are; and their template."""
+    """Return a fast path and its template, for texts that differ from this one only in literals that need no conversion."""
     scope = session.scope
     normalized = normalize(text, scope.flags)
     cached = session.instance.plans.kept(normalized.digest, scope.key, normalized) if normalized is not None else None
@@ -43,11 +43,13 @@ def text_read(
 def offload_socket(
     session: State, reads: Sequence[tuple[FastPathSelect, OffloadedRead]], socket: OffloadedSocket
 ) -> ReadOffload | None:
-    """Right after C has answered a query without a warning, which is how each of the thread's statements leaves the session.
+    """Offload the socket.  Call this right after C has served a query without warnings, the state that each offloaded query
+    leaves.
 
-    Until the loan is taken back the session changes only from outside: by another catalog, or by its rights."""
+    Until the offload ends, only a catalog change or a privilege change affects the session.
+    """
     storage, transactions = session.storage, session.transactions
-    generations = [(each, each.number()) for each in (storage.catalogs, session.asked)]  # before what they stand for is looked at
+    generations = [(each, each.number()) for each in (storage.catalogs, session.asked)]  # read before the state that they guard
     if transactions.explicit or not transactions.autocommit or storage.gate is not None:
         return None
     offloaded = [as_offloaded for read, as_offloaded in reads if may_run(session, read.scope_key, read.plan.requirements)]
@@ -57,7 +59,10 @@ def offload_socket(
 def count_offloaded(
     session: State, answered: OffloadedCounts, rows: int, all_stats: Sequence[tuple[StatementStats, int]]
 ) -> None:
-    """A reader thread has answered so many more, the last one with so many rows.  efforts: each of so many statements."""
+    """Count statements that a worker thread has served; the last returned `rows` rows.
+
+    `all_stats` pairs statement stats with the number of statements that they apply to.
+    """
     for stats, statements in all_stats:
         session.status_counters.worked(stats, statements)
     session.status_counters.add_offloaded(answered)

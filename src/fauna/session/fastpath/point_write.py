@@ -1,9 +1,8 @@
-"""A prepared INSERT, UPDATE or DELETE of one row by its key, within a transaction: from the client's packet to the changed
-row, without a plan being looked up or a value converted.
+"""The fast path for a prepared single-row INSERT, UPDATE or DELETE by key, within a transaction.
 
-`fastpath_write` makes what is kept for the statement once it has run by such a plan.  `write` runs it as long as nothing has
-changed that the plan or the right to run it depends on, and the arguments are plain.  Else it says None, and the usual way does
-the same and finds out more.
+It goes from the client's packet to the changed row without a plan lookup or value conversion.  `fastpath_write` builds the
+cached form after the statement has run with such a plan.  `write` runs it while the plan and its privilege check are valid
+and the arguments are plain; otherwise it returns None, and the general executor takes over.
 """
 
 from __future__ import annotations
@@ -40,7 +39,7 @@ _LOCK_WAIT_TIMEOUT: Final = 1205
 
 
 def fastpath_write(session: State, statement: PreparedStatement, types: bytes, codes: bytes) -> KeyedWrite | None:
-    """For the plan by which the statement has just run.  types, codes: of its arguments, as in `PacketQuery`."""
+    """Return the cached form of the plan that has just run.  `types` and `codes` describe the arguments, as in `PacketQuery`."""
     plan, arguments, library = statement.last_plan, types + codes, native.compiled()
     if statement.written_by is not plan or statement.written_with != arguments:
         found = keyed_write(session, statement)
@@ -53,7 +52,7 @@ def fastpath_write(session: State, statement: PreparedStatement, types: bytes, c
 
 
 def keyed_write(session: State, statement: PreparedStatement) -> KeyedWrite | None:
-    """What changes a row with plain arguments by the plan that has just run, if that is all the plan does."""
+    """Return the keyed write for the plan that has just run, if it only changes one row with plain arguments."""
     plan, library = statement.last_plan, native.compiled()
     point = _point_of(plan)
     if point is None or library is None or not 0 < statement.param_count <= ARGUMENTS_MAX:
@@ -77,7 +76,7 @@ def keyed_write(session: State, statement: PreparedStatement) -> KeyedWrite | No
 
 
 def _point_of(plan: Plan | None) -> PointWrite | None:
-    """How it writes one row, if that is all there is to it."""
+    """Return the plan's single-row write, if the plan does nothing else."""
     if not isinstance(plan, (InsertPlan, UpdatePlan, DeletePlan)):
         return None
     if plan.requirements.calls:
@@ -88,7 +87,7 @@ def _point_of(plan: Plan | None) -> PointWrite | None:
 
 
 def _sources(plan: Plan | None, point: PointWrite) -> Sequence[ParamSource]:
-    """What the engine is given; nothing: not arguments and constants alone."""
+    """Return the sources of the engine's parameters; empty unless all are arguments or constants."""
     sources: Sequence[ParamSource] = point.select.params.sources
     if isinstance(plan, InsertPlan):
         values = plan.rows[0].values
@@ -97,11 +96,11 @@ def _sources(plan: Plan | None, point: PointWrite) -> Sequence[ParamSource]:
 
 
 def _key_at(plan: InsertPlan | UpdatePlan | DeletePlan, point: PointWrite, sources: Sequence[ParamSource]) -> int:
-    """Which of them is the row's number; -1: none is, as it stands."""
+    """Return the index of the source that is the unconverted row id, or -1."""
     key = point.key
     if key.type.kind not in INTEGERS or not sources:
         return -1
-    if isinstance(plan, InsertPlan):  # it is assigned to its column like the others
+    if isinstance(plan, InsertPlan):  # the key is assigned to its column like the other values
         column = plan.table.rowid_column
         return plan.columns.index(column) if column in plan.columns else -1
     if not isinstance(key, Slot) or key.convert:
@@ -113,7 +112,7 @@ def _key_at(plan: InsertPlan | UpdatePlan | DeletePlan, point: PointWrite, sourc
 def _stores(
     session: State, table: Table, point: PointWrite, sources: Sequence[Slot], types: Sequence[SqlType]
 ) -> list[PlainStore] | None:
-    """How each argument is stored; None: one has no plain values, or more is made of it than an assignment to a column."""
+    """Return how each argument is stored; None if one has no plain values or needs more than a column assignment."""
     if charset_of(str(session.variables.values["collation_connection"])).name not in UTF8_SETS:
         return None
     time_zone = str(session.variables.values["time_zone"])
@@ -131,14 +130,14 @@ def _stores(
 
 
 def _is_assignment(slot: Slot, column: Column, table: Table, given: SqlType) -> bool:
-    """Whether nothing is made of the argument but what the column stores of it."""
+    """Return whether the argument is only converted for storing in the column."""
     converts = store_conversion(given, column.sql_type, StoreLabel(table.schema, table.name, column.name))
-    wanted = (0 if converts is None else 1) + (0 if column.nullable or column.auto_increment else 1)  # it refuses NULL
+    wanted = (0 if converts is None else 1) + (0 if column.nullable or column.auto_increment else 1)  # the NOT NULL check
     return len(slot.convert) == wanted and (converts is None or slot.convert[0] is converts)
 
 
 def write(session: State, kept: KeyedWrite, packet: bytes) -> Counts | None:
-    """None: nothing was done, though the row may be locked."""
+    """Run the cached write.  Return None if nothing was changed, although the row may be locked."""
     transactions = session.transactions
     if (
         not may_run(session, kept.scope_key, kept.requirements)
@@ -159,12 +158,12 @@ def write(session: State, kept: KeyedWrite, packet: bytes) -> Counts | None:
         outcome = _change(session, transactions.for_writing(), kept.change, rowid, values)
     except (MustWait, MustMove):
         statement.retried = True
-        return None  # the usual way goes on with it
+        return None  # the general executor continues
     except Exception as problem:  # noqa: BLE001
         current = transactions.current
         if current is not None and current.is_open and not _was_waiting(problem):
             statement.retried = True
-            return None  # what is wrong is said with the arguments in sight
+            return None  # the general executor reports the error with the arguments
         raise failed(session, problem) from None
     else:
         if outcome == LEFT:
@@ -179,10 +178,10 @@ def write(session: State, kept: KeyedWrite, packet: bytes) -> Counts | None:
 
 
 def _change(session: State, transaction: Transaction, change: KeyedChange, rowid: int, values: Sequence[Stored]) -> int:
-    """One of `keyed_change`'s outcomes.  What there is to say of it, and a definition that has changed, are for the usual way."""
+    """Return an outcome of `keyed_change`.  Warnings and changed definitions are left to the general executor."""
     writer, context = transaction.writer(SINGLE_SHARD), session.diagnostics.context
     outcome = writer.change_row(change, rowid, values)
-    is_current = session.scope.catalog is session.storage.catalog  # and stays so, for the row is locked
+    is_current = session.scope.catalog is session.storage.catalog  # stays true, because the row is locked
     if is_current and not context.warnings_count and context.insert_id is None:
         return outcome
     if outcome == CHANGED:

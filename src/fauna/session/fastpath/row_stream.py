@@ -1,4 +1,4 @@
-"""A long result on its way in packets: each piece is read in the statement's context, by whichever thread takes it."""
+"""Streaming of a long result as packets.  Each chunk is read in the statement's context, on any thread."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 
 class PacketRows:
-    """Implements `result.packets.PacketSource`."""
+    """The `result.packets.PacketSource` of a long result."""
 
     __slots__ = ("_args", "_context", "_plan", "_session", "_source", "count", "done", "sequence")
 

@@ -1,9 +1,8 @@
-"""A prepared SELECT that is answered from the client's packet to the packets of its rows, without a plan being looked up.
+"""The fast path for a prepared SELECT: from the client's packet to result packets, without a plan lookup.
 
-`fastpath_select` makes what is kept for the statement once it has run by a plan that C may run and that takes its arguments as
-they
-are.  `answer` runs it as long as nothing has changed that the plan or the right to run it depends on, and leaves the session as
-the usual way does; else it says None, and the usual way does the same and finds out more.
+`fastpath_select` builds the cached form after the statement has run with a plan that C can run with unconverted arguments.
+`answer` runs it while the plan and its privilege check are valid, and updates the session as the general executor would;
+otherwise it returns None, and the general executor takes over.
 """
 
 from __future__ import annotations
@@ -33,10 +32,12 @@ _TEXT_CODES: Final = b"ta"
 
 
 class FastPathSelect:
-    """text       of the statement
-    plan       that it was made for
-    scope_key  what the plan depends on
-    query      what C runs
+    """A SELECT cached for the fast path.
+
+    text       the statement
+    plan       the plan that it was built from
+    scope_key  the key of the session scope that the plan depends on
+    query      the query that C runs
     """
 
     __slots__ = ("plan", "query", "scope_key", "text")
@@ -51,13 +52,15 @@ class FastPathSelect:
 def fastpath_select(
     session: State, statement: PreparedStatement, query: PacketQuery, arguments_of: ArgumentsOf
 ) -> FastPathSelect | None:
-    """For the plan by which the statement has just run.  arguments_of: reads those of a packet, for what a transaction has to
-    remember of its reads."""
+    """Return the cached form of the plan that has just run.
+
+    `arguments_of` decodes a packet's arguments, with which a transaction records its reads.
+    """
     plan = last_plain_query(session, statement)
     if plan is None:
         return None
     for code, sql_type in zip(query.codes, statement.last_types, strict=False):
-        if code in _TEXT_CODES and sql_type.kind not in CHARS:  # it was NULL, or bytes that are no text: C would bind a text
+        if code in _TEXT_CODES and sql_type.kind not in CHARS:  # the value was NULL or binary, but C would bind text
             return None
     if run_by(plan, query) not in (0, statement.param_count):
         return None
@@ -66,7 +69,7 @@ def fastpath_select(
 
 
 def run_by(plan: QueryPlan, query: PacketQuery) -> int:
-    """Have C run the plan.  How many arguments it takes, from the first on and as they are; -1: it takes them otherwise."""
+    """Set up `query` to run the plan in C.  Return the number of leading arguments that it takes unconverted, or -1."""
     runs, sort = plan.statement, plan.short_sort
     if sort is not None and sort.in_c is not None:
         runs, query.form.sort = sort.statement, sort.in_c
@@ -79,7 +82,7 @@ def _reads(session: State, plan: QueryPlan, arguments_of: ArgumentsOf, packet: b
 
 
 def answer(session: State, read: FastPathSelect, packet: bytes) -> Packets | None:
-    """None: nothing was done."""
+    """Run the cached SELECT; return None, having done nothing, to fall back."""
     if not may_run(session, read.scope_key, read.plan.requirements):
         return None
     transactions = session.transactions
@@ -96,7 +99,7 @@ def answer(session: State, read: FastPathSelect, packet: bytes) -> Packets | Non
             packets = session.storage.shards[SINGLE_SHARD].answer(read.query, packet, session.watch)
         else:
             packets = transaction.reader(SINGLE_SHARD).answer(read.query, packet)
-    except (MustMove, NoSuchObject, Overflow, NarrowOverflow):  # planned anew it may have an answer
+    except (MustMove, NoSuchObject, Overflow, NarrowOverflow):  # a new plan may succeed
         statement.retried = True
         return None
     except BaseException as problem:  # noqa: BLE001

@@ -1,4 +1,4 @@
-"""BEGIN, COMMIT and ROLLBACK as nearly all clients send them: known by their words, so that nothing is parsed."""
+"""The fast path for the usual forms of BEGIN, COMMIT and ROLLBACK, which are recognized without parsing."""
 
 from __future__ import annotations
 
@@ -20,6 +20,6 @@ WORDS_CHARACTERS_MAX: Final = max(map(len, _KNOWN))
 
 
 def of_words(text: str) -> ast.Statement | None:
-    """What a short text of one or two words says, in any letter case; None: it says something else."""
+    """Return the statement for a known one- or two-word text in any letter case, or None."""
     found = _KNOWN.get(text)
     return found if found is not None or not text.isascii() else _KNOWN.get(text.upper())

@@ -1,4 +1,4 @@
-"""What a database that keeps chains can do besides: tell its past and its changes, forget in time, and be followed."""
+"""The services of a database with chains: history, change streams, retention and support for followers."""
 
 from __future__ import annotations
 
@@ -14,8 +14,10 @@ from fauna.txn.storage import Storage
 
 
 class ChainServices:
-    """server_id      the name of this process among servers, for those that follow it
-    cuts, copies   the chains up to one time, and the shards' files: what followers read
+    """The chain services of an instance.
+
+    server_id      the identifier of this process, for followers
+    cuts, copies   consistent cuts of the chains, and copies of shard files, which followers read
     """
 
     def __init__(self, storage: Storage, past: Past) -> None:
@@ -33,15 +35,15 @@ class ChainServices:
         self._pruner: Pruner | None = None
 
     def index(self) -> None:
-        """Take blocks into the row versions while nobody writes."""
+        """Start indexing blocks into row versions while the shards are idle."""
         self._indexer = Indexer(lambda: self._storage.shards)
 
     def prune(self, every_s: float) -> None:
-        """Take out what tables do not keep any more, again and again."""
+        """Start removing expired history periodically."""
         self._pruner = Pruner(self.retention, every_s, lambda: not self._storage.read_only)
 
     def close(self) -> None:
-        """Idempotent."""
+        """Stop the background threads.  Idempotent."""
         for thread in (self._pruner, self._indexer):
             if thread is not None:
                 thread.close()

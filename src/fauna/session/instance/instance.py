@@ -1,4 +1,4 @@
-"""A node: one open database, and the one place where its parts are wired together."""
+"""The instance: an open database, and the only place where its components are wired together."""
 
 from __future__ import annotations
 
@@ -74,23 +74,25 @@ class Numbers:
 
 
 class Instance:
-    """Its parts, made in order, and closed.  What they do they do themselves, handed those of the others that they need.
+    """An open database.  It creates its components in order, passes them their dependencies, and closes them.
 
-    secrets   what encrypts and decrypts the values of ENCRYPTED columns
-    storage   the shards, the catalog, and transactions
-    functions  of the program that embeds the database
-    chain     None in a database without one, as is `past`
-    follower  None, unless it follows another server
+    secrets    encrypts and decrypts the values of ENCRYPTED columns
+    storage    the shards, the catalog, and transactions
+    functions  Python functions of the embedding program
+    chain      None in a database without a chain, as is `past`
+    follower   None unless the instance follows another server
     """
 
     def __init__(self, directory: DataDirectory, settings: Settings, *, follows: bool = False) -> None:
-        """follows: it is a follower's, whose shards nobody but the applier of blocks writes.  StartError when it is one and
-        `follows` is not said: it would go its own way unnoticed."""
+        """Open the components.  With `follows`, only the block applier writes the shards.
+
+        Opening a follower's directory without `follows` raises StartError, because it would diverge unnoticed.
+        """
         _must_not_fork(directory.path, follows)
         self.settings = settings
         self.chain: ChainServices | None = None
         self.follower: Follower | None = None
-        self.read_certificate: Callable[[], None] = lambda: None  # the server's, for FLUSH SSL
+        self.read_certificate: Callable[[], None] = lambda: None  # reloads the server certificate, for FLUSH SSL
         self.witness: Witness | None = None
         clock, growth = HybridClock(), CommitNotifier()
         self.secrets = ColumnSecrets(directory.path, lambda: master_key_of(settings), casefold_key)
@@ -148,7 +150,7 @@ class Instance:
 
     @classmethod
     def open(cls, path: str | Path, settings: Settings | None = None) -> Instance:
-        """Open or make the database in directory `path`.  StartError when that cannot be."""
+        """Open or create the database in directory `path`; raise StartError on failure."""
         settings = settings or Settings(data=Path(path))
         with room_to_start(path):
             directory = open_directory(path, settings.key)
@@ -165,7 +167,7 @@ class Instance:
         return instance
 
     def follow(self, address: Address) -> None:
-        """Apply what the server at `address` commits, from now on."""
+        """Start applying the commits of the server at `address`."""
         from fauna.follow.following import follow
 
         assert self.chain is not None
@@ -181,7 +183,7 @@ class Instance:
         self.start_background()
 
     def start_background(self) -> None:
-        """What goes on beside the clients and adds no block to the shards; StartError, closed, when the settings cannot be."""
+        """Start the background tasks that add no blocks.  If the settings are invalid, close and raise StartError."""
         if self.settings.innodb_stats_auto_recalc:
             self.statistics.start()
         if self.chain is not None:
@@ -208,7 +210,7 @@ class Instance:
         chain_rows.register(connection, lambda: self.chain.changes if self.chain is not None else None)
 
     def close(self) -> None:
-        """Roll back what is open, sync, and let go of the directory.  Idempotent."""
+        """Roll back open transactions, sync, and release the directory.  Idempotent."""
         if self.sessions.closing:
             return
         self.event_runs.close()
@@ -241,30 +243,30 @@ class Instance:
 
 
 def _hashing_threads() -> int:
-    """Half of the processors: the others are for who does not log in."""
+    """Return half the number of processors, leaving the rest for work other than logins."""
     return max(1, (os.cpu_count() or 1) // 2)
 
 
 def _must_not_fork(path: Path, follows: bool) -> None:
     if not follows and is_follower(path):
         raise StartError(
-            f"'{path}' is a copy that follows {followed(path)}; with changes of its own it could not follow any more",
-            "faunadb follow goes on with it; faunadb serve --promote makes it a database of its own, for good",
+            f"'{path}' is a copy that follows {followed(path)}; local changes would prevent it from following again",
+            "use faunadb follow to continue, or faunadb serve --promote to make it an independent database permanently",
         )
 
 
 def _record(audit: Trail, variables: GlobalVariables) -> None:
-    """Begin to record what the settings say; StartError when they cannot be."""
+    """Start auditing as configured; raise StartError if the settings are invalid."""
     try:
         for name in ("server_audit_events", "server_audit_incl_tables"):
             variables.set(name, variables.get(name))
         audit.follow(variables.values)
     except SqlError as problem:
-        raise StartError(f"what is to be recorded in fauna.audit: {problem.message}") from None
+        raise StartError(f"invalid settings for fauna.audit: {problem.message}") from None
 
 
 def started_witness(settings: Settings, checkpoints: Checkpoints) -> Witness:
-    """It exports checkpoints as the settings say; StartError when the target cannot be used."""
+    """Start exporting checkpoints as configured; raise StartError if the target is unusable."""
     from fauna.chain.witness import Witness, WitnessError, exporter
 
     target = settings.checkpoint_target
@@ -278,7 +280,7 @@ def started_witness(settings: Settings, checkpoints: Checkpoints) -> Witness:
 
 
 def _archive(settings: Settings, backups: Backups) -> None:
-    """Begin to add to the backup that the settings name; StartError when its secret cannot be read."""
+    """Start the configured automatic backup; raise StartError if its secret cannot be read."""
     try:
         secret = secret_of("", "", settings.backup_passphrase, settings.backup_key_file)
     except BackupError as problem:

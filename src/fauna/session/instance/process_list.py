@@ -1,4 +1,4 @@
-"""The sessions that are open on a node: who they are, what they run, and how to stop them."""
+"""The process list: the open sessions of an instance, their statements, and KILL."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ from fauna.sql.information_schema import Process
 
 
 class Connected(Protocol):
-    """What others may know of a session, and do to it, from any thread."""
+    """The thread-safe view of a session that other sessions use."""
 
     client: ClientInfo
     database: str | None
@@ -52,10 +52,10 @@ def shown_text(session: Connected, catalog: Catalog) -> str | None:
 
 
 class Sessions:
-    """Safe to use from any thread.
+    """The thread-safe registry of open sessions.
 
-    closing    the node is being closed
-    admission  who may log in, and how often
+    closing    the instance is being closed
+    admission  login checks and per-account resource limits
     """
 
     def __init__(self) -> None:
@@ -63,8 +63,8 @@ class Sessions:
         self.counters = Counters()
         self.admission = Admission()
         self.prepared_count = PreparedCount()
-        self._gone = StatusCounters()  # what sessions have done that are over
-        self.temporaries_left: list[Table] = []  # of sessions that are over
+        self._gone = StatusCounters()  # totals of closed sessions
+        self.temporaries_left: list[Table] = []  # left by closed sessions
         self.started = self.flushed = time.monotonic()
         self._changing = threading.Lock()
         self._by_id: dict[int, Connected] = {}
@@ -74,7 +74,7 @@ class Sessions:
 
     @property
     def running(self) -> int:
-        """How many have a statement."""
+        """Return the number of sessions that have a statement."""
         return sum(bool(session.statement.text) for session in list(self._by_id.values()))
 
     def opened(self, session: Connected) -> None:
@@ -89,14 +89,14 @@ class Sessions:
                 self._gone.add(session.status_counters)
 
     def restart(self, status_counters: StatusCounters) -> None:
-        """FLUSH STATUS: what a session has done counts on for the server alone."""
+        """Run FLUSH STATUS: move a session's counters into the server totals."""
         with self._changing:
             self._gone.add(status_counters)
             status_counters.clear()
             self.flushed = time.monotonic()
 
     def all_status_counters(self) -> list[StatusCounters]:
-        """Of all sessions since the start."""
+        """Return the counters of all sessions since the server started."""
         with self._changing:
             untold = StatusCounters()
             for session in self._by_id.values():
@@ -114,34 +114,34 @@ class Sessions:
         return session.security.account if session is not None else None
 
     def kill(self, connection_id: int, *, query_only: bool) -> None:
-        """KILL: stop the connection's statement, and end the connection unless `query_only`."""
+        """Run KILL: stop the connection's statement, and close the connection unless `query_only`."""
         session = self._by_id.get(connection_id)
         if session is None:
             raise error("NO_SUCH_THREAD", connection_id)
         session.interrupt()
         if not query_only:
             session.killed = session.security.restricted = True
-            session.refresh_privileges()  # a reader thread that has its socket answers no more
+            session.refresh_privileges()  # stops a worker thread that serves its socket
             session.client.disconnect()
 
     def count_of(self, account: Name) -> int:
-        """How many are this account's."""
+        """Return the number of the account's sessions."""
         return sum(session.security.account == account for session in list(self._by_id.values()))
 
     def renamed(self, before: Name, after: Name) -> None:
-        """An account has another name."""
+        """Update the sessions of a renamed account."""
         for session in list(self._by_id.values()):
             if session.security.account == before:
                 session.security.renamed(after)
                 session.refresh_privileges()
 
     def refresh_privileges(self) -> None:
-        """Accounts have changed: each session may do what its own may do now."""
+        """Reload the privileges of all sessions after accounts have changed."""
         for session in list(self._by_id.values()):
             session.refresh_privileges()
 
     def statistics(self) -> str:
-        """What COM_STATISTICS answers."""
+        """Return the reply to COM_STATISTICS."""
         uptime = int(time.monotonic() - self.started)
         questions = self.counters.questions + self.counters.offloaded_count().selects
         return (

@@ -1,4 +1,4 @@
-"""The lock table of LOCK TABLES and FLUSH TABLES WITH READ LOCK: who holds which tables, and who waits for them."""
+"""The lock table of LOCK TABLES and FLUSH TABLES WITH READ LOCK, with holders and waiters."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ Accesses = Mapping[TableKey, bool]
 """Tables, each with whether it is written or locked for writing."""
 EVERYTHING: Final[TableKey] = ("", "")
 NO_TABLE: Final[TableKey] = ("\0", "")
-"""What a write outside of tables accesses, such as GRANT: only the global read lock covers it."""
+"""The pseudo-table of writes outside tables, such as GRANT: only the global read lock covers it."""
 
 
 def _overlap(one: TableKey, other: TableKey) -> bool:
@@ -28,7 +28,7 @@ def _overlap(one: TableKey, other: TableKey) -> bool:
 
 @dataclass(frozen=True, slots=True)
 class Lock:
-    """One session's tables.  pending: it still waits for open transactions, which may therefore go on."""
+    """The tables that a session has locked.  While `pending`, the lock waits for open transactions, which may continue."""
 
     tables: Accesses
     pending: bool = True
@@ -46,7 +46,7 @@ def _time_out(wait: TimedWait) -> None:
 
 
 class TableLocks:
-    """Sessions are identified by connection id.  Thread-safe.
+    """The thread-safe lock table.  Sessions are identified by connection id.
 
     active  a lock exists, so statements must be checked against it
     """

@@ -1,4 +1,4 @@
-"""Verifications of an open database: one at a time, for each takes all cores."""
+"""Verification of an open database.  Only one runs at a time, because each uses all cores."""
 
 from __future__ import annotations
 
@@ -15,19 +15,21 @@ if TYPE_CHECKING:
 
 
 class Verifier:
-    """Safe to use from any thread."""
+    """The thread-safe runner of verifications."""
 
     def __init__(self, directory: Path) -> None:
         self._directory = directory
         self._turn = threading.Lock()
 
     def verify(self, table: str = "", stop: Callable[[], bool] = lambda: False) -> Report:
-        """Whether what is stored, of all tables or of database.table, is what was sealed.  Takes long; nobody waits for it; it
-        ends with `verification.findings.Stopped` when `stop` says so."""
+        """Check the stored data of all tables, or of database.table, against the chain.
+
+        This is slow but blocks no other session.  It raises `verification.findings.Stopped` when `stop` returns true.
+        """
         from fauna.verification.verify import Request, verify
 
         if not self._turn.acquire(blocking=False):
-            raise error("UNKNOWN_ERROR", "another verification is under way: wait until it is done")
+            raise error("UNKNOWN_ERROR", "another verification is running; wait until it has finished")
         try:
             return verify(self._directory, configure, Request(table), at_rest=False, stop=stop)
         finally:

@@ -1,1 +1,1 @@
-"""Declarations of the privileges that parts of statements require.  What has no declaration is refused."""
+"""Privilege checks, and the privileges that each part of a statement requires.  An undeclared part is refused."""

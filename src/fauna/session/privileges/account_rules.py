@@ -1,4 +1,4 @@
-"""What the options of an account say of who logs in to it, and of its sessions."""
+"""Account options that restrict logins and sessions."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ DAY_S: Final = 86_400
 
 
 def refusal(account: StoredAccount, client: ClientInfo) -> SqlError | None:
-    """Errors 1045 for who has not the TLS that the account requires, 4151 for a locked one."""
+    """Return error 1045 if the client lacks the TLS that the account requires, 4151 if the account is locked, or None."""
     options = account.document.options
     wanted = int(options.get("ssl_type", 0))
     secure, certificate = bool(client.tls_version), client.tls_certificate
@@ -28,13 +28,13 @@ def refusal(account: StoredAccount, client: ClientInfo) -> SqlError | None:
 
 
 def is_expired(options: Mapping[str, Option]) -> bool:
-    """Whether the password must be changed before anything else."""
+    """Return whether the password has expired."""
     changed, lifetime = int(options.get("password_last_changed", -1)), int(options.get("password_lifetime", -1))
     return changed == 0 or (lifetime > 0 and 0 < changed < time.time() - lifetime * DAY_S)
 
 
 def is_restricted(options: Mapping[str, Option]) -> bool:
-    """Whether its sessions are asked something before each statement."""
+    """Return whether the account's sessions need a check before each statement."""
     return bool(options) and (is_expired(options) or is_limited(options))
 
 

@@ -1,4 +1,4 @@
-"""Whether who has proved that an account is his may come in now, and how much each account has used of what it may.
+"""Checks after authentication, and per-account resource limits.
 
 https://mariadb.com/kb/en/create-user/#resource-limit-options
 """
@@ -19,12 +19,12 @@ HOUR_S: Final = 3600.0
 _READS: Final = frozenset(
     "SELECT SHOW SET USE BEGIN START COMMIT ROLLBACK DO EXPLAIN DESCRIBE DESC ( VALUES SAVEPOINT RELEASE PREPARE".split()
 )
-"""What statements begin with that are no updates."""
+"""The first words of statements that do not count as updates."""
 
 
 @dataclass(slots=True)
 class Usage:
-    """Of one account in this hour."""
+    """The resource usage of an account in the current hour."""
 
     since_s: float
     connections: int = 0
@@ -33,13 +33,13 @@ class Usage:
 
 
 class Admission:
-    """For one thread, the event loop's, but for `count`, which is any session's."""
+    """The admission checks.  Only the event loop uses them, except `count`, which any session may call."""
 
     def __init__(self) -> None:
         self._usages: dict[Name, Usage] = {}
 
     def admit(self, account: StoredAccount, client: ClientInfo, connections: int) -> None:
-        """connections: that the account has already.  Errors 1045, 4151 and 1226 for who may not come in."""
+        """Raise error 1045, 4151 or 1226 if the client may not connect.  `connections` is the account's current count."""
         refused = refusal(account, client)
         if refused is not None:
             raise refused
@@ -60,7 +60,7 @@ class Admission:
         return found
 
     def count(self, name: Name, options: Mapping[str, Option], text: str) -> None:
-        """One more statement; error 1226 when the hour's are used up."""
+        """Count a statement; raise error 1226 if the hourly limit is reached."""
         usage = self.usage(name)
         _must_be_below(name, "max_queries_per_hour", usage.queries, options.get("max_questions", 0))
         usage.queries += 1
@@ -70,7 +70,7 @@ class Admission:
             usage.updates += 1
 
     def forget(self) -> None:
-        """FLUSH USER_RESOURCES."""
+        """Reset all usage, for FLUSH USER_RESOURCES."""
         self._usages.clear()
 
 

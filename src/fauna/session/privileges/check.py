@@ -1,4 +1,4 @@
-"""What a statement needs, asked of the session that runs it, and the errors of MariaDB for what it lacks."""
+"""Checks of required privileges against a session, with MariaDB's errors."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 
 
 def must_hold_all(session: State, requirements: RequiredPrivileges) -> None:
-    """Errors 1142, 1143, 1356: the session may not run the plan that needs this."""
+    """Raise error 1142, 1143 or 1356 unless the session has the privileges that a plan requires."""
     granted_privileges = session.security.granted_privileges
     if granted_privileges is not None and granted_privileges.allowed.get(requirements):
         requirements.held_by = granted_privileges
@@ -58,7 +58,7 @@ def must_keep_masks(session: State, copies: Iterable[tuple[RequiredPrivilege, Re
 
 
 def _must_have_definer(session: State, definer: str) -> None:
-    """Error 1449, for who may know of other accounts."""
+    """Raise error 1449 for a missing definer, if the session may know about other accounts."""
     try:
         must_exist(session.instance.accounts.acl, definer)
     except SqlError:
@@ -68,14 +68,14 @@ def _must_have_definer(session: State, definer: str) -> None:
 
 
 def may_explain(session: State, requirements: RequiredPrivileges) -> None:
-    """Error 1345: how a view is read tells what its text is."""
+    """Raise error 1345 without SHOW VIEW: the plan of a view reveals its definition."""
     for view in requirements.views:
         if lacks(session, RequiredPrivilege("SHOW VIEW", view.schema, view.name)):
             raise error("VIEW_NO_EXPLAIN")
 
 
 def may_name(session: State, requirements: RequiredPrivileges) -> None:
-    """Less than `must_hold_all`: any privilege on the rows will do."""
+    """Require any row privilege on the tables and columns, which is weaker than `must_hold_all`."""
     for asked in requirements.tables, requirements.columns:
         must_hold(
             session,
@@ -87,7 +87,7 @@ def may_name(session: State, requirements: RequiredPrivileges) -> None:
 
 
 def must_hold(session: State, requirements: Sequence[RequiredPrivilege]) -> None:
-    """The error for the first that the session lacks."""
+    """Raise the error for the first privilege that the session lacks."""
     if session.security.granted_privileges is not None:
         denied_errors.must_hold(session.security.granted_privileges, requirements, _who(session))
 
@@ -109,8 +109,11 @@ def refusal_of_failed(
     problem: SqlError,
     ask: Callable[[State, RequiredPrivileges], None] = must_hold_all,
 ) -> SqlError | None:
-    """What is told instead of why `statement` cannot be planned: who lacks a privilege on a table, or has it on some columns,
-    learns nothing of the others.  ask: what would have checked the plan, so that the refusal is the same."""
+    """Return the access error that replaces a planning error, so that it reveals no table or column that the session cannot
+    see.
+
+    `ask` is the check that the plan would have had, so that the refusal is the same.
+    """
     granted_privileges = session.security.granted_privileges
     if granted_privileges is None:
         return None

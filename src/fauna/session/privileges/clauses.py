@@ -22,11 +22,11 @@ if TYPE_CHECKING:
     from fauna.session.state import State
 
 ClausePrivileges = Callable[["State", Any, Any], Iterable[RequiredPrivilege]]
-"""Takes the session, the statement and the clause."""
+"""A function of the session, the statement and the clause."""
 
 
 def with_clauses(of_statement: RequiredPrivileges) -> RequiredPrivileges:
-    """Return what lists the needs of a statement and of its clauses, and raises error 1227 for an undeclared clause."""
+    """Return a function that lists the privileges of a statement and its clauses, or raises 1227 for an undeclared clause."""
 
     def requirements(session: State, statement: ast.Statement) -> Iterator[RequiredPrivilege]:
         yield from of_statement(session, statement)

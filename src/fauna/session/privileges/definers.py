@@ -1,4 +1,4 @@
-"""In whose name views are read and procedures are carried out."""
+"""Definers: the accounts whose privileges views and routines use."""
 
 from __future__ import annotations
 
@@ -20,9 +20,10 @@ if TYPE_CHECKING:
 
 
 def definer_of(session: State, given: tuple[str, str] | None) -> tuple[str, str]:
-    """User and host that are kept with a view or a procedure.  given: by DEFINER =
+    """Return the user and host to store with a view or routine.  `given` comes from the DEFINER clause.
 
-    root is written as every MySQL and MariaDB has it: a dump can be loaded there."""
+    root is stored as root@localhost, which every MySQL and MariaDB has, so that a dump loads there.
+    """
     user, host = current_account(session) if given is None else definer_named(session, given)
     return user, "localhost" if user == ROOT and host else host
 
@@ -43,7 +44,7 @@ def with_kept_clauses(session: State, statement: ast.CreateView) -> ast.CreateVi
 
 
 def must_exist(acl: AclSnapshot, definer: str) -> None:
-    """Error 1449."""
+    """Raise error 1449 if the definer does not exist."""
     if acl.definer_privileges(definer) is NO_PRIVILEGES:
         user, _, host = definer.rpartition("@")
         if acl.find(user, host) is None:
@@ -51,7 +52,7 @@ def must_exist(acl: AclSnapshot, definer: str) -> None:
 
 
 def note_missing(session: State, definer: str) -> None:
-    """A note that nobody can do yet what is made in that name."""
+    """Add a note if the definer does not exist yet."""
     try:
         must_exist(session.instance.accounts.acl, definer)
     except SqlError as problem:

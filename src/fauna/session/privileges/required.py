@@ -1,6 +1,6 @@
-"""Which privileges a statement needs that is no plan: told from its syntax tree, before anything is done.
+"""Required privileges of statements without a plan, derived from the syntax tree before execution.
 
-Those that have a plan, or read tables in their expressions, need what the binder collects.  See `statements.KINDS`.
+For statements that have a plan, or read tables in their expressions, the binder collects them.  See `statements.dispatch`.
 """
 
 from __future__ import annotations
@@ -33,23 +33,23 @@ ANY_OF_TABLE: Final = (
 
 
 def nothing(session: State, statement: ast.Statement) -> tuple[RequiredPrivilege, ...]:
-    """Everybody may."""
+    """Require no privilege."""
     return ()
 
 
 def asks_itself(session: State, statement: ast.Statement) -> tuple[RequiredPrivilege, ...]:
-    """What it needs is known once it is under way: it depends on what there is, or on what its expressions read."""
+    """Require nothing up front: the statement checks as it runs, depending on existing objects or on its expressions."""
     return ()
 
 
 def on_server(*privileges: str) -> RequiredPrivileges:
-    """Any of these."""
+    """Require any one of these global privileges."""
     requirements = (RequiredPrivilege(privileges[0], instead=privileges[1:]),)
     return lambda session, statement: requirements
 
 
 def on_table(session: State, name: ast.TableName, *privileges: str, instead: tuple[str, ...] = ()) -> Iterator[RequiredPrivilege]:
-    """All of these, be it on a column, or one of `instead`.  A temporary table is its session's own."""
+    """Require all `privileges` (on some column at least) or one of `instead`.  A temporary table requires none."""
     schema = _schema(session, name)
     if (schema, name.name) not in session.temporaries.by_name:
         for privilege in privileges:
@@ -81,13 +81,13 @@ def create_table(session: State, statement: ast.CreateTable) -> Iterator[Require
 
 
 def alter_table(session: State, statement: ast.AlterTable) -> Iterator[RequiredPrivilege]:
-    """List the needs on the table itself.  Those on other tables belong to its clauses."""
+    """List the privileges on the table itself.  Those on other tables belong to its clauses."""
     drops = any(isinstance(action, (ast.RenameTableTo, DropPartitions, TruncatePartitions)) for action in statement.actions)
     return on_table(session, statement.table, *(("DROP",) if drops else ()), "INDEX" if statement.of_index else "ALTER")
 
 
 def policy(session: State, statement: CreatePolicy | AlterPolicy | DropPolicy) -> Iterator[RequiredPrivilege]:
-    """Whom policies hold may not change them."""
+    """Require the privileges that govern a table, so that accounts subject to its policies cannot change them."""
     for requirement in on_table(session, statement.table, *GOVERNING):
         yield requirement._replace(columns=None)
 
@@ -128,7 +128,7 @@ def truncate_table(session: State, statement: ast.TruncateTable) -> Iterator[Req
 
 
 def create_view(session: State, statement: ast.CreateView) -> Iterator[RequiredPrivilege]:
-    """Its columns may be those of tables of which one may only write others: its definer reads them in vain."""
+    """List the privileges of CREATE VIEW.  It may name unreadable columns of a writable table; reading them fails later."""
     replaces = statement.or_replace or statement.alter
     yield from on_table(session, statement.view, "CREATE VIEW")
     if replaces:
@@ -179,7 +179,7 @@ def create_routine(session: State, statement: ast.CreateProcedure) -> Iterator[R
 
 
 def _definer(session: State, definer: tuple[str, str] | None) -> Iterator[RequiredPrivilege]:
-    """What is made in another's name has his rights."""
+    """Require SUPER or SET USER for another definer, whose privileges the object would have."""
     if definer is not None and definer_named(session, definer) != current_account(session):
         yield RequiredPrivilege("SUPER", instead=("SET USER",))
 
@@ -206,7 +206,7 @@ def create_trigger(session: State, statement: CreateTrigger) -> Iterator[Require
 
 
 def drop_trigger(session: State, statement: DropTrigger) -> Iterator[RequiredPrivilege]:
-    """An account without any privilege in the database does not learn which triggers exist."""
+    """List the privileges of DROP TRIGGER, without revealing triggers to an account that has no privilege in the database."""
     schema, granted_privileges = _schema(session, statement.trigger), session.security.granted_privileges
     found = session.catalog.trigger(schema, statement.trigger.name)
     if granted_privileges is not None and not sees_database(granted_privileges, schema):
@@ -245,14 +245,14 @@ def lock_tables(session: State, statement: ast.LockTables) -> Iterator[RequiredP
 
 
 def load_data(session: State, statement: ast.LoadData) -> Iterator[RequiredPrivilege]:
-    """Its columns and assignments are an INSERT's, which has a plan."""
+    """List the privileges of LOAD DATA.  Its columns and assignments are checked through its INSERT plan."""
     if not statement.local and lacks(session, RequiredPrivilege("FILE")):
         raise error("ACCESS_DENIED_GLOBALLY", *session.security.effective)
     yield from on_table(session, statement.table, "INSERT", *(("DELETE",) if statement.duplicates == "REPLACE" else ()))
 
 
 def flashback_table(session: State, statement: ast.FlashbackTable) -> Iterator[RequiredPrivilege]:
-    """It reads what was, and writes whole rows in every way."""
+    """Require all row privileges on all columns: FLASHBACK reads history and inserts, updates and deletes whole rows."""
     for requirement in on_table(session, statement.table, *ANY_OF_ROWS):
         yield requirement._replace(columns=None)
 

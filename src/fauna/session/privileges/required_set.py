@@ -1,4 +1,4 @@
-"""Which privilege it takes to set a system variable, as in MariaDB: any of those that are named."""
+"""Privileges required to set system variables, as in MariaDB.  Any one of those listed suffices."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Which privileges SHOW, DESCRIBE and USE take.  Lists need none: they have what one may see."""
+"""Privileges required by SHOW, DESCRIBE and USE.  Listings require none, because they are filtered by visibility."""
 
 from __future__ import annotations
 
@@ -67,7 +67,7 @@ def show(session: State, statement: ast.Show) -> Iterator[RequiredPrivilege]:
         client = Name(session.security.effective.user, session.client.host)
         must_see(session.security.granted_privileges, client, _database(session, statement.database))
     elif what not in _FILTERED and what not in _PUBLIC and what in ANSWERED:
-        raise error("SPECIFIC_ACCESS_DENIED", "ALL PRIVILEGES")  # it has declared nothing
+        raise error("SPECIFIC_ACCESS_DENIED", "ALL PRIVILEGES")  # no privileges are declared for it
 
 
 def describe(session: State, statement: ast.Describe) -> Iterator[RequiredPrivilege]:
@@ -75,7 +75,7 @@ def describe(session: State, statement: ast.Describe) -> Iterator[RequiredPrivil
 
 
 def _columns(session: State, name: tuple[str, str]) -> Iterator[RequiredPrivilege]:
-    """What is granted on the very table will do, whatever it is."""
+    """Require a privilege for showing columns; any grant on the table itself suffices."""
     if (
         session.security.granted_privileges is not None
         and not _is_free(session, *name)

@@ -1,4 +1,4 @@
-"""What is asked before each statement of a session that is not free to run any."""
+"""Per-statement checks for restricted sessions: killed, with an expired password, or with resource limits."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 
 def must_be_free(session: State) -> None:
-    """Before a command that is no statement: the error for who is killed or must change his password."""
+    """Raise an error before a non-statement command if the session is killed or its password has expired."""
     if session.killed:
         raise error("CONNECTION_KILLED")
     account = session.instance.accounts.acl.accounts.get(session.security.account)
@@ -24,9 +24,7 @@ def must_be_free(session: State) -> None:
 
 
 def must_go_on(session: State, text: str, *, again: bool) -> None:
-    """Before a statement of a session that is not free to run any: killed, with an expired password, or limited.
-
-    again: it is the same one, which had to wait or to go to another thread."""
+    """Check a restricted session before a statement.  `again` marks a retry after a wait or a move to another thread."""
     if session.killed:
         raise error("CONNECTION_KILLED")
     account = session.instance.accounts.acl.accounts.get(session.security.account)
@@ -40,11 +38,11 @@ def must_go_on(session: State, text: str, *, again: bool) -> None:
 
 
 def _changes_password(session: State, text: str) -> bool:
-    """SET, which drivers begin with, is let through too, as in MariaDB."""
+    """Return whether an expired password allows the statement.  As in MariaDB, that includes SET, which drivers send first."""
     try:
         statement = parse(text, session.current_scope().flags)
     except SqlError:
-        return True  # it does nothing
+        return True  # a syntax error has no effect
     if isinstance(statement, AlterUser):
         own = all(existing(session, account_of(session, spec.name)) == session.security.account for spec in statement.users)
         return own and all(spec.authentication is not None for spec in statement.users)

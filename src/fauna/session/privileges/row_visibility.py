@@ -1,4 +1,4 @@
-"""What row policies let a session see of what does not pass the binder: change streams, histories, FLASHBACK."""
+"""Row policies for data that bypasses the binder: change streams, row history and FLASHBACK."""
 
 from __future__ import annotations
 
@@ -28,10 +28,11 @@ if TYPE_CHECKING:
 
 
 class _Visible(NamedTuple):
-    """What a session may see of a table as it once was.
+    """A session's visibility of an earlier version of a table.
 
-    plan    tells which rows; None: all
-    masked  the columns that were plain then and are secret now, and that it may not decrypt"""
+    plan    selects the visible rows; None means all
+    masked  the columns that were plain then and are secret now, and that the session may not decrypt
+    """
 
     table: Table
     is_granted: bool
@@ -40,7 +41,7 @@ class _Visible(NamedTuple):
 
 
 class RowVisibility:
-    """Of one session, in its own thread.  The privileges, policies and masks are those that hold when it is asked."""
+    """The row filter of one session, used in its thread.  It applies the current privileges, policies and masks."""
 
     def __init__(self, session: State) -> None:
         self._session = session
@@ -49,12 +50,12 @@ class RowVisibility:
         self._tables: dict[int, _Visible] = {}  # by the id of a table, which the entry keeps alive
 
     def sees(self, table: Table, row: Mapping[str, Stored]) -> bool:
-        """row: by physical names."""
+        """Return whether the session may see `row`, which is keyed by physical names."""
         plan = self._visible(table).plan
         if plan is None:
             return True
         diagnostics = self._session.diagnostics
-        found_rows = diagnostics.found_rows  # which must not tell that a hidden row was looked at
+        found_rows = diagnostics.found_rows  # FOUND_ROWS() must not reveal that a hidden row was checked
         with self._in_this_thread():
             ((seen,),) = run_plans.query(self._session, plan, [row.get(column.physical) for column in table.columns]).rows
         diagnostics.found_rows = found_rows
@@ -71,7 +72,9 @@ class RowVisibility:
             statement.inline = inline
 
     def told(self, event: Told) -> Told | None:
-        """The event as far as its row is seen: one that comes into sight is new, one that leaves it is gone."""
+        """Return the visible part of an event: a row that becomes visible is an insert, and one that becomes hidden is a
+        delete.
+        """
         visible, shape = self._visible(event.table), event.shape
         if not visible.is_granted:
             return None
@@ -131,7 +134,7 @@ def is_held(subject: Subject, table: Table) -> bool:
 
 
 def must_see_all(session: State, tables: Iterable[Table], what: str) -> None:
-    """Error 1142 for whom row policies hold on one of the tables, of what works on all rows."""
+    """Raise error 1142 for an operation on all rows if row policies apply to the session on any of the tables."""
     for table in tables:
         if is_held(session.security.subject(), table):
             raise error("POLICY_HOLDS", what, table.schema, table.name)

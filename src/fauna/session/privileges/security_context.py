@@ -15,30 +15,29 @@ from fauna.session.privileges.account_rules import is_restricted
 
 
 class Principal(NamedTuple):
-    """Whose privileges count.  definer: `user@host`, or "" for the account that logged in; role: the active one, or ""."""
+    """The identity whose privileges apply.  definer: `user@host`, or "" for the login account; role: the active role, or ""."""
 
     definer: str
     role: str
 
 
 class SecurityContext:
-    """Views, routines, triggers and events change the principal by `switch` and in no other way.
+    """The security context.  Views, routines, triggers and events change the principal only through `switch`.
 
-    account      the one that logged in; access decisions use `effective` instead
-    definer      see Principal
-    role         see Principal
-    restricted    something is asked before each statement: it was killed, its password is expired, or its statements are counted
-    granted_privileges       what the principal may do now; None: everything, and nothing need be asked
-    audited      its reads and writes may have to be recorded
-    may_decrypt  whether it sees what a column holds, given its database, table and name
-    policy_for   the principal for which a row policy is calling a stored function; None outside of such a call
+    account             the login account; access decisions use `effective` instead
+    definer, role       see Principal
+    restricted          each statement is checked first: the session is killed, its password has expired, or it has limits
+    granted_privileges  the principal's current privileges; None means all, with no checks needed
+    audited             reads and writes may have to be recorded
+    may_decrypt         tells whether a column's plaintext is visible, given its database, table and name
+    policy_for          the principal for which a row policy is calling a stored function; None outside of such a call
     """
 
     def __init__(self, accounts: Accounts, client: ClientInfo, is_audited: Callable[[], bool]) -> None:
         self._accounts = accounts
         self._is_audited = is_audited
         self._client = client
-        self._lock = threading.Lock()  # another thread that calls `ask` must not store the rights of a former principal
+        self._lock = threading.Lock()  # keeps a concurrent `ask` from storing a former principal's privileges
         self._dropped_in: AclSnapshot | None = None  # the first snapshot without the account
         self.account: Name = client.account or accounts.owner(client.user, client.host)
         self.role: str = ""
@@ -50,14 +49,16 @@ class SecurityContext:
         self.policy_for: Principal | None = None
 
     def begin(self) -> float:
-        """The session is as at its start.  Returns how long its account's statements may run, in seconds; 0: as others'."""
+        """Reset the role to the default.  Return the account's statement time limit in seconds, or 0 if it has none of its
+        own.
+        """
         acl = self._accounts.acl
         account = acl.accounts.get(self.account) if self._client.account is not None else None
         self.role = acl.default_role(account) if account is not None else ""
         return float(account.document.options.get("max_statement_time", 0)) if account is not None else 0.0
 
     def may_mask(self) -> bool:
-        """Tell whether a mask may stand for a value.  It may not in a policy's function that runs with the reader's rights."""
+        """Return whether a mask may replace a value.  It may not in a policy's function that runs as the invoker."""
         return self.policy_for is None or self.policy_for != self.principal
 
     @property
@@ -96,7 +97,7 @@ class SecurityContext:
             self._dropped_in = None
 
     def ask(self, *, killed: bool) -> None:
-        """Have the rights that the account and the role have now."""
+        """Reload the current privileges of the account and the role."""
         with self._lock:
             if self._client.account is not None:
                 acl = self._accounts.acl
@@ -116,7 +117,7 @@ class SecurityContext:
         return acl.granted_privileges(self.account, self.role) if self._dropped_in is None else NO_PRIVILEGES
 
     def subject(self) -> Subject:
-        """Whose rows it may see now."""
+        """Return the subject for which row policies are evaluated now."""
         subjects = self._accounts.subjects
         if self.definer and not self.role:
             return subjects.definer(self.definer)

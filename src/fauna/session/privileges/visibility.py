@@ -1,4 +1,4 @@
-"""Which databases one may know of."""
+"""Visibility of databases."""
 
 from __future__ import annotations
 
@@ -13,6 +13,6 @@ INFORMATION_SCHEMA: Final = "information_schema"
 
 
 def must_see(granted_privileges: GrantedPrivileges | None, account: Name, database: str) -> None:
-    """Error 1044 for a database on which the account has been granted nothing, be there one or not."""
+    """Raise error 1044 if the account has no privilege in the database, whether or not it exists."""
     if granted_privileges is not None and database.lower() != INFORMATION_SCHEMA and not may_use(granted_privileges, database):
         raise error("DBACCESS_DENIED", *account, database)

@@ -1,4 +1,4 @@
-"""Changes as one account may see them, for who has no session: GET /changes."""
+"""Change streams filtered for one account, for callers without a session (GET /changes)."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ class VisibleChanges:
 
 
 class _VisibilityFilter:
-    """That of a session which is made for the first event.  It reads single rows, and holds nothing in between."""
+    """A row filter whose session is created at the first event.  It reads single rows and holds nothing in between."""
 
     def __init__(self, instance: Instance, user: str, host: str) -> None:
         self._instance = instance
@@ -44,9 +44,9 @@ class _VisibilityFilter:
             account = self._instance.accounts.find(self._user, self._host)
             name = account.name if account is not None else Name(self._user, self._host)
             self._session = Session(self._instance, ClientInfo(0, self._user, self._host, None, account=name))
-            self._instance.sessions.closed(self._session)  # it is no connection, to be counted or killed
+            self._instance.sessions.closed(self._session)  # not a connection, so it is neither counted nor killed
             self._rows = RowVisibility(self._session)
-        if self._acl is not self._instance.accounts.acl:  # nobody else tells it of changed accounts
+        if self._acl is not self._instance.accounts.acl:  # an unregistered session is not notified of account changes
             self._acl = self._instance.accounts.acl
             self._session.refresh_privileges()
         return self._rows.told(event)

@@ -1,4 +1,4 @@
-"""TYPE OF and ROW TYPE OF: the types that a table's columns have when a variable or a parameter comes into being."""
+"""Anchored types (TYPE OF and ROW TYPE OF), resolved when a variable or parameter is created."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
 
 
 def column_types(session: State, schema: str, table: str) -> dict[str, SqlType]:
-    """Of a table or a view, by lower-case name.  It requires SELECT on some column."""
+    """Return the column types of a table or view by lower-case name.  This requires SELECT on some column."""
     relation = session.catalog.relation(schema, table)
     if not (isinstance(relation, Table) and relation.temporary):
         must_hold(session, (RequiredPrivilege("SELECT", schema, table, ()),))
@@ -28,7 +28,7 @@ def column_types(session: State, schema: str, table: str) -> dict[str, SqlType]:
 
 
 def column_type(session: State, database: str, name: tuple[str, ...]) -> SqlType:
-    """name: [database.]table.column"""
+    """Return the type of the column [database.]table.column."""
     *schema, table, column = name
     found = column_types(session, schema[0] if schema else database, table).get(column.lower())
     if found is None:

@@ -1,4 +1,4 @@
-"""The bodies that a session has run lately, with their plans."""
+"""The per-session cache of recently run routine bodies and their plans."""
 
 from __future__ import annotations
 
@@ -14,18 +14,19 @@ Linked = TypeVar("Linked")
 
 
 class RoutineCache:
-    """By what the catalog has, which never changes: a routine that is made anew is another one.
+    """A cache of bodies, keyed by their immutable catalog objects, so a recreated routine is a new entry.
 
-    running: those in the middle of the present statement, the innermost last
-    frame: of the body whose instruction is being carried out, if any is
-    nested: how many interpreters run inside one another
-    hops: of `surroundings.exchange`"""
+    running  the bodies running inside the current statement, innermost last
+    frame    the frame of the current instruction, if any
+    nested   the nesting depth of interpreters
+    hops     the cached scope switches of `execution_context.exchange`
+    """
 
     __slots__ = ("_kept", "frame", "hops", "nested", "running")
 
     def __init__(self) -> None:
         self.running: list[object] = []
-        self.frame: Any = None  # a Frame, which knows the session in its turn
+        self.frame: Any = None  # a Frame; untyped because Frame depends on the session
         self.nested = 0
         self.hops: BoundedCache[object, object] = BoundedCache(_HOPS_MAX)
         self._kept: BoundedCache[int, tuple[object, Any]] = BoundedCache(KEPT_MAX)
@@ -35,7 +36,7 @@ class RoutineCache:
         return value
 
     def of(self, defined: object, link: Callable[[], Linked]) -> Linked:
-        """Of a routine, a trigger or an event of the catalog; link: makes it."""
+        """Return the linked body of a routine, trigger or event; `link` builds it on a cache miss."""
         found = self._kept.get(id(defined))
         if found is None or found[0] is not defined:
             found = self._kept.put(id(defined), (defined, link()))

@@ -1,4 +1,4 @@
-"""Errors and warnings within a body: which handler is for them, and what GET DIAGNOSTICS and RESIGNAL know of them."""
+"""Conditions in a routine body: handler lookup, and the data for GET DIAGNOSTICS and RESIGNAL."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ NO_DATA: Final = 1329
 
 
 class Caught(NamedTuple):
-    """A condition that a handler is for.  level: 'Note', 'Warning' or 'Error'.  items: what SIGNAL has said besides."""
+    """A condition that a handler may catch.  level: 'Note', 'Warning' or 'Error'.  items: further items set by SIGNAL."""
 
     level: str
     errno: int
@@ -33,7 +33,7 @@ def of_warning(warning: Warning_) -> Caught:
 
 
 def handler_for(caught: Caught, handlers: Handlers | None) -> Handler | None:
-    """Of the innermost block that has one; there a number goes before an SQLSTATE, and that before a class."""
+    """Return the matching handler of the innermost block, preferring an error number to an SQLSTATE, and that to a class."""
     while handlers is not None:
         found, best = None, 0
         for handler in handlers.own:
@@ -48,7 +48,7 @@ def handler_for(caught: Caught, handlers: Handlers | None) -> Handler | None:
 
 
 def _rank(condition: Condition, caught: Caught) -> int:
-    """How closely it describes what was caught; 0: not at all."""
+    """Return how specifically the condition matches; 0 means no match."""
     kind, state = condition.kind, caught.sqlstate[:2]
     if kind == "ERROR":
         return 3 if condition.value == caught.errno else 0

@@ -1,4 +1,4 @@
-"""A cursor that is open: the rows of its query, which are fetched one by one."""
+"""Open cursors of stored routines."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from fauna.sqltypes import ResultColumn, Row
 
 
 class OpenCursor:
-    """All rows are read at once: nothing that the body does afterwards, be it ROLLBACK or DROP TABLE, takes them away."""
+    """An open cursor.  All rows are read when it opens, so a later ROLLBACK or DROP TABLE does not affect them."""
 
     __slots__ = ("_rows", "columns")
 

@@ -1,4 +1,4 @@
-"""Where a body runs: the database, the settings and the rights that it was made with, and the caller's again after it."""
+"""The execution context of a body: switching to its database, settings and privileges, and back to the caller's."""
 
 from __future__ import annotations
 
@@ -14,13 +14,13 @@ if TYPE_CHECKING:
     from fauna.session.state import State
 
 
-# What a routine has of its own, as MySQL has it: the caller's are as they were when it is over.
+# Variables that are local to a routine, as in MySQL: the caller's values are restored afterwards.
 OWN: Final = ("sql_mode", "character_set_client", "character_set_connection", "collation_connection", "sql_select_limit")
-_ALL_ROWS: Final = (1 << 64) - 1  # a client's sql_select_limit does not cut what a body reads
+_ALL_ROWS: Final = (1 << 64) - 1  # a client's sql_select_limit does not apply in a body
 
 
 class Inside(NamedTuple):
-    """The session's database, the values of OWN, and in whose name it works."""
+    """An execution context: the database, the values of OWN, and the principal."""
 
     database: str | None
     settings: tuple[Any, ...]
@@ -28,14 +28,14 @@ class Inside(NamedTuple):
 
 
 def inside(session: State, surroundings: Surroundings, invoker: str = "") -> Inside:
-    """Of a body that begins now."""
+    """Return the execution context of a body that starts now."""
     values = session.variables.values
     settings = surroundings.settings or tuple([values[name] for name in OWN[:-1]])
     return Inside(surroundings.database, (*settings, _ALL_ROWS), session.security.principal_of(surroundings.definer or invoker))
 
 
 class Hop(NamedTuple):
-    """A way that has been gone: from a scope that is still the session's, as long as nobody has changed anything."""
+    """A cached switch between scopes, valid while the origin scope and the ACL snapshot are unchanged."""
 
     origin: PlanScope
     acl: object
@@ -45,7 +45,7 @@ class Hop(NamedTuple):
 
 
 def exchange(session: State, other: Inside) -> Inside:
-    """Put the session there; returns where it was."""
+    """Switch the session to `other` and return its previous context."""
     values, security = session.variables.values, session.security
     present = Inside(session.database, tuple([values[name] for name in OWN]), security.principal)
     switches = other.principal.definer != security.definer

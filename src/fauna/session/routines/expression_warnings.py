@@ -1,4 +1,4 @@
-"""The warnings of an expression in a body: they replace those of the last statement, which stay where there are none."""
+"""Warnings of expressions in a body.  They replace those of the last statement only if there are any."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ if TYPE_CHECKING:
 
 
 class ExpressionWarnings:
-    """Around its being computed.  storing: what would be an error in a column is one."""
+    """A context manager around evaluating an expression.  With `storing`, errors are raised as for a column assignment."""
 
     __slots__ = ("_context", "_diagnostics")
 
@@ -20,7 +20,7 @@ class ExpressionWarnings:
         before = diagnostics.context
         self._context = session.new_context(storing=storing)
         self._context.row = 0
-        diagnostics.context = before  # of which @@warning_count is asked
+        diagnostics.context = before  # @@warning_count reads this context
 
     def __enter__(self) -> StatementContext:
         return self._context

@@ -1,7 +1,7 @@
-"""Integer arithmetic and comparisons of variables without the engine: what loops are made of.
+"""The fast path for integer arithmetic and comparisons of routine variables, as used in loops.
 
-A tree is turned into functions once for the types that its variables have.  Whatever is not surely the same here gives None,
-and the engine computes it; so does a result that leaves 64 bits, whose error is the engine's to tell.
+An expression is compiled to Python functions once per combination of variable types.  Anything that might differ from the
+engine gives None, and the engine computes it.  The engine also reports the error for a result beyond 64 bits.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from fauna.sqltypes import INT64_MAX, INT64_MIN, INTEGERS, SqlType
 
 Values = Sequence[Any]
 Compute = Callable[[Values], Any]
-_SMALL: Final = 1 << 31  # literals up to it; what they are added to or multiplied with stays far from where Python would differ
+_SMALL: Final = 1 << 31  # the limit for literals, which keeps sums and products far from where Python would differ
 
 _WHOLE: Final = (ast.LiteralKind.INTEGER, ast.LiteralKind.TRUE, ast.LiteralKind.FALSE)
 _LITERALS: Final = {ast.LiteralKind.TRUE: 1, ast.LiteralKind.FALSE: 0}
@@ -26,11 +26,11 @@ _COMPARISONS: Final[dict[str, Callable[[int, int], bool]]] = {
 
 
 class OutOfRange(Exception):
-    """The engine is to say it."""
+    """A signal that the engine must compute the value and report the overflow."""
 
 
 def quick(node: ast.Expr, types: Sequence[SqlType]) -> Compute | None:
-    """What computes it of the values of its markers; None: not here."""
+    """Return a function that computes the expression from its markers' values, or None if it needs the engine."""
     if isinstance(node, ast.Marker):
         kind = types[node.index]
         if kind.kind not in INTEGERS or kind.unsigned or kind.zerofill:
@@ -92,7 +92,7 @@ def _comparison(operation: Callable[[int, int], bool], left: Compute, right: Com
 
 
 def _logical(left: Compute, right: Compute, *, decides: int) -> Compute:
-    """decides: what either operand alone makes the result."""
+    """Compile AND or OR.  `decides` is the operand value that alone determines the result."""
 
     def compute(values: Values) -> Any:
         a = left(values)
@@ -107,7 +107,7 @@ def _logical(left: Compute, right: Compute, *, decides: int) -> Compute:
 
 
 def _division(left: Compute, right: Compute, *, rest: bool) -> Compute:
-    """Towards zero; the rest has the sign of what is divided."""
+    """Compile a division that truncates towards zero; the remainder has the sign of the dividend."""
 
     def compute(values: Values) -> Any:
         a, b = left(values), right(values)

@@ -1,4 +1,4 @@
-"""One routine that is running: its variables, its cursors, and where it is."""
+"""The stack frame of a running routine: its variables, cursors and position."""
 
 from __future__ import annotations
 
@@ -28,18 +28,20 @@ class Handling(NamedTuple):
 
 
 class Frame:
-    """at       the instruction that is next, or under way
-    values    of the variables, by slot, each with its type
-    handled   the handlers that are running
-    invoker   the definer of the view that calls it, whose rights an INVOKER function has; "": the session's
-    fields    of variables that have those of a table or a query: all, in that order; one that has a slot has its value there
-    typed     those of them whose fields are a table's, whatever is fetched into them
-    leaves    what the caller does when it is over
-    around    the statement in which it runs
-    caller    the frame that has begun it, by CALL or in the middle of a statement
-    group     of an aggregate function: the parameters of the rows that are left
-    inner     a CALL that the present instruction has begun by EXECUTE: what gives its next result
-    waiting   that CALL, when it waits before its first result
+    """The stack frame of a running body.
+
+    at        the next or current instruction
+    values    the variables by slot, each with its type
+    handled   the running handlers
+    invoker   the definer of the calling view, whose privileges an INVOKER function has; "" means the session's
+    fields    all fields, in order, of row variables typed by a table or query; a field with a slot has its value there
+    typed     the row variables typed by a table, whatever is fetched into them
+    leaves    the caller's action when the body ends
+    around    the enclosing statement
+    caller    the frame that started this one, by CALL or inside a statement
+    group     for an aggregate function, the parameters of the remaining rows
+    inner     produces the next result of a CALL that the current instruction started by EXECUTE
+    waiting   that CALL, if it waits before its first result
     """
 
     __slots__ = (
@@ -48,7 +50,7 @@ class Frame:
     )  # fmt: skip
 
     def __init__(self, linked: Linked, given: list[Value]) -> None:
-        """given: the first variables."""
+        """Create a frame.  `given` holds the initial variables."""
         code: Code = linked.code
         self.linked = linked
         self.code = code

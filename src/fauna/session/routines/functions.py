@@ -1,4 +1,4 @@
-"""Stored functions, as the engine calls back for one in the middle of a statement."""
+"""Stored functions, called back by the engine during a statement."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ _HIDDEN_BY_VIEWS: Final = frozenset({1054, 1142, 1143, 1146, 1305, 1370})
 
 
 def _at_once(found: Linked, given: list[Value]) -> Any:
-    """What a function gives that is no more than RETURN of some arithmetic."""
+    """Return the value of a function that only returns simple arithmetic, or SLOWLY."""
     [only] = found.code.instructions
     returns = found.returns
     if not isinstance(only, Return) or returns is None or returns.kind not in FITS or returns.unsigned:
@@ -42,10 +42,11 @@ def _at_once(found: Linked, given: list[Value]) -> Any:
 
 
 class _Signature(NamedTuple):
-    """Of a call: its arguments' types, and where each parameter's value goes afterwards; none: no parameter has one.
+    """The signature of a call: the argument types, and the target of each output parameter (empty if there are none).
 
-    view: the schema and name of the view that makes the call, and its definer; None: no view does.
-    in_policy: a row policy makes the call."""
+    view       the schema, name and definer of the calling view, or None
+    in_policy  a row policy makes the call
+    """
 
     types: tuple[SqlType, ...]
     targets: tuple[Target | None, ...]
@@ -62,7 +63,7 @@ def _signature(text: str) -> _Signature:
 
 
 def value_of(session: State, schema: str, name: str, label: str, signature: str, values: tuple[Any, ...]) -> Stored:
-    """Run it.  Errors and waits are the whole statement's."""
+    """Run a function.  Its errors and waits apply to the whole statement."""
     call = _signature(signature)
     if not schema:
         return python_functions.value_of(
@@ -120,7 +121,7 @@ def _parameters(
 def _of_group(
     session: State, function: Procedure, types: Sequence[SqlType], rows: Iterator[Row], label: str, invoker: str
 ) -> Stored:
-    """An aggregate function: it has the parameters of the first row from its beginning.  Of no rows it is NULL."""
+    """Run an aggregate function, starting with the first row's parameters.  Without rows, the result is NULL."""
     found, first = linked(session, function), next(rows, None)
     if first is None:
         return None

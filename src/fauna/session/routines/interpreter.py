@@ -1,4 +1,4 @@
-"""The interpreter: runs instructions until a body is over, or the client has a result to read."""
+"""The routine interpreter, which runs instructions until the body ends or produces a result for the client."""
 
 from __future__ import annotations
 
@@ -29,23 +29,23 @@ from fauna.sqltypes import MustMove, MustWait, SqlType, Ticket
 if TYPE_CHECKING:
     from fauna.session.state import State
 
-_LOOK_INSTRUCTIONS: Final = 0x3F  # how many run between two looks whether to stop
+_LOOK_INSTRUCTIONS: Final = 0x3F  # instructions between two checks for interruption
 FRAMES_MAX: Final = 256
 NESTED_MAX: Final = 32  # by functions, triggers and EXECUTE; each takes some of the thread's stack
 CACHED: Final = (ast.QueryStatement, ast.Insert, ast.Update, ast.Delete)
 
 
 class Running:
-    """A body under way, with the procedures that it calls.
+    """A running body, with the procedures that it calls.
 
-    within    "function" or "trigger": it runs in the middle of a statement, which ends the transaction and answers the client
-    label     what a function's value is called in errors
-    affected  rows that were changed
-    returned  what a function has returned
-    last      the first body's frame, once it is over
-    is_leakproof_condition  the client is not told of warnings, for the last instruction only reads them
-    answered  the context whose conditions have had their handler
-    durable   not None: what it has committed is on disk when this is done
+    within    "function" or "trigger" if it runs inside a statement, which ends the transaction and replies to the client
+    label     the name of a function's value in errors
+    affected  the number of changed rows
+    returned  a function's return value
+    last      the outermost frame, once it has ended
+    is_leakproof_condition  warnings are not reported to the client, because the last instruction only reads them
+    answered  the context whose conditions have been handled
+    durable   if not None, a ticket that is done when the body's commits are durable
     """
 
     def __init__(self, session: State, first: Frame, *, within: str = "", label: str = "") -> None:
@@ -58,8 +58,8 @@ class Running:
         self.is_leakproof_condition = False
         self.durable: Ticket | None = None
         self._frames: list[Frame] = []
-        self._outside: list[Inside] = []  # of each frame: where its caller is
-        self._paused: Inside | None = None  # where it was when the client was answered, or a wait began
+        self._outside: list[Inside] = []  # the caller's context for each frame
+        self._paused: Inside | None = None  # the body's context while a result is sent or a wait lasts
         self.answered: StatementContext | None = None
         self._looks = 0
         self._first = first
@@ -76,7 +76,7 @@ class Running:
         self._frames.append(frame)
 
     def leave(self) -> Frame:
-        """The body is over, or has failed."""
+        """Pop the frame of a body that has ended or failed."""
         frame = self._frames.pop()
         frame.close()
         exchange(self.session, self._outside.pop())
@@ -85,7 +85,7 @@ class Running:
     # ── running ──
 
     def run(self) -> Result | None:
-        """Up to the next result that has rows; None: it is over.  MustWait: call again to go on."""
+        """Run up to the next result set; return None at the end.  After MustWait, call again to continue."""
         session, running, around = self.session, self.session.statement, self.session.bodies.frame
         if session.bodies.nested >= NESTED_MAX:
             raise error("STACK_OVERRUN_NEED_MORE", NESTED_MAX)
@@ -116,7 +116,7 @@ class Running:
         self._paused = exchange(self.session, self._outside[0])
 
     def give_up(self) -> None:
-        """Nothing more of it is run."""
+        """Abandon the body."""
         if self._paused is not None:
             self._outside[0], self._paused = exchange(self.session, self._paused), None
         while self._frames:
@@ -159,7 +159,7 @@ class Running:
                     return done
 
     def _over(self, frame: Frame) -> bool:
-        """Go back to the caller; whether there is none."""
+        """Return to the caller; the result is True if there is none."""
         if frame.code.returns and self.returned is None:
             raise error("SP_NORETURNEND", frame.linked.name)
         self.last = self.leave()
@@ -170,7 +170,7 @@ class Running:
     # ── conditions ──
 
     def _handled(self, problem: BaseException) -> Frame:
-        """The frame that goes on, with a handler; the problem is raised where none is for it."""
+        """Return the frame whose handler catches the problem; raise it if there is none."""
         session = self.session
         found = failed(session, problem, undoes=not self.within)
         stopped = session.watch.stop_reason()
@@ -186,7 +186,7 @@ class Running:
             self.leave()
 
     def _catch(self, frame: Frame, caught: Caught) -> bool:
-        """Go to the handler that there is for it where the frame is."""
+        """Jump to the handler for the condition at the frame's position, if there is one."""
         if frame.at >= len(frame.code.instructions):
             return False
         instruction = frame.code.instructions[frame.at]
@@ -204,7 +204,7 @@ class Running:
         return True
 
     def warned(self, frame: Frame) -> bool:
-        """After a statement that went well: go to the handler that there is for one of its warnings."""
+        """Jump to the handler for a warning of a successful statement, if there is one."""
         context = self.session.diagnostics.context
         if frame.code.instructions[frame.at].handlers is None or context is self.answered:
             return False
@@ -215,7 +215,7 @@ class Running:
 
 
 _CALLED: Final = Result()
-"""Another frame goes on."""
+"""The marker result that means another frame continues."""
 
 
 # ── variables ────────────────────────────────────────────────────────────────────────────────────────────────────
@@ -303,7 +303,7 @@ def _fail(run: Running, frame: Frame, it: code.Fail) -> None:
 
 
 def _return(run: Running, frame: Frame, it: code.Return) -> int:
-    """What it returns is of the function's type.  Its warnings are all that the function leaves."""
+    """Run RETURN, converting to the function's type.  Only its warnings outlast the function."""
     session, linked = run.session, frame.linked
     context = session.new_context(storing=True)
     context.row = 0
@@ -342,7 +342,7 @@ def _run(run: Running, frame: Frame, it: code.Run) -> int | Result | None:
 
 
 def _next_result(run: Running, frame: Frame, it: code.Run) -> Result:
-    """A CALL that EXECUTE has begun goes on where it has answered, or waited."""
+    """Resume a CALL started by EXECUTE, after a result or a wait."""
     calls, inner = run.session.calls, frame.inner
     if frame.waiting is not None:
         calls.procedure, frame.waiting = frame.waiting, None
@@ -357,7 +357,7 @@ def _next_result(run: Running, frame: Frame, it: code.Run) -> Result:
 
 
 def _result_of(run: Running, frame: Frame, statement: ast.Statement, slots: tuple[code.Target, ...], *, takes: bool) -> Result:
-    """A statement as if the client had sent it.  takes: its rows go to variables."""
+    """Run a statement as if the client had sent it.  With `takes`, its rows go to variables."""
     session = run.session
     given = arguments(session, frame, slots)
     begin_statement(session, frame, given).takes = takes
@@ -374,11 +374,11 @@ def _result_of(run: Running, frame: Frame, statement: ast.Statement, slots: tupl
 
 
 def _counted(run: Running, result: Result) -> Result:
-    """One statement is over, but for the reading of its rows."""
+    """Account for a statement that has finished, except for reading its rows."""
     session = run.session
     if result.columns is None:
         if result.durable is not None and session.storage.gate is not None:
-            result.durable.wait()  # over several shards the next statement sees it only then
+            result.durable.wait()  # with several shards, the next statement sees the commit only then
         run.durable = result.durable or run.durable
         run.affected += result.affected_rows
     if not run.within:
@@ -508,7 +508,7 @@ def _diagnose(run: Running, frame: Frame, it: code.Diagnose) -> None:
     try:
         for target, value in signals.diagnosed(session, number, it):
             assign(session, frame, target, _name(frame, target), value)
-    except SqlError as problem:  # it is no failure: the next one tells of it
+    except SqlError as problem:  # not a failure: the next GET DIAGNOSTICS reports it
         session.diagnostics.context.warn_error(problem, "Error")
         return
     run.is_leakproof_condition = True

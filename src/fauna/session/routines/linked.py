@@ -1,4 +1,4 @@
-"""A body's code as one session runs it: with the plans of its statements, and the types of its variables."""
+"""Linked bodies: compiled code with one session's statement plans and variable types."""
 
 from __future__ import annotations
 
@@ -23,19 +23,19 @@ from fauna.sqltypes import BYTES, CHARS, Kind, SqlType, Stored, varchar
 if TYPE_CHECKING:
     from fauna.session.state import State
 
-_ONE: Final = ast.Limit(ast.Literal(ast.LiteralKind.INTEGER, 1))  # one of its own: sql_select_limit is not for this
+_ONE: Final = ast.Limit(ast.Literal(ast.LiteralKind.INTEGER, 1))  # explicit, so that sql_select_limit does not apply
 _SHOWN: Final = varchar(64)
-_CONVERSIONS_MAX: Final = 1024  # what a function returns is named by its arguments
+_CONVERSIONS_MAX: Final = 1024  # bounded, because a function result's label includes its arguments
 _AS_IT_IS: Final = BYTES | CHARS
 Convert = Callable[[Any], Any] | None
 
 
 class Surroundings(NamedTuple):
-    """What a body runs in, whoever calls it.
+    """The environment that a body runs in, regardless of its caller.
 
-    definer    `user@host` in whose name it runs; "": in the caller's
-    settings   sql_mode, character_set_client, character_set_connection, collation_connection; None: the caller's
-    collation  of text whose type says none
+    definer    the `user@host` whose privileges apply; "" means the caller's
+    settings   sql_mode, character_set_client, character_set_connection, collation_connection; None means the caller's
+    collation  the default collation of string types
     """
 
     database: str | None
@@ -45,7 +45,7 @@ class Surroundings(NamedTuple):
 
 
 class Linked:
-    """name: the routine's, for errors.  returns: a function's type."""
+    """A body linked for one session.  `name` is the routine's name in errors; `returns` is a function's type."""
 
     __slots__ = ("_conversions", "_prepared", "_types", "code", "name", "quick", "returns", "surroundings")
 
@@ -60,7 +60,7 @@ class Linked:
         self._conversions: BoundedCache[tuple[SqlType, SqlType, str], tuple[Convert]] = BoundedCache(_CONVERSIONS_MAX)
 
     def statement(self, node: ast.Statement, parameters: int) -> PreparedStatement:
-        """What keeps the plans of a statement.  The code keeps the node, so that its identity is its own."""
+        """Return the prepared statement that caches a node's plans.  The code keeps the node alive, so its id is stable."""
         found = self._prepared.get(id(node))
         if found is None:
             found = self._prepared[id(node)] = PreparedStatement(0, "", node, parameters)
@@ -83,7 +83,7 @@ class Linked:
         return found
 
     def stored(self, session: State, source: SqlType, target: SqlType, name: str, value: Stored) -> Stored:
-        """A value as a variable of this type holds it.  A TIMESTAMP is in UTC, both as the source and as the target."""
+        """Convert a value for a variable of this type.  A TIMESTAMP is in UTC, both as the source and as the target."""
         if value is None or source is target:
             return value
         if source.kind is Kind.TIMESTAMP and target.kind is not Kind.TIMESTAMP:

@@ -1,4 +1,4 @@
-"""Bodies that run in the middle of a statement: of functions and triggers."""
+"""Execution of functions and triggers inside a statement."""
 
 from __future__ import annotations
 
@@ -20,11 +20,11 @@ WITHIN_MAX: Final = 24  # bodies inside one another; each takes some of the thre
 
 
 def run_within(session: State, frame: Frame, kind: OneOf["function", "trigger"], label: str = "") -> tuple[Frame, Value | None]:
-    """Run a body to its end.  Its frame has what became of its variables; a function has a value, too, of
-    which errors speak as `label`.
+    """Run a body to its end; return its frame and a function's value, which errors call `label`.
 
-    It is a part of the running statement: of its transaction, undone with it, and what that told of the last statement stays.
-    MustWait and MustMove: the whole statement is to be undone, and run again."""
+    The body is part of the running statement: it shares its transaction, is undone with it, and leaves its diagnostics
+    intact.  After MustWait or MustMove, the whole statement must be undone and run again.
+    """
     if session.statement.inline:
         raise MustMove
     linked = frame.linked
@@ -46,7 +46,7 @@ def run_within(session: State, frame: Frame, kind: OneOf["function", "trigger"],
 
 @contextmanager
 def _part_of_statement(session: State, *, tells: bool) -> Iterator[None]:
-    """tells: the statement is told of warnings."""
+    """Run a body as part of the current statement.  With `tells`, its warnings are passed to that statement."""
     diagnostics, transactions = session.diagnostics, session.transactions
     if transactions.within >= WITHIN_MAX:
         raise error("STACK_OVERRUN_NEED_MORE", WITHIN_MAX)
@@ -69,7 +69,7 @@ def _part_of_statement(session: State, *, tells: bool) -> Iterator[None]:
 
 
 def _pass_on(own: StatementContext, context: StatementContext) -> None:
-    """What its last statement was warned of is told of the statement around it; of notes that of its value alone."""
+    """Pass the last statement's warnings to the enclosing statement; notes only if they come from the return value."""
     told = own.warnings if own.is_of_value else [each for each in own.warnings if each.level != "Note"]
     context.warnings_count += own.warnings_count - len(own.warnings) + len(told)
     context.warnings += told[: max(context.warnings_max - len(context.warnings), 0)]

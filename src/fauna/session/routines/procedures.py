@@ -1,4 +1,4 @@
-"""Procedures as CALL finds them: who may call one, what its parameters get, and what they give back."""
+"""Procedure lookup for CALL: privileges, and input and output parameters."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ if TYPE_CHECKING:
 
 
 def linked(session: State, routine: Procedure) -> Linked:
-    """A routine as this session runs it."""
+    """Return the routine linked for this session."""
     return session.bodies.of(routine, lambda: _linked(session, routine))
 
 
@@ -39,7 +39,7 @@ def _linked(session: State, routine: Procedure) -> Linked:
 
 
 def statements_of(session: State, routine: Procedure) -> Iterator[ast.Statement]:
-    """What it may run, with markers in the place of its variables."""
+    """Yield the statements that the routine may run, with markers in place of its variables."""
     for each in linked(session, routine).code.instructions:
         if isinstance(each, code.Run):
             yield each.statement
@@ -56,7 +56,7 @@ def _node_of(argument: code.Expression | int) -> ast.Expr:
 
 
 def _expressions(parts: Iterable[object]) -> Iterator[code.Expression]:
-    """All that an instruction has, wherever: each may hold a subquery."""
+    """Yield all expressions of an instruction at any depth; each may contain a subquery."""
     for part in parts:
         if isinstance(part, code.Expression):
             yield part
@@ -65,7 +65,7 @@ def _expressions(parts: Iterable[object]) -> Iterator[code.Expression]:
 
 
 def surroundings_of(session: State, routine: Procedure) -> Surroundings:
-    """The settings are the caller's where they were not kept."""
+    """Return the routine's environment, with the caller's settings if none were stored."""
     connection = routine.collation_connection
     settings = None
     if connection:
@@ -76,7 +76,7 @@ def surroundings_of(session: State, routine: Procedure) -> Surroundings:
 
 
 class Called(NamedTuple):
-    """given: its first variables.  targets: where the caller has what its parameters give back."""
+    """A resolved call.  `given` holds the initial variables; `targets` are the caller's variables for output parameters."""
 
     linked: Linked
     given: list[Value]
@@ -91,7 +91,7 @@ class Called(NamedTuple):
 
 
 def called(session: State, name: tuple[str, ...], values: Sequence[Value], targets: Sequence[Target | None]) -> Called:
-    """The procedure, with the arguments as its parameters' types hold them."""
+    """Look up the procedure and convert the arguments to its parameter types."""
     schema = name[0] if len(name) > 1 else session.database
     if schema is None:
         raise error("NO_DB")
@@ -115,7 +115,7 @@ def called(session: State, name: tuple[str, ...], values: Sequence[Value], targe
 
 
 def _must_not_be_too_deep(session: State, called: Linked) -> None:
-    """Error 1456 for a procedure that is under way too often already."""
+    """Raise error 1456 if the procedure exceeds max_sp_recursion_depth."""
     depth, frame, most = 0, session.bodies.frame, session.variables.values["max_sp_recursion_depth"]
     while frame is not None:
         depth += frame.linked is called
@@ -125,7 +125,7 @@ def _must_not_be_too_deep(session: State, called: Linked) -> None:
 
 
 def parameter_value(session: State, found: Linked, parameter: Parameter, value: Value) -> Value:
-    """Converted as an assignment would; an OUT parameter begins as NULL."""
+    """Convert an argument as an assignment would; an OUT parameter starts as NULL."""
     if parameter.is_row and (parameter.mode == "IN" or rows.is_packed(value)):
         return (NULL_TYPE, None) if parameter.mode == "OUT" else value
     if rows.is_packed(value):

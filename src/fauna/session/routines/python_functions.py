@@ -1,4 +1,4 @@
-"""Python functions that the program gives the database which it embeds."""
+"""User-defined Python functions of an embedded database."""
 
 from __future__ import annotations
 
@@ -57,29 +57,31 @@ ANY_COUNT: Final = 1 << 30
 def defined(
     session: State, name: str, call: Callable[..., Any], arguments: Sequence[object] | None, returns: object
 ) -> ProgramFunction:
-    """arguments, returns: types, Python's or as SQL writes them; None: those that the function is annotated with.
-    ValueError for what cannot be one."""
+    """Define a function; raise ValueError if it is invalid.
+
+    `arguments` and `returns` are Python types or SQL type names; None uses the function's annotations.
+    """
     if not callable(call):
-        raise ValueError(f"{name}: not a function, but {call!r}")
+        raise ValueError(f"{name}: expected a function, not {call!r}")
     if not name.isidentifier():
-        raise ValueError(f"{name!r} is no name for a function")
+        raise ValueError(f"{name!r} is not a valid function name")
     if is_native(name.upper()):
-        raise ValueError(f"{name} is a function of the database's own")
+        raise ValueError(f"{name} is a built-in function; choose another name")
     low, high, annotated = _signature(call)
     found = [_type(session, name, each) for each in (arguments if arguments is not None else annotated[:-1])]
     if arguments is not None:
         low = high = len(found)
     result = _type(session, name, returns if returns is not None else annotated[-1])
     if result is None:
-        raise ValueError(f"{name}: say what it returns, by an annotation or returns=")
+        raise ValueError(f"{name}: specify the return type with an annotation or returns=")
     return ProgramFunction(name, call, tuple(found), result, low, high)
 
 
 def _signature(call: Callable[..., Any]) -> tuple[int, int, list[object]]:
-    """How many arguments it takes, at least and at most, and the annotations of each, and of the result."""
+    """Return the minimum and maximum argument counts, and the annotations of the arguments and the result."""
     try:
         signature = inspect.signature(call, eval_str=True)
-    except (TypeError, ValueError, NameError):  # one in C, say
+    except (TypeError, ValueError, NameError):  # for example, a C function
         return 0, ANY_COUNT, [None]
     annotations: list[object] = []
     low = high = 0
@@ -97,7 +99,7 @@ def _signature(call: Callable[..., Any]) -> tuple[int, int, list[object]]:
 
 
 def _type(session: State, name: str, given: object) -> SqlType | None:
-    """None: the value as it comes."""
+    """Return the SQL type for an annotation or type name; None means no conversion."""
     if isinstance(given, str):
         written = parse_type(given)
         collation = str(session.variables.values["collation_connection"])
@@ -111,12 +113,12 @@ def _type(session: State, name: str, given: object) -> SqlType | None:
         return None
     found = _TYPES.get(given)
     if found is None:
-        raise ValueError(f"{name}: {given!r} has no type in SQL; give one as text, such as 'INT'")
+        raise ValueError(f"{name}: {given!r} has no type in SQL; give the type as a string, such as 'INT'")
     return found
 
 
 def value_of(function: ProgramFunction, given: Sequence[tuple[SqlType, Stored]]) -> Stored:
-    """Error 3200 for an exception in it."""
+    """Call the function; an exception in it becomes error 3200."""
     values = []
     for at, (source, value) in enumerate(given):
         wanted = function.parameters[at] if at < len(function.parameters) else None

@@ -1,4 +1,4 @@
-"""Variables with fields, taken as a whole: filled from a query, set to each other, and handed to procedures."""
+"""Row variables as a whole: filled from a query, assigned to each other, and passed to procedures."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from fauna.session.state import State
 
 _ROW: Final = SqlType(Kind.NULL, 1)
-"""This very object is the type of a packed row, which no expression is ever given."""
+"""The sentinel type of a packed row, compared by identity.  No expression receives it."""
 
 
 def packed(fields: Sequence[Value]) -> Value:
@@ -64,7 +64,7 @@ def _give_fields(frame: Frame, row: code.Row, fields: dict[str, Value]) -> None:
 
 
 def _fields(frame: Frame, row: code.Row) -> dict[str, Value]:
-    """All that it has, in their order."""
+    """Return all fields of a row variable, in order."""
     named = {name: frame.values[slot] for name, slot in row.fields.items()}
     return frame.fields.get(row, {}) | named
 
@@ -73,7 +73,7 @@ def fill_row(
     session: State, frame: Frame, row: code.Row, columns: Sequence[ResultColumn], values: Sequence[Stored],
     mismatch: str = "SP_WRONG_NO_OF_FETCH_ARGS",
 ) -> None:  # fmt: skip
-    """In the order of its fields; one that has none of its own takes those of the columns."""
+    """Fill a row variable in field order; a variable without its own fields takes the columns as fields."""
     given = [(column.sql_type, value) for column, value in zip(columns, values, strict=True)]
     if not row.fixed and row not in frame.typed:
         _give_fields(frame, row, {column.name.lower(): value for column, value in zip(columns, given, strict=True)})
@@ -103,7 +103,7 @@ def whole(frame: Frame, row: code.Row) -> Value:
 
 
 def unpack(session: State, frame: Frame, it: code.Unpack) -> None:
-    """NULL makes all fields NULL."""
+    """Assign a packed row to its fields; NULL sets all of them to NULL."""
     value, count = frame.values[it.slot], len(_fields(frame, it.row))
     given: Any = value[1] if is_packed(value) else (value,) * count if value[1] is None else ()
     if len(given) != count:

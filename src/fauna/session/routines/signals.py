@@ -25,13 +25,13 @@ _MESSAGE: Final = varchar(512, "utf8mb3_general_ci")
 
 
 class Signalled(SqlError):
-    """items: what SIGNAL has said besides number and message."""
+    """An error raised by SIGNAL.  `items` holds the condition items other than number and message."""
 
     items: tuple[tuple[str, str], ...] = ()
 
 
 def signal(session: State, frame: Frame, it: Signal, values: Mapping[str, Value]) -> None:
-    """Raise what it says; a warning is added to the list."""
+    """Raise the signalled error, or add a signalled warning to the warning list."""
     handled = frame.handled[-1].caught if frame.handled else None
     if it.again and handled is None:
         raise error("RESIGNAL_WITHOUT_ACTIVE_HANDLER")
@@ -81,14 +81,14 @@ def _text(sql_type: SqlType, value: Stored) -> str:
 
 
 def _fitted(session: State, name: str, text: str, length: int) -> str:
-    """Cut to what the item holds; in strict mode that is error 1648."""
+    """Truncate a condition item; in strict mode, raise error 1648 instead."""
     if len(text) > length and session.current_scope().strict:
         raise error("COND_ITEM_TOO_LONG", name)
     return text[:length]
 
 
 def forget(session: State, caught: Caught | None) -> None:
-    """A handler has dealt with it: it is no longer in the list."""
+    """Remove a handled condition from the warning list."""
     context = session.diagnostics.context
     left = [each for each in context.warnings if caught is None or (each.errno, each.message) != (caught.errno, caught.message)]
     context.warnings_count -= len(context.warnings) - len(left)
@@ -103,7 +103,7 @@ def _row_number(warning: Warning_) -> int:
 
 
 def diagnosed(session: State, number: Stored, it: Diagnose) -> Iterator[tuple[Target, Value]]:
-    """What each item gets."""
+    """Yield the target and value of each GET DIAGNOSTICS item."""
     warnings = session.diagnostics.context.warnings
     if it.number is None:
         found: dict[str, tuple[SqlType, Any]] = {

@@ -1,4 +1,4 @@
-"""Expressions of a body, and what their values go to."""
+"""Evaluation of expressions in a routine body, and assignment of their values."""
 
 from __future__ import annotations
 
@@ -26,13 +26,13 @@ if TYPE_CHECKING:
 
 
 def arguments(session: State, frame: Frame, slots: Sequence[Target]) -> list[Value]:
-    """What these variables hold."""
+    """Return the values of these variables."""
     values = frame.values
     return [values[slot] if type(slot) is int else _user_variable(session, slot) for slot in slots]  # type: ignore[arg-type]
 
 
 def begin_statement(session: State, frame: Frame, given: list[Value]) -> Statement:
-    """A statement or an expression of the body: NOW() is its own, except in the middle of another statement."""
+    """Begin a statement or expression of the body.  It has its own NOW(), except inside another statement."""
     around, before = frame.around, session.statement
     assert around is not None
     running = session.statement = Statement(around.text, given, False, around.started_s)
@@ -50,7 +50,7 @@ def _user_variable(session: State, name: str) -> Value:
 
 
 def quickly(frame: Frame, expression: Expression) -> Any:
-    """The value where it needs no engine (`quick`); `SLOWLY` where it does."""
+    """Return the value if the fast path (`quick`) can compute it, or `SLOWLY` if it needs the engine."""
     kept = frame.linked.quick.get(id(expression))
     values = frame.values
     if kept is None:
@@ -75,11 +75,11 @@ def quickly(frame: Frame, expression: Expression) -> Any:
 
 SLOWLY: Final = object()
 FITS: Final = {kind: integer_range(SqlType(kind))[1] for kind in INTEGERS}
-"""By integer type: what is smaller is surely a value of it."""
+"""The upper bound of each integer type; any smaller magnitude fits."""
 
 
 def evaluated(session: State, frame: Frame, expression: Expression) -> Value:
-    """Type and value."""
+    """Return the type and value of an expression."""
     value = quickly(frame, expression)
     if value is not SLOWLY:
         return BIGINT_TYPE, value
@@ -102,7 +102,7 @@ def evaluated(session: State, frame: Frame, expression: Expression) -> Value:
 
 
 def _first(session: State, plan: QueryPlan, args: Sequence[Stored]) -> Value:
-    """The only value of the only row."""
+    """Return the only value of the only row."""
     if plan.requirements.held_by is not session.security.granted_privileges:
         must_hold_all(session, plan.requirements)
     if plan.requirements.outputs or plan.requirements.assigns:
@@ -140,7 +140,7 @@ def _first(session: State, plan: QueryPlan, args: Sequence[Stored]) -> Value:
 
 
 def is_true(session: State, frame: Frame, expression: Expression) -> bool:
-    """A condition: NULL is not true."""
+    """Evaluate a condition; NULL is not true."""
     sql_type, value = evaluated(session, frame, expression)
     if value is None:
         return False
@@ -150,7 +150,7 @@ def is_true(session: State, frame: Frame, expression: Expression) -> bool:
 
 
 def truth(session: State, frame: Frame, sql_type: SqlType, value: Stored) -> bool:
-    """Of text, bytes and wide decimals, by their number."""
+    """Return the truth value of text, bytes or a wide decimal, by converting it to a number."""
     from fauna.sql.convert import Mode, conversion
     from fauna.sqltypes import DOUBLE_TYPE
 
@@ -159,7 +159,7 @@ def truth(session: State, frame: Frame, sql_type: SqlType, value: Stored) -> boo
 
 
 def give_back(session: State, caller: Frame | None, values: Iterable[tuple[Target, str, Value]]) -> None:
-    """What OUT parameters hold, to variables of the body that has called, if any has, or to user variables."""
+    """Copy OUT parameters to the calling body's variables or to user variables."""
     for target, name, value in values:
         if isinstance(target, str):
             must_hold_no_mask(session)
@@ -170,7 +170,7 @@ def give_back(session: State, caller: Frame | None, values: Iterable[tuple[Targe
 
 
 def assign(session: State, frame: Frame, target: Target, name: str, given: Value) -> None:
-    """To a variable of the body, as its type holds it, or to a user variable."""
+    """Assign to a routine variable, converting to its type, or to a user variable."""
     sql_type, value = given
     if isinstance(target, str):
         must_hold_no_mask(session)
@@ -183,5 +183,5 @@ def assign(session: State, frame: Frame, target: Target, name: str, given: Value
     try:
         frame.values[target] = own, frame.linked.stored(session, sql_type, own, name, value)
     except SqlError:
-        frame.values[target] = own, None  # as MariaDB leaves it, for whom a handler goes on
+        frame.values[target] = own, None  # as in MariaDB, a handler that continues sees NULL
         raise

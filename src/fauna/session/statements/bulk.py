@@ -1,7 +1,7 @@
-"""A bulk: one prepared INSERT, REPLACE, UPDATE or DELETE with many sets of arguments, done as one statement.
+"""Bulk execution: a prepared INSERT, REPLACE, UPDATE or DELETE with many sets of arguments, run as one statement.
 
-Rows of VALUES go the way of an INSERT that has them all in its text.  Everything else is done set by set, with all shards
-locked before the first: a failure undoes them all.
+INSERT … VALUES runs like a multi-row INSERT.  Other statements run set by set, with all shards locked first; a failure undoes
+all sets.
 """
 
 from __future__ import annotations
@@ -54,7 +54,7 @@ def run(session: State, statement: PreparedStatement, rows: Sequence[BulkRow]) -
 
 
 def _planned(session: State, statement: PreparedStatement, rows: Sequence[BulkRow]) -> list[tuple[Plan, Args]]:
-    """The plan for each set; those of the same types have the same.  A set whose columns are all to be left has none."""
+    """Return the plan for each set; sets with equal types share one.  A set that omits all columns has none."""
     found: list[tuple[Plan, Args]] = []
     plans: dict[Any, Plan] = {}
     for row in rows:
@@ -74,7 +74,7 @@ _NOTHING: Final = (SqlType(Kind.NULL), None)
 
 
 def _grouped(planned: list[tuple[Plan, Args]]) -> list[tuple[InsertPlan, list[Args]]]:
-    """Neighbours with the same plan together."""
+    """Group consecutive sets that have the same plan."""
     groups: list[tuple[InsertPlan, list[Args]]] = []
     for plan, args in planned:
         assert isinstance(plan, InsertPlan)
@@ -130,11 +130,11 @@ def _has_markers(tree: object) -> bool:
     return bool(_markers(tree))
 
 
-# ── numbers of many lengths ──
+# ── DECIMAL arguments ──
 
 
 def _alike(rows: Sequence[BulkRow]) -> Sequence[BulkRow]:
-    """DECIMAL arguments in one type for each parameter: theirs have the length of their own digits, and each needs a plan."""
+    """Give each parameter's DECIMAL arguments one type, because each distinct precision would need its own plan."""
     lengths: dict[int, set[tuple[int, int]]] = {}
     for row in rows:
         for i, given in enumerate(row):
@@ -152,7 +152,7 @@ def _common(lengths: set[tuple[int, int]]) -> SqlType:
 
 
 def _as(wanted: SqlType, given: tuple[SqlType, Stored] | Absent) -> tuple[SqlType, Stored] | Absent:
-    """As it is when it does not fit, or is no DECIMAL."""
+    """Convert a DECIMAL argument to `wanted`; leave other types, and values that do not fit, unchanged."""
     if isinstance(given, Absent) or given[0].kind is not Kind.DECIMAL or given[1] is None:
         return given
     own, value = given
@@ -183,7 +183,7 @@ def _one_by_one(session: State, planned: list[tuple[Plan, Args]]) -> Result:
                 change = partial(_change, session.executor, plan, args)
                 locked = locking_reads.with_parts_locked(session, run_, plan.locks, args) if plan.locks else run_
                 _add(total, run_plans.written(session, plan, locked, change))
-    except BaseException:  # MustWait too: a row may be another's, and all is done anew
+    except BaseException:  # including MustWait: a row may be locked, and the whole bulk restarts
         if transaction.is_open:
             transaction.rollback_to(_POINT)
             transaction.release(_POINT)

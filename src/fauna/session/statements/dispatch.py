@@ -1,5 +1,7 @@
-"""What runs each kind of statement that is no plan, and what that kind is: whether it writes, ends the transaction, takes long,
-and which of MySQL's privileges it is a matter of.  SELECT, INSERT, UPDATE and DELETE are plans: see `run_plans`.
+"""The dispatch table for statements without a plan.
+
+It gives each kind's handler and required privileges, and whether it writes, ends the transaction or is slow.  SELECT, INSERT,
+UPDATE and DELETE have plans: see `run_plans`.
 """
 
 from __future__ import annotations
@@ -38,18 +40,20 @@ from fauna.session.status.session_counters import counted
 from fauna.sql.parameter_substitution import filled
 from fauna.sqltypes import MustMove
 
-# What looks at its expressions itself, and is not run often enough to be worth a plan for other values.
+# Statements whose parameters are substituted: they inspect their expressions, and are too rare to need reusable plans.
 _FILLED = (*DDL_STATEMENTS, ast.Show, ast.Explain)
 Run = Callable[[State, Any], Result | LocalInfile]
 
 
 class Kind(NamedTuple):
-    """run    (session, syntax tree); all else of this run is in `session.statement`
-    requirements     the privileges that it takes, from the syntax tree: see `statement_needs`.  There is no kind without
-    writes    refused by a server that is read-only
-    ends      commits the open transaction first, which must be an ordinary one
-    long      never on an event loop
-    again      its warnings replace those of the last statement
+    """The handler and properties of a kind of statement.
+
+    run           called with (session, syntax tree); the rest of the execution state is in `session.statement`
+    requirements  derives the required privileges from the syntax tree; mandatory (see `privileges.required`)
+    writes        a read-only server refuses it
+    ends          it first commits the open transaction, which must not be an XA transaction
+    long          it never runs on an event loop
+    again         its warnings replace those of the last statement
     """
 
     run: Run
@@ -61,7 +65,7 @@ class Kind(NamedTuple):
 
 
 def run(session: State, statement: ast.Statement) -> Result | LocalInfile:
-    """Answer `statement`; error 1235 for what is not supported."""
+    """Run `statement`; raise error 1235 if it is not supported."""
     running = session.statement
     if running.params and isinstance(statement, _FILLED):
         statement, running.params = filled(statement, dict(enumerate(running.params)), session.zone()), ()
@@ -85,11 +89,11 @@ def run(session: State, statement: ast.Statement) -> Result | LocalInfile:
     if name is not None:
         session.status_counters[name] += 1
     if isinstance(result, Result) and result.columns:
-        session.diagnostics.row_count = -1  # whichever statement the rows are from
+        session.diagnostics.row_count = -1  # for any statement that returns rows
     return result
 
 
-# ── small ones ───────────────────────────────────────────────────────────────────────────────────────────────────
+# ── short handlers ──
 
 
 def _use(session: State, statement: ast.Use) -> Result:
@@ -225,7 +229,7 @@ KINDS: Final[dict[type[ast.Statement], Kind]] = {
     ast.DeallocateStatement: Kind(prepare.deallocate, nothing, again=False),
     ast.CallProcedure: Kind(stored_procedures.call, asks_itself, again=False),
     routine_ast.Compound: Kind(stored_procedures.run_compound, asks_itself, again=False),
-    # what there is
+    # metadata
     ast.Show: Kind(show.show, required_show.show, again=False),
     ast.Describe: Kind(show.show, required_show.describe, again=False),
     ast.Explain: Kind(table.explain, asks_itself, long=True),
@@ -256,4 +260,4 @@ KINDS: Final[dict[type[ast.Statement], Kind]] = {
     account_ast.SetRole: Kind(roles.set_role, asks_itself),
     ast.Unsupported: Kind(_unsupported, nothing),
 }
-"""By the class of the syntax tree."""
+"""The statement kinds, by the class of the syntax tree."""

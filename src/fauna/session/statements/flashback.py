@@ -1,13 +1,13 @@
-"""FLASHBACK: what has been committed is undone, newest change first, by a new commit that is sealed like any other.
+"""FLASHBACK: undoes committed changes, newest first, with a new commit that is sealed like any other.
 
-    FLASHBACK TABLE t TO TIMESTAMP '…'        the table's rows are as they were then
-    FLASHBACK TRANSACTION 'name'              what that transaction changed is as it was before it
+    FLASHBACK TABLE t TO TIMESTAMP '…'        restores the table's rows as of that time
+    FLASHBACK TRANSACTION 'name'              restores the rows that the transaction changed
 
-Foreign keys do not act while rows are put back; afterwards no row may be without its parent.  A transaction is undone only
-if each of its rows is as it left it: otherwise error 1020 names those that are not, and nothing is changed.
+Foreign key actions do not fire while rows are restored; afterwards every row must have its parent.  A transaction is undone
+only if none of its rows has changed since: otherwise error 1020 names the changed rows, and nothing is restored.
 
-Known limits: a table whose definition has changed since, or, with several shards, whose rows have moved between shards, is not
-put back (1235); nor is a transaction with definitions.
+Limits (error 1235): a table whose definition has changed since, or whose rows have moved between shards, and a transaction
+that contains DDL.
 """
 
 from __future__ import annotations
@@ -47,7 +47,7 @@ if TYPE_CHECKING:
 
 _NAMED_MAX: Final = 10
 _CHANGES_MAX: Final = 100_000
-_SYSTEM_TABLES: Final = frozenset({"auto_increment"})  # counters do not go back
+_SYSTEM_TABLES: Final = frozenset({"auto_increment"})  # counters are not restored
 
 
 def table(session: State, statement: ast.FlashbackTable) -> Result:
@@ -71,7 +71,7 @@ def _as_datetime(moment: ast.Expr) -> ast.Expr:
 
 
 def _begin(session: State) -> Transaction:
-    """A transaction of the statement's own, with every shard's write lock; what was open is committed, as before a DDL."""
+    """Commit the open transaction, as DDL does, and return a new one that holds every shard's write lock."""
     session.transactions.must_be_ordinary()
     if session.transactions.explicit:
         ended = session.transactions.commit()
@@ -146,7 +146,7 @@ def _must_own_past(session: State, then: Table, now: Table) -> None:
 
 
 def _form(table: Table) -> object:
-    """What a row of the table looks like."""
+    """Return a comparable description of the table's row format."""
     columns = [
         (column.number, column.name, column.sql_type, column.generated, column.nullable, column.secret)
         for column in table.columns
@@ -160,7 +160,7 @@ def _layout(layouts: Sequence[Layout], time_us: int) -> Layout | None:
 
 
 def _back(table: Table, layout: Layout, time_us: int) -> list[tuple[str, Params]]:
-    """Remove the rows that were not there, or were others, then put in those that are missing."""
+    """Return the SQL that deletes added or changed rows and then inserts the missing ones."""
     versions, name = f"{VERSIONS}.{layout.table}", table.physical
     key = table.rowid_column.physical if table.rowid_column is not None else "_rowid"
     valid = f"v.row_start <= {time_us} AND v.row_end > {time_us} AND v.{key} = t.{key}"
@@ -187,7 +187,7 @@ def _computed(table: Table) -> set[str]:
 
 @dataclass(frozen=True, slots=True)
 class _Undo:
-    """One row: what it must be now, and what it is to be; None: it is not there."""
+    """A row to restore: its expected current value and its target value; None means that the row is absent."""
 
     table: Table
     shard: int
@@ -222,9 +222,9 @@ def transaction(session: State, statement: ast.FlashbackTransaction) -> Result:
 
 
 def _undone(session: State, name: str) -> list[_Undo]:
-    """What to do, newest change first."""
+    """Return the rows to restore, newest change first."""
     past = _past(session)
-    past.catch_up(past.now_us())  # which layouts there are now
+    past.catch_up(past.now_us())  # learn the current layouts
     found = False
     undone: list[_Undo] = []
     for shard in session.storage.shards:
@@ -250,12 +250,12 @@ def _undo(session: State, shard: int, change: Change, time_us: int, name: str) -
     if change.kind not in (INSERT, UPDATE, DELETE):
         raise unsupported(f"FLASHBACK TRANSACTION '{name}', which changed definitions or has been pruned")
     if change.table[:1] == "s" and change.table[1:].isdigit():
-        return None  # a sequence does not go back
+        return None  # sequences are not restored
     if table is not None and is_reserved(table.schema):
-        return None  # that it was recorded stays
+        return None  # audit records stay
     layouts = _past(session).layouts(table.id) if table is not None else ()
     if table is None or not layouts or layouts[-1].row_start > time_us:
-        raise unsupported(f"FLASHBACK TRANSACTION '{name}': the definition of a table that it changed is another now")
+        raise unsupported(f"FLASHBACK TRANSACTION '{name}': the definition of a table that it changed has been altered since")
     columns = layouts[-1].columns
     before, after = change.row_before, change.row_after
     row = after if after is not None else before
@@ -273,7 +273,7 @@ def _home(session: State, table: Table, columns: Sequence[str], row: Sequence[St
 
 
 def _row(transaction: Transaction, undo: _Undo) -> bytes:
-    """The row as it is now, encoded; empty when it is not there."""
+    """Return the encoded current row, or b'' if it does not exist."""
     columns = ", ".join(undo.columns)
     sql = f"SELECT {columns} FROM {undo.table.physical} WHERE _rowid_ = ?1"
     rows = transaction.writer(undo.shard).query(sql, (undo.key,), (), inline=False).fetch(1)
@@ -314,11 +314,11 @@ def _named(session: State, conflicts: Sequence[_Undo]) -> str:
     return ", ".join(shown) + more
 
 
-# ── what must still hold ──
+# ── constraint checks ──
 
 
 def _check(session: State, transaction: Transaction, tables: Sequence[Table]) -> None:
-    """Error 1452 when a row is without its parent now, 1062 when two shards have a value of a unique key."""
+    """Raise error 1452 if a row has no parent, or 1062 if two shards have the same value in a unique key."""
     catalog = session.storage.catalog
     keys = {}
     for each in tables:

@@ -1,4 +1,4 @@
-"""A statement that needs hashes goes away until they are made."""
+"""Suspension of a statement until the hashes that it needs are computed."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ if TYPE_CHECKING:
 
 
 def awaited(session: State) -> MustWait:
-    """To be raised when the statement has been undone, and holds no lock: it runs again when its hashes are known."""
+    """Return the MustWait to raise once the statement is undone and holds no lock; it runs again when the hashes are ready."""
     batch = session.hashes.begin(session.watch.stop_reason)
     session.watch.stop_waiting = batch.interrupt
     return MustWait(batch.ticket)

@@ -38,16 +38,16 @@ from fauna.sqltypes import BLOBS, BYTES, BYTES_MAX, STRINGS, TEXTS, Kind, MustWa
 if TYPE_CHECKING:
     from fauna.session.state import State
 
-BLOB_WIDTH: Final = 256  # what a text of any length counts for in a row of a fixed size
+BLOB_WIDTH: Final = 256  # the width of a TEXT column in a fixed-width row
 DOUBLE_WIDTH: Final = 22
 FRONT_ROWS: Final = 256
-HASHED_AHEAD_BYTES: Final = 16 * 1024 * 1024  # of a file, which are in memory meanwhile
+HASHED_AHEAD_BYTES: Final = 16 * 1024 * 1024  # of a file, held in memory meanwhile
 _PASSWORD: Final = SqlType(Kind.LONGTEXT, BYTES_MAX[Kind.LONGTEXT], collation="utf8mb4_bin")
 
 
 @dataclass(frozen=True, slots=True)
 class Target:
-    """What takes a field: a column, or a user variable; a generated column takes none."""
+    """The destination of a field: a column or a user variable.  A generated column takes no field."""
 
     column: Column | None = None
     variable: str = ""
@@ -71,7 +71,7 @@ def as_insert(session: State, statement: ast.LoadData) -> ast.Insert:
 
 
 class _Load:
-    """One LOAD DATA, checked before the file is asked for."""
+    """A LOAD DATA statement, checked before the file is requested."""
 
     def __init__(self, session: State, statement: ast.LoadData) -> None:
         self.session = session
@@ -93,7 +93,7 @@ class _Load:
             raise error("WRONG_FIELD_TERMINATORS")
         line_end, skipped = statement.lines_terminated, statement.ignore_lines
         if line_end and line_end == statement.fields_terminated:
-            line_end, skipped = "", 0  # lines have no end of their own, and nothing is passed by
+            line_end, skipped = "", 0  # lines have no separate terminator, and none are skipped
         widths = tuple([_width(target) for target in self.targets]) if fixed else ()
         if fixed and not line_end and any(_is_long(target) for target in self.targets):
             raise error("BLOBS_AND_NO_TERMINATED")
@@ -110,9 +110,10 @@ class _Load:
         )
 
     def _insert(self) -> ast.Insert:
-        """An INSERT with one marker for each field.
+        """Return an INSERT with one marker for each field.
 
-        IGNORE also for REPLACE: to leave out a column that has no default is worth a warning, never an error."""
+        It has IGNORE even for REPLACE: omitting a column without a default is a warning, never an error.
+        """
         statement = self.statement
         markers: dict[str, ast.Expr] = {}  # by '@name', or by the name of a column that SET has not changed yet
         values: dict[str, ast.Expr] = {}
@@ -123,12 +124,12 @@ class _Load:
                 markers[f"@{target.variable}"] = ast.Marker(i)
             elif not column.generated:
                 values[column.name] = ast.Marker(i)
-                if column.secret or column in assigned:  # INSERT itself reads the others, as the columns that they are
+                if column.secret or column in assigned:  # INSERT itself reads the others as columns
                     markers[column.name.lower()] = ast.Marker(i)
         for assignment in statement.assignments:
             column = _column(self.table, assignment.column)
             value = self._copied(column, _with_fields(assignment.value, markers))
-            before = values.pop(column.name, None)  # to be computed after what it is made of
+            before = values.pop(column.name, None)  # compute it after its inputs
             if before is not None and column.name.lower() not in markers:
                 value = _with_fields(assignment.value, {**markers, column.name.lower(): before})
             values[column.name] = value
@@ -137,7 +138,7 @@ class _Load:
         return ast.Insert(statement.table, tuple(values), (tuple(values.values()),), replace=replacing, ignore=True)
 
     def _copied(self, column: Column, value: ast.Expr) -> ast.Expr:
-        """`SET name = @field`: what the file's bytes are in the column is decided there, as if it had been named itself."""
+        """Convert the field in `SET name = @field` as if the column had been named in the column list."""
         if not isinstance(value, ast.Marker) or self.targets[value.index].column is not None:
             return value
         if column.generated or column.is_hashed:
@@ -147,7 +148,7 @@ class _Load:
 
     def run(self, pieces: Iterator[bytes]) -> Result:
         session, replacing = self.session, self.insert.replace
-        session.statement.inline = False  # the file comes to a thread that may wait
+        session.statement.inline = False  # the file arrives in a thread that may wait
         try:
             plan = bind(session, self.insert, self._types())
             assert isinstance(plan, InsertPlan)
@@ -184,10 +185,10 @@ class _Load:
                 hooks.ended(session)
 
     def _hashed_ahead(self, plan: InsertPlan, pieces: Iterator[bytes]) -> Iterator[bytes]:
-        """The file, of whose beginning the passwords are hashed: nobody is to wait for that as soon as the table is locked."""
+        """Hash the passwords at the start of the file before the table is locked, and return the whole file."""
         values, session, hashes = plan.rows[0].values, self.session, self.session.hashes
         if values is None:
-            return pieces  # the engine makes them, row by row
+            return pieces  # the engine hashes them row by row
         begun: list[bytes] = []
         size = 0
         for piece in pieces:
@@ -196,7 +197,7 @@ class _Load:
             if size >= HASHED_AHEAD_BYTES:
                 break
         context = session.new_context(storing=True)
-        context.muted, context.strict = True, False  # what is to be said of the rows is said when they are written
+        context.muted, context.strict = True, False  # warnings are reported when the rows are written
         while True:
             try:
                 with hashes.ahead():
@@ -211,13 +212,13 @@ class _Load:
             return chain(begun, pieces)
 
     def _types(self) -> tuple[SqlType, ...]:
-        """Of the arguments: the fields, as their columns keep them, and the copies."""
+        """Return the argument types: the fields as their columns store them, followed by the copies."""
         variable = variable_type(self.file)
         fields = [target.column.sql_type if target.column is not None else variable for target in self.targets]
         return (*fields, *[column.sql_type for _, column in self.copies])
 
     def _warn(self, plan: InsertPlan, context: StatementContext) -> None:
-        """What is to be said of the statement itself."""
+        """Add the warnings about the statement itself."""
         statement = self.statement
         separators = (statement.fields_terminated, statement.lines_terminated, statement.lines_starting)
         if not all(separator.isascii() for separator in (*separators, statement.fields_enclosed, statement.fields_escaped or "")):
@@ -230,7 +231,7 @@ class _Load:
     # ── records to arguments ───────────────────────────────────────────────────────────────────────────────────────
 
     def _rows(self, pieces: Iterator[bytes], context: StatementContext, front: Front | None = None) -> Iterator[Sequence[Stored]]:
-        """One list of arguments for each record; a tuple: it is a row as it is stored, which `front` has read."""
+        """Yield a list of arguments for each record, or a tuple of stored values for a row that `front` has read."""
         file, table, now = self.file, self.table, self.session.now()
         columns = [
             ColumnField(file, table, target.column, context, _now_of(now, target.column)) if target.column is not None else None
@@ -266,7 +267,7 @@ class _Load:
             self._keep_variables(row)
 
     def _plain(self, plan: InsertPlan) -> tuple[InsertPlan, Front | None]:
-        """What reads plain lines, for columns alone, and the plan that takes their rows as they are stored."""
+        """Return the plan that takes stored rows, and the reader of plain lines, if all fields go to columns."""
         library, layout = native.compiled(), self.layout
         columns = [target.column for target in self.targets if target.column is not None]
         if library is None or self.copies or self.statement.assignments or len(columns) < len(self.targets):
@@ -296,7 +297,7 @@ class _Load:
         return replace(plan, rows=(replace(plan.rows[0], values=as_stored),)), front
 
     def _keep_variables(self, row: list[Stored]) -> None:
-        """User variables have the last record's fields afterwards."""
+        """Set the user variables to the last record's fields."""
         named = {target.variable: value for target, value in zip(self.targets, row, strict=False) if target.variable}
         if named:
             sql_type = variable_type(self.file)
@@ -305,13 +306,13 @@ class _Load:
 
 
 def _now_of(now: str, column: Column) -> str:
-    """The time as the column keeps it."""
+    """Truncate the time to the column's precision."""
     scale = column.sql_type.scale
     return now[: 20 + scale] if scale else now[:19]
 
 
 def _stoppable(found: Iterator[Any], context: StatementContext) -> Iterator[Any]:
-    """KILL QUERY ends the file."""
+    """Yield the records, stopping on KILL QUERY."""
     interrupted = context.session.interrupted
     for number, record in enumerate(found):
         if (not number & 1023 or record[1] is None) and interrupted is not None and interrupted():
@@ -320,20 +321,20 @@ def _stoppable(found: Iterator[Any], context: StatementContext) -> Iterator[Any]
 
 
 def _locked(session: State, plan: InsertPlan) -> Transaction:
-    """The transaction with the write locks: the file is on its way, so this thread waits."""
+    """Return the transaction with the write locks.  This thread waits, because the file is already being sent."""
     while True:
         try:
             return run_plans.locked(session, plan)
         except MustWait as waiting:
-            with contextlib.suppress(SqlError):  # told on the next try
+            with contextlib.suppress(SqlError):  # the next attempt reports it
                 waiting.ticket.wait()
 
 
-# ── what takes the fields ────────────────────────────────────────────────────────────────────────────────────────────
+# ── field targets ──
 
 
 def _whole(target: Target) -> Target:
-    """A HASHED column takes a text of any length, whatever room its hash has."""
+    """Let a HASHED column take text of any length, regardless of the size of its hash."""
     column = target.column
     return Target(replace(column, sql_type=_PASSWORD)) if column is not None and column.is_hashed else target
 
@@ -364,7 +365,7 @@ def _is_long(target: Target) -> bool:
 
 
 def _width(target: Target) -> int:
-    """Bytes that a field takes in a row of a fixed size."""
+    """Return the width of a field in a fixed-width row, in bytes."""
     if target.column is None:
         raise error("LOAD_FROM_FIXED_SIZE_ROWS_TO_VAR")
     sql_type = target.column.sql_type
@@ -376,7 +377,7 @@ def _width(target: Target) -> int:
 
 
 def _with_fields(node: Any, markers: dict[str, ast.Expr]) -> Any:
-    """`node` with the record's fields as markers; a subquery has columns of its own."""
+    """Replace the record's fields in `node` with markers; a subquery keeps its own columns."""
     if isinstance(node, ast.UserVariable):
         return markers.get(f"@{node.name.lower()}", node)
     if isinstance(node, ast.Name):

@@ -1,6 +1,6 @@
-"""Fields of a file as values of the columns that take them, with the warnings that LOAD DATA has for them.
+"""Conversion of file fields to column values, with the warnings of LOAD DATA.
 
-A field that is missing is not a field that is empty: the column gets its type's zero, or NULL where that is its default.
+A missing field differs from an empty one: the column gets its type's zero value, or NULL if that is its default.
 """
 
 from __future__ import annotations
@@ -27,10 +27,10 @@ _BYTES: Final = SqlType(Kind.VARBINARY, 65535, collation="binary")
 
 
 class ColumnField:
-    """One field of each record, for a column.
+    """The conversion of one field of each record for a column.
 
-    now    the time, as a TIMESTAMP column that is NOT NULL takes it
-    named  in SET rather than in the list of columns, which has another warning for NULL
+    now    the current time, as a NOT NULL TIMESTAMP column takes it
+    named  the column is in SET instead of the column list, which changes the warning for NULL
     """
 
     def __init__(
@@ -43,7 +43,7 @@ class ColumnField:
         self.read = self._reader(file, StoreLabel(table.schema, table.name, column.name))
 
     def missing(self, *, fixed: bool) -> Stored:
-        """Of a line that has ended before.  fixed: rows of a fixed size know no NULL."""
+        """Return the value for a line that ended early.  With `fixed` (fixed-width rows), it is never NULL."""
         if self._named:
             return self._null()
         self._fails("WARN_TOO_FEW_RECORDS", self.context.row)
@@ -64,7 +64,7 @@ class ColumnField:
         return self._zero()
 
     def _fails(self, condition: str, *args: object) -> None:
-        """A warning, which is an error under strict mode."""
+        """Add a warning, or raise it as an error in strict mode."""
         if self.context.strict:
             raise error(condition, *args)
         self.context.warn(condition, *args)
@@ -102,7 +102,7 @@ class ColumnField:
         return read
 
     def _declared(self, file: FileText, check: Callable[[Stored], Stored]) -> Read:
-        """For UUID, INET4 and INET6."""
+        """Return the reader for UUID, INET4 and INET6."""
         lost = None if self.column.nullable else self._zero()
 
         def read(field: str | None) -> Stored:
@@ -120,12 +120,12 @@ def _bytes_reader(convert: Convert | None, null: Callable[[], Stored]) -> Read:
 
 
 def variable_type(file: FileText) -> SqlType:
-    """The type of a user variable that a field is read into."""
+    """Return the type of a user variable that receives a field."""
     return _BYTES if file.binary else varchar(65535, file.charset.default_collation)
 
 
 def variable_reader(file: FileText) -> Read:
-    """A field for a user variable."""
+    """Return the reader of a field for a user variable."""
     if file.binary:
         return lambda field: None if field is None else field.encode(RAW)
     return lambda field: field if field is None or field.isascii() else shown(file.text_of(field))
@@ -134,9 +134,9 @@ def variable_reader(file: FileText) -> Read:
 def _character_text(
     file: FileText, target: SqlType, reporter: Reporter, context: StatementContext
 ) -> Callable[[str, Convert | None], Stored]:
-    """For a character column: 1366 and question marks where the file holds no character, or one that the column's set lacks."""
+    """Return the reader for a character column.  Invalid or unsupported characters give question marks and condition 1366."""
     charset = charset_of(target.collation)
-    reach = target.length if target.kind in (Kind.CHAR, Kind.VARCHAR) else RECORD_MAX  # what is cut off is not looked at
+    reach = target.length if target.kind in (Kind.CHAR, Kind.VARCHAR) else RECORD_MAX  # the truncated part is not checked
 
     def read(field: str, convert: Convert | None) -> Stored:
         text = file.text_of(field)

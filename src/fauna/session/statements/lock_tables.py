@@ -63,7 +63,7 @@ def unlock_tables(session: State, statement: ast.UnlockTables) -> Result:
 
 
 def _commit(session: State) -> None:
-    """The next holder of the tables must see the commit, which on several shards is visible only when it is durable."""
+    """Commit and wait: the next lock holder must see the commit, which on several shards is visible only once durable."""
     ticket = session.transactions.commit()
     if ticket is not None:
         ticket.wait()

@@ -21,7 +21,7 @@ from fauna.sqltypes import CHARS, NULL_TYPE
 
 @contextmanager
 def _beside_warnings(session: State) -> Iterator[None]:
-    """What the last statement was warned of stays for SHOW WARNINGS, unless there is something to say."""
+    """Keep the last statement's warnings for SHOW WARNINGS, unless new ones arise."""
     before = session.diagnostics.context
     session.new_context(storing=False)
     yield
@@ -56,7 +56,7 @@ def execute(session: State, statement: ast.ExecuteStatement | ast.ExecuteImmedia
 
 
 def _arguments(session: State, prepared: PreparedStatement, using: Sequence[ast.Expr]) -> Params:
-    """What USING gives; a text is compared as a literal of the statement is."""
+    """Evaluate the USING arguments; strings get the collation of the statement's literals."""
     if len(using) != prepared.param_count:
         raise error("WRONG_ARGUMENTS", "EXECUTE")
     collation = current_revision((prepared.home or session.scope.home).literal_collation)

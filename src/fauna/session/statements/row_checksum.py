@@ -1,8 +1,8 @@
-"""A row as the bytes that MariaDB's server holds of it, over which CHECKSUM TABLE counts.
+"""Row checksums for CHECKSUM TABLE, computed over MariaDB's in-memory row format.
 
-For: `row_checksum`, the number that a row adds to its table's.  It is MariaDB's for the same row, unless the table has VIRTUAL
-columns, of which MariaDB counts what happens to stand in its memory.
-Not for: anything stored; rows are never kept in this form.
+For: the number that a row adds to its table's checksum.  It equals MariaDB's unless the table has VIRTUAL columns, for which
+MariaDB includes whatever is in its memory.
+Not for: storage; rows are never stored in this format.
 """
 
 from __future__ import annotations
@@ -21,12 +21,12 @@ from fauna.sqltypes import BLOBS, CHARS, INT_BYTES, TEXTS, Kind, Stored, from_un
 
 Encoder = Callable[[Stored], bytes]
 _LEFT_OVER: Final = (0, 1, 1, 2, 2, 3, 3, 4, 4)
-"""Bytes of so many digits of a DECIMAL; nine take four."""
+"""The bytes that a DECIMAL uses for 0 to 8 leftover digits; nine digits take four."""
 _BY_THEMSELVES: Final = frozenset({Kind.VARCHAR, Kind.VARBINARY, Kind.BIT, *TEXTS, *BLOBS})
 
 
 class RowChecksum:
-    """Adds up rows of `columns`, whose VIRTUAL ones are left out."""
+    """The checksum of rows of `columns`, without the VIRTUAL ones."""
 
     def __init__(self, columns: Sequence[Column]) -> None:
         self._encoders = [_encoder(column) for column in columns]
@@ -86,7 +86,7 @@ def _members_bytes(kind: Kind, count: int) -> int:
 
 
 def _decimal(value: Stored, digits: int, scale: int) -> bytes:
-    """Groups of nine digits on both sides of the point, the first bit set, all turned round for a negative number."""
+    """Encode a DECIMAL: groups of nine digits on both sides of the point, the first bit set, all inverted if negative."""
     number = from_wide(value) if isinstance(value, bytes) else int(Decimal(value))  # type: ignore[arg-type]
     text = str(abs(number)).rjust(digits, "0")
     whole, fraction = text[: digits - scale], text[digits - scale :]
@@ -163,7 +163,7 @@ _TEMPORAL: Final[dict[Kind, Callable[[Stored, int], bytes]]] = {
 
 
 def _uuid(value: Stored) -> bytes:
-    """Its last part first, so that those made one after the other stand together."""
+    """Encode a UUID with its last segment first, so that consecutive values sort together."""
     data = uuid.UUID(hex=str(value)).bytes
     return data[10:] + data[8:10] + data[6:8] + data[4:6] + data[:4]
 

@@ -27,7 +27,7 @@ _OF_NO_PLAN = frozenset({"character_set_results", "sql_quote_show_create"})
 
 
 def set_variables(session: State, statement: ast.SetStatement) -> Result:
-    """All assignments or none: values are computed and checked before the first takes effect."""
+    """Run SET atomically: all values are computed and checked before the first takes effect."""
     audits = any(isinstance(item, ast.SetSystemVariable) and item.name.lower().startswith(AUDIT) for item in statement.items)
     if audits and session.statement.inline:
         raise MustMove
@@ -54,7 +54,7 @@ def set_variables(session: State, statement: ast.SetStatement) -> Result:
             session.instance.variables.values = before[2]
             raise
         if session.statement.note is None and session.instance.audit.rules.on:
-            hooks.stated(session, statement)  # with this it begins
+            hooks.stated(session, statement)  # this statement turns auditing on
     if session.instance.variables.values["event_scheduler"] != before[2]["event_scheduler"]:
         session.instance.event_runs.changed()
     result = session.done()
@@ -133,7 +133,7 @@ def set_for(session: State, statement: ast.SetForStatement) -> Result | LocalInf
 
 @contextmanager
 def holding(session: State, settings: Sequence[ast.SetSystemVariable]) -> Iterator[None]:
-    """SET STATEMENT … FOR: the settings hold inside."""
+    """Apply the settings of SET STATEMENT … FOR within the context."""
     before, told = dict(session.variables.values), dict(session.variables.names_set)
     insert_id = session.diagnostics.last_insert_id
     try:
@@ -141,7 +141,7 @@ def holding(session: State, settings: Sequence[ast.SetSystemVariable]) -> Iterat
             _set_variable(session, item)
         session.scope_changed()
         session.current_scope()
-        if session.bodies.frame is None:  # in a body the time is that of the client's statement
+        if session.bodies.frame is None:  # in a body, the client statement's time limit applies
             session.watch.clear(max_statement_time_s=session.variables.values["max_statement_time"])
         yield
     finally:

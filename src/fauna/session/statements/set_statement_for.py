@@ -1,9 +1,8 @@
-"""SET STATEMENT a = 1, b = 2 FOR query: the settings hold while the query runs, whose plan is kept as that of any other.
+"""SET STATEMENT a = 1, b = 2 FOR query: the settings apply while the query runs, and its plan is cached as usual.
 
-A text's shape (see `parser.normalize`) says which settings it has but for their values, which are among its literals.  The plan
-is
-kept under the shape and the scope that the settings make.  That may be the session's own, so the shape gets a name under which
-nobody looks who has not set them.
+The digest (see `parser.normalize`) identifies the settings; their values are among the literals.  The plan is cached under
+the digest and the scope that the settings produce.  That scope may equal the session's own, so the digest gets a prefix that
+is looked up only after the settings are applied.
 """
 
 from __future__ import annotations
@@ -23,7 +22,7 @@ _DIGEST: Final = "FOR "  # no statement begins with it
 
 
 def settings_of(session: State, normalized: Normalized) -> Settings | None:
-    """What a text sets; None: it is no SET STATEMENT … FOR a query, or one whose plan is not kept."""
+    """Return the text's settings; None unless it is SET STATEMENT … FOR a query whose plan can be cached."""
     flags, plans = session.current_scope().flags, session.instance.plans
     key = (normalized.digest, flags)
     cached = plans.settings.get(key)
@@ -34,7 +33,7 @@ def settings_of(session: State, normalized: Normalized) -> Settings | None:
 
 
 def digest_for(normalized: Normalized) -> Normalized:
-    """Under which the plan of the query is kept."""
+    """Return the digest under which the query's plan is cached."""
     return normalized._replace(digest=_DIGEST + normalized.digest)
 
 
@@ -42,7 +41,7 @@ def _kept(parsed: Parsed) -> Settings | None:
     statement = parsed.statement
     if not isinstance(statement, ast.SetForStatement) or not isinstance(statement.statement, ast.QueryStatement):
         return None
-    # Another text of this shape may have another number where a type's length is; with another sql_mode it is read otherwise.
+    # Another text with this digest may have a different type length, and a different sql_mode changes how it is parsed.
     digested = any(number < statement.literals for number in parsed.structural)
     return None if digested or any(item.name.lower() == "sql_mode" for item in statement.settings) else statement.settings
 

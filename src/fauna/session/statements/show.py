@@ -18,7 +18,7 @@ _OPENS_TABLE = frozenset({"COLUMNS", "INDEX", "CREATE TABLE", "CREATE VIEW"})
 
 
 def columns_of(session: State, statement: ast.Statement) -> tuple[ResultColumn, ...] | None:
-    """Result columns of a SHOW and the like, for the binary protocol's prepare."""
+    """Return the result columns of SHOW and similar statements, for COM_STMT_PREPARE."""
     if isinstance(statement, ast.Explain):
         return None if statement.analyze or statement.format else EXPLAIN_COLUMNS
     if isinstance(statement, ast.Show):
@@ -29,7 +29,7 @@ def columns_of(session: State, statement: ast.Statement) -> tuple[ResultColumn, 
 
 
 def table_result(names: Sequence[str], rows: list[Row], session: State) -> Result:
-    """A small result of texts and integers."""
+    """Return a small result of strings and integers."""
     columns = []
     for i, name in enumerate(names):
         values = [r[i] for r in rows if r[i] is not None]
@@ -67,7 +67,7 @@ def show(session: State, statement: ast.Show | ast.Describe) -> Result:
 
 @lru_cache(maxsize=256)
 def _of_tables(columns: tuple[ResultColumn, ...]) -> tuple[ResultColumn, ...]:
-    """As columns of tables, not expressions; the same tuple each time, by which the wire knows how they are written."""
+    """Mark the columns as table columns.  The same tuple is returned each time, so the protocol layer can cache its encoding."""
     return tuple([c if c.org_name else replace(c, org_name=c.name) for c in columns])
 
 

@@ -1,6 +1,6 @@
-"""How a new FULLTEXT key cuts texts: by the session's variables, and by the table of stop words that they name.
+"""Tokenizer rules for a new FULLTEXT index, from the session's variables and the stop word table that they name.
 
-The table is read when the key is made.  The key keeps the words, so that all its rows are cut alike.
+The table is read when the index is created.  The index stores the words, so that all its rows are tokenized alike.
 """
 
 from __future__ import annotations
@@ -28,7 +28,9 @@ STOP_WORDS_MAX: Final = 10_000
 
 
 def check_table(session: State, variable: str, value: object) -> None:
-    """Error 1231 for what is neither NULL nor 'database/table' of a table of stop words; who names it must be able to read it."""
+    """Raise error 1231 unless the value is NULL or the 'database/table' of a stop word table.  The session must be able to
+    read it.
+    """
     if value is None:
         return
     table = _table(session, value)
@@ -38,7 +40,7 @@ def check_table(session: State, variable: str, value: object) -> None:
 
 
 def rules_of_new_keys(session: State) -> Rules:
-    """A table of stop words that is gone is passed over, as by InnoDB."""
+    """Return the tokenizer rules for new indexes.  As in InnoDB, a missing stop word table is ignored."""
     get = session.variables.get
     rules = Rules(
         "", int(get("ngram_token_size")), int(get("innodb_ft_min_token_size")), int(get("innodb_ft_max_token_size")),
@@ -48,7 +50,7 @@ def rules_of_new_keys(session: State) -> Rules:
         table = _table(session, get(variable))
         if table is not None:
             plan = _plan(session, table)
-            if get(variable) != session.instance.variables.get(variable):  # the server's own choice holds for everybody
+            if get(variable) != session.instance.variables.get(variable):  # the global setting needs no privilege
                 must_hold_all(session, plan.requirements)
             return rules.stopping(_words(session, plan))
     return rules

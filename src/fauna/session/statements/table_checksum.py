@@ -23,7 +23,7 @@ _BATCH = 500
 
 
 def checksum_tables(session: State, statement: ast.AdminTables) -> Result:
-    """Of each table; NULL, with an error among the warnings, for what has none."""
+    """Return each table's checksum; NULL, with an error in the warning list, for an object that has none."""
     rows: list[Row] = []
     for name in statement.tables:
         schema = name.schema or session.database
@@ -33,7 +33,7 @@ def checksum_tables(session: State, statement: ast.AdminTables) -> Result:
             relation = find_relation(session.catalog, schema, name.name)
             if not isinstance(relation, Table):
                 raise error("WRONG_OBJECT", schema, name.name, "BASE TABLE")
-            # InnoDB keeps no such number, which is all that QUICK would tell.
+            # QUICK reports only a stored checksum, which InnoDB does not keep.
             counted = None if "QUICK" in statement.options else _checksum(session, relation)
         except SqlError as problem:
             if problem.errno not in _TOLD:

@@ -25,8 +25,10 @@ _LOCK_WAIT_S: Final = 50.0
 
 
 def flush(session: State, statement: ast.Flush) -> Result:
-    """What is counted of accounts and of who fails to log in begins anew, the server's certificate is read again; else there is
-    nothing to flush.  It ends the open transaction, as in MariaDB."""
+    """Run FLUSH, which ends the open transaction as in MariaDB.
+
+    It can reset account usage and failed login counts, and reload the server certificate; there is nothing else to flush.
+    """
     session.transactions.must_be_ordinary()
     if statement.read_lock:
         lock_for_flush(session, statement)
@@ -59,8 +61,10 @@ def _read_certificate(session: State) -> None:
 
 
 def admin_tables(session: State, statement: ast.AdminTables) -> Result:
-    """ANALYZE gathers the engine's statistics; CHECK reads the whole file's structure.  They end the open transaction, as in
-    MariaDB."""
+    """Run a table maintenance statement, which ends the open transaction as in MariaDB.
+
+    ANALYZE gathers the engine's statistics; CHECK reads the structure of the whole file.
+    """
     session.transactions.must_be_ordinary()
     if statement.action == "CHECKSUM":
         return checksum_tables(session, statement)
@@ -91,7 +95,7 @@ def admin_tables(session: State, statement: ast.AdminTables) -> Result:
 
 
 def _of_partitions(by: Partitioning, statement: ast.AdminTables) -> list[tuple[str, str]]:
-    """What is answered otherwise than of a table without; the rows of all partitions are analysed and checked together."""
+    """Return the messages specific to a partitioned table; all partitions are analyzed and checked together."""
     if any(by.place(name) is None for name in statement.partitions or ()):
         return [("error", error("DROP_PARTITION_NON_EXISTENT").message)]
     if statement.action == "OPTIMIZE" and statement.partitions is not None:

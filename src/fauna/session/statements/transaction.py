@@ -13,7 +13,7 @@ from fauna.sqltypes import MustMove, MustWait, Ticket
 
 
 def _may_be_here(session: State) -> None:
-    """What ends a long transaction is not for an event loop."""
+    """Raise MustMove if ending the transaction would take too long for the event loop."""
     if session.statement.inline and session.transactions.takes_long:
         raise MustMove
 
@@ -22,7 +22,7 @@ def start(session: State, statement: ast.StartTransaction) -> Result:
     _may_be_here(session)
     ticket = session.transactions.commit()
     if ticket is not None and not ticket.done() and statement.consistent_snapshot and session.storage.gate is not None:
-        raise MustWait(ticket)  # over several shards it is visible only then
+        raise MustWait(ticket)  # with several shards, the commit is visible only then
     if session.table_locks.active:
         _release_table_locks(session, ticket)
     session.transactions.begin(read_only=statement.read_only, consistent_snapshot=statement.consistent_snapshot)
@@ -32,7 +32,7 @@ def start(session: State, statement: ast.StartTransaction) -> Result:
 
 
 def _release_table_locks(session: State, committed: Ticket | None) -> None:
-    """BEGIN ends LOCK TABLES, but not the global read lock."""
+    """Release the locks of LOCK TABLES at BEGIN; the global read lock stays."""
     locks, number = session.table_locks, session.client.connection_id
     held = locks.held_by(number)
     if held is not None and EVERYTHING not in held:

@@ -1,7 +1,7 @@
-"""XA: transactions that another program's transaction manager ends.  Which statement does what is `xa_states`; what is prepared
-is `txn.xids`' and the committer's.
+"""XA statements, for transactions that an external transaction manager ends.
 
-From XA START to its end a session has `XaTransactions` in the place of its ordinary ones, so that those do not know of XA.
+`xa_states` has the state machine; `txn.xids` and the committer hold prepared transactions.  From XA START to the end of the
+transaction, `XaTransactions` replaces the session's `Transactions`, which therefore needs no knowledge of XA.
 """
 
 from __future__ import annotations
@@ -25,12 +25,12 @@ from fauna.txn.xids import InUse, Xids
 if TYPE_CHECKING:
     from fauna.session.state import State
 
-_PLAIN: Final = re.compile(rb"[A-Za-z0-9 _-]*")  # what MariaDB shows as it is
+_PLAIN: Final = re.compile(rb"[A-Za-z0-9 _-]*")  # characters that MariaDB shows unescaped
 _NUMBER: Final = SqlType(Kind.BIGINT, 11)
 
 
 class XaTransactions(Transactions):
-    """One XA transaction, and what it refuses.  own: its state; current: until it is prepared."""
+    """The transaction state of a session in an XA transaction.  `own` is the XA state; `current` is set until it is prepared."""
 
     __slots__ = ("_name", "_ordinary", "_preparing", "_xids", "own")
 
@@ -92,7 +92,7 @@ class XaTransactions(Transactions):
 
     def savepoint(self, name: str) -> None:
         if self.own.state is XaState.ROLLBACK_ONLY:
-            return  # there is nothing to go back to; MariaDB says so then
+            return  # nothing is left to roll back to; MariaDB reports that only at the rollback
         self._must_be_active()
         super().savepoint(name)
 
@@ -111,14 +111,14 @@ class XaTransactions(Transactions):
             raise error("CANT_CHANGE_TX_CHARACTERISTICS")
         self._ordinary.set_next(isolation, read_only)
 
-    # ── when the engine has ended it ──
+    # ── rollback by the engine ──
 
     def statement_failed(self, problem: BaseException | None = None) -> None:
         if self.current is not None and not self.current.is_open:
             self._lost(problem.errno if isinstance(problem, SqlError) else 0)
 
     def _forget(self) -> None:
-        """Found closed by the next statement."""
+        """Fail the statement that finds the transaction closed."""
         self._lost(0)
         raise xa_states.refusal(self.own)
 
@@ -129,14 +129,14 @@ class XaTransactions(Transactions):
         self.savepoints = []
         self._ended(committed=False)
 
-    # ── its end ──
+    # ── prepare, commit and rollback ──
 
     def prepare(self) -> None:
-        """Durable on return; MustWait until then.  1402 when it was rolled back instead."""
+        """Prepare the transaction, raising MustWait until that is durable, or error 1402 if it was rolled back instead."""
         if self._preparing is None:
             transaction = self.current
             if transaction is None or not transaction.has_written:
-                self._name.is_prepared = True  # what has only read has nothing to keep, but is the client's to end
+                self._name.is_prepared = True  # nothing to store after only reading, but the client must still end it
                 return
             self._preparing = self._xids.prepare(self._name, transaction.hold())
             self.current = None
@@ -148,7 +148,7 @@ class XaTransactions(Transactions):
         self._ended(committed=True)
 
     def has_written_to(self, tables: Sequence[str]) -> bool:
-        """Asked of tables of the first shard, before it is prepared."""
+        """Return whether the unprepared transaction has written to these tables of the first shard."""
         return self.current is not None and self.current.reader(SINGLE_SHARD).has_written_to(tables)
 
     def give_up(self) -> None:
@@ -160,7 +160,7 @@ class XaTransactions(Transactions):
         self._xids.forget(self._name)
 
     def commit_one_phase(self) -> Ticket | None:
-        """As an ordinary COMMIT; also of what is prepared and has only read."""
+        """Commit like an ordinary COMMIT; also used for a prepared transaction that has only read."""
         transaction, ticket = self.current, None
         if transaction is not None and transaction.is_open:
             ticket = self.besides.commit(transaction)
@@ -178,7 +178,7 @@ class XaTransactions(Transactions):
         return None
 
     def leave(self) -> Transactions:
-        """What is prepared stays; what has only read is listed still, and was rolled back."""
+        """Detach from the session.  A prepared transaction stays; one that has only read is rolled back but still listed."""
         if self.own.state is XaState.PREPARED or self._preparing is not None:
             if self.current is not None:
                 self.current.rollback()
@@ -190,7 +190,7 @@ class XaTransactions(Transactions):
 
     @property
     def ordinary(self) -> Transactions:
-        """The session's when this is over."""
+        """Return the session's `Transactions` for after the XA transaction."""
         return self._ordinary
 
 
@@ -224,7 +224,7 @@ def end(session: State, statement: ast.XaEnd) -> Result:
 
 def prepare(session: State, statement: ast.XaPrepare) -> Result:
     if session.storage.read_only:
-        raise error("OPTION_PREVENTS_STATEMENT", "--read-only")  # what it has read would stay locked
+        raise error("OPTION_PREVENTS_STATEMENT", "--read-only")  # the rows that it has read would stay locked
     own = xa_states.prepare(_own(session), statement.xid)
     transactions = _of(session)
     tables = [table.physical for table in session.temporaries.by_name.values()]
@@ -273,7 +273,7 @@ def _ended(session: State, ending: Ending, xid: Xid, own: Own | None, *, commit:
 
 
 def _end_own(transactions: XaTransactions, ending: Ending, *, commit: bool) -> Ticket | None:
-    """MustWait leaves it as it was."""
+    """End the session's own XA transaction.  MustWait leaves it unchanged."""
     if ending is Ending.ONE_PHASE:
         return transactions.commit_one_phase()
     if ending is Ending.PREPARED:

@@ -1,10 +1,10 @@
-"""What an XA statement does in which state, as MariaDB has it: pure functions.
+"""The XA state machine, as in MariaDB, in pure functions.
 
     XA START -> ACTIVE -> XA END -> IDLE -> XA PREPARE -> PREPARED -> XA COMMIT or XA ROLLBACK
                                     IDLE -> XA COMMIT … ONE PHASE, XA ROLLBACK; XA START … RESUME -> ACTIVE
-    ACTIVE -> (a deadlock) -> ROLLBACK ONLY -> XA COMMIT, which says why, or XA ROLLBACK
+    ACTIVE -> (a deadlock) -> ROLLBACK ONLY -> XA COMMIT, which reports the reason, or XA ROLLBACK
 
-`own` is the session's own transaction, if it has one.  `outside`: the session has another transaction open, or autocommit=0.
+`own` is the session's XA transaction, if any.  `outside` means that it has another transaction open, or autocommit=0.
 """
 
 from __future__ import annotations
@@ -27,18 +27,18 @@ class XaState(Enum):
 
 
 class Ending(Enum):
-    """How a transaction is to end."""
+    """The way in which an XA transaction ends."""
 
     ONE_PHASE = "one phase"
     PREPARED = "prepared"  # the session's own, second phase
-    BY_NAME = "by name"  # one that no session has any more
-    FAILED = "failed"  # it was rolled back: the client is told why
-    OPEN = "open"  # rolled back, and never was prepared
+    BY_NAME = "by name"  # detached from any session
+    FAILED = "failed"  # already rolled back; the client gets the reason
+    OPEN = "open"  # rolled back without having been prepared
 
 
 @dataclass(frozen=True, slots=True)
 class Own:
-    """reason: the error's name, once it is ROLLBACK ONLY."""
+    """A session's XA transaction.  `reason` is the name of the error that made it ROLLBACK ONLY."""
 
     xid: Xid
     state: XaState = XaState.ACTIVE
@@ -46,7 +46,7 @@ class Own:
 
 
 def refusal(own: Own | None) -> SqlError:
-    """1399, naming the state."""
+    """Return error 1399, naming the state."""
     return error("XAER_RMFAIL", own.state.value if own is not None else "NON-EXISTING")
 
 
@@ -55,7 +55,7 @@ def _is(own: Own | None, xid: Xid) -> bool:
 
 
 def start(own: Own | None, xid: Xid, option: str, *, outside: bool) -> Own:
-    """option: JOIN, RESUME or ''."""
+    """Return the state after XA START.  `option` is JOIN, RESUME or ''."""
     if own is not None and own.state is XaState.IDLE and option == "RESUME":
         if not _is(own, xid):
             raise error("XAER_NOTA")
@@ -116,5 +116,5 @@ def rollback(own: Own | None, xid: Xid, *, outside: bool) -> Ending:
 
 
 def failed(own: Own, errno: int) -> Own:
-    """A statement's error, of that number, has ended the whole transaction."""
+    """Return the state after a statement's error has rolled back the whole transaction."""
     return replace(own, state=XaState.ROLLBACK_ONLY, reason=_REASONS.get(errno, "XA_RBROLLBACK"))

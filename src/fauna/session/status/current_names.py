@@ -1,4 +1,4 @@
-"""The names of the present catalog, as questions to information_schema look them up."""
+"""The name index of the current catalog, for information_schema lookups."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from fauna.sql.information_schema.name_filters import Names
 
 
 class CurrentNames:
-    """Kept as long as the catalog stays: every question about one table finds it by them."""
+    """A name index, cached until the catalog changes.  Queries about a single table use it."""
 
     def __init__(self, catalog: Callable[[], Catalog]) -> None:
         self._catalog = catalog

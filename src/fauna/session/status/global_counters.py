@@ -1,4 +1,4 @@
-"""What SHOW STATUS counts since the server started."""
+"""Server-wide counters for SHOW STATUS."""
 
 from __future__ import annotations
 
@@ -22,25 +22,27 @@ NEVER: Final = tuple(
     Innodb_log_waits Innodb_buffer_pool_wait_free Innodb_buffer_pool_pages_misc Innodb_buffer_pool_read_ahead
     Innodb_buffer_pool_read_ahead_rnd""".split()
 )
-"""Counters that monitors compute with, of what there is not: key, query and table caches, a binary log, delayed rows, table
-locks, a thread for each client, an index that is chosen for each row, rows that are read again after a sort, a log buffer,
-reading ahead.  They stay 0, as in a MariaDB that has these switched off."""
+"""Counters that monitoring tools expect for features that FaunaDB lacks.
+
+These are key, query and table caches, a binary log, delayed rows, table locks, a thread per client, per-row index choice,
+rereads after a sort, a log buffer and read-ahead.  They stay 0, as in a MariaDB with these features off.
+"""
 OF_ENGINE: Final = ("Innodb_", "Handler_", "Select_", "Sort_", "Created_tmp_", "Table_locks_")
-"""How the counters begin that are counted where the rows are."""
+"""The name prefixes of counters that are counted where the rows are stored."""
 
 
 @dataclass(slots=True)
 class Counters:
-    """Written by the event loop alone, so without locks.
+    """The server-wide counters.  Only the event loop writes them, so they need no locks.
 
-    questions         statements that clients sent: queries and executions of prepared ones; and besides
-    offloaded_count           those that reader threads have answered
-    connections       attempts to connect, refused ones too
-    connections_max   the most that were open at once
-    aborted_connects  attempts that did not come to a session
-    aborted_clients   sessions whose client went without a word
+    questions         client statements (queries and executions of prepared statements), except offloaded ones
+    offloaded_count   the statements that worker threads have served
+    connections       connection attempts, including refused ones
+    connections_max   the peak number of open connections
+    aborted_connects  attempts that did not result in a session
+    aborted_clients   sessions whose client disconnected without notice
     traffic           bytes received and sent since the start
-    of_primary        on a query node: those `OF_ENGINE`, as the primary has told them last
+    of_primary        on a query node, the `OF_ENGINE` counters that the primary last reported
     """
 
     questions: int = 0
@@ -54,7 +56,7 @@ class Counters:
 
 
 class PreparedCount:
-    """How many prepared statements all sessions have.  Safe to use from any thread."""
+    """The thread-safe count of prepared statements in all sessions."""
 
     def __init__(self) -> None:
         self._changing = threading.Lock()

@@ -1,4 +1,4 @@
-"""What information_schema, SHOW and the tables of `fauna` are told of the server and of the session that asks."""
+"""Server and session data for information_schema, SHOW and the tables of `fauna`."""
 
 from __future__ import annotations
 
@@ -78,7 +78,7 @@ def _processes(session: State, only_of: str | None) -> list[Process]:
 
 
 def info_argument(session: State) -> Any:
-    """What the virtual tables of information_schema are handed."""
+    """Return the argument for the virtual tables of information_schema."""
     return apsw.pyobject(info_context(session))
 
 
@@ -97,8 +97,7 @@ def show_context(session: State) -> ShowContext:
 
 
 def fauna_rows(name: str, session: State) -> str:
-    """All rows of a table of `fauna`, as a JSON array; of one whose rows are made while they are read, the time up to
-    which they are."""
+    """Return all rows of a `fauna` table as a JSON array; for a streamed table, return the time up to which it is read."""
     instance = session.instance
     if name in fauna_schema.STREAMED:
         return _settled(session)
@@ -119,7 +118,7 @@ def fauna_rows(name: str, session: State) -> str:
 
 
 def _settled(session: State) -> str:
-    """Up to now; "0" without a chain."""
+    """Return the time up to which the chains are complete now, or "0" without a chain."""
     if session.statement.inline:
         raise MustMove
     chain = session.instance.chain
@@ -146,7 +145,7 @@ def _shard_facts(instance: Instance, number: int) -> fauna_schema.ShardFacts:
 
 
 class _Statistics:
-    """Sizes of tables for one question.  They are read from the shards, so the event loop does it for a few at most."""
+    """Table sizes for one query.  They are read from the shards, so the event loop reads only a few."""
 
     __slots__ = ("_left", "_subject", "_session")
 
@@ -160,11 +159,11 @@ class _Statistics:
         if self._left < 0 and self._session.statement.inline:
             raise MustMove
         if is_held(self._subject, table):
-            return TableStatistics()  # how many rows there are is nobody's business who does not see them
+            return TableStatistics()  # the row count would reveal hidden rows
         try:
             size = size_of(table, readers_of(self._session, table))
         except NoSuchObject:
-            return TableStatistics()  # a temporary table whose making was rolled back, not yet missed
+            return TableStatistics()  # a temporary table whose creation was rolled back, not yet recreated
         return TableStatistics(size.rows, size.data_bytes, size.index_bytes)
 
 

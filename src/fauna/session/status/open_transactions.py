@@ -1,4 +1,4 @@
-"""Which transactions are open, what they have locked, and who waits for whom: for `information_schema` and SHOW PROCESSLIST."""
+"""Open transactions, their locks and lock waits, for `information_schema` and SHOW PROCESSLIST."""
 
 from __future__ import annotations
 
@@ -22,14 +22,14 @@ if TYPE_CHECKING:
 
 
 def open_transactions(session: State) -> list[OpenTransaction]:
-    """Of all clients."""
+    """List the open transactions of all clients."""
     found = _running(session)
     numbers = {transaction.lock_owner: each.transactions.opened.number for each, transaction in found}
     return [_described(session, each, transaction, numbers) for each, transaction in found]
 
 
 def waiting_count(session: State) -> int:
-    """How many of them wait for a lock."""
+    """Return the number of transactions that wait for a lock."""
     shards = session.storage.shards
     return sum([any(shard.wait_of(each.lock_owner) is not None for shard in shards) for _, each in _running(session)])
 
@@ -44,7 +44,7 @@ def _described(session: State, each: Connected, transaction: Transaction, number
     shards, owner = session.storage.shards, transaction.lock_owner
     waits = ((number, shard.wait_of(owner)) for number, shard in enumerate(shards))
     wanted = next((_wanted(session, number, wait, numbers) for number, wait in waits if wait is not None), None)
-    runs = each.statement.runs or wanted is not None  # who waits is called again when it may go on
+    runs = each.statement.runs or wanted is not None  # a waiting statement is called again later
     text = shown_text(each, session.storage.catalog) if runs else None
     return OpenTransaction(
         opened.number,
@@ -72,7 +72,7 @@ def _wanted(session: State, shard: int, wait: LockWait, numbers: Mapping[Hashabl
 
 
 def _named(catalog: Catalog, key: tuple[Hashable, ...]) -> tuple[str, str, str | None]:
-    """Table, index and value of what is locked."""
+    """Return the table, index and value of a lock."""
     physical = str(key[0])
     table = catalog.table_by_id(int(physical[1:])) if physical[1:].isdigit() else None
     if table is None:
@@ -93,7 +93,7 @@ def _time(session: State, moment: float) -> str:
 
 
 def with_waits(session: State, processes: list[Process]) -> list[Process]:
-    """With what each waits for, and who waits for it, as their State."""
+    """Set the State of processes that wait for a lock or block another."""
     if not any(each.transactions.current is not None for each in session.instance.sessions.listed()):
         return processes
     states: dict[int, str] = {}

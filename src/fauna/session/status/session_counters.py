@@ -1,11 +1,11 @@
-"""What a session has done since it began, as SHOW STATUS counts it: statements by their kind, and rows.
+"""Per-session status counters for SHOW STATUS: statements by kind, and rows.
 
-For: `StatusCounters`, which every session has and only its own thread writes; `counted`, the name under which a statement counts;
-`shown`, all counters with their values.
-Not for: what the server as a whole counts (see `counters`).
+For: `StatusCounters`, which only the session's own thread writes; `counted`, the counter name for a statement; `shown`, all
+counters with their values.
+Not for: server-wide counters (see `global_counters`).
 
-A statement counts once it is answered, not when it fails.  A counter is raised where a statement ends, by one line; sums over
-sessions are made when somebody asks.
+Only successful statements count.  A counter is incremented where the statement ends; totals over sessions are computed on
+request.
 """
 
 from __future__ import annotations
@@ -26,15 +26,15 @@ from fauna.plan.writing import InsertPlan, RowwiseDeletePlan, RowwiseUpdatePlan,
 from fauna.result.offload import OffloadedCounts
 
 OFFLOADED: Final = "Fauna_reader_thread_selects"
-"""SELECTs that reader threads have answered.  They are part of the counters of such statements only when shown."""
+"""The counter of SELECTs that worker threads have served.  They are added to the statement counters only for display."""
 RELAYED: Final = "Fauna_relay_thread_statements"
-"""What relay threads of a query node have handed on and back, up to a second ago."""
+"""The counter of statements that a query node's relay threads have forwarded; it lags by up to a second."""
 ASKED: Final = "texts that were sent"
 _PREPARED_OFFLOADED: Final = "of these prepared"
 
 
 class StatusCounters(defaultdict[str, int]):
-    """Counters by the names that SHOW STATUS gives them; what never happened is not there."""
+    """Counters by their SHOW STATUS names; one that was never incremented is absent."""
 
     def __init__(self) -> None:
         super().__init__(int)
@@ -44,7 +44,7 @@ class StatusCounters(defaultdict[str, int]):
             self[name] += value
 
     def changed(self, word: str, rows: int) -> None:
-        """An INSERT, UPDATE or DELETE has changed so many rows."""
+        """Count an INSERT, UPDATE or DELETE that changed `rows` rows."""
         com, changed = _CHANGES[word]
         self[com] += 1
         self[changed] += rows
@@ -66,7 +66,7 @@ class StatusCounters(defaultdict[str, int]):
         self["Innodb_row_lock_time"] += round(waited_s * 1000)
 
     def worked(self, stats: StatementStats, statements: int = 1) -> None:
-        """So many statements of one plan have taken that together."""
+        """Add the combined stats of `statements` executions of one plan."""
         if stats.rows_scanned:
             self["Handler_read_rnd_next"] += stats.rows_scanned
             self["Select_scan"] += statements
@@ -81,7 +81,7 @@ class StatusCounters(defaultdict[str, int]):
             self["Sort_merge_passes"] += stats.spills
 
     def inserted(self, plan: InsertPlan, counts: Counts) -> None:
-        """An INSERT or REPLACE, of which `duplicates` have met a row that was there; to replace it is to update it."""
+        """Count an INSERT or REPLACE.  `duplicates` are rows that already existed; a replacement counts as an update."""
         com = "Com_insert" if plan.replacement is None else "Com_replace"
         self[com if plan.selected is None else f"{com}_select"] += 1
         self["Innodb_rows_inserted"] += counts.records - counts.duplicates
@@ -99,13 +99,13 @@ _CHANGES: Final = {
 
 
 def change_of(plan: Plan) -> str:
-    """The word for `StatusCounters.changed`, of an UPDATE or a DELETE."""
+    """Return the `word` that `StatusCounters.changed` takes for an UPDATE or DELETE plan."""
     word = "UPDATE" if isinstance(plan, (UpdatePlan, RowwiseUpdatePlan)) else "DELETE"
     return f"{word} MULTI" if isinstance(plan, (RowwiseUpdatePlan, RowwiseDeletePlan)) and plan.is_multi else word
 
 
 def counted(statement: ast.Statement) -> str | None:
-    """For all but what `run_plans` runs; None: MariaDB has no counter for it."""
+    """Return the counter of a statement that `run_plans` does not run, or None if MariaDB has none."""
     if isinstance(statement, ast.Show):
         return _SHOWN.get(statement.what)
     if isinstance(statement, ast.AdminTables):
@@ -117,7 +117,7 @@ def counted(statement: ast.Statement) -> str | None:
 
 
 def counted_as_sent(statement: ast.Statement) -> str | None:
-    """The same for any statement, where it is not planned but handed on."""
+    """Return the counter of any statement that is forwarded instead of planned."""
     if isinstance(statement, ast.QueryStatement):
         return "Com_select"
     if isinstance(statement, ast.Insert):
@@ -186,14 +186,14 @@ _OF_ROWS: Final = {
     "Innodb_rows_updated": "Handler_update",
     "Innodb_rows_deleted": "Handler_delete",
 }
-"""Each is also what MariaDB asks its engines for."""
+"""These counters have the names that MariaDB uses for the same requests to its storage engines."""
 _NAMES: Final = frozenset(
     {*_OF_PLANS, *_OF_TABLES, *_OF_STATS, *_OF_ROWS, *_COUNTED.values(), *_OF_FUNCTIONS.values(), *_SHOWN.values(), *_OF_SERVER}
 )
 
 
 def shown(all_status_counters: Iterable[Mapping[str, int]], offloaded_count: OffloadedCounts) -> list[tuple[str, str]]:
-    """Each counter there is, summed up.  offloaded_count: the statements of these sessions that reader threads have answered."""
+    """Return the total of every counter.  `offloaded_count` covers these sessions' statements that worker threads served."""
     total = StatusCounters()
     for each in all_status_counters:
         total.add(each)

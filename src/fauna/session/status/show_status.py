@@ -1,4 +1,4 @@
-"""The rows of SHOW STATUS: only what is counted."""
+"""The rows of SHOW STATUS, limited to the values that FaunaDB counts."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from fauna.session.status.session_counters import shown
 
 
 def status_rows(session: State, scope: str) -> list[tuple[str, str]]:
-    """Clients of a query node share connections to the primary, so that has no counters of theirs."""
+    """Return the status rows.  Clients of a query node share backend connections, so the primary has no per-client counters."""
     rows, of_primary = _counted_here(session, scope), session.instance.sessions.counters.of_primary
     if of_primary is None:
         return rows
@@ -27,7 +27,7 @@ def status_rows(session: State, scope: str) -> list[tuple[str, str]]:
 
 
 def _counted_here(session: State, scope: str) -> list[tuple[str, str]]:
-    """Ssl_… is the session's own, whatever the scope."""
+    """Return this server's own counters.  Ssl_… describes the session in every scope."""
     instance, sessions = session.instance, session.instance.sessions
     counters = sessions.counters
     offloaded_count = counters.offloaded_count()
@@ -55,7 +55,7 @@ def _counted_here(session: State, scope: str) -> list[tuple[str, str]]:
         ("Questions", str(questions)),
         ("Ssl_cipher", session.client.tls_cipher),
         ("Ssl_version", session.client.tls_version),
-        # A client is served by the event loop: no thread is made for it, and so none is kept for the next one.
+        # The event loop serves clients, so there are no per-client threads to cache.
         ("Threads_cached", "0"),
         ("Threads_created", "0"),
         ("Threads_connected", str(len(sessions))),
@@ -67,7 +67,7 @@ def _counted_here(session: State, scope: str) -> list[tuple[str, str]]:
 
 
 def _paging(shards: Sequence[Paging]) -> list[tuple[str, str]]:
-    """Under InnoDB's names, which monitors know: the buffer pool is the caches of all shards."""
+    """Return page statistics under InnoDB's names, which monitoring tools know.  The buffer pool is all shards' caches."""
     total, page_bytes = Paging(*map(sum, zip(*shards, strict=True))), shards[0].page_bytes
     counted = {
         "page_size": page_bytes,
@@ -96,7 +96,7 @@ def _paging(shards: Sequence[Paging]) -> list[tuple[str, str]]:
 
 
 def _open_files() -> int:
-    """Of the process; sockets are none."""
+    """Return the number of files that the process has open, excluding sockets."""
     files = 0
     with suppress(OSError):
         for descriptor in os.listdir("/dev/fd"):

@@ -188,7 +188,7 @@ def test_one_reshard_at_a_time_and_none_to_nowhere(node: Instance, session: Sess
         ("shards_move('9-0', 1)", "There are no slots 9-0"),
         ("shards_split(-1)", "There is no shard -1"),
         ("shards_add(0)", "0 shards cannot be added"),
-        ("shards_add('x')", "fauna.shards_add wants a number, not 'x'"),
+        ("shards_add('x')", "fauna.shards_add expects a number, not 'x'"),
         ("shards_stop()", "No slots are being moved"),
     ]:
         with pytest.raises(SqlError, match=problem):
