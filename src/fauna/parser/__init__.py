@@ -18,7 +18,7 @@ Known limits
 - The parser is more lenient than MariaDB.  It accepts MySQL 8's `a -> '$.x'`, `DELETE FROM t alias`, `INSERT … AS new` and
   `FOR SHARE`, as well as `COUNT (*)` with a space, options of SHOW PROFILE and FLUSH in any order, and LAG with three
   arguments.
-- SELECT … PROCEDURE, and WEIGHT_STRING with levels or flags, are error 1235.
+- SELECT … INTO OUTFILE, SELECT … PROCEDURE, and WEIGHT_STRING with levels or flags are error 1235.
 - A tree does not keep how a float or a hex literal was written: `deparse` writes 1.0e3 as 1e3 and x'41' as 0x41.
 """
 
@@ -65,7 +65,7 @@ _FLAGS: Final = {
 
 
 def parse_flags_of(sql_mode: str) -> int:
-    """The parser's flags under that sql_mode."""
+    """Return the parser's flags under that sql_mode."""
     flags = 0
     for mode in sql_mode.split(","):
         flags |= _FLAGS.get(mode, 0)
@@ -74,13 +74,16 @@ def parse_flags_of(sql_mode: str) -> int:
 
 @dataclass(frozen=True, slots=True)
 class Parsed:
-    """statement   the syntax tree
-    literals       how many liftable literals the text has
-    markers        how many `?` it has
-    structural     numbers of the literals that shaped the tree itself and have no slot in it
-    naming         numbers of the literals whose text is part of a column's name, as in SELECT a + 1: a plan whose
-                   result columns carry names may be shared only between texts that agree on those, too
-    naming_spans   the sorted offsets of the select items that are named by their text"""
+    """A parsed statement, with the facts that the plan cache needs.
+
+    statement     the syntax tree
+    literals      the number of extractable literals in the text
+    markers       the number of `?` markers
+    structural    the indexes of the literals that determine the tree's structure and have no slot in it
+    naming        the indexes of the literals that are part of a column's name, as in SELECT a + 1; a plan with named result
+                  columns may be shared only between texts that also agree on those
+    naming_spans  the sorted offsets of the select items that are named by their text
+    """
 
     statement: Statement
     literals: int
@@ -91,12 +94,12 @@ class Parsed:
 
 
 def parse(text: str, mode: int = 0, *, markers: bool = True) -> Statement:
-    """The statement that the text is; a semicolon may end it, nothing may follow.  `markers`: whether `?` may stand in it."""
+    """Parse exactly one statement, optionally ended by a semicolon.  `markers` says whether `?` is allowed."""
     return parse_full(text, mode, markers=markers).statement
 
 
 def parse_full(text: str, mode: int = 0, *, markers: bool = True) -> Parsed:
-    """The statement, and what a plan cache must know about its literals; `markers`: whether `?` may stand in it."""
+    """Parse a statement, and also return the facts about its literals.  `markers` says whether `?` is allowed."""
     p = Stream(text, int(mode), nested_query, operation, statement)
     p.markers_allowed = markers
     found = _read(p, statement)
@@ -110,7 +113,7 @@ def parse_full(text: str, mode: int = 0, *, markers: bool = True) -> Parsed:
 
 
 def _read(p: Stream, rule: Callable[[Stream], T]) -> T:
-    """A program that embeds the database may have less room for calls than `core.DEPTH_MAX` asks for."""
+    """Apply a grammar rule.  A program that embeds the database may have less stack than `core.DEPTH_MAX` needs."""
     try:
         return rule(p)
     except RecursionError:
@@ -118,7 +121,7 @@ def _read(p: Stream, rule: Callable[[Stream], T]) -> T:
 
 
 def parse_body(text: str, mode: int = 0) -> Statement:
-    """The body of a routine, a trigger or an event, as the catalog keeps it."""
+    """Parse the body of a routine, a trigger or an event from its text in the catalog."""
     p = Stream(text, int(mode), nested_query, operation, statement)
     p.markers_allowed = False
     found = _read(p, routine_bodies.body)
@@ -128,7 +131,7 @@ def parse_body(text: str, mode: int = 0) -> Statement:
 
 
 def parse_type(text: str) -> TypeName:
-    """The type of a column or a variable."""
+    """Parse the type of a column or a variable."""
     p = Stream(text, 0, nested_query, operation, statement)
     found = _read(p, type_name)
     if p.token.kind != lexer.END:
@@ -142,7 +145,7 @@ def parse_row_type(text: str, mode: int) -> RowType:
 
 
 def parse_expression(text: str, mode: int = 0) -> Expr:
-    """An expression alone: a CHECK, a default or a generated column as the catalog keeps it."""
+    """Parse a standalone expression: a CHECK, a default or a generated column from the catalog."""
     p = Stream(text, int(mode), nested_query, operation, statement)
     found = _read(p, partial(operation, floor=OR))
     if p.token.kind != lexer.END:

@@ -43,7 +43,7 @@ LIMITS: Final = {
 
 
 def account_name(p: Stream) -> AccountName:
-    """user@host, 'user'@'host', CURRENT_USER[()], CURRENT_ROLE[()], PUBLIC; the host of one that has none is UNSAID."""
+    """Parse user@host, 'user'@'host', CURRENT_USER[()], CURRENT_ROLE[()] or PUBLIC.  A missing host is UNSAID."""
     if p.token.key in ("CURRENT_USER", "CURRENT_ROLE") or (p.at("USER") and p.peek().key == "("):
         name = CURRENT_ROLE if p.advance().key == "CURRENT_ROLE" else CURRENT_USER
         if p.accept("("):
@@ -98,7 +98,7 @@ def _renamed(p: Stream) -> tuple[AccountName, AccountName]:
 
 
 def account_spec(p: Stream) -> AccountSpec:
-    """account [IDENTIFIED …]"""
+    """Parse account [IDENTIFIED …]."""
     name = account_name(p)
     if p.accept("DISCARD"):
         p.expect("OLD")
@@ -120,7 +120,7 @@ def _changed(p: Stream) -> Authentication:
 
 
 def retains(p: Stream) -> bool:
-    """[RETAIN CURRENT PASSWORD]"""
+    """Parse [RETAIN CURRENT PASSWORD]."""
     if not p.accept("RETAIN"):
         return False
     p.expect("CURRENT")
@@ -129,9 +129,10 @@ def retains(p: Stream) -> bool:
 
 
 def _authentication(p: Stream) -> Authentication:
-    """BY 'password', BY PASSWORD 'hash', VIA plugin [USING 'hash'|PASSWORD('x')] [OR …], and MySQL's WITH plugin BY 'password'.
+    """Parse BY 'password', BY PASSWORD 'hash', VIA plugin [USING 'hash'|PASSWORD('x')] [OR …], or WITH plugin BY 'password'.
 
-    Of several ways that OR joins the last one is taken that needs nothing but a password: our dumps have the true one there."""
+    Of several methods joined by OR, the last one that needs only a password is used: FaunaDB's dumps put the real one there.
+    """
     if p.accept("BY"):
         if p.accept("PASSWORD"):
             return Authentication("mysql_native_password", p.string(), stored=True)
@@ -166,7 +167,7 @@ def _way(p: Stream) -> Authentication:
 
 
 def account_options(p: Stream) -> tuple[Options, bool]:
-    """[REQUIRE …] [WITH …] [ACCOUNT …] [PASSWORD …], and whether GRANT OPTION was among them."""
+    """Parse [REQUIRE …] [WITH …] [ACCOUNT …] [PASSWORD …], and whether GRANT OPTION was among them."""
     options: Options = {}
     grant_option = False
     if p.accept("DEFAULT"):
@@ -196,7 +197,7 @@ def account_options(p: Stream) -> tuple[Options, bool]:
 
 
 def _default_role(p: Stream, options: Options) -> None:
-    """MySQL's DEFAULT ROLE role | NONE"""
+    """Parse MySQL's DEFAULT ROLE role | NONE."""
     p.expect("ROLE")
     if p.at("ALL"):
         raise unsupported("DEFAULT ROLE ALL")
@@ -209,7 +210,7 @@ _REQUIRED: Final = {"SUBJECT": "x509_subject", "ISSUER": "x509_issuer", "CIPHER"
 
 
 def _require(p: Stream, options: Options) -> None:
-    """NONE, SSL, X509, or what the client's certificate must say."""
+    """Parse NONE, SSL, X509, or the requirements on the client's certificate."""
     options.update(ssl_type=0, ssl_cipher="", x509_issuer="", x509_subject="")
     simple = p.accept_any("NONE", "SSL", "X509")
     if simple:
@@ -243,7 +244,7 @@ def _with(p: Stream, options: Options) -> bool:
 
 
 def _password(p: Stream, options: Options) -> None:
-    """EXPIRE [NEVER | DEFAULT | INTERVAL n DAY]; MySQL's HISTORY n, REUSE INTERVAL n DAY"""
+    """Parse EXPIRE [NEVER | DEFAULT | INTERVAL n DAY]; MySQL's HISTORY n, REUSE INTERVAL n DAY."""
     if p.accept("HISTORY"):
         options["password_history"] = -1 if p.accept("DEFAULT") else p.integer()
         return
@@ -296,7 +297,7 @@ def drop_role(p: Stream) -> DropRole:
 
 
 def set_role(p: Stream) -> SetRole:
-    """SET ROLE role | NONE; those of MySQL that name several are not supported."""
+    """Parse SET ROLE role | NONE.  MySQL's forms with several roles are not supported."""
     p.expect("ROLE")
     if p.accept("NONE"):
         return SetRole(None)
@@ -309,7 +310,7 @@ def set_role(p: Stream) -> SetRole:
 
 
 def set_default_role(p: Stream) -> SetDefaultRole:
-    """SET DEFAULT ROLE role | NONE [FOR account], MySQL's TO account"""
+    """Parse SET DEFAULT ROLE role | NONE [FOR account], MySQL's TO account."""
     p.expect_words("DEFAULT", "ROLE")
     role = None if p.accept("NONE") else role_name(p)
     return SetDefaultRole(role, account_name(p) if p.accept_any("FOR", "TO") else CURRENT_USER)

@@ -67,7 +67,7 @@ def start(p: Stream) -> Statement:
 
 
 def _chain_release(p: Stream) -> tuple[bool | None, bool | None]:
-    """[AND [NO] CHAIN] [[NO] RELEASE]"""
+    """Parse [AND [NO] CHAIN] [[NO] RELEASE]."""
     chain: bool | None = None
     release: bool | None = None
     if p.accept("AND"):
@@ -136,7 +136,7 @@ def execute(p: Stream) -> Statement:
 
 
 def _using(p: Stream) -> tuple[Expr, ...]:
-    """[USING {expression | DEFAULT | IGNORE}, …]"""
+    """Parse [USING {expression | DEFAULT | IGNORE}, …]."""
 
     def argument() -> Expr:
         if p.at("IGNORE") or p.at("DEFAULT") and p.peek().key != "(":
@@ -181,7 +181,7 @@ def unlock(p: Stream) -> UnlockTables:
 
 
 def admin_tables(p: Stream) -> Statement:
-    """ANALYZE, CHECK, CHECKSUM, OPTIMIZE, REPAIR TABLE"""
+    """Parse ANALYZE, CHECK, CHECKSUM, OPTIMIZE, REPAIR TABLE."""
     action = p.advance().key
     p.accept_any("NO_WRITE_TO_BINLOG", "LOCAL")
     if p.at("VIEW"):
@@ -216,7 +216,7 @@ _TABLE_OPTIONS: Final = {
 
 
 def flashback(p: Stream) -> Statement:
-    """FLASHBACK TABLE name TO TIMESTAMP time, FLASHBACK TRANSACTION 'name'"""
+    """Parse FLASHBACK TABLE name TO TIMESTAMP time, FLASHBACK TRANSACTION 'name'."""
     p.advance()
     if p.expect_any("TABLE", "TRANSACTION") == "TRANSACTION":
         return FlashbackTransaction(p.string())
@@ -231,7 +231,7 @@ def use(p: Stream) -> Use:
 
 
 def kill(p: Stream) -> Statement:
-    """KILL [HARD|SOFT] [CONNECTION|QUERY] id"""
+    """Parse KILL [HARD|SOFT] [CONNECTION|QUERY] id."""
     p.advance()
     p.accept_any("HARD", "SOFT")
     query_only = p.accept_any("CONNECTION", "QUERY") == "QUERY"

@@ -9,7 +9,7 @@ from fauna.parser.names import at_identifier, identifier, identifier_or_string
 
 
 def order_items(p: Stream) -> tuple[OrderItem, ...]:
-    """expr [ASC|DESC], …"""
+    """Parse expr [ASC|DESC], …"""
     return p.list_of(lambda: order_item(p))
 
 
@@ -21,12 +21,12 @@ def order_item(p: Stream) -> OrderItem:
 
 
 def order_by(p: Stream) -> tuple[OrderItem, ...]:
-    """[ORDER BY …]"""
+    """Parse [ORDER BY …]."""
     return order_items(p) if p.accept_by("ORDER") else ()
 
 
 def limit_clause(p: Stream) -> Limit | None:
-    """[LIMIT n | LIMIT offset, n | LIMIT n OFFSET offset], [OFFSET n ROWS] [FETCH FIRST n ROWS ONLY|WITH TIES]"""
+    """Parse [LIMIT n | LIMIT offset, n | LIMIT n OFFSET offset], [OFFSET n ROWS] [FETCH FIRST n ROWS ONLY|WITH TIES]."""
     if p.accept("LIMIT"):
         if p.at("ROWS"):
             return _rows_examined(p, None)
@@ -44,12 +44,12 @@ def limit_clause(p: Stream) -> Limit | None:
 
 
 def row_limit(p: Stream) -> Limit | None:
-    """[LIMIT n] of UPDATE and DELETE"""
+    """Parse [LIMIT n] of UPDATE and DELETE."""
     return Limit(_limit_value(p)) if p.accept("LIMIT") else None
 
 
 def _rows_examined(p: Stream, limit: Limit | None) -> Limit | None:
-    """ROWS EXAMINED n: accepted; nothing is cut short because of it."""
+    """Parse ROWS EXAMINED n: accepted; nothing is cut short because of it."""
     if p.accept("ROWS"):
         p.expect("EXAMINED")
         _limit_value(p)
@@ -74,7 +74,7 @@ def _fetch(p: Stream) -> Limit:
 
 
 def _limit_value(p: Stream) -> Expr:
-    """A number, a marker or a routine's variable; MySQL takes no expression here."""
+    """Parse a number, a marker or a routine's variable; MySQL takes no expression here."""
     at = p.token
     if p.in_body and at_identifier(p):
         name = identifier(p)
@@ -95,7 +95,7 @@ def unsupported_statement(p: Stream, what: str) -> Unsupported:
 
 
 def account(p: Stream) -> tuple[str, str]:
-    """user@host, 'user'@'host', CURRENT_USER[()]"""
+    """Parse user@host, 'user'@'host', CURRENT_USER[()]."""
     if p.accept("CURRENT_USER"):
         if p.accept("("):
             p.expect(")")

@@ -29,7 +29,7 @@ def table_element(p: Stream) -> TableElement:
 
 
 def column_definition(p: Stream, name: str = "") -> ColumnDef:
-    """name: if it has been read already."""
+    """Parse a column definition.  `name` is given if it has been read already."""
     name = name or identifier(p)
     serial = p.at("SERIAL")
     fields: dict[str, Any] = {"name": name, "type": type_name(p), "checks": []}
@@ -52,7 +52,7 @@ def _attribute(p: Stream, fields: dict[str, Any]) -> bool:
 
 
 def unknown_option(p: Stream) -> NoReturn:
-    """name = value of a storage engine that is not ours."""
+    """Refuse a `name = value` option of another storage engine."""
     name = identifier(p)
     p.expect("=")
     raise error("UNKNOWN_OPTION", name)
@@ -139,7 +139,7 @@ def _collate(p: Stream, fields: dict[str, Any]) -> bool:
 
 
 def _generated(p: Stream, fields: dict[str, Any]) -> bool:
-    """[GENERATED ALWAYS] AS (expr) [VIRTUAL | PERSISTENT | STORED]"""
+    """Parse [GENERATED ALWAYS] AS (expr) [VIRTUAL | PERSISTENT | STORED]."""
     if p.accept("GENERATED"):
         p.expect("ALWAYS")
     p.expect("AS")
@@ -152,7 +152,7 @@ def _generated(p: Stream, fields: dict[str, Any]) -> bool:
 
 
 def _parenthesised_text(p: Stream) -> tuple[Expr, str]:
-    """( expr ), and the text between the parentheses."""
+    """Parse ( expr ), and also return the text between the parentheses."""
     p.expect("(")
     start = p.token.start
     expr = operation(p, OR)
@@ -167,7 +167,7 @@ def _check(p: Stream, fields: dict[str, Any]) -> bool:
 
 
 def check_clause(p: Stream, name: str | None) -> CheckClause:
-    """CHECK (expr) [[NOT] ENFORCED]"""
+    """Parse CHECK (expr) [[NOT] ENFORCED]."""
     p.expect("CHECK")
     expr, text = _parenthesised_text(p)
     enforced = True
@@ -179,7 +179,7 @@ def check_clause(p: Stream, name: str | None) -> CheckClause:
 
 
 def _column_constraint(p: Stream, fields: dict[str, Any]) -> bool:
-    """CONSTRAINT name CHECK (…) after a column's type, as MySQL writes it."""
+    """Parse CONSTRAINT name CHECK (…) after a column's type, as MySQL writes it."""
     if p.peek(2).key != "CHECK" and p.peek().key != "CHECK":
         return False
     p.advance()
@@ -199,7 +199,7 @@ def _invisible(p: Stream, fields: dict[str, Any]) -> bool:
 
 
 def _secret(p: Stream, fields: dict[str, Any]) -> bool:
-    """HASHED | ENCRYPTED [DETERMINISTIC]"""
+    """Parse HASHED | ENCRYPTED [DETERMINISTIC]."""
     secret = p.advance().key
     if secret == "ENCRYPTED" and p.accept("DETERMINISTIC"):
         secret = "ENCRYPTED DETERMINISTIC"
@@ -210,7 +210,7 @@ def _secret(p: Stream, fields: dict[str, Any]) -> bool:
 
 
 def _ignored_option(p: Stream, fields: dict[str, Any]) -> bool:
-    """COLUMN_FORMAT x, STORAGE x"""
+    """Parse COLUMN_FORMAT x, STORAGE x."""
     p.advance()
     any_word(p)
     return True
@@ -237,7 +237,7 @@ def _compressed(p: Stream, fields: dict[str, Any]) -> bool:
 
 
 def _serial(p: Stream, fields: dict[str, Any]) -> bool:
-    """SERIAL DEFAULT VALUE: NOT NULL AUTO_INCREMENT UNIQUE."""
+    """Parse SERIAL DEFAULT VALUE: NOT NULL AUTO_INCREMENT UNIQUE."""
     p.advance()
     p.expect_words("DEFAULT", "VALUE")
     fields["nullable"], fields["auto_increment"], fields["unique"] = False, True, True
@@ -278,7 +278,7 @@ _ATTRIBUTES: Final = {
 
 
 def constraint(p: Stream) -> KeyDef | ForeignKeyDef | CheckClause:
-    """[CONSTRAINT [name]] PRIMARY KEY …, UNIQUE …, FOREIGN KEY …, CHECK …, INDEX …"""
+    """Parse [CONSTRAINT [name]] PRIMARY KEY …, UNIQUE …, FOREIGN KEY …, CHECK …, INDEX …"""
     constraint_name: str | None = None
     named = p.accept("CONSTRAINT")
     if named:
@@ -314,7 +314,7 @@ def key_definition(p: Stream, constraint_name: str | None = None) -> KeyDef:
 
 
 def _using(p: Stream) -> str:
-    """[USING BTREE|HASH|RTREE]"""
+    """Parse [USING BTREE|HASH|RTREE]."""
     if p.accept("USING") or p.accept("TYPE"):
         return p.expect_any("BTREE", "HASH", "RTREE")
     return ""
@@ -372,7 +372,7 @@ def _foreign_key(p: Stream, constraint_name: str | None) -> ForeignKeyDef:
 
 
 def reference(p: Stream) -> ReferenceClause:
-    """REFERENCES t [(columns)] [MATCH x] [ON DELETE x] [ON UPDATE x]"""
+    """Parse REFERENCES t [(columns)] [MATCH x] [ON DELETE x] [ON UPDATE x]."""
     p.expect("REFERENCES")
     table = table_name(p)
     columns = p.parenthesised(lambda: _key_part(p).column) if p.at("(") else ()

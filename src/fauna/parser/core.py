@@ -91,7 +91,7 @@ class Stream:
         self.statement = statement
 
     def expression(self) -> Expr:
-        """A whole expression."""
+        """Parse a whole expression."""
         return self.operation(self, OR)
 
     # ── moving ──
@@ -104,7 +104,7 @@ class Stream:
         return token
 
     def peek(self, ahead: int = 1) -> Token:
-        """The token after the next one (or further); END past the end."""
+        """Return the token after the next one (or further); END past the end."""
         position = self.position + ahead
         return self.tokens[position] if position < len(self.tokens) else self.tokens[-1]
 
@@ -112,7 +112,7 @@ class Stream:
         return self.position, self.markers
 
     def back_to(self, mark: tuple[int, int]) -> None:
-        """Forget what was read since `mark`.  (Literals read meanwhile are read again.)"""
+        """Rewind to `mark`.  Literals after it will be read again."""
         self.position, self.markers = mark
         self.token = self.tokens[self.position]
 
@@ -190,14 +190,14 @@ class Stream:
     # ── lists ──
 
     def list_of(self, item: Callable[[], T]) -> tuple[T, ...]:
-        """item {, item}"""
+        """Parse item {, item}."""
         items = [item()]
         while self.accept(","):
             items.append(item())
         return tuple(items)
 
     def parenthesised(self, item: Callable[[], T]) -> tuple[T, ...]:
-        """( item {, item} )"""
+        """Parse ( item {, item} )."""
         self.expect("(")
         items = self.list_of(item)
         self.expect(")")
@@ -206,7 +206,7 @@ class Stream:
     # ── small values ──
 
     def integer(self) -> int:
-        """An integer literal that the syntax tree keeps as a number (a length, an option)."""
+        """Parse an integer literal that the syntax tree keeps as a number (a length, an option)."""
         if self.token.kind != INTEGER:
             self.fail()
         value = self.advance().value
@@ -226,7 +226,7 @@ class Stream:
         return -self.integer() if negative else self.integer()
 
     def string(self) -> str:
-        """A string literal that the syntax tree keeps as text (a comment, a file name)."""
+        """Parse a string literal that the syntax tree keeps as text (a comment, a file name)."""
         if self.token.kind != STRING:
             self.fail()
         value = str(self.advance().value)
@@ -235,7 +235,7 @@ class Stream:
         return value
 
     def source(self, start: int) -> str:
-        """The text from `start` to the end of the last token read, as written."""
+        """Return the text from `start` to the end of the last token read, as written."""
         return lexer.without_executable_marks(self.text[start : self.tokens[self.position - 1].end]) if self.position else ""
 
     def note_column_name(self, first: int) -> None:

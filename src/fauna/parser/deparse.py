@@ -122,12 +122,12 @@ _BOOLEAN_CALLS: Final = frozenset({"JSON_VALID", "JSON_CONTAINS", "JSON_CONTAINS
 
 
 def deparse(expr: Expr) -> str:
-    """The expression in MariaDB's normal form."""
+    """Return the expression in MariaDB's normal form."""
     return _print(expr, _OR)
 
 
 def deparse_default(expr: Expr) -> str:
-    """The expression after DEFAULT: literals and calls bare, everything else in parentheses."""
+    """Return the expression after DEFAULT: literals and calls bare, everything else in parentheses."""
     text = deparse(expr)
     signed = isinstance(expr, Unary) and expr.op in "+-" and isinstance(expr.operand, Literal)
     operator = isinstance(expr, Call) and expr.name in ("DATE_ADD", "DATE_SUB")
@@ -231,7 +231,7 @@ def _is_boolean(expr: Expr) -> bool:
 
 
 def _condition(expr: Expr, floor: int) -> str:
-    """An operand of AND or OR: a bare column is compared with 0."""
+    """Print an operand of AND or OR; a bare column is compared with 0."""
     return f"{_print(expr, _COMPARE)} <> 0" if isinstance(expr, Name) else _print(expr, floor)
 
 
@@ -246,7 +246,7 @@ def _binary(expr: Binary) -> tuple[str, int]:
 
 
 def flatten(expr: Binary) -> list[Expr]:
-    """The operands of a tree of one associative operator (AND, OR), in order."""
+    """Return the operands of a tree of one associative operator (AND, OR), in order."""
     found: list[Expr] = []
     waiting: list[Expr] = [expr]
     while waiting:
@@ -269,7 +269,7 @@ def _unary(expr: Unary) -> tuple[str, int]:
 
 
 def _negation(operand: Expr) -> tuple[str, int]:
-    """NOT carried inwards, as MariaDB does."""
+    """Print a negation with NOT pushed inwards, as MariaDB does."""
     if isinstance(operand, Unary) and operand.op in ("NOT", "!") and _is_boolean(operand.operand):
         return _PRINTERS[type(operand.operand)](operand.operand)
     if isinstance(operand, Name):
@@ -530,7 +530,7 @@ def _bound(bound: FrameBound) -> str:
 
 
 def deparse_query(query: Query) -> str:
-    """Text that parses to the same query, with every column named as it is now."""
+    """Return text that parses to the same query, with every column named as it is now."""
     if isinstance(query, Select):
         return _select(query)
     if isinstance(query, SetOperation):

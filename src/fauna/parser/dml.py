@@ -75,7 +75,7 @@ def insert(p: Stream) -> Insert:
 
 
 def _columns(p: Stream) -> tuple[str, ...]:
-    """( [name, …] ); a column may be written t.a or db.t.a."""
+    """Parse ( [name, …] ); a column may be written t.a or db.t.a."""
     p.expect("(")
     names = [] if p.at(")") else [_column_name(p)]
     while p.accept(","):
@@ -125,13 +125,13 @@ def _value(p: Stream) -> Expr:
 
 
 def _row_alias(p: Stream) -> tuple[str, tuple[str, ...]]:
-    """AS new [(a, b)]"""
+    """Parse AS new [(a, b)]."""
     p.expect("AS")
     return identifier(p), identifiers(p) if p.at("(") else ()
 
 
 def assignment(p: Stream, *, in_update: bool = False) -> Assignment:
-    """column = expr | DEFAULT | IGNORE; outside UPDATE, IGNORE means DEFAULT."""
+    """Parse column = expr | DEFAULT | IGNORE; outside UPDATE, IGNORE means DEFAULT."""
     parts = [identifier(p)]
     while p.accept("."):
         parts.append(identifier_after_dot(p))
@@ -150,7 +150,7 @@ def _assigned_value(p: Stream) -> Expr:
 
 
 def returning(p: Stream) -> tuple[SelectItem, ...]:
-    """[RETURNING select list]"""
+    """Parse [RETURNING select list]."""
     return select_items(p) if p.accept("RETURNING") else ()
 
 
@@ -199,14 +199,14 @@ def delete(p: Stream, with_: With | None = None) -> Delete:
 
 
 def _is_option(p: Stream) -> bool:
-    """QUICK and HISTORY are names, too: DELETE quick FROM …"""
+    """Return whether the next word is an option.  QUICK and HISTORY may also be names: DELETE quick FROM …"""
     return (
         p.token.key in RESERVED or p.peek().key in ("FROM", "QUICK", "IGNORE", "LOW_PRIORITY") or p.peek().kind in (WORD, QUOTED)
     )
 
 
 def _delete_target(p: Stream) -> TableName:
-    """t, db.t, t.*, db.t.*"""
+    """Parse t, db.t, t.*, db.t.*."""
     parts = [identifier(p)]
     while p.accept("."):
         if p.accept("*"):
@@ -292,7 +292,7 @@ def _delimiter(p: Stream) -> str:
 
 
 def _field_options(p: Stream) -> tuple[str, str, bool, str | None]:
-    """FIELDS {TERMINATED BY x | [OPTIONALLY] ENCLOSED BY x | ESCAPED BY x} …"""
+    """Parse FIELDS {TERMINATED BY x | [OPTIONALLY] ENCLOSED BY x | ESCAPED BY x} …"""
     terminated, enclosed, optionally = "\t", "", False
     escaped: str | None = None
     if not p.accept_any("FIELDS", "COLUMNS"):
@@ -315,7 +315,7 @@ def _field_options(p: Stream) -> tuple[str, str, bool, str | None]:
 
 
 def _line_options(p: Stream) -> tuple[str, str]:
-    """LINES {STARTING BY x | TERMINATED BY x} …"""
+    """Parse LINES {STARTING BY x | TERMINATED BY x} …"""
     starting, terminated = "", "\n"
     if not p.accept("LINES"):
         return starting, terminated

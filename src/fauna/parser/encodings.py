@@ -30,8 +30,7 @@ RAW_BYTES: Final = "fauna-raw"
 
 
 def _raw_bytes(problem: UnicodeError) -> tuple[str | bytes, int]:
-    """A byte becomes its surrogate, and that the byte again; any other character that the set lacks is a question mark, or three
-    bytes of UTF-8."""
+    """Map an invalid byte to its surrogate and back.  Any other missing character becomes '?', or three bytes in UTF-8."""
     if isinstance(problem, UnicodeDecodeError):
         return chr(BYTE_0 + problem.object[problem.start]), problem.start + 1
     if not isinstance(problem, UnicodeEncodeError):
@@ -76,7 +75,7 @@ def _tables() -> dict[str, Any]:
 
 
 def codec_of(charset: str, python: str) -> str:
-    """The codec's name for a set: `python`, where that is MariaDB's."""
+    """Return the codec's name for a set: `python`, where that is MariaDB's."""
     return CODEC_PREFIX + charset if charset in BASES or charset in _tables() else python
 
 
@@ -134,7 +133,7 @@ def _several_bytes_codec(name: str, charset: str) -> codecs.CodecInfo:
     first_bytes, second_bytes = PAIRS[charset]
 
     def handler(errors: str) -> str:
-        """The name of an error handler that looks at the differences first."""
+        """Return the name of an error handler that looks at the differences first."""
         own_name = f"{name}-{errors}"
         try:
             codecs.lookup_error(own_name)

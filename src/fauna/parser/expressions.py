@@ -93,13 +93,13 @@ LITERAL_KINDS: Final = {
 
 
 def expression(p: Stream) -> Expr:
-    """A whole expression."""
+    """Parse a whole expression."""
     return operation(p, OR)
 
 
 def operation(p: Stream, floor: int) -> Expr:
-    """An expression of operators that bind at least as tight as `floor`."""
-    # `a IS NULL + 1` is an error: what IS made is no operand of a tighter operator.  Nor is what NOT made.
+    """Parse an expression of operators that bind at least as tight as `floor`."""
+    # `a IS NULL + 1` is an error: the result of IS or NOT cannot be an operand of a tighter operator.
     ceiling = NOT if p.token.key == "NOT" and not p.flags & HIGH_NOT_PRECEDENCE else TOP
     left = prefix(p, floor)
     chain = 0
@@ -204,7 +204,7 @@ def _is(p: Stream, left: Expr, floor: int) -> Expr:
 
 
 def _negated(p: Stream, left: Expr, floor: int) -> Expr:
-    """a NOT BETWEEN …, NOT LIKE …, NOT IN …, NOT REGEXP …"""
+    """Parse a NOT BETWEEN …, NOT LIKE …, NOT IN …, NOT REGEXP …"""
     p.advance()
     rule = _NEGATABLE.get(p.token.key)
     if rule is None:
@@ -227,8 +227,9 @@ def _like(p: Stream, left: Expr, negated: bool) -> Expr:
 
 
 def _pattern(p: Stream) -> Expr:
-    """The right side of LIKE and REGEXP.  In MariaDB a LIKE b IN (c) is (a LIKE b) IN (c), but a LIKE b NOT IN (c) is
-    a LIKE (b NOT IN (c))."""
+    """Parse the right side of LIKE and REGEXP.  In MariaDB a LIKE b IN (c) is (a LIKE b) IN (c), but a LIKE b NOT IN (c) is
+    a LIKE (b NOT IN (c)).
+    """
     pattern = operation(p, BIT_OR)
     while p.token.key == "NOT" and p.peek().key in _NEGATABLE:
         pattern = _negated(p, pattern, PREDICATE)
@@ -265,7 +266,7 @@ def _sounds(p: Stream, left: Expr, floor: int) -> Expr | None:
 
 
 def _member_of(p: Stream, left: Expr, floor: int) -> Expr | None:
-    """value MEMBER [OF] (array); MEMBER alone is an alias."""
+    """Parse value MEMBER [OF] (array); MEMBER alone is an alias."""
     if p.peek().key not in ("OF", "("):
         return None
     p.advance()
@@ -384,7 +385,7 @@ def prefix(p: Stream, floor: int) -> Expr:
 
 
 def primary(p: Stream) -> Expr:
-    """A literal, a name, a call, a parenthesis …"""
+    """Parse a literal, a name, a call, a parenthesis …"""
     token = p.token
     kind = token.kind
     if kind == WORD:
@@ -418,7 +419,7 @@ def primary(p: Stream) -> Expr:
 
 
 def literal(p: Stream) -> Literal:
-    """A number, a string (with those that follow it), a hex or bit literal."""
+    """Parse a number, a string (with those that follow it), a hex or bit literal."""
     token = p.advance()
     charset = "utf8" if token.kind == NSTRING else None
     if token.kind == FLOAT:
@@ -440,14 +441,14 @@ def _joined(p: Stream, first: str) -> str:
 
 
 def _introduced(p: Stream) -> Literal:
-    """_utf8mb4'…', _binary x'…'"""
+    """Parse _utf8mb4'…', _binary x'…'."""
     charset = str(p.advance().value)[1:].lower()
     plain = literal(p)
     return Literal(plain.kind, plain.value, plain.index, charset, bool(p.flags & AS_SENT))
 
 
 def column(p: Stream) -> Expr:
-    """a, t.a, db.t.a; db.function(…), `function`(…)"""
+    """Parse a, t.a, db.t.a; db.function(…), `function`(…)."""
     parts = [identifier(p)]
     if p.token.key == "(":
         return Call(parts[0].upper(), arguments(p), None, parts[0])
@@ -460,13 +461,13 @@ def column(p: Stream) -> Expr:
 
 
 def _after_dot_name(p: Stream) -> Expr:
-    """.t.a, as ODBC writes it."""
+    """Parse .t.a, as ODBC writes it."""
     p.advance()
     return Name(tuple([identifier_after_dot(p)] + ([identifier_after_dot(p)] if p.accept(".") else [])))
 
 
 def arguments(p: Stream) -> tuple[Expr, ...]:
-    """( expr, … ) or ( )"""
+    """Parse ( expr, … ) or ( )."""
     p.expect("(")
     if p.accept(")"):
         return ()
@@ -507,7 +508,7 @@ def _user_variable(p: Stream) -> Expr:
 
 
 def system_variable(p: Stream) -> SystemVariable:
-    """@@name, @@global.name, @@session.name"""
+    """Parse @@name, @@global.name, @@session.name."""
     p.expect("@@")
     scope: OneOf["GLOBAL", "SESSION"] | None = None
     if p.token.key in ("GLOBAL", "SESSION", "LOCAL") and p.peek().key == ".":
@@ -617,7 +618,7 @@ def _temporal(kind: LiteralKind) -> Callable[[Stream], Expr | None]:
 
 
 def _now(name: str) -> Callable[[Stream], Expr]:
-    """CURRENT_TIMESTAMP and its like without a parenthesis."""
+    """Parse CURRENT_TIMESTAMP and its like without a parenthesis."""
 
     def parse(p: Stream) -> Expr:
         p.advance()
@@ -627,7 +628,7 @@ def _now(name: str) -> Callable[[Stream], Expr]:
 
 
 def _interval(p: Stream) -> Expr:
-    """INTERVAL n unit + date.  (The function INTERVAL(…) is among the special calls.)"""
+    """Parse INTERVAL n unit + date.  (The function INTERVAL(…) is among the special calls.)."""
     amount = interval_operand(p)
     if amount is None:
         p.fail()

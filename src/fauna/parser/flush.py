@@ -18,7 +18,7 @@ _ONE_WORD: Final = (
 
 
 def flush(p: Stream) -> Flush:
-    """FLUSH [LOCAL] {TABLES … | what [, what …]}"""
+    """Parse FLUSH [LOCAL] {TABLES … | what [, what …]}."""
     p.advance()
     p.accept_any("NO_WRITE_TO_BINLOG", "LOCAL")
     if p.accept_any("TABLES", "TABLE"):
@@ -30,14 +30,14 @@ def flush(p: Stream) -> Flush:
 
 
 def reset(p: Stream) -> Statement:
-    """RESET QUERY CACHE, as FLUSH."""
+    """Parse RESET QUERY CACHE, as FLUSH."""
     if not p.accept_words("RESET", "QUERY", "CACHE"):
         return unsupported_statement(p, "RESET")
     return Flush(("CACHE",))
 
 
 def _tables(p: Stream) -> Flush:
-    """[name, …] [WITH READ LOCK [AND DISABLE CHECKPOINT] | FOR EXPORT]"""
+    """Parse [name, …] [WITH READ LOCK [AND DISABLE CHECKPOINT] | FOR EXPORT]."""
     tables = p.list_of(lambda: table_name(p)) if not p.at_end() and not p.at("WITH") and not p.at("FOR") else ()
     if tables and p.accept("FOR"):
         p.expect("EXPORT")
@@ -51,7 +51,7 @@ def _tables(p: Stream) -> Flush:
 
 
 def _option(p: Stream) -> str:
-    """The last word of what is to be flushed."""
+    """Parse a FLUSH option, and return its last word."""
     log = p.accept_any(*_LOGS)
     if log:
         p.expect("LOGS")

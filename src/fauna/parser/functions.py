@@ -41,7 +41,7 @@ from fauna.parser.types import cast_type
 
 
 def interval_operand(p: Stream) -> tuple[Expr, UnitArg] | None:
-    """INTERVAL n unit, at INTERVAL; None (nothing read) when it is the function INTERVAL(n, a, b …)."""
+    """Parse INTERVAL n unit, at INTERVAL; None (nothing read) when it is the function INTERVAL(n, a, b …)."""
     if p.peek().key == "(" and _has_comma(p):
         return None
     p.expect("INTERVAL")
@@ -78,7 +78,7 @@ def date_arithmetic(function: str, date: Expr, amount: Expr, unit_name: UnitArg)
 
 
 def call(p: Stream) -> Expr:
-    """name(…), at its name; an aggregate or a window function where the name says so."""
+    """Parse name(…), at its name; an aggregate or a window function where the name says so."""
     token = p.advance()
     name = token.key
     if name in AGGREGATES:
@@ -134,7 +134,7 @@ def _aggregate(p: Stream, name: str) -> Expr:
 
 
 def _windowed(p: Stream, function: AggregateCall | Call) -> Expr:
-    """function OVER … when OVER follows."""
+    """Parse function OVER … when OVER follows."""
     if p.token.key != "OVER":
         return function
     p.advance()
@@ -144,7 +144,7 @@ def _windowed(p: Stream, function: AggregateCall | Call) -> Expr:
 
 
 def window_spec(p: Stream) -> WindowSpec:
-    """( [name] [PARTITION BY …] [ORDER BY …] [frame] )"""
+    """Parse ( [name] [PARTITION BY …] [ORDER BY …] [frame] )."""
     p.expect("(")
     name = identifier(p) if at_identifier(p) and p.token.key not in ("ROWS", "RANGE") else None
     partition_by: tuple[Expr, ...] = ()
@@ -246,7 +246,7 @@ def _extract(p: Stream) -> Expr:
 
 
 def _unit_first(p: Stream) -> Expr:
-    """TIMESTAMPADD(unit, …), TIMESTAMPDIFF(unit, …)"""
+    """Parse TIMESTAMPADD(unit, …), TIMESTAMPDIFF(unit, …)."""
     p.enter()
     name = p.advance().key
     p.expect("(")
@@ -259,7 +259,7 @@ def _unit_first(p: Stream) -> Expr:
 
 
 def _substring(p: Stream) -> Expr:
-    """SUBSTRING(s, a, b), SUBSTRING(s FROM a FOR b)"""
+    """Parse SUBSTRING(s, a, b), SUBSTRING(s FROM a FOR b)."""
     p.enter()
     p.advance()
     p.expect("(")
@@ -290,7 +290,7 @@ _TRIMS: Final = {"BOTH": "TRIM", "LEADING": "TRIM_LEADING", "TRAILING": "TRIM_TR
 
 
 def _trim(p: Stream) -> Expr:
-    """TRIM(s), TRIM(x FROM s), TRIM([BOTH|LEADING|TRAILING] [x] FROM s)"""
+    """Parse TRIM(s), TRIM(x FROM s), TRIM([BOTH|LEADING|TRAILING] [x] FROM s)."""
     p.enter()
     p.advance()
     p.expect("(")
@@ -312,7 +312,7 @@ def _trim(p: Stream) -> Expr:
 
 
 def _char(p: Stream) -> Expr:
-    """CHAR(n, … [USING charset])"""
+    """Parse CHAR(n, … [USING charset])."""
     p.enter()
     p.advance()
     p.expect("(")
@@ -356,7 +356,7 @@ def _cast(p: Stream) -> Expr:
 
 
 def _convert(p: Stream) -> Expr:
-    """CONVERT(x, type), CONVERT(x USING charset)"""
+    """Parse CONVERT(x, type), CONVERT(x USING charset)."""
     p.enter()
     p.advance()
     p.expect("(")
@@ -380,7 +380,7 @@ def _column(p: Stream) -> Name:
 
 
 def _values(p: Stream) -> Expr:
-    """VALUES(col) or VALUE(col)"""
+    """Parse VALUES(col) or VALUE(col)."""
     p.advance()
     p.expect("(")
     name = _column(p)
@@ -402,7 +402,7 @@ _MATCH_MODIFIERS: Final = (
 
 
 def match(p: Stream) -> Expr:
-    """MATCH (a, b) AGAINST ('x' IN BOOLEAN MODE); the parentheses may be left out"""
+    """Parse MATCH (a, b) AGAINST ('x' IN BOOLEAN MODE); the parentheses may be left out."""
     p.advance()
     columns = p.parenthesised(lambda: _column(p)) if p.at("(") else p.list_of(lambda: _column(p))
     p.expect("AGAINST")
@@ -436,7 +436,7 @@ def _sequence_call(previous: bool) -> Callable[[Stream], Expr]:
 
 
 def _set_value(p: Stream) -> Expr:
-    """SETVAL(s, value [, used [, round]])"""
+    """Parse SETVAL(s, value [, used [, round]])."""
     p.advance()
     p.expect("(")
     sequence = table_name(p)
@@ -465,7 +465,7 @@ def _row(p: Stream) -> Expr:
 
 
 def _interval_function(p: Stream) -> Expr:
-    """INTERVAL(n, a, b …), or INTERVAL (n) unit + date."""
+    """Parse INTERVAL(n, a, b …), or INTERVAL (n) unit + date."""
     amount = interval_operand(p)
     if amount is not None:
         p.expect("+")
@@ -475,7 +475,7 @@ def _interval_function(p: Stream) -> Expr:
 
 
 def _weight_string(p: Stream) -> Expr:
-    """WEIGHT_STRING(s [AS CHAR(n) | AS BINARY(n)]); a definition is stored with `, n` for AS CHAR(n)."""
+    """Parse WEIGHT_STRING(s [AS CHAR(n) | AS BINARY(n)]); a definition is stored with `, n` for AS CHAR(n)."""
     p.enter()
     p.advance()
     p.expect("(")
@@ -496,7 +496,7 @@ def _weight_string(p: Stream) -> Expr:
 
 
 def _json_value(p: Stream) -> Expr:
-    """JSON_VALUE(document, path [RETURNING type] [… ON EMPTY] [… ON ERROR]).
+    """Parse JSON_VALUE(document, path [RETURNING type] [… ON EMPTY] [… ON ERROR]).
 
     With any of the clauses the call has seven arguments: the document, the path, a NULL cast to the type, and for EMPTY and
     then ERROR a keyword (NULL, ERROR or DEFAULT) and the default.
@@ -525,7 +525,7 @@ def _column_get(p: Stream) -> Expr:
 
 
 def _add_months(p: Stream) -> Expr:
-    """ADD_MONTHS(d, n)"""
+    """Parse ADD_MONTHS(d, n)."""
     p.advance()
     args = _arguments(p)
     if len(args) != 2:

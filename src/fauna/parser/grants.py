@@ -73,7 +73,7 @@ def _revoke_role(p: Stream, *, admin_only: bool) -> RevokeRole:
 
 
 def _proxy(p: Stream) -> GrantProxy:
-    """PROXY ON account TO account {, account} [WITH GRANT OPTION]"""
+    """Parse PROXY ON account TO account {, account} [WITH GRANT OPTION]."""
     p.expect_words("PROXY", "ON")
     on = account_name(p)
     p.expect("TO")
@@ -82,7 +82,7 @@ def _proxy(p: Stream) -> GrantProxy:
 
 
 def _revoke_proxy(p: Stream) -> RevokeProxy:
-    """PROXY ON account FROM account {, account}"""
+    """Parse PROXY ON account FROM account {, account}."""
     p.expect_words("PROXY", "ON")
     on = account_name(p)
     p.expect("FROM")
@@ -119,7 +119,7 @@ def _privilege(p: Stream) -> Privilege:
 
 
 def _level(p: Stream) -> PrivilegeLevel:
-    """*, *.*, database.*, table, database.table, and these after TABLE, PROCEDURE or FUNCTION"""
+    """Parse *, *.*, database.*, table, database.table, and these after TABLE, PROCEDURE or FUNCTION."""
     kind = "TABLE"
     if p.token.key in ("TABLE", "PROCEDURE", "FUNCTION") and p.peek().key not in (".", "TO", "FROM"):
         kind = p.advance().key

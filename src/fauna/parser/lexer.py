@@ -24,7 +24,7 @@ REAL_AS_FLOAT: Final = 64
 
 SERVER_VERSION: Final = 101114
 _MYSQL_ONLY_VERSIONS: Final = range(50700, 100000)
-# No MySQL and no MariaDB takes itself for this version: to them, what is marked so is a comment, which their tools keep.
+# No MySQL or MariaDB has this version, so they treat text marked with it as a comment, which their tools preserve.
 PLACEMENT_VERSION: Final = 999999
 _OURS: Final = re.compile(
     rf"/\*!{PLACEMENT_VERSION}\s+(?:BROADCAST|SINGLE|SYSTEM_VERSIONING_RETENTION\s*=\s*'[\w ]*'"
@@ -97,7 +97,7 @@ def _unescape(match: re.Match[str]) -> str:
 
 
 def decode_string(source: str, flags: int) -> str:
-    """The value of a quoted string, given with its quotes."""
+    """Return the value of a quoted string, given with its quotes."""
     quote = source[0]
     body = source[1:-1]
     if quote in body:
@@ -177,7 +177,7 @@ def _pattern(flags: int) -> re.Pattern[str]:
 
 
 def bits_to_bytes(digits: str) -> bytes:
-    """The value of a bit literal: as many bytes as its digits fill."""
+    """Return the value of a bit literal: as many bytes as its digits fill."""
     return int(digits or "0", 2).to_bytes((len(digits) + 7) // 8, "big")
 
 
@@ -202,7 +202,7 @@ def _decode(kind: str, source: str, flags: int) -> TokenValue:
 
 
 def read_float(source: str) -> float:
-    """The value of a float literal; error 1367 for one beyond DOUBLE."""
+    """Return the value of a float literal; error 1367 for one beyond DOUBLE."""
     value = float(source)
     if value == math.inf:
         raise error("ILLEGAL_VALUE_FOR_TYPE", "double", source)
@@ -213,7 +213,7 @@ INTEGER_DIGITS_MAX: Final = 4000  # Python refuses to read longer ones; MySQL cl
 
 
 def read_integer(source: str) -> int:
-    """The value of an integer literal; one of absurd length is clipped, as MySQL does at 65 digits."""
+    """Return the value of an integer literal; one of absurd length is clipped, as MySQL does at 65 digits."""
     return int(source) if len(source) <= INTEGER_DIGITS_MAX else int("9" * 81)
 
 
@@ -241,7 +241,7 @@ _COMMENT_EDGE: Final = re.compile(r"/\*|\*/")
 
 
 def _skip_comment(text: str, position: int) -> int:
-    """The end of a comment whose content starts at `position`; comments inside it are skipped too; -1 if it has none."""
+    """Return the end of a comment whose content starts at `position`; comments inside it are skipped too; -1 if it has none."""
     depth = 1
     for edge in _COMMENT_EDGE.finditer(text, position):
         depth += 1 if edge[0] == "/*" else -1

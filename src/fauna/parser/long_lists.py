@@ -35,7 +35,10 @@ _LISTS: Final = _lists("\x01\x02", "\x07")  # as `parser.normalize` signs intege
 
 
 def shorten(digest: str, literals: Sequence[object], read: Callable[[], tuple[Sequence[str], Sequence[int]]]) -> Shortened | None:
-    """read: gives the text in pieces, and which of them are the literals.  None when there is no long list."""
+    """Collapse each long list to one literal; return None if there is none.
+
+    read  returns the text in pieces, and which of them are the literals
+    """
     found = list(_LISTS.finditer(digest))
     if not found:
         return None

@@ -18,7 +18,7 @@ from fauna.parser.encodings import WITH_ASCII_HALVES
 from fauna.parser.lexer import ANSI_QUOTES, ESCAPES, NO_BACKSLASH_ESCAPES
 
 PIECE_BYTES: Final = 128 * 1024  # read at a time; a literal that is longer is taken out
-_HEAD_CHARACTERS: Final = 300  # of a long literal that stay: errors and names of columns show how it begins
+_HEAD_CHARACTERS: Final = 300  # characters of a long literal kept for errors and column names
 
 Value = str | bytes
 
@@ -34,7 +34,7 @@ class Charset(Protocol):
 
 
 class LongText(str):
-    """A text with stand-ins for its long literals.  values: what they stand for, by the value that a stand-in itself has."""
+    """A text with placeholders for its long literals.  `values` maps each placeholder's value to the real one."""
 
     __slots__ = ("values",)
     values: Mapping[object, Value]
@@ -46,19 +46,19 @@ class LongText(str):
         return found
 
     def with_values(self, literals: Iterable[Any]) -> tuple[Any, ...]:
-        """Literals of this text, with the long ones in place of their stand-ins."""
+        """Return the literals with the real values in place of their placeholders."""
         known = self.values
         return tuple([
             self.with_values(literal) if type(literal) is tuple else known.get(literal, literal) for literal in literals
         ])  # fmt: skip
 
     def for_definitions(self, flags: int) -> str:
-        """The text itself, or with its long literals again when it is a definition, which is kept as it was written."""
+        """Return the text, with its long literals restored if it is DDL, which is stored as written."""
         first = _FIRST_WORD.match(self)
         return self.whole(flags) if first is not None and first[1].upper() in ("CREATE", "ALTER") else self
 
     def whole(self, flags: int) -> str:
-        """The text with its long literals again."""
+        """Return the text with its long literals restored."""
         text = str(self)
         for stand_in, value in self.values.items():
             if isinstance(stand_in, bytes) and isinstance(value, bytes):
@@ -70,7 +70,7 @@ class LongText(str):
 
 
 def take_out(data: bytes, start: int, flags: int, charset: Charset) -> str:
-    """The text of `data` from `start` on; a LongText if it has long literals."""
+    """Decode `data` from `start` on; return a LongText if it has long literals."""
     if charset.codec in WITH_ASCII_HALVES:
         return charset.decode(data[start:])
     reader = _Reader(data, start, flags, charset)
@@ -80,9 +80,12 @@ def take_out(data: bytes, start: int, flags: int, charset: Charset) -> str:
 
 
 class _Patterns(NamedTuple):
-    """passed   short constructs, as many as are whole
-    strings  by quote: what is between the quotes of a string, or as much of it as there is
-    escapes  by quote: what stands for another character there"""
+    """The scanner's patterns.
+
+    passed   a run of complete short constructs
+    strings  by quote: the content of a string, or as much of it as is available
+    escapes  by quote: an escape sequence
+    """
 
     passed: re.Pattern[bytes]
     strings: Mapping[int, re.Pattern[bytes]]
@@ -133,7 +136,7 @@ def _compile(flags: int) -> _Patterns:
     plain = flags & NO_BACKSLASH_ESCAPES
     body = {q: f"[^{q}]*+(?:{q}{q}[^{q}]*+)*+" if plain else rf"[^{q}\\]*+(?:(?:\\.|{q}{q})[^{q}\\]*+)*+" for q in "'\""}
     double = '"[^"]*+"' if flags & ANSI_QUOTES else f'"{body[chr(_DOUBLE)]}"'
-    # Of `--`, `/*` and their like both characters must be in sight.
+    # Both characters of `--`, `/*` and the like must be in the chunk.
     passed = (
         rf"(?:[^'\"`\#/-]++|'{body[chr(_SINGLE)]}'|{double}|`[^`]*+`|\#[^\n]*+\n"
         r"|-(?=[^-])|--(?:\n|[\x00-\x09\x0b-\x20][^\n]*+\n|(?=[^\x00-\x20]))|/(?=[^*])|/\*.*?\*/)*+"
@@ -219,7 +222,7 @@ class _Reader:
         return True
 
     def _string(self, position: int, quote: int) -> tuple[bytes, int] | None:
-        """The value of the string whose content begins at `position`, and where it ends; None when it does not."""
+        """Return the value and the end of the string whose content begins at `position`; None if it is unterminated."""
         data, body = self._data, self._patterns.strings[quote]
         pieces: list[bytes] = []
         while True:

@@ -75,7 +75,7 @@ def _blocks_opened(text: str, flags: int) -> int:
 
 
 def split_statements(text: str, flags: int = 0) -> list[str]:
-    """The statements of a text, without the semicolons between them.
+    """Return the statements of a text, without the semicolons between them.
 
     An empty statement between two semicolons is kept (the server answers 1065); what follows the last one is not.
     """

@@ -9,7 +9,7 @@ from fauna.parser.lexer import QUOTED, STRING, WORD
 
 
 def identifier(p: Stream) -> str:
-    """An identifier: quoted, or any word that is not reserved."""
+    """Parse an identifier: quoted, or any word that is not reserved."""
     token = p.token
     if token.kind == QUOTED or (token.kind == WORD and token.key not in RESERVED):
         p.advance()
@@ -35,7 +35,7 @@ def identifier_or_string(p: Stream) -> str:
 
 
 def any_word(p: Stream) -> str:
-    """Any word or quoted name, reserved or not (character sets, engines, values of options)."""
+    """Parse any word or quoted name, reserved or not (character sets, engines, values of options)."""
     if p.token.kind not in (QUOTED, WORD, STRING):
         p.fail()
     return str(p.advance().value)
@@ -55,5 +55,5 @@ def table_name(p: Stream) -> TableName:
 
 
 def identifiers(p: Stream) -> tuple[str, ...]:
-    """( name {, name} )"""
+    """Parse ( name {, name} )."""
     return p.parenthesised(lambda: identifier(p))

@@ -56,19 +56,20 @@ BIT: Final = "\x0e"
 BYTES: Final = "\x11"  # x'41', which is no number among numbers as 0x41 is
 COMMENT: Final = "/**/"
 
-DIGEST_CHARACTERS_MAX: Final = 65_536  # a longer shape is not worth a place in a cache
-ROW_DIGESTS_MAX: Final = 64  # row shapes of one INSERT
+DIGEST_CHARACTERS_MAX: Final = 65_536  # a longer digest is not worth caching
+ROW_DIGESTS_MAX: Final = 64  # distinct row digests in one INSERT
 _DIGITS_BASE: Final = 0x100  # digit counts are written as characters from here on
 
 
 class Normalized(NamedTuple):
-    """digest    what to look a plan up by
-    literals  the values, as the lexer numbers them; a long list of an IN is one, a tuple; of an INSERT of several rows, those
-              of its rows one after another
-    text      a text of this shape, for the parser: the statement without leading comments, or cut to one row
-    rows      how many rows share the shape (1 for everything but an INSERT)
-    tail      literals after the rows, when rows > 1 or more is not empty (ON DUPLICATE KEY UPDATE a = 5)
-    more      the further segments of an INSERT whose rows differ in shape, each with its own rows and literals
+    """A normalized statement.
+
+    digest    the key of the plan cache
+    literals  the values in the lexer's order; a long IN list is one tuple; a multi-row INSERT lists its rows' values in turn
+    text      a text with this digest, for the parser: the statement without leading comments, or cut to one row
+    rows      the number of rows that share the digest (1 except for an INSERT)
+    tail      the literals after the rows, if rows > 1 or `more` is not empty (ON DUPLICATE KEY UPDATE a = 5)
+    more      the further segments of an INSERT whose rows have different digests, each with its own rows and literals
     """
 
     digest: str
@@ -166,7 +167,7 @@ _LEADING_COMMENTS: Final = re.compile(GAP)
 
 
 def normalize(text: str, flags: int = 0) -> Normalized | None:
-    """The text's shape and literals; None when it has to be parsed each time."""
+    """Return the text's digest and literals; None if it has to be parsed each time."""
     flags &= _SCAN_FLAGS
     if type(text) is LongText:
         normalized = normalize(str(text), flags)
@@ -196,7 +197,7 @@ def _with_long_literals(normalized: Normalized, text: LongText) -> Normalized:
     )
 
 
-# With what every dump reads its tables; the one comment to be executed that is known to hold no literal.
+# Every dump reads its tables with this executable comment, the only one known to contain no literal.
 _SKIPS_CACHE: Final = re.compile(r"\A(SELECT) /\*!40001 (SQL_NO_CACHE) \*/", re.I)
 
 
@@ -251,7 +252,7 @@ def _normalize_plain(text: str, flags: int, split: _Splitter | None = None) -> N
 
 
 def _with_lists(normalized: Normalized, flags: int) -> Normalized:
-    """Long lists of constants as one literal each."""
+    """Replace each long list of constants by one literal."""
     short = shorten(normalized.digest, normalized.literals, partial(pieces, normalized.text, flags))
     return Normalized(short.digest, short.literals, short.text) if short is not None else normalized  # type: ignore[arg-type]
 
@@ -313,12 +314,12 @@ def _wide_integer(value: int) -> str:
 
 
 def _quoted_bytes(source: str) -> tuple[LiteralValue, str]:
-    """The value and placeholder of x'41' or b'101'."""
+    """Return the value and placeholder of x'41' or b'101'."""
     return (hex_to_bytes(source[2:-1]), BYTES) if source[0] in "xX" else (bits_to_bytes(source[2:-1]), BIT)
 
 
 def _number(source: str) -> tuple[LiteralValue, str]:
-    """The value and placeholder of a number that is not plain digits."""
+    """Return the value and placeholder of a number that is not plain digits."""
     second = source[1:2]
     if second == "x":
         return hex_to_bytes(source[2:]), HEX
@@ -370,7 +371,7 @@ def _build_grammar(flags: int) -> _Grammar:
 
 
 class _RowDigest:
-    """The rows of one shape: a pattern that reads a row, with a group per literal, and how to decode each group."""
+    """A decoder for the rows with one digest: a pattern with a group per literal, and a converter for each group."""
 
     __slots__ = ("digest", "pattern", "decoders", "sample")
 
@@ -390,7 +391,7 @@ class _RowDigest:
         self.pattern = re.compile("".join(pattern), re.S)
 
     def decode(self, rows: list[tuple[str, ...]]) -> list[LiteralValue]:
-        """The literals of the rows, one row after another."""
+        """Return the literals of the rows, one row after another."""
         flat: list[LiteralValue] = list(chain.from_iterable(rows))
         width = len(self.decoders)
         for column, decoder in enumerate(self.decoders):
@@ -399,7 +400,7 @@ class _RowDigest:
         return flat
 
 
-# Digits of each integer class, nearly: what they leave out is still right, but read row by row.
+# Approximate digit counts of each integer class.  Values outside them are still correct, but are read row by row.
 _INTEGER_GROUPS: Final = {
     INT32: r"([0-9]{1,9}|1[0-9]{9}|20[0-9]{8}|21[0-3][0-9]{7})",
     INT64: r"([3-9][0-9]{9}|2[2-9][0-9]{8}|[1-9][0-9]{10,17}|[1-8][0-9]{18})",
@@ -407,7 +408,7 @@ _INTEGER_GROUPS: Final = {
 
 
 def _literal_group(source: str, flags: int) -> tuple[str, Callable[[str], LiteralValue] | None]:
-    """A pattern with one group for literals of the same class, and the group's decoder (None: as it is)."""
+    """Return a pattern with one group for literals of the same class, and the group's decoder (None: as it is)."""
     first = source[0]
     if first in "'\"":
         body = string_pattern(first, flags)[1:-1]
@@ -436,7 +437,7 @@ def _literal_group(source: str, flags: int) -> tuple[str, Callable[[str], Litera
 
 
 class _Segment:
-    """Rows in a row that share a shape."""
+    """Consecutive rows that share a digest."""
 
     __slots__ = ("row_digest", "literals", "rows")
 
@@ -451,7 +452,7 @@ class _Segment:
 
 
 def _normalize_rows(text: str, flags: int) -> Normalized | None:
-    """An INSERT of several rows; None when it does not look like one that can be cut into rows."""
+    """Normalize a multi-row INSERT; return None if it cannot be split into rows."""
     grammar = _grammar(flags)
     head = grammar.head.match(text)
     if head is None or "/*!" in text[:64]:
@@ -468,7 +469,7 @@ def _normalize_rows(text: str, flags: int) -> Normalized | None:
             return None
         row_digest = known.get(normalized.digest)
         if row_digest is None:
-            if len(known) == ROW_DIGESTS_MAX or "ROWNUM" in normalized.digest.upper():  # which differs between rows of one shape
+            if len(known) == ROW_DIGESTS_MAX or "ROWNUM" in normalized.digest.upper():  # differs from row to row
                 return None
             row_digest = known[normalized.digest] = _RowDigest(normalized.digest, row[0], flags)
         _segment(segments, row_digest).add(normalized.literals, 1)
@@ -505,7 +506,7 @@ def first_row(text: str, flags: int = 0) -> FirstRow | None:
 
 
 def _segment(segments: list[_Segment], row_digest: _RowDigest) -> _Segment:
-    """The last segment if it has this shape, else a new one."""
+    """Return the last segment if it has this digest, otherwise a new one."""
     if not segments or segments[-1].row_digest is not row_digest:
         segments.append(_Segment(row_digest))
     return segments[-1]

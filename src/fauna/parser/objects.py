@@ -99,7 +99,7 @@ _MADE_FOR: Final = (CreateProcedure, CreateTrigger, CreateEvent, AlterEvent)
 
 
 def _create_view(p: Stream, or_replace: bool, alter: bool) -> Statement:
-    """[ALGORITHM=x] [DEFINER=u] [SQL SECURITY x] VIEW name [(columns)] AS query [WITH … CHECK OPTION]
+    """Parse [ALGORITHM=x] [DEFINER=u] [SQL SECURITY x] VIEW name [(columns)] AS query [WITH … CHECK OPTION]
 
     DEFINER also begins CREATE TRIGGER and its like.
     """

@@ -74,7 +74,7 @@ def _columns(p: Stream) -> tuple[str, ...]:
 
 
 def _subpartitions(p: Stream) -> SubpartitionBy | None:
-    """SUBPARTITION BY [LINEAR] HASH (…) | KEY (…) [SUBPARTITIONS n]"""
+    """Parse SUBPARTITION BY [LINEAR] HASH (…) | KEY (…) [SUBPARTITIONS n]."""
     if not p.accept("SUBPARTITION"):
         return None
     p.expect("BY")
@@ -120,7 +120,7 @@ def _definition(p: Stream, method: str) -> PartitionDef:
 
 
 def _subpartition(p: Stream, comment: str) -> tuple[str, str]:
-    """comment: of its partition, which is its own unless it has one."""
+    """Parse a subpartition, which inherits its partition's `comment` unless it has its own."""
     p.expect("SUBPARTITION")
     return identifier(p), _options(p) or comment
 
@@ -172,7 +172,7 @@ def drop_partitions(p: Stream) -> list[AlterAction]:
 
 
 def change_partitions(p: Stream) -> list[AlterAction]:
-    """TRUNCATE, COALESCE, REORGANIZE, EXCHANGE, REMOVE and the like."""
+    """Parse TRUNCATE, COALESCE, REORGANIZE, EXCHANGE, REMOVE and the like."""
     word = p.advance().key
     if word == "REMOVE":
         p.expect("PARTITIONING")
@@ -205,7 +205,7 @@ def convert_partition(p: Stream) -> list[AlterAction]:
 
 
 def maintain_partitions(p: Stream, table: TableName) -> AdminTables:
-    """ANALYZE, CHECK, OPTIMIZE or REPAIR PARTITION, which answer as those of a table do."""
+    """Parse ANALYZE, CHECK, OPTIMIZE or REPAIR PARTITION, which return the same results as for a table."""
     action = p.advance().key
     p.expect("PARTITION")
     p.accept_any("NO_WRITE_TO_BINLOG", "LOCAL")

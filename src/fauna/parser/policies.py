@@ -49,7 +49,7 @@ def drop_policy(p: Stream) -> DropPolicy:
 
 
 def _definition(p: Stream) -> dict[str, Any]:
-    """[AS PERMISSIVE|RESTRICTIVE] [FOR command] [TO …] [USING (…)] [WITH CHECK (…)]"""
+    """Parse [AS PERMISSIVE|RESTRICTIVE] [FOR command] [TO …] [USING (…)] [WITH CHECK (…)]."""
     restrictive = p.accept("AS") and p.expect_any("PERMISSIVE", "RESTRICTIVE") == "RESTRICTIVE"
     command = p.expect_any(*_COMMANDS) if p.accept("FOR") else "ALL"
     to = _grantees(p) if p.accept("TO") else ()
@@ -85,7 +85,7 @@ def _condition(p: Stream) -> Expr:
 
 
 def row_security(p: Stream, found: dict[str, Any]) -> bool:
-    """ENABLE | DISABLE | FORCE | NO FORCE ROW LEVEL SECURITY"""
+    """Parse ENABLE | DISABLE | FORCE | NO FORCE ROW LEVEL SECURITY."""
     if p.at("NO"):
         if p.peek().key != "FORCE":
             return False

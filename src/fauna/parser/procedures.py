@@ -19,7 +19,7 @@ _MODES: Final[dict[str, OneOf["IN", "OUT", "INOUT"]]] = {"IN": "IN", "OUT": "OUT
 
 
 def create_routine(p: Stream, or_replace: bool) -> CreateProcedure:
-    """PROCEDURE | FUNCTION [IF NOT EXISTS] name ([IN | OUT | INOUT] name type, …) [RETURNS type] [characteristics] body"""
+    """Parse PROCEDURE | FUNCTION [IF NOT EXISTS] name ([IN | OUT | INOUT] name type, …) [RETURNS type] [characteristics] body."""
     is_function = p.expect_any("PROCEDURE", "FUNCTION") == "FUNCTION"
     if_not_exists = p.if_not_exists()
     name = table_name(p)
@@ -51,7 +51,7 @@ def _parameter(p: Stream) -> ProcedureParameter:
 
 
 def _column(p: Stream) -> tuple[str, ...]:
-    """[database.]table.column"""
+    """Parse [database.]table.column."""
     first = identifier(p)
     p.expect(".")
     parts = first, identifier_after_dot(p)
@@ -98,7 +98,7 @@ def drop_routine(p: Stream) -> DropProcedure:
 
 
 def alter_routine(p: Stream) -> AlterRoutine:
-    """PROCEDURE | FUNCTION name [COMMENT '…'] [SQL SECURITY x] [READS SQL DATA …]"""
+    """Parse PROCEDURE | FUNCTION name [COMMENT '…'] [SQL SECURITY x] [READS SQL DATA …]."""
     kind: Kind = "FUNCTION" if p.expect_any("PROCEDURE", "FUNCTION") == "FUNCTION" else "PROCEDURE"
     found = AlterRoutine(kind, table_name(p))
     while not p.at_end():

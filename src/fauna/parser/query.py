@@ -49,7 +49,7 @@ _SET_OPERATORS: Final = frozenset({"UNION", "EXCEPT", "INTERSECT"})
 
 
 def query(p: Stream) -> Query:
-    """[WITH …] a query with its ORDER BY, LIMIT and locking clause."""
+    """Parse a query with its WITH, ORDER BY, LIMIT and locking clause."""
     p.enter()
     with_ = with_clause(p)
     bare = p.at("SELECT")
@@ -63,7 +63,7 @@ def query(p: Stream) -> Query:
 
 
 def nested_query(p: Stream) -> Query:
-    """A query within another one."""
+    """Parse a query within another one."""
     start = p.position
     found = _without_count(query(p))
     return _without_target(p, found, start)
@@ -78,7 +78,7 @@ def _without_target(p: Stream, found: Query, start: int) -> Query:
 
 
 def counts_found_rows(found: Query) -> bool:
-    """SQL_CALC_FOUND_ROWS: of a set operation its first SELECT has it."""
+    """Return whether the query, or the first SELECT of a set operation, has SQL_CALC_FOUND_ROWS."""
     while isinstance(found, SetOperation):
         found = found.left
     return isinstance(found, Select) and found.calc_found_rows
@@ -91,7 +91,7 @@ def _without_count(found: Query) -> Query:
 
 
 def with_clause(p: Stream) -> With | None:
-    """[WITH [RECURSIVE] name [(columns)] AS (query), …]"""
+    """Parse [WITH [RECURSIVE] name [(columns)] AS (query), …]."""
     if not p.accept("WITH"):
         return None
     recursive = p.accept("RECURSIVE")
@@ -117,7 +117,7 @@ def _cte(p: Stream, recursive: bool) -> Cte:
 
 
 def _union(p: Stream) -> Query:
-    """UNION and EXCEPT, left to right; INTERSECT binds tighter."""
+    """Parse UNION and EXCEPT, left to right; INTERSECT binds tighter."""
     return _set_chain(p, _intersection(p, alone=True), intersect=False)
 
 
@@ -148,7 +148,7 @@ def _set_chain(p: Stream, left: Query, intersect: bool) -> Query:
 
 
 def _operand(p: Stream, alone: bool) -> Query:
-    """SELECT, VALUES or a parenthesised query.  `alone`: it may yet turn out to be the whole query."""
+    """Parse SELECT, VALUES or a parenthesised query.  `alone`: it may yet turn out to be the whole query."""
     if p.at("SELECT"):
         return select(p, alone)
     if p.at("VALUES"):
@@ -196,7 +196,7 @@ def _without_into(body: Query) -> tuple[Query, tuple[str, ...]]:
 
 
 def _tail(p: Stream, body: Query) -> Query:
-    """[ORDER BY …] [LIMIT …] [FOR UPDATE …] after a set operation, VALUES or a parenthesis."""
+    """Parse [ORDER BY …] [LIMIT …] [FOR UPDATE …] after a set operation, VALUES or a parenthesis."""
     ordering = order_by(p)
     limit = limit_clause(p)
     locking = locking_clause(p)
@@ -211,7 +211,7 @@ def _tail(p: Stream, body: Query) -> Query:
 
 
 def _with_locking(body: Query, locking: Locking) -> Query:
-    """The clause is that of the last SELECT before it."""
+    """Attach a locking clause to the last SELECT before it."""
     if isinstance(body, SetOperation):
         return replace(body, right=_with_locking(body.right, locking))
     return replace(body, locking=locking) if isinstance(body, Select) else body
@@ -237,7 +237,7 @@ _SELECT_OPTIONS: Final = frozenset(
 
 
 def select(p: Stream, alone: bool) -> Select:
-    """SELECT …; with ORDER BY, LIMIT, INTO and locking when it is no operand of a set operation."""
+    """Parse SELECT …; with ORDER BY, LIMIT, INTO and locking when it is no operand of a set operation."""
     p.advance()
     distinct = keep_all = calc_found_rows = False
     while p.token.key in _SELECT_OPTIONS:
@@ -287,7 +287,7 @@ def _named_window(p: Stream) -> tuple[str, WindowSpec]:
 
 
 def select_items(p: Stream) -> tuple[SelectItem, ...]:
-    """The select list, also that of RETURNING."""
+    """Parse the select list, also that of RETURNING."""
     items = [_select_item(p)]
     while p.token.key == ",":
         p.advance()
@@ -323,7 +323,7 @@ def _select_item(p: Stream) -> SelectItem:
 
 
 def _qualified_star(p: Stream) -> Star | None:
-    """t.* or db.t.*"""
+    """Parse t.* or db.t.*."""
     if p.token.kind not in (WORD, QUOTED) or p.peek().key != ".":
         return None
     if p.peek(2).key == "*":
@@ -358,7 +358,7 @@ def item_name(p: Stream, expr: Expr, start: int) -> str:
 
 
 def _into(p: Stream) -> tuple[tuple[str, ...], str | None]:
-    """[INTO @a, @b | INTO OUTFILE '…' …]"""
+    """Parse [INTO @a, @b | INTO OUTFILE '…' …]."""
     if not p.at("INTO"):
         return (), None
     p.advance()
@@ -368,7 +368,7 @@ def _into(p: Stream) -> tuple[tuple[str, ...], str | None]:
 
 
 def _variable_name(p: Stream) -> str:
-    """@a, or in a routine's body a."""
+    """Parse @a, or in a routine's body a."""
     if p.token.kind != VARIABLE:
         name = identifier(p)
         return LocalName(f"{name}.{identifier_after_dot(p)}" if p.accept(".") else name)
@@ -376,7 +376,7 @@ def _variable_name(p: Stream) -> str:
 
 
 def locking_clause(p: Stream) -> Locking | None:
-    """[FOR UPDATE | FOR SHARE | LOCK IN SHARE MODE] [OF …] [NOWAIT | SKIP LOCKED | WAIT n]"""
+    """Parse [FOR UPDATE | FOR SHARE | LOCK IN SHARE MODE] [OF …] [NOWAIT | SKIP LOCKED | WAIT n]."""
     mode: OneOf["UPDATE", "SHARE"]
     if p.accept("FOR"):
         mode = "UPDATE" if p.expect_any("UPDATE", "SHARE") == "UPDATE" else "SHARE"
@@ -400,7 +400,7 @@ def locking_clause(p: Stream) -> Locking | None:
 
 
 def table_references(p: Stream) -> TableRef:
-    """Comma-separated joins."""
+    """Parse comma-separated joins."""
     left = joined_table(p)
     while p.accept(","):
         left = Join(left, joined_table(p))
@@ -419,7 +419,7 @@ class _Pending:
 
 
 def joined_table(p: Stream) -> TableRef:
-    """a JOIN b ON … LEFT JOIN c ON …
+    """Parse a JOIN b ON … LEFT JOIN c ON …
 
     An ON belongs to the last join that has none yet: in `a LEFT JOIN b JOIN c ON x ON y` b and c are joined first.
     """
@@ -492,7 +492,7 @@ def _condition(p: Stream) -> tuple[Expr | None, tuple[str, ...]]:
 
 
 def table_factor(p: Stream) -> TableRef:
-    """A table, a derived table, or a parenthesised join."""
+    """Parse a table, a derived table, or a parenthesised join."""
     if p.at("("):
         return _parenthesised_factor(p)
     if p.at("{"):
@@ -518,7 +518,7 @@ def table_factor(p: Stream) -> TableRef:
 
 
 def _parenthesised_factor(p: Stream) -> TableRef:
-    """(query) alias, or (joins)"""
+    """Parse (query) alias, or (joins)."""
     p.enter()
     is_query = at_query(p)
     p.advance()
@@ -544,7 +544,7 @@ def _derived(p: Stream, body: Query, lateral: bool = False) -> DerivedTable:
 
 
 def table_alias(p: Stream) -> str | None:
-    """[[AS] alias]"""
+    """Parse [[AS] alias]."""
     if p.accept("AS"):
         return identifier_or_string(p) if p.token.kind == STRING else _table_alias_name(p)
     token = p.token
@@ -561,7 +561,7 @@ def _table_alias_name(p: Stream) -> str:
 
 
 def named_table(p: Stream) -> NamedTable:
-    """name [PARTITION (…)] [FOR SYSTEM_TIME …] [[AS] alias] [index hints]"""
+    """Parse name [PARTITION (…)] [FOR SYSTEM_TIME …] [[AS] alias] [index hints]."""
     table = table_name(p)
     partitions = identifiers(p) if p.at_words("PARTITION", "(") and p.accept("PARTITION") else ()
     system_time = _system_time(p)
@@ -575,7 +575,7 @@ def named_table(p: Stream) -> NamedTable:
 
 
 def _system_time(p: Stream) -> SystemTime | None:
-    """[FOR SYSTEM_TIME AS OF t | BETWEEN t AND t | FROM t TO t | ALL]"""
+    """Parse [FOR SYSTEM_TIME AS OF t | BETWEEN t AND t | FROM t TO t | ALL]."""
     if not p.accept_words("FOR", "SYSTEM_TIME"):
         return None
     if p.accept("ALL"):
@@ -593,7 +593,7 @@ def _system_time(p: Stream) -> SystemTime | None:
 
 
 def _point(p: Stream) -> Expr:
-    """[TIMESTAMP] a time.  `TIMESTAMP '…'` alone is a string with a slot, so that one plan serves every time."""
+    """Parse [TIMESTAMP] time.  `TIMESTAMP '…'` alone is a string with a slot, so that one plan serves every time."""
     if p.at("TRANSACTION") and p.peek().key not in (")", ",", "."):
         raise unsupported("FOR SYSTEM_TIME … TRANSACTION")
     literal = p.peek() if p.at("TIMESTAMP") and p.peek().kind == STRING else None

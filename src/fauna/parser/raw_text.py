@@ -16,7 +16,7 @@ from fauna.parser.encodings import BYTE_0, CODEC_PREFIX, PAIRS, RAW_BYTES, WITH_
 
 
 def kept(data: bytes, codec: str) -> str:
-    """`data` as text that `raw` makes the same bytes of, whatever they are."""
+    """Decode any bytes so that `raw` restores them exactly."""
     if codec == "utf-8":  # Python's own handler is quick, and right: what is no character there has no byte of ASCII in it
         return data.decode(codec, "surrogateescape")
     text = data.decode(codec, RAW_BYTES)
@@ -25,7 +25,7 @@ def kept(data: bytes, codec: str) -> str:
 
 
 def raw(text: str, codec: str) -> bytes:
-    """The bytes of a text in a character set; a character that the set lacks is a question mark."""
+    """Return the bytes of a text in a character set; a character that the set lacks is a question mark."""
     try:
         return text.encode(codec, "surrogateescape")
     except UnicodeEncodeError:
@@ -42,7 +42,7 @@ def is_text(text: str) -> bool:
 
 
 def as_text(text: str, codec: str) -> str:
-    """The text with characters for all bytes that are some; what is left is none."""
+    """Decode the raw bytes in a text that form valid characters, and leave the others raw."""
     data = raw(text, codec)
     try:
         return data.decode(codec)
@@ -51,7 +51,7 @@ def as_text(text: str, codec: str) -> str:
 
 
 def with_shown_bytes(text: str) -> str:
-    """The text with its bytes that are no characters as MariaDB writes them: \\xFF."""
+    """Return the text with its invalid bytes written as MariaDB does: \\xFF."""
     return text if is_text(text) else _BYTE.sub(lambda found: f"\\x{ord(found[0]) - BYTE_0:02X}", text)
 
 
@@ -74,7 +74,7 @@ def _decoded(data: bytes, codec: str) -> str:
 
 
 def _one_of(values: frozenset[int] | set[int]) -> bytes:
-    """A pattern for one of these bytes."""
+    """Return a pattern for one of these bytes."""
     return b"[" + b"".join([b"\\x%02x" % byte for byte in sorted(values)]) + b"]"
 
 

@@ -97,7 +97,7 @@ def _end_label(p: Stream, label: str) -> None:
 
 
 def _block(p: Stream, label: str, depth: int) -> Block:
-    """BEGIN [NOT ATOMIC] declarations statements END [label]"""
+    """Parse BEGIN [NOT ATOMIC] declarations statements END [label]."""
     p.advance()
     p.accept_words("NOT", "ATOMIC")
     declarations: list[Declaration] = []
@@ -136,7 +136,7 @@ def _variable_type(p: Stream) -> VariableType:
 
 
 def row_type(p: Stream) -> RowType:
-    """ROW (name type, …) | ROW TYPE OF table or cursor"""
+    """Parse ROW (name type, …) | ROW TYPE OF table or cursor."""
     p.expect("ROW")
     if p.accept_words("TYPE", "OF"):
         return RowType(like=table_name(p))
@@ -259,7 +259,7 @@ def _for_statements(p: Stream, depth: int) -> tuple[Statement, ...]:
 
 
 def _range(p: Stream) -> tuple[Expr, Expr] | str:
-    """low .. high, or the name of a cursor."""
+    """Parse low .. high, or the name of a cursor."""
     _find_dots(p)
     mark = p.mark()
     if p.token.kind in (WORD, QUOTED):
@@ -324,7 +324,7 @@ def _open(p: Stream) -> OpenCursor:
 
 
 def _fetch(p: Stream) -> FetchCursor | FetchGroup:
-    """FETCH [[NEXT] FROM] cursor INTO a, b; FETCH GROUP NEXT ROW"""
+    """Parse FETCH [[NEXT] FROM] cursor INTO a, b; FETCH GROUP NEXT ROW."""
     p.advance()
     if p.accept_words("GROUP", "NEXT", "ROW"):
         return FetchGroup()
@@ -342,7 +342,7 @@ def _close(p: Stream) -> CloseCursor:
 
 
 def signal(p: Stream) -> SignalCondition:
-    """SIGNAL condition, RESIGNAL [condition], both with [SET MESSAGE_TEXT = …, …]"""
+    """Parse SIGNAL condition, RESIGNAL [condition], both with [SET MESSAGE_TEXT = …, …]."""
     again = p.advance().key == "RESIGNAL"
     condition = None
     if not again or not (p.at("SET") or p.at_end()):
@@ -369,7 +369,7 @@ def _signalled(p: Stream) -> tuple[str, Expr]:
 
 
 def get_diagnostics(p: Stream) -> GetDiagnostics:
-    """GET [CURRENT] DIAGNOSTICS a = NUMBER, … or CONDITION n a = MESSAGE_TEXT, …"""
+    """Parse GET [CURRENT] DIAGNOSTICS a = NUMBER, … or CONDITION n a = MESSAGE_TEXT, …"""
     p.advance()
     p.accept("CURRENT")
     p.expect("DIAGNOSTICS")

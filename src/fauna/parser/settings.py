@@ -62,7 +62,7 @@ def _settings(p: Stream) -> SetStatement:
 
 
 def _for_statement(p: Stream, statement: Callable[[Stream], Statement]) -> SetForStatement:
-    """SET STATEMENT a = 1, b = 2 FOR statement"""
+    """Parse SET STATEMENT a = 1, b = 2 FOR statement."""
     p.advance()
     settings = p.list_of(lambda: _item(p, None))
     p.expect("FOR")
@@ -80,7 +80,7 @@ def _scope(p: Stream) -> Scope:
 
 
 def _transaction(p: Stream) -> SetTransaction | None:
-    """SET [GLOBAL|SESSION] TRANSACTION ISOLATION LEVEL x, READ ONLY …"""
+    """Parse SET [GLOBAL|SESSION] TRANSACTION ISOLATION LEVEL x, READ ONLY …"""
     ahead = 1 if p.token.key in _SCOPES else 0
     if p.peek(ahead).key != "TRANSACTION" or p.peek(ahead + 1).key not in ("ISOLATION", "READ"):
         return None
@@ -141,7 +141,7 @@ _WORD_VALUES: Final = frozenset({"ON", "ALL", "BINARY", "ROW", "SYSTEM"})
 
 
 def _value(p: Stream) -> Expr | None:
-    """An expression, DEFAULT (None), or one of the reserved words ON, ALL, BINARY, which arrive as names."""
+    """Parse an expression, DEFAULT (None), or one of the reserved words ON, ALL, BINARY, which arrive as names."""
     following = p.peek()
     alone = following.key in (",", ";") or following.kind == "end"
     if p.at("DEFAULT") and alone:
@@ -186,5 +186,5 @@ def _password(p: Stream) -> SetPassword:
 
 
 def _replaced(p: Stream) -> str | None:
-    """MySQL's REPLACE 'the current password'"""
+    """Parse MySQL's REPLACE 'the current password'."""
     return p.string() if p.accept("REPLACE") else None

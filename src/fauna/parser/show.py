@@ -85,7 +85,7 @@ def _filtered(p: Stream, found: Show) -> Show:
 
 
 def _scoped(p: Stream) -> Show:
-    """SHOW [GLOBAL|SESSION] VARIABLES | STATUS"""
+    """Parse SHOW [GLOBAL|SESSION] VARIABLES | STATUS."""
     scope: OneOf["GLOBAL", "SESSION"] | None = None
     if word := p.accept_any("GLOBAL", "SESSION", "LOCAL"):
         scope = "GLOBAL" if word == "GLOBAL" else "SESSION"
@@ -93,7 +93,7 @@ def _scoped(p: Stream) -> Show:
 
 
 def _full(p: Stream) -> Show:
-    """SHOW [FULL] TABLES | COLUMNS | PROCESSLIST"""
+    """Parse SHOW [FULL] TABLES | COLUMNS | PROCESSLIST."""
     p.accept("EXTENDED")
     full = p.accept("FULL")
     if p.accept("PROCESSLIST"):
@@ -107,12 +107,12 @@ def _full(p: Stream) -> Show:
 
 
 def _in_database(p: Stream) -> str | None:
-    """[FROM|IN db]"""
+    """Parse [FROM|IN db]."""
     return identifier(p) if p.accept_any("FROM", "IN") else None
 
 
 def _in_table(p: Stream) -> TableName:
-    """FROM|IN t [FROM|IN db]"""
+    """Parse FROM|IN t [FROM|IN db]."""
     p.expect_any("FROM", "IN")
     table = table_name(p)
     database = _in_database(p)
@@ -120,7 +120,7 @@ def _in_table(p: Stream) -> TableName:
 
 
 def _table(p: Stream) -> Show:
-    """SHOW TABLE STATUS"""
+    """Parse SHOW TABLE STATUS."""
     p.advance()
     p.expect("STATUS")
     return _filtered(p, Show("TABLE STATUS", database=_in_database(p)))
@@ -133,7 +133,7 @@ def _open(p: Stream) -> Show:
 
 
 def _of_database(what: str) -> Callable[[Stream], Show]:
-    """TRIGGERS, EVENTS: [FROM db]"""
+    """Parse TRIGGERS, EVENTS: [FROM db]."""
 
     def parse(p: Stream) -> Show:
         p.advance()
@@ -148,7 +148,7 @@ def _index(p: Stream) -> Show:
 
 
 def _policies(p: Stream) -> Show:
-    """SHOW POLICIES [ON|FROM|IN t]"""
+    """Parse SHOW POLICIES [ON|FROM|IN t]."""
     p.advance()
     return Show("POLICIES", table=table_name(p) if p.accept_any("ON", "FROM", "IN") else None)
 
@@ -176,7 +176,7 @@ def _warnings(p: Stream) -> Show:
 
 
 def _count(p: Stream) -> Show:
-    """SHOW COUNT(*) WARNINGS"""
+    """Parse SHOW COUNT(*) WARNINGS."""
     p.advance()
     p.expect_words("(", "*", ")")
     return Show(_COUNTED[p.expect_any(*_COUNTED)])
@@ -188,7 +188,7 @@ def _grants(p: Stream) -> Show:
 
 
 def _plugins(p: Stream) -> Show:
-    """SHOW PLUGINS [SONAME 'library' | SONAME LIKE 'pattern']"""
+    """Parse SHOW PLUGINS [SONAME 'library' | SONAME LIKE 'pattern']."""
     p.advance()
     if not p.accept("SONAME"):
         return _filtered(p, Show("PLUGINS"))
@@ -198,7 +198,7 @@ def _plugins(p: Stream) -> Show:
 
 
 def _engine(p: Stream) -> Show:
-    """SHOW ENGINE x STATUS | MUTEX | LOGS"""
+    """Parse SHOW ENGINE x STATUS | MUTEX | LOGS."""
     p.advance()
     name = any_word(p)
     what = p.expect_any("STATUS", "MUTEX", "LOGS")
@@ -206,19 +206,19 @@ def _engine(p: Stream) -> Show:
 
 
 def _user_variables(p: Stream) -> Show:
-    """SHOW USER_VARIABLES, which takes no LIKE."""
+    """Parse SHOW USER_VARIABLES, which takes no LIKE."""
     p.advance()
     return Show("USER_VARIABLES")
 
 
 def help_(p: Stream) -> Show:
-    """HELP 'topic' | topic"""
+    """Parse HELP 'topic' | topic."""
     p.advance()
     return Show("HELP", like=p.string() if p.token.kind == STRING else any_word(p))
 
 
 def _routine(p: Stream) -> Show:
-    """SHOW PROCEDURE|FUNCTION STATUS | CODE"""
+    """Parse SHOW PROCEDURE|FUNCTION STATUS | CODE."""
     kind = p.advance().key
     if p.at("CODE"):
         raise error("FEATURE_DISABLED", "SHOW PROCEDURE|FUNCTION CODE", "--with-debug")
@@ -265,7 +265,7 @@ _EXPLAINABLE: Final = frozenset({"SELECT", "INSERT", "REPLACE", "UPDATE", "DELET
 
 
 def describe(p: Stream, statement: Callable[[Stream], Statement]) -> Statement:
-    """DESCRIBE t [column], EXPLAIN [EXTENDED | PARTITIONS | FORMAT=x | ANALYZE] statement; ANALYZE statement."""
+    """Parse DESCRIBE t [column], EXPLAIN [EXTENDED | PARTITIONS | FORMAT=x | ANALYZE] statement; ANALYZE statement."""
     verb = p.advance().key
     analyze = verb == "ANALYZE"
     extended = partitions = False

@@ -29,7 +29,7 @@ def statement(p: Stream) -> Statement:
 
 
 def _nothing(p: Stream) -> Do:
-    """A comment is a statement that does nothing; no text at all is none."""
+    """Parse a statement that is only a comment, and does nothing.  An empty text is not a statement."""
     if not p.text.strip(AROUND):
         raise error("EMPTY_QUERY")
     first = p.token
@@ -45,7 +45,7 @@ def _query(p: Stream) -> QueryStatement:
 
 
 def _with(p: Stream) -> Statement:
-    """WITH … SELECT, UPDATE or DELETE"""
+    """Parse WITH … SELECT, UPDATE or DELETE."""
     mark = p.mark()
     with_ = with_clause(p)
     if p.at("UPDATE"):
@@ -65,7 +65,7 @@ def _describe(p: Stream) -> Statement:
 
 
 def _analyze(p: Stream) -> Statement:
-    """ANALYZE TABLE …, ANALYZE [FORMAT=x] statement"""
+    """Parse ANALYZE TABLE …, ANALYZE [FORMAT=x] statement."""
     if p.peek().key in ("TABLE", "TABLES", "NO_WRITE_TO_BINLOG", "LOCAL"):
         return admin.admin_tables(p)
     return show.describe(p, statement)

@@ -138,7 +138,7 @@ _ENGINE_OPTIONS: Final = frozenset({"ENCRYPTED", "ENCRYPTION_KEY_ID", "IETF_QUOT
 
 
 def table_options(p: Stream) -> TableOptions:
-    """Options in any order, with or without = and commas; PARTITION BY comes among them.
+    """Parse options in any order, with or without = and commas; PARTITION BY comes among them.
 
     A comma before what is no option (a further action of ALTER TABLE) is left to the caller.
     """
@@ -182,7 +182,7 @@ def _engine(p: Stream, found: dict[str, Any]) -> bool:
 
 
 def _default(p: Stream, found: dict[str, Any]) -> bool:
-    """DEFAULT before CHARSET or COLLATE."""
+    """Parse DEFAULT before CHARSET or COLLATE."""
     if p.peek().key not in ("CHARSET", "CHARACTER", "CHAR", "COLLATE"):
         return False
     p.advance()
@@ -240,7 +240,7 @@ def _placement(p: Stream, found: dict[str, Any]) -> bool:
 
 
 def _directory(p: Stream, found: dict[str, Any]) -> bool:
-    """DATA DIRECTORY, INDEX DIRECTORY: accepted without effect, as MariaDB with NO_DIR_IN_CREATE."""
+    """Parse DATA DIRECTORY, INDEX DIRECTORY: accepted without effect, as MariaDB with NO_DIR_IN_CREATE."""
     name = p.advance().key
     p.expect("DIRECTORY")
     p.accept("=")
@@ -334,7 +334,7 @@ def _alter_item(p: Stream) -> list[AlterAction]:
 
 
 def _algorithm_or_lock(p: Stream) -> None:
-    """ALGORITHM = x, LOCK = x"""
+    """Parse ALGORITHM = x, LOCK = x."""
     is_algorithm = p.advance().key == "ALGORITHM"
     p.accept("=")
     word = any_word(p)
@@ -343,7 +343,7 @@ def _algorithm_or_lock(p: Stream) -> None:
 
 
 def _position(p: Stream) -> tuple[bool, str | None]:
-    """[FIRST | AFTER column]"""
+    """Parse [FIRST | AFTER column]."""
     if p.accept("FIRST"):
         return True, None
     return False, identifier(p) if p.accept("AFTER") else None
@@ -442,7 +442,7 @@ def _drop(p: Stream) -> list[AlterAction]:
 
 
 def _alter(p: Stream) -> list[AlterAction]:
-    """ALTER [COLUMN] c SET DEFAULT x, DROP DEFAULT; ALTER INDEX i [NOT] IGNORED | [IN]VISIBLE."""
+    """Parse ALTER [COLUMN] c SET DEFAULT x, DROP DEFAULT; ALTER INDEX i [NOT] IGNORED | [IN]VISIBLE."""
     p.advance()
     if p.accept_any("INDEX", "KEY"):
         if_exists = p.if_exists()
@@ -579,7 +579,7 @@ def drop_index(p: Stream) -> AlterTable:
 
 
 def _skip_lock_options(p: Stream) -> None:
-    """[ALGORITHM=x] [LOCK=x] [WAIT n | NOWAIT]"""
+    """Parse [ALGORITHM=x] [LOCK=x] [WAIT n | NOWAIT]."""
     while p.token.key in _LOCK_WORDS:
         _algorithm_or_lock(p)
     if p.accept("WAIT"):

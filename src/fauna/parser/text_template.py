@@ -11,9 +11,10 @@ _PLACEHOLDERS: Final = re.compile(f"([{INT32}{STRING}])")
 
 
 def text_template(text: str, normalized: Normalized, holes: int, flags: int = 0) -> str | None:
-    """`text` with the placeholder of each of its first `holes` literals in that one's place; the others stay.
+    """Return `text` with its first `holes` literals replaced by their placeholders.
 
-    None unless all of them are small whole numbers and strings in single quotes, written as plainly as they can be."""
+    Return None unless all of those are small integers or single-quoted strings in their plainest spelling.
+    """
     placeholders = _PLACEHOLDERS.findall(normalized.digest)
     parts, places = pieces(text, flags)
     if not len(placeholders) == len(places) == len(normalized.literals) or _PLACEHOLDERS.search(text):

@@ -7,7 +7,7 @@ from dataclasses import fields, is_dataclass, replace
 
 
 def walk(node: object, *, without: tuple[type, ...] = ()) -> Iterator[object]:
-    """Every node under `node`, itself first; without: classes whose nodes are left out, with all that is in them."""
+    """Yield `node` and then every node under it.  Subtrees whose class is in `without` are skipped."""
     if isinstance(node, without):
         return
     yield node
@@ -20,7 +20,7 @@ def walk(node: object, *, without: tuple[type, ...] = ()) -> Iterator[object]:
 
 
 def replaced(node: object, change: Callable[[object], object | None]) -> object:
-    """The tree with what `change` gives in the place of a node; None: the node stays, and those inside of it are asked about."""
+    """Rewrite a tree top-down.  If `change` returns None, the node stays and its children are visited."""
     found = change(node)
     if found is not None:
         return found
@@ -32,7 +32,7 @@ def replaced(node: object, change: Callable[[object], object | None]) -> object:
 
 
 def rebuilt(node: object, change: Callable[[object], object], *, without: tuple[type, ...] = ()) -> object:
-    """The tree with `change` of each node in its place, those inside of it first; without: classes of which nodes stay."""
+    """Rewrite a tree bottom-up with `change`.  Nodes whose class is in `without` stay unchanged."""
     if isinstance(node, without):
         return node
     if isinstance(node, tuple):

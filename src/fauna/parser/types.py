@@ -66,7 +66,7 @@ _NO_LENGTH: Final = frozenset(
 
 
 def type_name(p: Stream) -> TypeName:
-    """The type of a column, with what belongs to the type: length, sign, character set."""
+    """Parse the type of a column, with what belongs to the type: length, sign, character set."""
     type_ = _base(p)
     if type_.name in _INTEGERS or type_.name in _FRACTIONAL or type_.name == "YEAR":
         return _numeric_attributes(p, type_)
@@ -98,7 +98,7 @@ def _base(p: Stream) -> TypeName:
 
 
 def _long(p: Stream) -> TypeName:
-    """LONG, LONG VARCHAR, LONG CHAR VARYING: MEDIUMTEXT; LONG VARBINARY: MEDIUMBLOB."""
+    """Parse LONG, LONG VARCHAR, LONG CHAR VARYING: MEDIUMTEXT; LONG VARBINARY: MEDIUMBLOB."""
     word = p.accept_any("VARCHAR", "VARCHARACTER", "VARBINARY", "CHAR", "CHARACTER")
     if word in ("CHAR", "CHARACTER"):
         p.expect("VARYING")
@@ -106,7 +106,7 @@ def _long(p: Stream) -> TypeName:
 
 
 def _sized(p: Stream, name: str, written: str) -> TypeName:
-    """The type's parentheses; error 4161 shows an unknown name as written."""
+    """Parse the type's parentheses; error 4161 shows an unknown name as written."""
     if name in _MEMBERS:
         return TypeName(name, members=p.parenthesised(lambda: _member(p)))
     if name in _FRACTIONAL:
@@ -137,7 +137,7 @@ def _length(p: Stream) -> int | None:
 
 
 def _with_scale(p: Stream, name: str) -> TypeName:
-    """DECIMAL[(p[,s])], FLOAT[(p)|(m,d)], DOUBLE[(m,d)]"""
+    """Parse DECIMAL[(p[,s])], FLOAT[(p)|(m,d)], DOUBLE[(m,d)]."""
     if not p.accept("("):
         return TypeName(name)
     length = p.integer()
@@ -163,17 +163,17 @@ def _numeric_attributes(p: Stream, type_: TypeName) -> TypeName:
 
 
 def charset_name(p: Stream) -> str:
-    """A character set's name, lower case."""
+    """Parse a character set's name, lower case."""
     return "binary" if p.accept("BINARY") else any_word(p).lower()
 
 
 def accept_charset_keyword(p: Stream) -> bool:
-    """CHARACTER SET or CHARSET (CHAR SET too)."""
+    """Parse CHARACTER SET or CHARSET (CHAR SET too)."""
     return p.accept("CHARSET") or p.accept_words("CHARACTER", "SET") or p.accept_words("CHAR", "SET")
 
 
 def _charset_attributes(p: Stream, type_: TypeName) -> TypeName:
-    """CHARACTER SET x, BINARY, ASCII, UNICODE, BYTE, COLLATE y, in any order."""
+    """Parse CHARACTER SET x, BINARY, ASCII, UNICODE, BYTE, COLLATE y, in any order."""
     while True:
         if accept_charset_keyword(p):
             type_ = replace(type_, charset=charset_name(p))
@@ -195,7 +195,9 @@ def _charset_attributes(p: Stream, type_: TypeName) -> TypeName:
 
 
 def cast_type(p: Stream) -> TypeName:
-    """BINARY[(n)], CHAR[(n)] [CHARACTER SET x], SIGNED [INTEGER], UNSIGNED [INTEGER], DECIMAL[(p[,s])], DATE, TIME[(f)] …"""
+    """Parse BINARY[(n)], CHAR[(n)] [CHARACTER SET x], SIGNED [INTEGER], UNSIGNED [INTEGER], DECIMAL[(p[,s])], DATE,
+    TIME[(f)] …
+    """
     word = p.token.key
     if word in ("SIGNED", "UNSIGNED"):
         p.advance()

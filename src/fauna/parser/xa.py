@@ -30,7 +30,7 @@ def xa(p: Stream) -> Statement:
 
 
 def _suspend(p: Stream) -> bool:
-    """[SUSPEND [FOR MIGRATE]]"""
+    """Parse [SUSPEND [FOR MIGRATE]]."""
     if not p.accept("SUSPEND"):
         return False
     if p.accept("FOR"):
@@ -46,7 +46,7 @@ def _one_phase(p: Stream) -> bool:
 
 
 def _recover(p: Stream) -> XaRecover:
-    """[FORMAT = 'RAW' | 'SQL'], [CONVERT XID]"""
+    """Parse [FORMAT = 'RAW' | 'SQL'], [CONVERT XID]."""
     if p.accept("FORMAT"):
         p.expect("=")
         return XaRecover(identifier_or_string(p))
@@ -57,7 +57,7 @@ def _recover(p: Stream) -> XaRecover:
 
 
 def _xid(p: Stream) -> Xid:
-    """gtrid [, bqual [, formatID]]"""
+    """Parse gtrid [, bqual [, formatID]]."""
     gtrid = _part(p)
     if not p.accept(","):
         return Xid(gtrid)
@@ -76,7 +76,7 @@ def _part(p: Stream) -> bytes:
 
 
 def _format_id(p: Stream) -> int:
-    """A number, rounded down, or 0x…; x'…' and 0b… are not numbers here."""
+    """Parse a number, rounded down, or 0x…; x'…' and 0b… are not numbers here."""
     token = p.token
     number: int | float
     if token.kind == INTEGER:

@@ -7,7 +7,7 @@ from fauna.errors import error
 
 
 def resolve(charset: str | None, collation: str | None, default: str) -> str:
-    """The collation that the two clauses ask for; `default` when neither is given."""
+    """Return the collation that the two clauses ask for; `default` when neither is given."""
     if collation is not None:
         own = must_charset(charset) if charset is not None else charset_of(default)
         found = must_collation(own.default_collation if collation == "default" else in_charset(collation, own.name))

@@ -33,7 +33,7 @@ _UNKNOWN_TYPES: Final = frozenset({"VECTOR", "XMLTYPE"})
 
 
 def column_type(name: ast.TypeName, column: str, table_collation: str, strict: bool, note: Note) -> SqlType:
-    """The catalog's type for a type as written; raises MySQL's errors for what is out of its limits."""
+    """Return the catalog's type for a type as written; raises MySQL's errors for what is out of its limits."""
     word = name.name
     if word in _UNKNOWN_TYPES:
         raise unsupported(f"the type {word}")

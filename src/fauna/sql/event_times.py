@@ -47,7 +47,7 @@ def _whole(months: int, microseconds: int, unit: str) -> int:
 
 
 def next_time(event: Event, after: str) -> str:
-    """The first time later than that; "" when there is none.  One that runs once has the same always, also when it is past."""
+    """Return the next run time after `after`, or "".  A one-time event always returns its time, even if that is past."""
     if event.execute_at:
         return event.execute_at
     if not event.starts or after < event.starts:

@@ -31,7 +31,7 @@ SCHEMA: Final = "fauna"
 
 @dataclass(frozen=True, slots=True)
 class ShardFacts:
-    """rows, bytes of its user tables, and of its file with its log; commits since `seconds` ago."""
+    """Statistics of a shard: the rows and bytes of its user tables, the size of its file and log, and recent commits."""
 
     rows: int
     bytes: int
@@ -151,7 +151,7 @@ COLUMNS: Final[dict[str, tuple[ResultColumn, ...]]] = {
 
 
 def shards(slots: SlotMap, facts: Callable[[int], ShardFacts]) -> Iterable[Row]:
-    """The rows of `shards`."""
+    """Return the rows of `shards`."""
     for shard in range(slots.shards):
         owned: Sequence[range] = slots.owned_by(shard)
         ranges = ", ".join(f"{run.start}-{run.stop - 1}" for run in owned)
@@ -161,7 +161,7 @@ def shards(slots: SlotMap, facts: Callable[[int], ShardFacts]) -> Iterable[Row]:
 
 
 def checkpoints(kept: Sequence[Checkpoint], outcomes: Mapping[int, str]) -> Iterable[Row]:
-    """The rows of `checkpoints`.  outcomes: of exporting, by the checkpoint's time: why it has failed, or ""."""
+    """Return the rows of `checkpoints`.  `outcomes` maps a checkpoint's time to its export error, or ""."""
     for each in kept:
         moment = datetime.datetime(1970, 1, 1) + datetime.timedelta(microseconds=each.made_us)
         problem = outcomes.get(each.made_us)

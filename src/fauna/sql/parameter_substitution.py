@@ -23,9 +23,10 @@ _TEMPORAL: Final = {
 
 
 def filled(tree: _Tree, params: Mapping[int, tuple[SqlType, Stored]], zone: str = "UTC") -> _Tree:
-    """`tree` with literals for the markers that `params` has.  In a query a routine's variable keeps its type.
+    """Return `tree` with literals for the markers that `params` has.  In a query a routine's variable keeps its type.
 
-    zone: in which a routine's TIMESTAMP variable is written elsewhere."""
+    zone: in which a routine's TIMESTAMP variable is written elsewhere.
+    """
 
     def in_query(node: object) -> Any:
         if isinstance(node, ast.Variable) and node.index in params:
@@ -45,7 +46,7 @@ def filled(tree: _Tree, params: Mapping[int, tuple[SqlType, Stored]], zone: str 
 
 
 def literal(sql_type: SqlType, value: Stored) -> ast.Expr:
-    """The literal that means `value`."""
+    """Return the literal that means `value`."""
     kind = sql_type.kind
     if value is None:
         return ast.Literal(ast.LiteralKind.NULL)

@@ -17,7 +17,7 @@ UNDEFINED: Final = SqlType(Kind.LONGBLOB, (1 << 32) - 1)
 
 
 def type_in_variable(sql_type: SqlType) -> SqlType:
-    """The type of @name after a value of `sql_type` was assigned."""
+    """Return the type of @name after a value of `sql_type` was assigned."""
     kind = sql_type.kind
     if kind in INTEGERS or kind in (Kind.YEAR, Kind.BIT):
         return SqlType(Kind.BIGINT, 20, unsigned=sql_type.unsigned or kind in (Kind.YEAR, Kind.BIT))
@@ -31,7 +31,7 @@ def type_in_variable(sql_type: SqlType) -> SqlType:
 
 
 def assignment_type(sql_type: SqlType) -> SqlType:
-    """The type of `@name := value` itself: that of the variable, but text is as long as the value."""
+    """Return the type of `@name := value` itself: that of the variable, but text is as long as the value."""
     target = type_in_variable(sql_type)
     if target == UNDEFINED or sql_type.kind in TEXTS:
         return sql_type
@@ -41,7 +41,7 @@ def assignment_type(sql_type: SqlType) -> SqlType:
 
 
 def kept(sql_type: SqlType, value: Stored) -> tuple[SqlType, Stored]:
-    """Type and value of a variable that `value` is assigned to."""
+    """Return the type and value that a variable has after `value` is assigned to it."""
     target = type_in_variable(sql_type)
     if value is None:
         return target, None

@@ -67,7 +67,7 @@ class Variable(Marker):
 
 @dataclass(frozen=True, slots=True)
 class Known(Expr):
-    """A value with its type, in the place of a variable: unlike a literal it says nothing by being what it is."""
+    """A typed value that replaces a variable.  Unlike a literal, its form carries no meaning."""
 
     sql_type: SqlType
     value: Stored
@@ -89,7 +89,7 @@ class Star(Expr):
 
 @dataclass(frozen=True, slots=True)
 class Unary(Expr):
-    """op: '-', '+', '~', '!', 'NOT', 'BINARY'.  ('!' and NOT mean the same.)"""
+    """A prefix operation.  op: '-', '+', '~', '!', 'NOT' or 'BINARY'; '!' and NOT mean the same."""
 
     op: str
     operand: Expr
@@ -97,8 +97,11 @@ class Unary(Expr):
 
 @dataclass(frozen=True, slots=True)
 class Binary(Expr):
-    """op, upper case: OR XOR AND = <=> <> < <= > >= | & << >> + - * / DIV % ^ REGEXP (RLIKE gives REGEXP),
-    'SOUNDS LIKE'.  ('||' gives OR, or CONCAT() under PIPES_AS_CONCAT; != gives <>; MOD gives %.)"""
+    """An infix operation.
+
+    op, in upper case: OR XOR AND = <=> <> < <= > >= | & << >> + - * / DIV % ^ REGEXP or 'SOUNDS LIKE'. RLIKE gives REGEXP;
+    '||' gives OR, or CONCAT() under PIPES_AS_CONCAT; != gives <>; MOD gives %.
+    """
 
     op: str
     left: Expr
@@ -335,7 +338,7 @@ class OrderItem:
 
 @dataclass(frozen=True, slots=True)
 class Limit:
-    """ties: FETCH … WITH TIES, rows that sort equal to the last one too."""
+    """A LIMIT clause.  `ties` is FETCH … WITH TIES, which adds the rows that sort equal to the last one."""
 
     count: Expr  # Literal or Marker or UserVariable
     offset: Expr | None = None
@@ -420,7 +423,7 @@ class JsonTable(TableRef):
 
 @dataclass(frozen=True, slots=True)
 class Join(TableRef):
-    """kind: INNER (also CROSS and comma), LEFT, RIGHT; natural or using or on or nothing."""
+    """A join.  `kind` is INNER (also CROSS and comma), LEFT or RIGHT.  At most one of natural, using and on is set."""
 
     left: TableRef
     right: TableRef
@@ -510,9 +513,12 @@ class Statement:
 
 @dataclass(frozen=True, slots=True)
 class QueryStatement(Statement):
-    """is_value: it stands for one expression outside of any query, as of SET or IF.  is_into: its row goes to variables.
+    """A query as a statement.
 
-    in_utc: its TIMESTAMP columns are returned in UTC, as a routine's variables hold them."""
+    is_value  the query stands for one expression outside any query, as in SET or IF
+    is_into   its row is assigned to variables
+    in_utc    its TIMESTAMP columns are returned in UTC, as a routine's variables hold them
+    """
 
     query: Query
     is_value: bool = False
@@ -557,7 +563,7 @@ class Update(Statement):
 
 @dataclass(frozen=True, slots=True)
 class Delete(Statement):
-    """targets: empty for the one-table form, else the names or aliases whose rows go."""
+    """DELETE.  `targets` is empty for the single-table form, and otherwise names the tables or aliases to delete from."""
 
     source: TableRef
     targets: tuple[TableName, ...] = ()
@@ -647,7 +653,7 @@ class ColumnDef:
 
 @dataclass(frozen=True, slots=True)
 class KeyPart:
-    """expr: of a functional key part, which has no column."""
+    """A key part.  A functional one has `expr` instead of a column."""
 
     column: str
     length: int | None = None
@@ -1001,7 +1007,7 @@ class RowType:
 
 @dataclass(frozen=True, slots=True)
 class ProcedureParameter:
-    """text is its type as written.  type: or the parts of the name behind TYPE OF."""
+    """A routine parameter.  `text` is its type as written; `type` may instead be the parts of the name after TYPE OF."""
 
     name: str
     type: TypeName | RowType | tuple[str, ...]
@@ -1062,7 +1068,7 @@ class StartTransaction(Statement):
 
 @dataclass(frozen=True, slots=True)
 class Commit(Statement):
-    """chain, release: None leaves it to completion_type."""
+    """COMMIT.  If `chain` or `release` is None, completion_type decides."""
 
     chain: bool | None = None
     release: bool | None = None
@@ -1087,7 +1093,7 @@ class ReleaseSavepoint(Statement):
 
 @dataclass(frozen=True, slots=True)
 class Xid:
-    """gtrid names the global transaction, bqual the part of it that is here."""
+    """An XA transaction id: `gtrid` names the global transaction, and `bqual` the local branch."""
 
     gtrid: bytes
     bqual: bytes = b""
@@ -1101,7 +1107,7 @@ class Xid:
 
 @dataclass(frozen=True, slots=True)
 class XaStart(Statement):
-    """option: JOIN, RESUME or ''."""
+    """XA START.  `option` is JOIN, RESUME or ''."""
 
     xid: Xid
     option: str = ""
@@ -1131,14 +1137,14 @@ class XaRollback(Statement):
 
 @dataclass(frozen=True, slots=True)
 class XaRecover(Statement):
-    """format: RAW or SQL, as it was written; HEX for CONVERT XID."""
+    """XA RECOVER.  `format` is RAW or SQL as written, or HEX for CONVERT XID."""
 
     format: str = "RAW"
 
 
 @dataclass(frozen=True, slots=True)
 class SetTransaction(Statement):
-    """scope None: the next transaction only."""
+    """SET TRANSACTION.  A `scope` of None means the next transaction only."""
 
     scope: OneOf["GLOBAL", "SESSION"] | None
     isolation: str | None = None  # 'READ COMMITTED' …
@@ -1153,9 +1159,11 @@ class SetUserVariable:
 
 @dataclass(frozen=True, slots=True)
 class SetSystemVariable:
-    """value None: DEFAULT.  A bare word (SET x = on, SET sql_mode = ANSI) arrives as a Name of one part.
+    """An assignment to a system variable.  A `value` of None is DEFAULT.
 
-    for_next_transaction: `SET @@tx_isolation` or `@@tx_read_only` without a scope, which acts as SET TRANSACTION does."""
+    A bare word (SET x = on, SET sql_mode = ANSI) arrives as a Name of one part.  `for_next_transaction` marks `SET
+    @@tx_isolation` or `@@tx_read_only` without a scope, which acts like SET TRANSACTION.
+    """
 
     name: str
     value: Expr | None
@@ -1165,7 +1173,7 @@ class SetSystemVariable:
 
 @dataclass(frozen=True, slots=True)
 class SetNames:
-    """charset None: DEFAULT.  character_set_only: SET CHARACTER SET."""
+    """SET NAMES, or SET CHARACTER SET if `character_set_only`.  A `charset` of None is DEFAULT."""
 
     charset: str | None
     collation: str | None = None
@@ -1203,7 +1211,7 @@ class SetPassword(Statement):
     plugin: str | None = None
     either_way: bool = False
     settings: SetStatement | None = None
-    current: str | None = None  # what it replaces
+    current: str | None = None  # the password being replaced
     retains: bool = False  # RETAIN CURRENT PASSWORD
 
 
@@ -1337,7 +1345,6 @@ class Flush(Statement):
 
 @dataclass(frozen=True, slots=True)
 class Unsupported(Statement):
-    """Understood as far as its first words and not supported: answered with error 1235 naming `what`
-    (CREATE TRIGGER, CREATE PROCEDURE, GRANT, CREATE USER …)."""
+    """A statement that is recognized by its first words but not supported.  It fails with error 1235 naming `what`."""
 
     what: str

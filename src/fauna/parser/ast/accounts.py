@@ -19,8 +19,14 @@ OptionValue = str | int | float | bool
 
 @dataclass(frozen=True, slots=True)
 class Authentication:
-    """IDENTIFIED …; stored: `text` is as MySQL stores it.  plugin None: the usual one; text None: no password.
-    current: what it replaces, as REPLACE says.  retains: RETAIN CURRENT PASSWORD."""
+    """An IDENTIFIED clause.
+
+    stored   `text` is a hash as MySQL stores it
+    plugin   None for the default plugin
+    text     None for no password
+    current  the password given with REPLACE
+    retains  RETAIN CURRENT PASSWORD
+    """
 
     plugin: str | None = None
     text: str | None = None
@@ -31,7 +37,7 @@ class Authentication:
 
 @dataclass(frozen=True, slots=True)
 class AccountSpec:
-    """discards: DISCARD OLD PASSWORD."""
+    """An account with its authentication.  `discards` is DISCARD OLD PASSWORD."""
 
     name: AccountName
     authentication: Authentication | None = None
@@ -40,7 +46,7 @@ class AccountSpec:
 
 @dataclass(frozen=True, slots=True)
 class CreateUser(Statement):
-    """options: by their names in MariaDB's mysql.global_priv (REQUIRE SSL is ssl_type)."""
+    """CREATE USER.  `options` uses the names in MariaDB's mysql.global_priv (REQUIRE SSL is ssl_type)."""
 
     users: tuple[AccountSpec, ...]
     options: Mapping[str, OptionValue] = field(default_factory=dict)
@@ -68,7 +74,7 @@ class RenameUser(Statement):
 
 @dataclass(frozen=True, slots=True)
 class CreateRole(Statement):
-    """admin: who may grant them, the session's account when not said."""
+    """CREATE ROLE.  `admin` is the account that may grant the roles, by default the session's."""
 
     roles: tuple[str, ...]
     admin: AccountName = CURRENT_USER
@@ -92,9 +98,11 @@ class Privilege:
 
 @dataclass(frozen=True, slots=True)
 class PrivilegeLevel:
-    """ON …  database None: the session's; "" with name "": the whole server.  name "": the whole database.
+    """The ON clause of GRANT and REVOKE.
 
-    kind: TABLE, PROCEDURE or FUNCTION
+    database  None for the current database; "" with name "" for the whole server
+    name      "" for the whole database
+    kind      TABLE, PROCEDURE or FUNCTION
     """
 
     database: str | None
@@ -104,7 +112,7 @@ class PrivilegeLevel:
 
 @dataclass(frozen=True, slots=True)
 class Grant(Statement):
-    """privileges: ALL PRIVILEGES and USAGE are among them by those names."""
+    """GRANT.  `privileges` lists ALL PRIVILEGES and USAGE by those names."""
 
     privileges: tuple[Privilege, ...]
     level: PrivilegeLevel
@@ -115,7 +123,7 @@ class Grant(Statement):
 
 @dataclass(frozen=True, slots=True)
 class GrantProxy(Statement):
-    """on: whom they may act as."""
+    """GRANT PROXY.  `on` is the account that the grantees may act as."""
 
     on: AccountName
     to: tuple[AccountSpec, ...]
@@ -151,7 +159,7 @@ class GrantRole(Statement):
 
 @dataclass(frozen=True, slots=True)
 class RevokeRole(Statement):
-    """admin_only: REVOKE ADMIN OPTION FOR"""
+    """REVOKE of roles.  `admin_only` is REVOKE ADMIN OPTION FOR."""
 
     roles: tuple[str, ...]
     of: tuple[AccountName, ...]
@@ -160,7 +168,7 @@ class RevokeRole(Statement):
 
 @dataclass(frozen=True, slots=True)
 class SetRole(Statement):
-    """role None: NONE."""
+    """SET ROLE.  A `role` of None is NONE."""
 
     role: str | None
 

@@ -36,7 +36,7 @@ class Times:
 
 @dataclass(frozen=True, slots=True)
 class CreateEvent(Statement):
-    """text: the body's.  times: of the schedule, once it is known."""
+    """CREATE EVENT.  `text` is the body's text, and `times` the schedule once it is evaluated."""
 
     event: TableName
     schedule: Schedule

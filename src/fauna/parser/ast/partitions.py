@@ -12,9 +12,12 @@ Method = Literal["RANGE", "LIST", "HASH", "KEY"]
 
 @dataclass(frozen=True, slots=True)
 class PartitionDef:
-    """less_than, among   VALUES LESS THAN (…), VALUES IN (…), by columns; in `less_than` None is MAXVALUE
-    rest                  DEFAULT
-    subs                  name and comment of each SUBPARTITION"""
+    """A partition definition.
+
+    less_than, among  VALUES LESS THAN (…) and VALUES IN (…), by column; in `less_than`, None is MAXVALUE
+    rest              DEFAULT
+    subs              the name and comment of each SUBPARTITION
+    """
 
     name: str
     less_than: tuple[Expr | None, ...] | None = None
@@ -26,7 +29,7 @@ class PartitionDef:
 
 @dataclass(frozen=True, slots=True)
 class SubpartitionBy:
-    """expression: of HASH; None: KEY, by `columns`; count: SUBPARTITIONS n."""
+    """SUBPARTITION BY HASH (`expression`), or BY KEY (`columns`) if that is None.  `count` is SUBPARTITIONS n."""
 
     linear: bool = False
     expression: Expr | None = None
@@ -36,9 +39,12 @@ class SubpartitionBy:
 
 @dataclass(frozen=True, slots=True)
 class PartitionBy(Partitioned):
-    """expression   of RANGE, LIST and HASH; None: by `columns`
+    """A PARTITION BY clause.
+
+    expression   the expression of RANGE, LIST or HASH; None if partitioned by `columns`
     count        PARTITIONS n
-    definitions  as they are written, if they are"""
+    definitions  the partition definitions, if any are listed
+    """
 
     method: Method
     linear: bool = False
@@ -64,7 +70,7 @@ class DropPartitions(PartitionAction):
 
 @dataclass(frozen=True, slots=True)
 class TruncatePartitions(PartitionAction):
-    """names: () is ALL."""
+    """TRUNCATE PARTITION.  Empty `names` means ALL."""
 
     names: tuple[str, ...]
 
@@ -106,7 +112,7 @@ class TableToPartition(PartitionAction):
 
 @dataclass(frozen=True, slots=True)
 class RebuildPartitions(PartitionAction):
-    """names: () is ALL."""
+    """REBUILD PARTITION.  Empty `names` means ALL."""
 
     names: tuple[str, ...]
 

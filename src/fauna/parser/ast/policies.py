@@ -14,9 +14,9 @@ Command = Literal["ALL", "SELECT", "INSERT", "UPDATE", "DELETE"]
 
 @dataclass(frozen=True, slots=True)
 class CreatePolicy(Statement):
-    """Also POLICY … among the options of CREATE TABLE, whose table it is then for.
+    """CREATE POLICY, or a POLICY option of CREATE TABLE.
 
-    to  accounts and roles; (): everybody
+    to  the accounts and roles; () means PUBLIC
     """
 
     name: str

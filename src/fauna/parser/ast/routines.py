@@ -90,7 +90,7 @@ class If(Statement):
 
 @dataclass(frozen=True, slots=True)
 class CaseStatement(Statement):
-    """otherwise: None without ELSE, which is error 1339 when nothing applies."""
+    """A CASE statement.  `otherwise` is None without ELSE; it is then error 1339 if no branch applies."""
 
     operand: Expr | None
     branches: tuple[tuple[Expr, tuple[Statement, ...]], ...]
@@ -99,7 +99,7 @@ class CaseStatement(Statement):
 
 @dataclass(frozen=True, slots=True)
 class Loop(Statement):
-    """while_: asked before each round; until: after it."""
+    """A loop.  `while_` is tested before each iteration, and `until` after it."""
 
     statements: tuple[Statement, ...]
     label: str = ""
@@ -185,7 +185,7 @@ class SignalCondition(Statement):
 
 @dataclass(frozen=True, slots=True)
 class GetDiagnostics(Statement):
-    """number: of the condition; None: of the statement.  items: (target, what)"""
+    """GET DIAGNOSTICS.  `number` is the condition number, or None for the statement; `items` are (target, item name)."""
 
     number: Expr | None
     items: tuple[tuple[str, str], ...]

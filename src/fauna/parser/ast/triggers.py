@@ -14,8 +14,10 @@ RowEvent = Literal["INSERT", "UPDATE", "DELETE"]
 
 @dataclass(frozen=True, slots=True)
 class CreateTrigger(Statement):
-    """lead, named, tail, text   how it was written: see `catalog.triggers`
-    order   FOLLOWS or PRECEDES, and which
+    """CREATE TRIGGER.
+
+    lead, named, tail, text  the statement as written; see `catalog.triggers`
+    order                    FOLLOWS or PRECEDES, and the other trigger's name
     """
 
     trigger: TableName

@@ -13,8 +13,14 @@ SHOWN_MAX: Final = 128  # of a value in a message
 
 
 class Mode(Enum):
-    """IMPLICIT: an operand of an expression; COMPARED: one of a comparison, where text that is no date is the zero date;
-    BITS: one of a bit operator, which is unsigned unless it is negative; CAST: CAST or CONVERT; STORE: assignment to a column."""
+    """The purpose of a conversion.
+
+    IMPLICIT  an operand of an expression
+    COMPARED  an operand of a comparison, where text that is not a date is the zero date
+    BITS      an operand of a bit operator, which is unsigned unless it is negative
+    CAST      CAST or CONVERT
+    STORE     an assignment to a column
+    """
 
     IMPLICIT = "i"
     COMPARED = "m"
@@ -36,7 +42,7 @@ NO_LABEL: Final = StoreLabel("", "", "")
 
 
 def shown(value: str | bytes) -> str:
-    """A value as MariaDB's messages show it: printable, cut when long, and in three-byte UTF-8."""
+    """Return a value as MariaDB's messages show it: printable, cut when long, and in three-byte UTF-8."""
     if isinstance(value, bytes):
         text = "".join(chr(byte) if 32 <= byte < 127 else f"\\x{byte:02X}" for byte in value[: SHOWN_MAX + 1])
     elif value.isprintable() and value.isascii():
@@ -54,7 +60,7 @@ def _shown_character(char: str) -> str:
 
 
 def report(condition: str, *args: object) -> None:
-    """A warning, which is an error while a strict statement stores."""
+    """Add a warning, or raise it as an error while a strict statement stores a value."""
     context = current()
     if context.storing and context.strict:
         raise error(condition, *args)
@@ -98,12 +104,12 @@ class Reporter:
         self._report(condition, self.label.column, current().row)
 
     def incorrect(self, what: str, value: str | bytes) -> None:
-        """1366: "Incorrect integer value: 'abc' for column …"."""
+        """Report 1366: "Incorrect integer value: 'abc' for column …"."""
         label = self.label
         self._report("INCORRECT_FIELD_VALUE", what, shown(value), label.schema, label.table, label.column, current().row)
 
     def incorrect_temporal(self, what: str, value: str | bytes) -> None:
-        """1292 under strict mode, else a truncation."""
+        """Report 1292 in strict mode, otherwise a truncation."""
         if not current().strict:
             self.truncated()
             return
@@ -111,7 +117,7 @@ class Reporter:
         raise error("INCORRECT_VALUE", what, shown(value), label.schema, label.table, label.column, current().row)
 
     def time_out_of_range(self, value: str | bytes) -> None:
-        """1292 under strict mode, else out of range."""
+        """Report 1292 in strict mode, otherwise an out-of-range value."""
         if not current().strict:
             self.out_of_range()
             return

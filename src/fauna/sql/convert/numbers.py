@@ -38,27 +38,27 @@ def _rest(text: str, end: int) -> Rest:
 
 
 def round_away(value: int, digits: int) -> int:
-    """`value` without its last `digits` decimal digits, rounded half away from zero."""
+    """Return `value` without its last `digits` decimal digits, rounded half away from zero."""
     factor: int = 10**digits
     size = (abs(value) + factor // 2) // factor
     return size if value >= 0 else -size
 
 
 def cut(value: int, digits: int) -> int:
-    """`value` without its last `digits` decimal digits, towards zero."""
+    """Return `value` without its last `digits` decimal digits, towards zero."""
     size: int = abs(value) // 10**digits
     return size if value >= 0 else -size
 
 
 def rescale(value: int, scale: int, target: int) -> int:
-    """A scaled integer at another scale, rounded half away from zero."""
+    """Return a scaled integer at another scale, rounded half away from zero."""
     if scale <= target:
         return value * int(10 ** (target - scale))
     return round_away(value, scale - target)
 
 
 def exact_prefix(text: str) -> tuple[int, int, Rest]:
-    """(scaled integer, its scale, what follows) of the number at the start of `text`; huge ones come out merely big."""
+    """Return the leading number of `text` as (scaled integer, scale, what follows).  Huge values are clamped."""
     whole, point, fraction = text.partition(".")
     digits = whole[1:] if whole[:1] == "-" else whole
     if len(text) < PLAIN_MAX and text.isascii() and digits.isdigit() and (fraction.isdigit() or not point):
@@ -88,7 +88,7 @@ def _digits(digits: str, scale: int, exponent: int) -> tuple[int, int]:
 
 
 def integer_prefix(text: str) -> tuple[int, Rest]:
-    """The digits at the start of `text`, as CAST AS SIGNED reads them: no point, no exponent."""
+    """Return the digits at the start of `text`, as CAST AS SIGNED reads them: no point, no exponent."""
     match = _INTEGER.match(text)
     if match is None:
         return 0, Rest.NO_NUMBER
@@ -97,7 +97,7 @@ def integer_prefix(text: str) -> tuple[int, Rest]:
 
 
 def double_prefix(text: str) -> tuple[float, Rest]:
-    """The double at the start of `text`; may be infinite."""
+    """Return the double at the start of `text`; may be infinite."""
     match = _NUMBER.match(text)
     if match is None:
         return 0.0, Rest.NO_NUMBER
@@ -105,13 +105,13 @@ def double_prefix(text: str) -> tuple[float, Rest]:
 
 
 def exact_of_double(value: float) -> tuple[int, int]:
-    """(scaled integer, scale) of the shortest digits that give the double back."""
+    """Return (scaled integer, scale) of the shortest digits that give the double back."""
     scaled, scale, _ = exact_prefix(repr(value))
     return scaled, scale
 
 
 def nearest_even(value: float) -> int:
-    """rint(): halves go to the even neighbour; infinite values become merely big."""
+    """Round half to even, like rint().  Infinite values become large finite ones."""
     return round(value) if math.isfinite(value) else int(math.copysign(10**DIGITS_MAX, value))
 
 
@@ -121,7 +121,7 @@ def as_int64(value: float) -> int:
 
 
 def text_of_bytes(value: bytes | str) -> str:
-    """A byte string as text for reading a number or a date from it; text (of a function that promised bytes) as it is."""
+    """Return a byte string as text for reading a number or a date from it; text (of a function that promised bytes) as it is."""
     if isinstance(value, str):
         return value
     try:
@@ -172,7 +172,7 @@ def date_number(value: str) -> int:
 
 
 def datetime_number(value: str) -> int:
-    """YYYYMMDDHHMMSS and the fraction's digits behind it."""
+    """Return YYYYMMDDHHMMSS and the fraction's digits behind it."""
     return int(value[:4] + value[5:7] + value[8:10] + value[11:13] + value[14:16] + value[17:19] + value[20:])
 
 

@@ -68,7 +68,7 @@ CAST_TO_SIGNED: Final = "Cast to signed converted positive out-of-range integer 
 
 
 def operand_conversion(source: SqlType, target: SqlType, mode: Mode) -> Converter | None:
-    """A function over values that are not NULL; None when the value stays as it is."""
+    """Return a function over values that are not NULL; None when the value stays as it is."""
     kind = target.kind
     if kind in INTEGERS or kind in (Kind.YEAR, Kind.BIT):
         return _to_integer(source, target, mode)
@@ -193,7 +193,7 @@ def _double_to_integer(unsigned: bool, cast: bool) -> Converter:
 
 
 def report_rest(rest: Rest, what: str, value: str | bytes) -> None:
-    """A warning for what follows a number in a text; a note when it is spaces."""
+    """Warn about text that follows a number; add only a note if it is spaces."""
     if rest is Rest.SPACES:
         note("TRUNCATED_WRONG_VALUE", what, shown(value))
     elif rest is not Rest.NOTHING:
@@ -349,7 +349,7 @@ def to_double(source: SqlType) -> Converter | None:
 
 
 def text_form(source: SqlType) -> Converter | None:
-    """The text of a value as str (bytes stay bytes); None when it is that already."""
+    """Return the text of a value as str (bytes stay bytes); None when it is that already."""
     if source.kind in CHARS or source.kind in BYTES or source.kind in DATETIMES:
         return None
     if source.kind is Kind.BIT:
@@ -384,7 +384,7 @@ def _cut(source: SqlType, target: str, text: str | bytes) -> None:
 
 
 def read_text(value: Any, charset: Charset) -> Any:
-    """Bytes that are taken for text of a character set; error 1300 when they are none."""
+    """Decode bytes in a character set; raise error 1300 if they are invalid."""
     if not isinstance(value, bytes):
         return value
     try:
@@ -394,7 +394,7 @@ def read_text(value: Any, charset: Charset) -> Any:
 
 
 def decoded(value: str | bytes, charset: Charset) -> str:
-    """Bytes as text of a character set; what is malformed becomes question marks, with a warning."""
+    """Decode bytes in a character set, replacing malformed ones by question marks with a warning."""
     if isinstance(value, str):
         return value
     try:

@@ -96,7 +96,7 @@ def _type_of_spec(text: str) -> SqlType:
 
 
 def spec(source: SqlType, target: SqlType, mode: Mode, label: StoreLabel | None = None) -> str:
-    """The text form of a conversion."""
+    """Return the text form of a conversion."""
     text = f"{'r' if _rounds(source, target, mode) else ''}{mode.value};{_type_spec(source)};{_type_spec(target)}"
     if label is None:
         return text
@@ -119,7 +119,7 @@ def _converter_of(text: str) -> Converter:
 
 
 def conversion_of(text: str) -> Callable[[Stored], Stored]:
-    """The conversion that `spec` wrote down."""
+    """Return the conversion that a text from `spec` describes."""
     convert = _by_spec.get(text) or _converter_of(text)
     return lambda value: None if value is None else convert(value)
 

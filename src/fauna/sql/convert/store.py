@@ -14,7 +14,7 @@ from fauna.sqltypes import BYTES, CHARS, DATETIMES, FLOATS, INTEGERS, Kind, SqlT
 
 
 def store_converter(source: SqlType, target: SqlType, label: StoreLabel) -> Converter | None:
-    """A function over values that are not NULL; None when every value of the source type is stored as it is."""
+    """Return a function over values that are not NULL; None when every value of the source type is stored as it is."""
     reporter = Reporter(label)
     kind = target.kind
     if kind in INTEGERS:

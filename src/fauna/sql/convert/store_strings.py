@@ -170,7 +170,7 @@ def _set_of_text(text: str, find: Callable[[str], int | None], masked: Callable[
 
 
 def _shape(source: SqlType) -> Converter | None:
-    """The text that a value is stored as; None when it is a string already.  Numbers go without ZEROFILL."""
+    """Return the text that a value is stored as; None when it is a string already.  Numbers go without ZEROFILL."""
     if source.kind in INTEGERS or source.kind in (Kind.YEAR, Kind.BIT):
         return str if not source.is_big_unsigned else _unsigned_text
     return format_double if is_float(source) else text_form(source)
@@ -209,7 +209,9 @@ def _double_to_text(limit: int, put: Converter, reporter: Reporter) -> Converter
 
 
 def fitting_double(value: float, width: int) -> tuple[str, bool]:
-    """The double in at most `width` characters, in the form that keeps more digits, and whether too little of it is left."""
+    """Return the double in at most `width` characters, in the form that keeps more digits, and whether too little of it is
+    left.
+    """
     best, best_digits, mangled = "", 0, True
     for digits in range(17, 0, -1):
         mantissa, _, exponent = f"{value:.{digits - 1}e}".partition("e")

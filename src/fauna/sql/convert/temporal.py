@@ -52,7 +52,7 @@ def zero_datetime(digits: int) -> str:
 
 
 def with_digits(text: str, digits: int) -> str:
-    """A datetime's text with exactly `digits` fraction digits; what is too much is cut."""
+    """Return a datetime's text with exactly `digits` fraction digits; what is too much is cut."""
     size = 20 + digits if digits else 19
     if len(text) == size:
         return text
@@ -62,7 +62,7 @@ def with_digits(text: str, digits: int) -> str:
 
 
 def cut_time(microseconds: int, digits: int) -> int:
-    """A time with no more than `digits` fraction digits."""
+    """Return a time with no more than `digits` fraction digits."""
     unit: int = 10 ** (6 - digits)
     size = abs(microseconds) // unit * unit
     return -size if microseconds < 0 else size
@@ -82,7 +82,7 @@ def _datetime_of_time(microseconds: int) -> Fields | None:
 
 
 def split_number(scaled: int, scale: int) -> tuple[int, int, bool]:
-    """(whole part, microseconds, whether there was any fraction); the whole part keeps the sign."""
+    """Return (whole part, microseconds, whether there was any fraction); the whole part keeps the sign."""
     whole, fraction = divmod(abs(scaled), 10**scale)
     whole = min(whole, NUMBER_MAX)
     micros = fraction * SECOND_US // int(10**scale)
@@ -141,7 +141,7 @@ def is_plain_datetime(text: str) -> bool:
 
 
 def datetime_of_text(text: str) -> Fields | None:
-    """A datetime needs three parts at least: '2020-10' and '12' are none."""
+    """Parse a datetime, which needs at least three parts: '2020-10' and '12' are invalid."""
     fields = datetime_fields(text)
     if fields is not None and not fields.day and _THREE_PARTS.match(text) is None:
         return None
@@ -149,7 +149,7 @@ def datetime_of_text(text: str) -> Fields | None:
 
 
 def time_of_text(text: str) -> TimeFields | None:
-    """No time: '.5', '1e2', a number past 32 bits, a datetime whose parts are out of range."""
+    """Parse a time.  '.5', '1e2', a number beyond 32 bits and a datetime with parts out of range are invalid."""
     if _NO_TIME.match(text) is not None:
         return None
     fields = time_fields(text)

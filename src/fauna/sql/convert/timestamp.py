@@ -33,7 +33,7 @@ _HOUR: Final = datetime.timedelta(hours=1)
 
 @lru_cache(maxsize=256)
 def zone(name: str) -> datetime.tzinfo:
-    """The zone a session's time_zone names: 'SYSTEM', '+02:00', 'Europe/Berlin'.  Raises 1298."""
+    """Return the zone a session's time_zone names: 'SYSTEM', '+02:00', 'Europe/Berlin'.  Raises 1298."""
     if name.upper() == "SYSTEM":
         return _system_zone()
     if name in _UTC_FILES:
@@ -88,7 +88,7 @@ def in_gap(text: str, tz_name: str) -> bool:
 
 @lru_cache(maxsize=8192)
 def _offset_in_utc_hour(tz_name: str, hour: str) -> datetime.timedelta | None:
-    """The zone's distance from UTC, when it is one throughout the hour of UTC."""
+    """Return the zone's UTC offset if it is constant throughout this UTC hour."""
     start = datetime.datetime.fromisoformat(hour + ":00:00").replace(tzinfo=datetime.UTC)
     offsets = {moment.astimezone(zone(tz_name)).utcoffset() for moment in (start, start + _LAST_SECOND)}
     return offsets.pop() if len(offsets) == 1 else None
@@ -104,7 +104,7 @@ def _offset_in_local_hour(tz_name: str, hour: str) -> datetime.timedelta | None:
 
 
 def timestamp_to_utc(text: str, tz_name: str) -> str | None:
-    """A session's local time in UTC; None when it is outside of what a TIMESTAMP holds."""
+    """Return a session's local time in UTC; None when it is outside of what a TIMESTAMP holds."""
     if is_zero(text):
         return text
     if not is_utc(tz_name):
@@ -133,7 +133,7 @@ def _to_utc(text: str, tz: datetime.tzinfo) -> str:
 
 
 def _end_of_gap(local: datetime.datetime, tz: datetime.tzinfo) -> datetime.datetime:
-    """The first moment after the skipped local time: where the two readings of it part, found by halving."""
+    """Find the first moment after a skipped local time by bisection."""
     early = local.replace(tzinfo=tz, fold=1).astimezone(datetime.UTC)
     late = local.replace(tzinfo=tz, fold=0).astimezone(datetime.UTC)
     low, high = min(early, late), max(early, late)
@@ -148,7 +148,7 @@ def _end_of_gap(local: datetime.datetime, tz: datetime.tzinfo) -> datetime.datet
 
 
 def timestamp_from_utc(text: str, tz_name: str, digits: int) -> str:
-    """A stored TIMESTAMP in the session's zone, with `digits` fraction digits."""
+    """Return a stored TIMESTAMP in the session's zone, with `digits` fraction digits."""
     if not is_utc(tz_name) and not is_zero(text):
         offset = _offset_in_utc_hour(tz_name, text[:13])
         utc = datetime.datetime.fromisoformat(text[:19])

@@ -40,9 +40,12 @@ class Weight(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Search:
-    """expression   for MATCH
-    weights      of each phrase in it, in order
-    any_of       where it is for rows with any of some words: these, and how often it names each"""
+    """A compiled full-text search.
+
+    expression  the FTS5 expression for MATCH
+    weights     the weight of each phrase, in order
+    any_of      if the search matches any of some words: those words, and how often it names each
+    """
 
     expression: str
     weights: tuple[Weight, ...]
@@ -50,9 +53,12 @@ class Search:
 
 
 class _Steps:
-    """rows     what is in hand
-    kept     whether a + has been met
-    steered  words that only say how relevant a row is, with their operators"""
+    """The state of InnoDB's evaluation steps.
+
+    rows     the current result
+    kept     whether a + has been seen
+    steered  the words that affect only relevance, with their operators
+    """
 
     def __init__(self) -> None:
         self.rows: Rows = None
@@ -143,14 +149,14 @@ def _leaves(rows: Rows) -> Iterator[Term | Phrase]:
 
 
 class _Writer:
-    """Writes the expression, and notes the weight of each phrase."""
+    """A builder of the FTS5 expression, which records the weight of each phrase."""
 
     def __init__(self, columns: int) -> None:
         self.weights: list[Weight] = []
         self._columns = columns
 
     def write(self, rows: Rows) -> str:
-        """Chains are flat, for FTS5 takes no deep ones."""
+        """Write `rows` with flat chains, because FTS5 rejects deep nesting."""
         if not isinstance(rows, tuple):
             assert rows is not None
             return self._leaf(rows, 1, 0.0)
@@ -206,7 +212,7 @@ def _borders(columns: int) -> Iterator[range]:
 
 @lru_cache(maxsize=512)
 def search(text: str, rules: str, mode: Mode) -> Search:
-    """Error 1064 for what is no search."""
+    """Compile a search; raise error 1064 for invalid syntax."""
     steps = _Steps()
     loaded = Rules.load(rules)
     steps.visit("", parse(text, loaded, mode))

@@ -172,5 +172,5 @@ class _Reader:
 
 
 def parse(text: str, rules: Rules, mode: Mode) -> Items:
-    """Error 1064 for what InnoDB does not understand."""
+    """Parse a search; raise error 1064 for syntax that InnoDB rejects."""
     return _Reader(text, rules, mode).read()

@@ -112,12 +112,12 @@ def _word() -> re.Pattern[str]:
 
 
 def cut(text: str) -> list[str]:
-    """The words of a text, as they are written."""
+    """Return the words of a text, as they are written."""
     return (_ASCII_WORD if text.isascii() else _word()).findall(text)
 
 
 def runs(text: str, size: int) -> Iterator[str]:
-    """Every run of so many characters between those of ASCII that are neither letters nor digits."""
+    """Yield every run of so many characters between those of ASCII that are neither letters nor digits."""
     for part in _NGRAM_ENDS.split(text):
         yield from (part[first : first + size] for first in range(len(part) - size + 1))
 
@@ -151,7 +151,7 @@ def is_found(word: str) -> bool:
 
 
 def border(number: int) -> str:
-    """The word between column `number`, from 1, and the next: no phrase goes over it."""
+    """Return the word between column `number`, from 1, and the next: no phrase goes over it."""
     return f"{MARK}{MARK}{number}"
 
 

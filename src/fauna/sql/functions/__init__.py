@@ -46,7 +46,7 @@ _MODULES = (
 
 
 def load() -> dict[str, Function]:
-    """The library, every module of it imported."""
+    """Import every module of the library, and return the functions."""
     for name in _MODULES:
         import_module(f"fauna.sql.functions.{name}")
     return FUNCTIONS

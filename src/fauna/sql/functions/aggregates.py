@@ -360,7 +360,7 @@ class BigIntAverage(DecimalAverage):
 
 
 def divide_rounded(number: int, divisor: int) -> int:
-    """number / divisor, rounded half away from zero."""
+    """Return number / divisor, rounded half away from zero."""
     quotient, rest = divmod(abs(number), abs(divisor))
     quotient += rest * 2 >= abs(divisor)
     return -quotient if (number < 0) != (divisor < 0) else quotient
@@ -373,7 +373,7 @@ def _group_concat_rule(args: Sequence[ArgInfo]) -> SqlType:
 
 
 def _digits(sql_type: SqlType) -> int:
-    """Decimal digits of a numeric type: an integer's default width counts the sign."""
+    """Return decimal digits of a numeric type: an integer's default width counts the sign."""
     if sql_type.kind is Kind.DECIMAL:
         return sql_type.length
     signed = sql_type.kind in INTEGERS and not sql_type.unsigned and sql_type.length in (0, INT_WIDTHS[sql_type.kind][0])

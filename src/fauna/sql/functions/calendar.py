@@ -29,7 +29,7 @@ def day_number(year: int, month: int, day: int) -> int:
 
 
 def date_of(number: int) -> tuple[int, int, int]:
-    """The date of a day number; days of year 0 and beyond 9999 give the zero date."""
+    """Return the date of a day number; days of year 0 and beyond 9999 give the zero date."""
     if number <= 365 or number > DAY_NUMBER_MAX:
         return 0, 0, 0
     found = date.fromordinal(number - 365)
@@ -37,7 +37,7 @@ def date_of(number: int) -> tuple[int, int, int]:
 
 
 def weekday(number: int, *, sunday_first: bool = False) -> int:
-    """0 for Monday, or for Sunday."""
+    """Return 0 for Monday, or for Sunday."""
     return (number + 5 + (1 if sunday_first else 0)) % 7
 
 
@@ -46,7 +46,7 @@ def days_in_year(year: int) -> int:
 
 
 def week_of(year: int, month: int, day: int, mode: int) -> tuple[int, int]:
-    """(week, its year) by WEEK()'s mode 0 … 7, which is three flags: Monday first, years apart, first weekday decides."""
+    """Return (week, its year) by WEEK()'s mode 0 … 7, which is three flags: Monday first, years apart, first weekday decides."""
     flags = mode & 7
     if not flags & 1:
         flags ^= 4
@@ -74,7 +74,7 @@ def week_of(year: int, month: int, day: int, mode: int) -> tuple[int, int]:
 
 
 def microseconds_of(fields: Fields) -> int:
-    """Microseconds since day 0."""
+    """Return microseconds since day 0."""
     return day_number(fields.year, fields.month, fields.day) * US_PER_DAY + fields.time_us()
 
 

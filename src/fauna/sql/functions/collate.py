@@ -17,7 +17,7 @@ _SPECIAL: Final = {"ß": "S", "ſ": "S", "ı": "I", "ẞ": "S"}
 
 
 class _Folded(dict[int, str]):
-    """character -> its representative, found when first asked for; bounded by the number of characters there are."""
+    """A lazily filled map from a character to its representative, bounded by the number of characters."""
 
     def __init__(self, *, accents: bool) -> None:
         super().__init__()
@@ -51,7 +51,7 @@ def is_case_insensitive(collation: str) -> bool:
 
 
 def fold(text: str, collation: str) -> str:
-    """`text` with every character replaced by its representative; of the same length."""
+    """Return `text` with every character replaced by its representative; of the same length."""
     if not is_case_insensitive(collation):
         return text
     by_language = language_fold(collation)
@@ -68,7 +68,7 @@ def pads(collation: str) -> bool:
 
 
 def compare_key(text: str | bytes, collation: str) -> str | bytes:
-    """Equal for texts that are equal under the collation."""
+    """Return a key that is equal for texts that are equal in the collation."""
     if isinstance(text, bytes):
         return text
     folded = fold(text, collation)

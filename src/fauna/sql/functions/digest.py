@@ -104,7 +104,9 @@ def _cipher(key: bytes, mode_name: str, vector: bytes) -> Cipher[Any]:
 
 
 def _mode_of(rest: Sequence[bytes | str]) -> tuple[str, bytes] | None:
-    """(mode, initialisation vector) from the optional third argument and the session's mode; None: the vector is too short."""
+    """Return (mode, initialisation vector) from the optional third argument and the session's mode; None: the vector is too
+    short.
+    """
     *vectors, mode = rest
     assert isinstance(mode, str)
     vector = vectors[0] if vectors else b""
@@ -167,7 +169,7 @@ register(
 
 
 def _password(data: bytes | None) -> str:
-    """mysql_native_password's stored form."""
+    """Return mysql_native_password's stored form."""
     if not data:
         return ""
     inner = hashlib.sha1(data, usedforsecurity=False).digest()

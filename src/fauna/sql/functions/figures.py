@@ -23,13 +23,13 @@ Box = tuple[float, float, float, float]  # left, low, right, high
 
 
 class Figure(NamedTuple):
-    """parts: of a point x and y, of a line its points, of a polygon its rings, of the others figures."""
+    """A decoded geometry.  `parts` holds a point's x and y, a line's points, a polygon's rings, or a collection's figures."""
 
     kind: int
     parts: Any
 
     def simple(self) -> Iterator[Figure]:
-        """The points, lines and polygons that it consists of."""
+        """Yield the points, lines and polygons that it consists of."""
         if self.kind <= POLYGON:
             yield self
         else:
@@ -94,7 +94,7 @@ def figure_of(data: bytes) -> Figure | None:
 
 @lru_cache(maxsize=8)
 def _remembered(data: bytes) -> Figure | None:
-    """A statement compares each row with the same shape."""
+    """Decode with a cache, because a statement often compares each row with the same geometry."""
     return _read(data)
 
 

@@ -41,7 +41,7 @@ _SAME_FROM_TEXT: Final = tuple(
 
 
 class _Malformed(Exception):
-    """No geometry: functions answer NULL."""
+    """An invalid geometry, for which functions return NULL."""
 
 
 # ── text to binary ──

@@ -60,7 +60,7 @@ def leave_the_event_loop() -> None:
 
 
 def wait_interruptibly(seconds: float) -> None:
-    """Sleep; the reason is raised when the statement is stopped meanwhile."""
+    """Sleep, and raise the reason if the statement is stopped meanwhile."""
     if seconds > 0:
         leave_the_event_loop()
     stopped = current().session.interrupted

@@ -45,7 +45,7 @@ _NUMBER_PREFIX = re.compile(r"\s*(?:[-+]?(?:\d+(?:\.\d*)?|\.\d+)(?:[eE][-+]?\d{1
 
 
 def interval_of(value: Any, letter: str, unit: str) -> tuple[int, int] | None:
-    """(months, microseconds) of `value` units; one of them is zero.  None when the text has too many parts."""
+    """Return (months, microseconds) of `value` units; one of them is zero.  None when the text has too many parts."""
     if unit in COMPOUND or unit == "YEAR_MONTH":
         parts = _parts(_text_of(value), len(COMPOUND.get(unit, (0, 0))), fraction=unit.endswith("MICROSECOND"))
         if parts is None:
@@ -66,7 +66,7 @@ def _text_of(value: Any) -> str:
 
 
 def integer_of(value: Any, letter: str) -> int:
-    """`value` as MySQL's val_int takes it: text up to its digits, numbers rounded half away from zero."""
+    """Return `value` as MySQL's val_int takes it: text up to its digits, numbers rounded half away from zero."""
     if isinstance(value, int):
         return value
     if letter in "sxjDT":
@@ -81,7 +81,9 @@ def integer_of(value: Any, letter: str) -> int:
 
 
 def rounded(value: float | str | Decimal) -> int:
-    """A number (a DECIMAL as its text) as an integer, within 64 bits; a half rounds away from zero, that of a DOUBLE to even."""
+    """Return a number (a DECIMAL as its text) as an integer, within 64 bits; a half rounds away from zero, that of a DOUBLE
+    to even.
+    """
     whole = round(value) if isinstance(value, float) else int(Decimal(str(value)).to_integral_value(ROUND_HALF_UP))
     return min(max(whole, INT64_MIN), INT64_MAX)
 

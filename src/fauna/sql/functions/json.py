@@ -79,7 +79,7 @@ def _append_rule(args: Sequence[ArgInfo]) -> SqlType:
 
 
 def from_sql(value: Any, letter: str, *, verbatim: bool = False) -> Any:
-    """An SQL value as a parsed JSON value; verbatim: JSON stays the text it is, spaces and all."""
+    """Return an SQL value as a parsed JSON value; verbatim: JSON stays the text it is, spaces and all."""
     if value is None:
         return None
     if letter == "b":
@@ -117,7 +117,7 @@ def _document_or_null(text: str) -> Any:
 
 
 def _path(text: Any, argument: int, function: str, *, wild: bool = True) -> tuple[Step, ...]:
-    """The steps of a path argument, which in the functions that change JSON may be of any type."""
+    """Return the steps of a path argument, which in the functions that change JSON may be of any type."""
     try:
         steps = parse_path(text if isinstance(text, str) else str(text))
     except JsonError as err:
@@ -445,7 +445,7 @@ _register("JSON_QUOTE", (Arg.ANY,), 1, 1, lambda args: string_type(width(args[0]
 
 
 def _assign(document: Any, steps: tuple[Step, ...], value: Any, *, insert: bool, replace: bool) -> Any:
-    """`document` with `value` at a path; the same when the path is not to be written."""
+    """Return `document` with `value` at a path; the same when the path is not to be written."""
     if not steps:
         return value if replace else document
     parent = find_one(document, steps[:-1])

@@ -65,7 +65,7 @@ class Arr(list[Any]):
 
 
 class JsonError(Exception):
-    """condition: a key of errors.CONDITIONS; position: 1-based, 0 when the text ended."""
+    """A JSON error.  `condition` is a key of errors.CONDITIONS; `position` counts from 1, and is 0 at the end of the text."""
 
     def __init__(self, condition: str, position: int = 0) -> None:
         super().__init__(condition)
@@ -106,7 +106,7 @@ def _has_many_strings(text: str) -> bool:
 
 
 def parse(text: str) -> Any:
-    """The value that `text` is; JsonError when it is none."""
+    """Parse a JSON text; raise JsonError if it is invalid."""
     size = len(text)
     if "\\" not in text and not (size > _HUGE and _has_many_strings(text)):
         try:
@@ -302,7 +302,7 @@ _SHORT: Final = {'"': '\\"', "\\": "\\\\", "\b": "\\b", "\f": "\\f", "\n": "\\n"
 
 
 def escape(text: str) -> str:
-    """`text` as the inside of a JSON string."""
+    """Return `text` as the inside of a JSON string."""
     return by_pieces(_escaped, text)
 
 
@@ -311,7 +311,7 @@ def _escaped(text: str) -> str:
 
 
 def string_value(text: str) -> str:
-    """An SQL string as a parsed JSON string."""
+    """Return an SQL string as a parsed JSON string."""
     if not (_NEEDS_ESCAPE.search(text) if len(text) <= PIECE else any(map(_NEEDS_ESCAPE.search, pieces_of(text)))):
         return text
     value = Raw(text)
@@ -320,7 +320,7 @@ def string_value(text: str) -> str:
 
 
 def dump(value: Any, comma: str = ", ", colon: str = ": ") -> str:
-    """The text of a parsed value, in MariaDB's loose form unless told otherwise."""
+    """Return the text of a parsed value, in MariaDB's loose form unless told otherwise."""
     if not isinstance(value, list):
         return scalar_text(value)
     parts: list[str] = []
@@ -464,7 +464,7 @@ def _index(text: str) -> int:
 
 
 def parse_path(path: str) -> tuple[Step, ...]:
-    """The steps of a path; JsonError when it is none."""
+    """Parse a path into its steps; raise JsonError if it is invalid."""
     return _cached_path(path) if len(path) <= _LONG else _parse_path(path)
 
 
@@ -534,7 +534,7 @@ NOTHING: Final = _Nothing()
 
 
 def find_one(value: Any, steps: tuple[Step, ...]) -> Any:
-    """The value at a path without wildcards, or NOTHING."""
+    """Return the value at a path without wildcards, or NOTHING."""
     for kind, what in steps:
         if kind == "key":
             index = value.find(what) if isinstance(value, Obj) else -1
@@ -560,7 +560,7 @@ class Hit(NamedTuple):
 
 
 def find_all(value: Any, steps: tuple[Step, ...]) -> list[Hit]:
-    """Everything a path with wildcards matches, each once, in document order."""
+    """Return everything a path with wildcards matches, each once, in document order."""
     hits, wrap = [Hit("$", value)], True
     for kind, what in steps:
         wrap = wrap and kind != "any"  # a scalar counts as an array of itself, but not behind `**`
@@ -601,7 +601,7 @@ def _chosen(items: list[Hit], kind: str, what: Any) -> list[Hit]:
 
 
 def children(at: Hit) -> list[Hit]:
-    """The members of an object or the items of an array."""
+    """Return the members of an object or the items of an array."""
     if isinstance(at.value, Obj):
         return [Hit(f"{at.path}.{key}", member, (*at.order, index)) for index, (key, member) in enumerate(at.value)]
     if isinstance(at.value, list):

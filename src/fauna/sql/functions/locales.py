@@ -15,8 +15,11 @@ from fauna.plan.context import current
 
 @dataclass(frozen=True, slots=True)
 class Locale:
-    """days    from Monday on
-    groups  sizes of the digit groups from the right, of which the last one repeats; empty: digits are not grouped"""
+    """A locale's names and number format.
+
+    days    the day names, from Monday on
+    groups  the sizes of the digit groups from the right, of which the last one repeats; empty if digits are not grouped
+    """
 
     name: str
     months: Sequence[str]

@@ -42,7 +42,7 @@ DOUBLE: Final = fixed(SqlType(Kind.DOUBLE, 23, 31))
 BOOL: Final = int_type(1)
 _COUNT: Final = int_type(10)
 _MANY: Final = (MULTIPOINT, MULTILINE, MULTIPOLYGON, COLLECTION)
-_ROUNDING: Final = 1e-14  # of a product of differences of doubles, and to spare
+_ROUNDING: Final = 1e-14  # relative error of a product of differences of doubles, with a margin
 
 
 # ── one geometry ──
@@ -98,7 +98,7 @@ def _enclosed(ring: Line) -> float:
 
 
 def _is_closed(figure: Figure) -> int:
-    """-1 of what is no line."""
+    """Return whether a line is closed; -1 for any other geometry."""
     return int(all(line[:1] == line[-1:] for line in figure.lines())) if figure.kind in (LINE, MULTILINE) else -1
 
 
@@ -238,7 +238,7 @@ def _place(point: Point) -> Point:
 
 
 def _arc(one: Point, other: Point) -> float:
-    """The angle between two places, by the haversine formula."""
+    """Return the angle between two places, by the haversine formula."""
     (x1, y1), (x2, y2) = one, other
     half = math.sin((y2 - y1) / 2) ** 2 + math.cos(y1) * math.cos(y2) * math.sin((x2 - x1) / 2) ** 2
     return 2 * math.asin(min(1.0, math.sqrt(half)))

@@ -77,7 +77,7 @@ def _is_ipv6(text: str | None) -> int:
 
 
 def _packed(data: bytes | str) -> bytes:
-    """An IPv6 address in its 16 bytes; anything else gives none, and text a warning."""
+    """Return an IPv6 address in its 16 bytes; anything else gives none, and text a warning."""
     if isinstance(data, str):
         current().warn("WRONG_VALUE", "inet6", data)
         return b""

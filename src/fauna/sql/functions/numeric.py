@@ -127,7 +127,7 @@ def _in_base(number: int, base: int) -> str:
 
 
 def _from_base(text: str, base: int) -> int:
-    """The number that `text` starts with; huge ones come out merely big."""
+    """Return the number that `text` starts with.  Huge values are clamped."""
     text = text.lstrip()
     negative = text.startswith("-")
     number = 0

@@ -20,12 +20,12 @@ NOT_FIXED: Final = 31
 
 
 def bytes_per_char(collation: str) -> int:
-    """The most bytes one character takes in the character set of `collation`; '' is taken for utf8mb4."""
+    """Return the most bytes one character takes in the character set of `collation`; '' is taken for utf8mb4."""
     return charset_of(collation).maxlen
 
 
 def width(sql_type: SqlType) -> int:
-    """Characters that a value of this type takes as text, at most."""
+    """Return characters that a value of this type takes as text, at most."""
     kind = sql_type.kind
     if kind in INTEGERS:
         return sql_type.length or INT_WIDTHS[kind][sql_type.unsigned]
@@ -56,7 +56,7 @@ def collation_of(args: Sequence[ArgInfo]) -> str:
 
 
 def string_type(chars: int, collation: str = "") -> SqlType:
-    """A string of up to `chars` characters (bytes, when binary), of the smallest family that MariaDB would take."""
+    """Return a string of up to `chars` characters (bytes, when binary), of the smallest family that MariaDB would take."""
     chars = min(chars, BLOB_WIDTH)
     size = chars * bytes_per_char(collation)
     binary = collation == "binary"
@@ -115,7 +115,7 @@ def sum_of_widths(first: int = 0, *, separator: bool = False) -> TypeRule:
 
 
 def constant_int(arg: ArgInfo) -> int | None:
-    """The argument's value as an integer when it is a constant, else None."""
+    """Return the argument's value as an integer when it is a constant, else None."""
     if arg.type.kind not in INTEGERS:
         return None
     value = arg.constant()
@@ -134,7 +134,7 @@ class DateText(ArgInfo):
 
 
 def fraction_of(arg: ArgInfo, *, as_time: bool = False) -> int:
-    """Digits of a second of `arg` taken as a datetime (or a time), at most 6: a string that is not constant may have 6."""
+    """Return digits of a second of `arg` taken as a datetime (or a time), at most 6: a string that is not constant may have 6."""
     kind = arg.type.kind
     if kind in (Kind.TIME, Kind.DATETIME, Kind.TIMESTAMP, Kind.DECIMAL):
         return min(arg.type.scale, FRACTION_MAX)
@@ -158,7 +158,7 @@ def fraction_of_constant(value: object, *, as_time: bool) -> int:
 
 
 def decimals_of(arg: ArgInfo) -> int:
-    """Digits after the point of `arg` taken as a number; 31 or more: not fixed."""
+    """Return digits after the point of `arg` taken as a number; 31 or more: not fixed."""
     kind = arg.type.kind
     if kind in (Kind.TIME, Kind.DATETIME, Kind.TIMESTAMP, Kind.DECIMAL, Kind.FLOAT, Kind.DOUBLE):
         return arg.type.scale
@@ -166,7 +166,7 @@ def decimals_of(arg: ArgInfo) -> int:
 
 
 def integer_or_decimal(digits: int, scale: int, length: int) -> SqlType:
-    """A number of seconds: BIGINT when whole, else DECIMAL (always narrow: it is a scaled int)."""
+    """Return a number of seconds: BIGINT when whole, else DECIMAL (always narrow: it is a scaled int)."""
     if scale == 0:
         return SqlType(Kind.BIGINT, length)
     return decimal_type(digits + scale, scale, wide=False)
@@ -202,10 +202,10 @@ JSON_RESULTS: Final = frozenset(
 
 
 def type_letter(sql_type: SqlType, made_by: str = "", *, boolean: bool | None = None) -> str:
-    """The letter of one argument for functions with `pass_types`.
+    """Return the letter of one argument for functions with `pass_types`.
 
     made_by   the function that the argument is a call of, upper case
-    boolean   whether it is a comparison, a logical expression, TRUE or FALSE; None: not known, so an INT(1) is taken for one
+    boolean   whether it is a comparison, a logical expression, TRUE or FALSE; None: not known, so an INT(1) is taken for one.
     """
     kind = sql_type.kind
     if boolean or (boolean is None and kind is Kind.INT and sql_type.length == 1):

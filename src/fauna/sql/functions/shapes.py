@@ -123,7 +123,7 @@ def _combined(name: str, work: Callable[[Shape, Shape], Shape]) -> None:
 def _mostly_of_points(
     name: str, work: Callable[[Shape, Shape], Any], result: Any, of_point: Callable[[Figure, Point], Any], *places: int
 ) -> None:
-    """of_point: answers in the library's place when the argument at one of these places is a point."""
+    """Wrap a function so that `of_point` replaces the library when an argument at one of these positions is a point."""
     of_shapes = _of_two(work)
 
     def call(*both: bytes) -> Any:

@@ -60,7 +60,7 @@ def as_str(text: Text) -> str:
 
 
 def _same(first: Text, *others: Text) -> tuple[Any, ...]:
-    """The texts, all str or all bytes."""
+    """Return the texts, all str or all bytes."""
     texts = (first, *others)
     if any(isinstance(text, bytes) for text in texts):
         return tuple(as_bytes(text) for text in texts)
@@ -151,7 +151,7 @@ register(Function("UNHEX", _S, 1, 1, lambda args: string_type((1 + _octets(args[
 
 
 def keyword_of(info: ArgInfo) -> str | None:
-    """The keyword argument's text; None when the argument is a value."""
+    """Return the keyword argument's text; None when the argument is a value."""
     value = info.constant() if info.type.kind in (Kind.NULL, *STRINGS) else None
     return value if isinstance(value, str) else None
 

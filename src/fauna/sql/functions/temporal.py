@@ -246,7 +246,7 @@ def _ymd(date: str) -> tuple[int, int, int]:
 
 
 def _day(text: str) -> int:
-    """TO_DAYS of a date without zero parts."""
+    """Return TO_DAYS of a date without zero parts."""
     try:
         return date.fromisoformat(text[:10]).toordinal() + 365
     except ValueError:  # the year 0
@@ -404,7 +404,7 @@ def _maketime(hour: int, minute: int, second: Any, scale: int) -> int | None:
 
 
 def _decimal_us(value: Any) -> int:
-    """Microseconds of a number of seconds, cut after six digits, or rounded under TIME_ROUND_FRACTIONAL."""
+    """Return microseconds of a number of seconds, cut after six digits, or rounded under TIME_ROUND_FRACTIONAL."""
     if isinstance(value, int):
         return value * 1_000_000
     exact = Decimal(repr(value) if isinstance(value, float) else value) * 1_000_000
@@ -618,7 +618,7 @@ _TIME_ALONE: Final = re.compile(r"\s*[0-9]+:[0-9]+:[0-9]+(?:\.[0-9]*)?\s*")
 
 
 def datetime_like(text: str) -> Fields | None:
-    """`text` as a datetime where a time would do too: only when it has both parts."""
+    """Return `text` as a datetime where a time would do too: only when it has both parts."""
     if len(text.strip()) < 12 or text.lstrip().startswith("-") or _TIME_ALONE.fullmatch(text):
         return None
     found = datetime_fields(text)
@@ -665,7 +665,7 @@ def _timediff_rule(args: Sequence[ArgInfo]) -> SqlType:
 
 
 def _moment(value: Any, letter: str) -> tuple[bool, int] | None:
-    """(is a datetime, microseconds)."""
+    """Return (is a datetime, microseconds)."""
     if letter in "DT":
         return True, microseconds_of(fields_of(value))
     if letter in "sxj":

@@ -33,7 +33,7 @@ def warn_truncated(what: str, value: object) -> None:
 
 
 def split_number(value: int | float | str) -> tuple[int, int]:
-    """(whole, microseconds) of a number; fractions beyond six digits are cut."""
+    """Return (whole, microseconds) of a number; fractions beyond six digits are cut."""
     if isinstance(value, int):
         return value, 0
     number = Decimal(repr(value)) if isinstance(value, float) else Decimal(value)
@@ -46,11 +46,11 @@ def as_text(value: Any) -> Any:
 
 
 def as_datetime(value: Any, letter: str, today: str = "", *, zero_ok: bool = False) -> Fields | None:
-    """`value` as a datetime; None (with a warning) when it is none.
+    """Return `value` as a datetime; None (with a warning) when it is none.
 
     letter    its type, as `pass_types` gives it
     today     the date that a TIME is of
-    zero_ok   dates with zero parts pass
+    zero_ok   dates with zero parts pass.
     """
     rounds_up = letter not in "DTt" and _rounds_up(value)
     if letter in "DT":
@@ -100,7 +100,7 @@ def time_as_datetime(microseconds: int, today: str) -> Fields | None:
 
 
 def as_time(value: Any, letter: str, what: str = "time") -> int | None:
-    """`value` as a time in microseconds; None (with a warning that calls it `what`) when it is none."""
+    """Return `value` as a time in microseconds; None (with a warning that calls it `what`) when it is none."""
     if letter == "t":
         return int(value)
     if letter == "D":

@@ -140,7 +140,7 @@ _DATE_ONLY: Final = frozenset("YymcdeMbWaDjUuVvXxw")
 
 
 def format_fields(fields: Fields, pattern: str, locale: Locale = ENGLISH, *, time_only: bool = False) -> str | None:
-    """`fields` in `pattern`; None when a name of a zero month or weekday is asked for, or the pattern is empty."""
+    """Return `fields` in `pattern`; None when a name of a zero month or weekday is asked for, or the pattern is empty."""
     if not pattern:
         return None
     parts: list[str] = []
@@ -196,7 +196,7 @@ class _Scan:
         return int(self.text[start : self.pos])
 
     def word(self, names: Sequence[str]) -> int:
-        """The index of the name that stands here."""
+        """Return the index of the name that stands here."""
         start = self.pos
         while self.pos < self.end and self.text[self.pos].isalpha():
             self.pos += 1
@@ -355,7 +355,7 @@ def parse_by_format(text: str, pattern: str, kind: str) -> Fields | None:
 
 
 def format_parts(pattern: str) -> tuple[bool, bool, bool]:
-    """(has date parts, has time parts, has a fraction)."""
+    """Return (has date parts, has time parts, has a fraction)."""
     specifiers = {pattern[i + 1] for i in range(len(pattern) - 1) if pattern[i] == "%"}
     fraction = "f" in specifiers
     has_time = bool(specifiers & TIME_PARTS) or fraction

@@ -58,7 +58,7 @@ class Fields:
 
 
 def fields_of(text: str) -> Fields:
-    """The parts of a stored DATE or DATETIME, which needs no checks."""
+    """Return the parts of a stored DATE or DATETIME, which needs no checks."""
     if len(text) == 10:
         return Fields(int(text[:4]), int(text[5:7]), int(text[8:10]))
     fraction = text[20:]
@@ -145,7 +145,7 @@ class _Reader:
         return True
 
     def fraction(self) -> tuple[int, int]:
-        """(microseconds, digits) after a point; further digits are skipped."""
+        """Return (microseconds, digits) after a point; further digits are skipped."""
         start = self.pos
         while self.pos < self.end and self.text[self.pos] in _DIGITS:
             self.pos += 1
@@ -195,7 +195,7 @@ def shortened(text: str) -> str:
 
 
 def datetime_fields(text: str) -> Fields | None:
-    """`text` as a datetime, or None.  Zero parts (2024-00-00) pass; days that the month lacks do not."""
+    """Return `text` as a datetime, or None.  Zero parts (2024-00-00) pass; days that the month lacks do not."""
     fast = _plain(text)
     if fast is not None:
         return fast
@@ -281,9 +281,10 @@ def is_valid(fields: Fields) -> bool:
 
 
 def time_fields(text: str, most: int = TIME_MAX_US) -> TimeFields | None:
-    """`text` as a time: '[-][D ]HH:MM[:SS[.ffffff]]', 'HHMMSS', or a full datetime, of which the time part is taken.
+    """Return `text` as a time: '[-][D ]HH:MM[:SS[.ffffff]]', 'HHMMSS', or a full datetime, of which the time part is taken.
 
-    most  the largest time that is in range"""
+    most  the largest time that is in range.
+    """
     text = shortened(text)
     stripped = text.strip(_SPACES)
     negative = stripped.startswith("-")
@@ -309,7 +310,7 @@ def time_fields(text: str, most: int = TIME_MAX_US) -> TimeFields | None:
 
 
 def _days_and_clock(reader: _Reader) -> tuple[int, list[int]]:
-    """(days, [hours, minutes, seconds]) at the start of the text."""
+    """Return (days, [hours, minutes, seconds]) at the start of the text."""
     if not reader.number(10):
         return 0, [0, 0, 0]
     value = reader.values[-1]
@@ -359,19 +360,19 @@ def _finish_time(reader: _Reader, days: int, clock: list[int], most: int) -> Tim
 
 
 def parse_datetime(text: str) -> tuple[str, int, bool] | None:
-    """('YYYY-MM-DD HH:MM:SS[.f]', fraction digits, truncated), or None when `text` is no datetime."""
+    """Return ('YYYY-MM-DD HH:MM:SS[.f]', fraction digits, truncated), or None when `text` is no datetime."""
     fields = datetime_fields(text)
     return None if fields is None else (fields.text(), fields.digits, fields.truncated)
 
 
 def parse_date(text: str) -> tuple[str, bool] | None:
-    """('YYYY-MM-DD', truncated); a time part is dropped, which is no truncation."""
+    """Return ('YYYY-MM-DD', truncated); a time part is dropped, which is no truncation."""
     fields = datetime_fields(text)
     return None if fields is None else (fields.date_text(), fields.truncated)
 
 
 def parse_time(text: str) -> int | None:
-    """Microseconds, clipped to ±838:59:59, or None when `text` is no time."""
+    """Return microseconds, clipped to ±838:59:59, or None when `text` is no time."""
     found = time_fields(text)
     return None if found is None else found.microseconds
 

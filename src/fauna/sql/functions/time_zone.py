@@ -44,7 +44,7 @@ _SYSTEM: Final = SystemZone()
 
 
 def zone_of(name: str) -> tzinfo | None:
-    """The zone called `name`, or None.  Offsets run from -12:59 to +13:00 as in MariaDB."""
+    """Return the zone called `name`, or None.  Offsets run from -12:59 to +13:00 as in MariaDB."""
     return _zone_of(name) if len(name) <= _NAME_MAX else None
 
 
@@ -81,13 +81,13 @@ def _names() -> dict[str, str]:
 
 
 def local_from_unix(seconds: int, microsecond: int, zone: tzinfo) -> Fields:
-    """The local datetime of a moment, 0 … UNIX_SECONDS_MAX."""
+    """Return the local datetime of a moment, 0 … UNIX_SECONDS_MAX."""
     when = datetime.fromtimestamp(seconds, zone)
     return Fields(when.year, when.month, when.day, when.hour, when.minute, when.second, microsecond, 0, True)
 
 
 def unix_from_local(fields: Fields, zone: tzinfo) -> int | None:
-    """Seconds since 1970 of a local datetime, or None outside TIMESTAMP's range.
+    """Return seconds since 1970 of a local datetime, or None outside TIMESTAMP's range.
 
     A time that occurs twice is the earlier one; one that a change of clocks skips is the moment of the change.
     """
@@ -115,7 +115,7 @@ def _offset_at(seconds: int, zone: tzinfo) -> int:
 
 
 def _change_before(seconds: int, zone: tzinfo) -> int:
-    """The first second of the offset that holds at `seconds`, which began less than a day before."""
+    """Return the first second of the offset that holds at `seconds`, which began less than a day before."""
     low, high, offset = seconds - 86_400, seconds, _offset_at(seconds, zone)
     while high - low > 1:
         middle = (low + high) // 2
@@ -143,7 +143,19 @@ def utc_now_fields() -> Fields:
 
 
 def to_time_zone(text: str, source: str, target: str) -> str | None:
-    """A stored DATETIME moved between zones; None when a zone is unknown.  For TIMESTAMP columns."""
+    """Return a stored DATETIME moved between zones; None when a zone is unknown.  For TIMESTAMP columns.
+
+    `FileText` converts between a file's bytes and text, `Layout` holds the FIELDS and LINES clauses, and `records` yields the
+    fields of each line.  Column types are handled in `session.statements.loaded_values`, and insertion in
+    `session.statements.load_data`.  The caller supplies the bytes.
+
+    Invariants
+      - Bytes that are invalid in the file's character set are preserved, for BLOB columns and for messages.
+      - Memory holds one record and one chunk of the file.  The cost of a record does not depend on the number of records.
+
+    Known limits: a record is at most 64 MB long (error 1153).  Character sets without single-byte characters (ucs2, utf16,
+    utf32), and those without a Python codec, are refused.
+    """
     from fauna.sql.functions.temporal_parse import fields_of
 
     source_zone, target_zone = zone_of(source), zone_of(target)

@@ -14,7 +14,7 @@ LOCKS_MAX: Final = 100_000
 
 
 class LockRegistry:
-    """Names are not case-sensitive.  Safe to use from any thread."""
+    """The registry of named locks.  Names are case-insensitive, and the registry is thread-safe."""
 
     def __init__(self) -> None:
         self._changed = threading.Condition()
@@ -42,7 +42,7 @@ class LockRegistry:
                 self._changed.wait(min(left, POLL_S))
 
     def release(self, name: str, connection_id: int) -> int | None:
-        """1: released; 0: held by another; None: not held at all."""
+        """Release a lock; return 1 on success, 0 if another connection holds it, or None if it is not held."""
         key = name.lower()
         with self._changed:
             found = self._held.get(key)
@@ -58,7 +58,7 @@ class LockRegistry:
             return 1
 
     def release_all(self, connection_id: int) -> int:
-        """Free every lock of a connection; called when it ends.  The number of times they had been taken."""
+        """Release all locks of a connection, as when it ends; return how many times they had been acquired."""
         with self._changed:
             mine = [(name, times) for name, (owner, times) in self._held.items() if owner == connection_id]
             for name, _ in mine:

@@ -7,12 +7,14 @@ from dataclasses import dataclass
 
 @dataclass(frozen=True, slots=True)
 class Layout:
-    """characters  for each field of a line: whether characters of several bytes are looked for in it, as they are for a
-                text column; where not, each byte may be a separator
-    field_end, line_end, line_start   separators, '' for none; never the same field_end and line_end
-    quote, escape                     one character each, or ''
-    skipped     lines at the beginning that are left out
-    widths      of each field, when they stand side by side without a separator; row_size: of all of them
+    """The layout of a LOAD DATA file.
+
+    characters  for each field, whether multibyte characters are recognized, as for a text column; otherwise any byte may be a
+                separator
+    field_end, line_end, line_start   the separators, '' for none; field_end and line_end always differ
+    quote, escape   one character each, or ''
+    skipped     the number of leading lines to skip
+    widths      the width of each field in a fixed-width file; row_size: their total
     """
 
     characters: tuple[bool, ...]

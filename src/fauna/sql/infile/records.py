@@ -40,7 +40,7 @@ class _Short(Exception):
 
 
 class _Source:
-    """The file's text as it comes: `text` from `at` on is what has not been read yet."""
+    """A buffer of the file's text; `text` from `at` on is unread."""
 
     def __init__(self, pieces: Iterator[bytes]) -> None:
         self.text = ""
@@ -140,7 +140,7 @@ class _Reader:
             self.front = None
 
     def pass_line(self) -> bool | None:
-        """Go on behind the end of the line: whether anything stood before it, or None when there is none."""
+        """Skip past the end of the line; return whether any text preceded it, or None if there is no line end."""
         source, line_end, passed = self.source, self.layout.line_end, False
         while True:
             end, size = self._passed(source.text, source.at), len(source.text)
@@ -159,7 +159,7 @@ class _Reader:
                 passed = True
 
     def _find_start(self) -> bool:
-        """Go on behind what lines start with."""
+        """Skip past the LINES STARTING BY prefix."""
         source, start = self.source, self.layout.line_start
         while (found := source.text.find(start, source.at)) < 0:
             source.at = max(source.at, len(source.text) - len(start) + 1)

@@ -67,7 +67,7 @@ codecs.register_error("fauna-infile-latin1", _keep_latin1)
 
 
 class FileText:
-    """Fields of a file in `charset`, as text."""
+    """A decoder for the fields of a file in `charset`."""
 
     def __init__(self, charset: Charset) -> None:
         if charset.name in _WIDE_SETS or not charset.codec:
@@ -77,14 +77,14 @@ class FileText:
         self._errors = "fauna-infile-latin1" if charset.name == "latin1" else "fauna-infile"
 
     def text_of(self, field: str) -> str:
-        """The text of a field that is not plain ASCII."""
+        """Return the text of a field that is not plain ASCII."""
         text = field.encode(RAW).decode(self.charset.codec, self._errors)
         if self.charset.name == "utf8mb3":
             return _LONG.sub(lambda found: "".join(chr(_LOST_FIRST + byte) for byte in found[0].encode()), text)
         return text
 
     def bytes_of(self, text: str) -> bytes:
-        """The bytes that `text` was in the file."""
+        """Return the bytes that `text` was in the file."""
         return text.encode(self.charset.codec, self._errors)
 
 
@@ -94,5 +94,5 @@ def separator(text: str) -> str:
 
 
 def shown(text: str) -> str:
-    """`text` with a question mark for each byte that is no character."""
+    """Return `text` with a question mark for each byte that is no character."""
     return _LOST.sub("?", text)

@@ -97,7 +97,7 @@ def referential_constraints(context: InfoContext) -> Iterator[Row]:
 
 
 def _parent_key(context: InfoContext, key: ForeignKey) -> str | None:
-    """The parent's index that the key refers to."""
+    """Return the parent's index that the key refers to."""
     parent = context.catalog.relation(key.ref_schema, key.ref_table)
     if not isinstance(parent, Table):
         return None

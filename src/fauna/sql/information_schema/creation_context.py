@@ -6,12 +6,12 @@ from typing import Final
 
 from fauna.catalog.schema import Catalog, Procedure, View
 
-# Of views and procedures that were made before it was kept.
+# The default for views and routines created before the settings were stored.
 UNKNOWN: Final = ("utf8mb4", "utf8mb4_general_ci")
 
 
 def made_under(made: Procedure | View) -> tuple[str, str]:
-    """CHARACTER_SET_CLIENT and COLLATION_CONNECTION."""
+    """Return CHARACTER_SET_CLIENT and COLLATION_CONNECTION."""
     return (made.character_set_client, made.collation_connection) if made.collation_connection else UNKNOWN
 
 

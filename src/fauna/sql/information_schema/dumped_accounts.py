@@ -67,7 +67,7 @@ _MARIADB_S: Final = frozenset(BITS)
 
 
 def _global_priv(acl: AclSnapshot, row: Values) -> AclSnapshot:
-    """MariaDB's: a JSON document for each account and role."""
+    """Apply a row of MariaDB's global_priv, which has a JSON document per account and role."""
     saved = json.loads(row["priv"])
     name, access = holder(row), int(saved.get("access", 0))
     privileges = [each for at, each in enumerate(BITS) if access >> at & 1]
@@ -79,7 +79,7 @@ def _global_priv(acl: AclSnapshot, row: Values) -> AclSnapshot:
 
 
 def _user(acl: AclSnapshot, row: Values) -> AclSnapshot:
-    """MySQL's, and that of a MariaDB before 10.4: a column for each privilege."""
+    """Apply a row of `user` from MySQL or from MariaDB before 10.4, which has a column per privilege."""
     name = holder(row)
     flags = {each: row[flag_name(each).lower()] == "Y" for each in ON_SERVER if flag_name(each).lower() in row}
     privileges = [each for each, is_held in flags.items() if is_held]
@@ -107,7 +107,7 @@ def _user(acl: AclSnapshot, row: Values) -> AclSnapshot:
 def _account(
     acl: AclSnapshot, name: Name, privileges: list[str], ways: list[Any], options: Mapping[str, Option], default_role: str
 ) -> AclSnapshot:
-    """ways: of proving who one is, with plugin and authentication_string; the last that is a password's counts."""
+    """Apply an account row.  `ways` lists the authentication methods; the last password-based one is used."""
     found = [(way["plugin"], way.get("authentication_string", "")) for way in ways if way.get("plugin") in PLUGINS]
     plugin, stored = next((way for way in reversed(found) if is_stored_password(*way)), (PLUGINS[-1], NOBODY_S))
     acl, document = _with(acl, name)

@@ -80,22 +80,24 @@ def _nothing(scope: str) -> Iterable[tuple[str, str]]:
 
 @dataclass(frozen=True, slots=True)
 class InfoContext:
-    """catalog        as the session sees it, temporary tables laid over
-    statistics        of a table; called for tables only, once each
-    now               'YYYY-MM-DD HH:MM:SS'
-    next_auto_increment  of a table with such a column; 0: not known
-    variables, status (scope 'GLOBAL' or 'SESSION') -> (name, value), sorted or not
-    processes         the connections the user may see
-    user_variables    those of the session: name, type, value
-    user, role        the session's account, and the role that it has taken
-    acl            all accounts and roles
-    wanted            only rows of these are: a hint, rows of others may come too
-    names_of          the names of a catalog, which may be kept
-    granted_privileges            of who asks; None: everything
-    is_hidden         whether there is a database of this name that is not in `catalog`
-    last_executed     when an event ran last, since the server's start
-    transactions      those that are open
-    partition_rows    how many rows a table has, by the positions of partition and subpartition
+    """The session and server state from which information_schema rows are computed.
+
+    catalog              the session's view, including its temporary tables
+    statistics           returns a table's statistics; called once per table
+    now                  'YYYY-MM-DD HH:MM:SS'
+    next_auto_increment  returns a table's next AUTO_INCREMENT value; 0 if unknown
+    variables, status    (scope 'GLOBAL' or 'SESSION') -> (name, value) pairs, in any order
+    processes            the connections that the user may see
+    user_variables       the session's user variables: name, type, value
+    user, role           the session's account and its active role
+    acl                  all accounts and roles
+    wanted               a hint at the rows needed; other rows may be produced too
+    names_of             returns a catalog's name index, which may be cached
+    granted_privileges   the privileges of the session; None means all
+    is_hidden            tells whether a database of this name exists but is not in `catalog`
+    last_executed        returns an event's last run since the server started
+    transactions         the open transactions
+    partition_rows       a table's row counts, by partition and subpartition position
     """
 
     catalog: Catalog
@@ -130,7 +132,7 @@ class InfoContext:
         return self.granted_privileges is None or not self.granted_privileges.lacks(RequiredPrivilege("PROCESS"))
 
     def narrowed(self, wanted: Wanted, columns: Collection[str]) -> InfoContext:
-        """columns: of COUNTED and NUMBERED those that are looked at; the others are not worked out."""
+        """Narrow the context to `wanted`.  Of the COUNTED and NUMBERED columns, only those in `columns` are computed."""
         return replace(
             self,
             wanted=wanted,

@@ -20,7 +20,7 @@ from fauna.sqltypes import BIGINT_TYPE, BYTES_MAX, Kind, ResultColumn, Row, SqlT
 SCHEMA: Final = "mysql"
 NEVER: Final = "0000-00-00 00:00:00"
 """The placeholder for a grant's time, which is recorded in the chain instead."""
-_UNSAID: Final = ""  # who has granted it, too
+_UNSAID: Final = ""  # likewise for the grantor
 
 BITS: Final = (*MARIADB[:10], GRANT_OPTION, *MARIADB[10:])
 """The privilege that each bit of `access` in mysql.global_priv stands for."""

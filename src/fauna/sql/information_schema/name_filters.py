@@ -48,8 +48,11 @@ NAMED: Final[Mapping[str, frozenset[str]]] = {
 
 @dataclass(frozen=True, slots=True)
 class Condition:
-    """how: 'named' is a name as it is written, and stands for `=` with a constant in a column of NAMED; 'equal' and 'like' go by
-    COLLATION."""
+    """A condition on a name.
+
+    `how` is 'named' for an exact name, from `=` with a constant on a column of NAMED; 'equal' and 'like' compare by
+    COLLATION.
+    """
 
     what: What
     how: How
@@ -62,9 +65,12 @@ def every(name: str) -> bool:
 
 @dataclass(frozen=True, slots=True)
 class Wanted:
-    """databases, relations  None: all of them
-    own, own_table           whether information_schema's own tables are wanted, and which
-    fauna, mysql             whether those of `fauna` and `mysql` are"""
+    """The databases and tables that a query needs.
+
+    databases, relations  None means all
+    own, own_table        whether information_schema's own tables are needed, and which
+    fauna, mysql          whether the tables of `fauna` and `mysql` are needed
+    """
 
     databases: Sequence[Database] | None = None
     relations: Sequence[Relation] | None = None
@@ -83,7 +89,7 @@ def users_databases(catalog: Catalog) -> list[Database]:
 
 
 def in_database(catalog: Catalog, schema: str, test: Callable[[str], bool] = every) -> Wanted:
-    """The tables of one database, information_schema and `fauna` among them, whose names pass."""
+    """Return the tables of one database, information_schema and `fauna` among them, whose names pass."""
     database = catalog.database(schema) if schema != FAUNA else None
     databases = [database] if database is not None else []
     relations = [each.relations[name] for each in databases for name in sorted(each.relations) if test(name)]

@@ -37,7 +37,7 @@ def databases(context: InfoContext) -> Iterator[Database]:
 
 
 def relations(context: InfoContext) -> Iterator[Relation]:
-    """Tables, views and sequences, by database and name, temporary tables too."""
+    """Yield tables, views and sequences, by database and name, temporary tables too."""
     if context.wanted.relations is not None:
         yield from context.wanted.relations
         return
@@ -64,7 +64,7 @@ def schemata(context: InfoContext) -> Iterator[Row]:
 
 
 def tables(context: InfoContext, own: Mapping[str, tuple[ResultColumn, ...]]) -> Iterator[Row]:
-    """own: the tables of information_schema itself.  Those of `fauna` are listed for who asks for that database."""
+    """Yield the rows of TABLES.  `own` holds information_schema's tables; those of `fauna` are listed only on request."""
     listed = [(SCHEMA, name) for name in own if context.wanted.own_table(name)] if context.wanted.own else []
     if context.wanted.fauna:
         listed = [(fauna_schema.SCHEMA, name) for name in fauna_schema.COLUMNS]
@@ -249,14 +249,14 @@ def data_type(sql_type: SqlType) -> str:
 
 
 def column_default(column: Column) -> str | None:
-    """COLUMN_DEFAULT: the text of the DEFAULT clause, NULL as a word; None when there is no default."""
+    """Return COLUMN_DEFAULT: the text of the DEFAULT clause, NULL as a word; None when there is no default."""
     if column.generated:
         return "NULL"
     return column.default_text or None
 
 
 def shown_default(column: Column) -> str | None:
-    """The Default of SHOW COLUMNS: constants without their quotes, except of TEXT and BLOB columns."""
+    """Return the Default of SHOW COLUMNS: constants without their quotes, except of TEXT and BLOB columns."""
     text = column.default_text
     if column.generated or not text or (text == "NULL" and column.default is None):
         return None
@@ -323,7 +323,7 @@ def _numbers(sql_type: SqlType) -> tuple[int | None, int | None]:
 
 
 def column_keys(table: Table) -> dict[str, str]:
-    """COLUMN_KEY by column: PRI, UNI or MUL."""
+    """Return COLUMN_KEY by column: PRI, UNI or MUL."""
     keys: dict[str, str] = {}
     primary = table.primary_key or _promoted(table)
     for index in table.indexes:
@@ -338,7 +338,7 @@ def column_keys(table: Table) -> dict[str, str]:
 
 
 def _promoted(table: Table) -> Index | None:
-    """The unique key that stands in for a missing primary key: the first with no nullable and no partial column."""
+    """Return the unique key that stands in for a missing primary key: the first with no nullable and no partial column."""
     for index in table.indexes:
         if index.kind == "UNIQUE" and not any(part.length is not None or _nullable(table, part.column) for part in index.parts):
             return index

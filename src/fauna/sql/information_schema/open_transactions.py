@@ -39,10 +39,12 @@ class WantedLock:
 
 @dataclass(frozen=True, slots=True)
 class OpenTransaction:
-    """connection  whose it is
-    started     'YYYY-MM-DD HH:MM:SS'; active_s: how long ago that is
-    isolation   its position among MariaDB's four, from 1 on
-    query       the statement that runs in it
+    """An open transaction.
+
+    connection  the owning connection
+    started     'YYYY-MM-DD HH:MM:SS'; active_s: the time since then
+    isolation   the level's position among MariaDB's four, from 1
+    query       the running statement
     """
 
     number: int

@@ -21,7 +21,7 @@ def _seen(context: InfoContext) -> Iterator[tuple[str, Document]]:
 
 
 def _each(privileges: Privileges) -> Iterator[tuple[str, str]]:
-    """The privileges, each with whether it may be granted."""
+    """Yield the privileges, each with whether it may be granted."""
     grantable = "YES" if GRANT_OPTION in privileges else "NO"
     named = [each for each in PRIVILEGES if each in privileges] or ["USAGE"]
     for privilege in named:
@@ -72,7 +72,7 @@ def applicable_roles(context: InfoContext) -> Iterator[Row]:
 
 
 def enabled_roles(context: InfoContext) -> Iterator[Row]:
-    """The one that the session has taken, and those that it brings; NULL without one."""
+    """Yield the active role and the roles granted to it; NULL if there is none."""
     acl = context.acl
     if context.role not in acl.roles:
         yield (None,)

@@ -74,7 +74,7 @@ def _of_row(like: TableName | None) -> Row:
 
 
 def sql_mode_of(procedure: Procedure) -> str:
-    """The modes it was made under, in MySQL's order."""
+    """Return the modes it was made under, in MySQL's order."""
     return in_order(procedure.sql_mode.split(","))
 
 
@@ -88,7 +88,7 @@ def parameters(context: InfoContext) -> Iterator[Row]:
 
 
 def proc(context: InfoContext) -> Iterator[Row]:
-    """`mysql.proc`, as far as one may see what a routine does."""
+    """Yield the rows of `mysql.proc` for the routines whose bodies the session may see."""
     for routine in _all(context):
         if not context.sees_body(routine):
             continue

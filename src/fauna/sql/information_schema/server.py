@@ -169,7 +169,7 @@ def sql_functions(context: InfoContext) -> Iterator[Row]:
 
 
 def nothing(context: InfoContext) -> Iterator[Row]:
-    """Tables of features that are not there: empty, but known."""
+    """Yield no rows, for the table of a feature that FaunaDB does not have."""
     yield from ()
 
 

@@ -41,7 +41,7 @@ def _true(*arguments: object) -> int:
 
 
 class _Module:
-    """apsw calls these by their names."""
+    """A virtual table module, whose method names apsw prescribes."""
 
     def __init__(self, table: InfoTable) -> None:
         self._table = table

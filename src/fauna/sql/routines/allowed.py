@@ -25,7 +25,7 @@ def plain_statements(body: ast.Statement) -> Iterator[ast.Statement]:
 
 
 class Place(NamedTuple):
-    """name: of the routine, for errors."""
+    """The routine in which a statement appears.  `name` is used in errors."""
 
     kind: OneOf["PROCEDURE", "FUNCTION", "TRIGGER", "EVENT"]
     name: str = ""
@@ -60,7 +60,7 @@ _ANSWER: Final = (ast.Show, ast.Describe, ast.Explain, ast.AdminTables)
 
 
 def must_be_allowed(statement: ast.Statement, place: Place) -> None:
-    """An error of the 13xx and 14xx where it is not."""
+    """Raise MariaDB's error (13xx or 14xx) if the statement is not allowed in this place."""
     word = _NOWHERE.get(type(statement))
     if word is not None:
         raise error("SP_BADSTATEMENT", word)

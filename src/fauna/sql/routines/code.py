@@ -27,9 +27,12 @@ class Expression:
 
 
 class Handler:
-    """conditions   what it is for; names are replaced by what they stand for
-    entry        its first instruction
-    goes_on      CONTINUE; else it ends the block, at `block_end`"""
+    """A condition handler.
+
+    conditions  the conditions that it handles, with names resolved
+    entry       its first instruction
+    goes_on     True for CONTINUE; otherwise it leaves the block at `block_end`
+    """
 
     __slots__ = ("block_end", "conditions", "entry", "goes_on")
 
@@ -50,8 +53,11 @@ class Handlers:
 
 
 class Instruction:
-    """handlers    that hold where it stands
-    after_error  where a CONTINUE handler goes on; 0: at the next one"""
+    """The base class of instructions.
+
+    handlers     the handlers in scope
+    after_error  the instruction at which a CONTINUE handler resumes; 0 for the next one
+    """
 
     __slots__ = ("after_error", "handlers")
 
@@ -69,7 +75,7 @@ class Jump(Instruction):
 
 
 class JumpUnless(Instruction):
-    """Unless the condition is true."""
+    """A jump that is taken unless the condition is true."""
 
     __slots__ = ("condition", "to")
 
@@ -117,7 +123,7 @@ class Pack(Instruction):
 
 
 class Unpack(Instruction):
-    """And from there to the fields of a variable."""
+    """An instruction that copies a slot filled by `Pack` to the fields of a variable."""
 
     __slots__ = ("row", "slot")
 
@@ -151,7 +157,7 @@ class AssignUser(Instruction):
 
 
 class Keep(Instruction):
-    """The value of an expression, with its own type: what CASE compares, what FOR counts to."""
+    """An instruction that saves a value with its own type: the operand of CASE, or the bound of FOR."""
 
     __slots__ = ("slot", "value")
 
@@ -162,9 +168,11 @@ class Keep(Instruction):
 
 
 class Run(Instruction):
-    """An SQL statement.  into: what its only row goes to; None: it has none, or the client gets the rows.
+    """An instruction that runs an SQL statement.
 
-    keeps_warnings: it names no table, so those of the last statement stay unless it has some of its own."""
+    into            the targets of its single row; None if it has no rows or the client receives them
+    keeps_warnings  it names no table, so the previous warnings remain unless it raises its own
+    """
 
     __slots__ = ("into", "keeps_warnings", "slots", "statement")
 
@@ -177,8 +185,11 @@ class Run(Instruction):
 
 
 class CallRoutine(Instruction):
-    """CALL.  arguments: a slot stands for a row that is packed there.
-    targets: of each argument, where an OUT parameter's value goes; None: it is no variable."""
+    """A CALL instruction.
+
+    arguments  a slot number stands for the row stored there by `Pack`
+    targets    for each argument, the variable that receives an OUT value; None if the argument is not a variable
+    """
 
     __slots__ = ("arguments", "name", "targets")
 
@@ -216,7 +227,7 @@ class ClosedCursor(Instruction):
 
 
 class Open(Instruction):
-    """arguments: (slot, name, type, value) of each parameter."""
+    """An instruction that opens a cursor.  `arguments` holds (slot, name, type, value) for each parameter."""
 
     __slots__ = ("arguments", "cursor", "query", "slots")
 
@@ -259,7 +270,7 @@ class Close(Instruction):
 
 
 class Signal(Instruction):
-    """condition: None for RESIGNAL without one."""
+    """A SIGNAL or RESIGNAL instruction.  `condition` is None for a bare RESIGNAL."""
 
     __slots__ = ("again", "condition", "items")
 
@@ -293,9 +304,11 @@ class Fail(Instruction):
 
 
 class Row:
-    """A variable with fields: a slot for each that the body names, by lower-case name.
+    """A row variable, with a slot for each field that the body names, by lower-case name.
 
-    fixed: no others are there.  refusal: the error of who sets one"""
+    fixed    it has no other fields
+    refusal  the error for an assignment to a field
+    """
 
     __slots__ = ("fields", "fixed", "name", "refusal")
 
@@ -308,7 +321,7 @@ class Row:
 
 @dataclass(slots=True)
 class Code:
-    """names: of the slots, as declared.  rows: the variables with fields that were given, by lower-case name."""
+    """A compiled body.  `names` holds the slots' declared names, and `rows` the given row variables by lower-case name."""
 
     instructions: list[Instruction] = field(default_factory=list)
     names: list[str] = field(default_factory=list)

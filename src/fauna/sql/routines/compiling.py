@@ -26,10 +26,14 @@ def compile_body(
     rows: Mapping[str, Row] | None = None, must_be_setting: Callable[[str], object] = lambda name: None,
     *, is_new: bool = False,
 ) -> Code:  # fmt: skip
-    """parameters: of a routine, in the first slots; one that has fields comes packed, and is in `Code.rows`.
-    rows: others with fields, as NEW and OLD of a trigger; each gets a slot for every field that the body names.
-    must_be_setting: error 1193 for what is no system variable.
-    is_new: it is being defined, so mistakes are refused that a body stored by an earlier release may have."""
+    """Compile a body.
+
+    parameters       the routine's parameters, in the first slots; a row parameter arrives as one value, and is in `Code.rows`
+    rows             other row variables, such as a trigger's NEW and OLD; each gets a slot for every field that the body
+                     names
+    must_be_setting  raises error 1193 for an unknown system variable
+    is_new           the body is being defined, so mistakes that a body stored by an earlier release may contain are refused
+    """
     code = Code()
     names = Names(code)
     compiler = _Compiler(code, place, must_be_setting, is_new)
@@ -44,7 +48,7 @@ def compile_body(
 
 
 class _Compiler:
-    """handlers: that hold for what is added."""
+    """The compiler's state.  `handlers` are those in scope for new instructions."""
 
     def __init__(self, code: Code, place: Place, must_be_setting: Callable[[str], object], is_new: bool) -> None:
         self._is_new = is_new

@@ -26,7 +26,7 @@ class Label:
 
 
 class Cursor:
-    """query_names: what its query can see."""
+    """A declared cursor.  `query_names` is the scope of its query."""
 
     __slots__ = ("declared", "number", "seen")
 
@@ -88,7 +88,7 @@ class Names:
         return None
 
     def slot(self, parts: tuple[str, ...]) -> int | None:
-        """The variable, or the field of one, that this names."""
+        """Return the variable, or the field of one, that this names."""
         if len(parts) > 2:
             return None
         found = self.find(parts[0])
@@ -97,7 +97,7 @@ class Names:
         return found if len(parts) == 1 else None
 
     def row(self, node: Expr) -> Row | None:
-        """The variable with fields, if the expression is no more than its name."""
+        """Return the variable with fields, if the expression is no more than its name."""
         found = self.find(node.parts[0]) if isinstance(node, Name) and len(node.parts) == 1 else None
         return found if isinstance(found, Row) else None
 
@@ -110,7 +110,7 @@ class Names:
         return slot
 
     def must_find(self, name: str) -> int:
-        """A variable that gets a value."""
+        """Return the slot of a variable that is assigned to."""
         found = self.slot(tuple(name.split(".")))
         if found is None:
             raise error("SP_UNDECLARED_VAR", name)

@@ -21,8 +21,12 @@ _HAS: Final = {"INSERT": ("NEW",), "UPDATE": ("OLD", "NEW"), "DELETE": ("OLD",)}
 
 
 class Body(NamedTuple):
-    """given: the row, the column and the slot of each that is named; sets: the column and the slot of those that may be set;
-    calls: of functions, in a trigger that may set any."""
+    """A compiled trigger body.
+
+    given  the row, column and slot of each column that is named
+    sets   the column and slot of each one that may be assigned
+    calls  the function calls, in a trigger that may assign columns
+    """
 
     code: Code
     given: tuple[tuple[str, str, int], ...]
@@ -44,7 +48,7 @@ def compiled(name: str, time: Time, event: RowEvent, body: ast.Statement, *, is_
 
 
 def _refusal(row: str, time: Time, event: RowEvent) -> SqlError | None:
-    """The error of who sets a column of it."""
+    """Return the error for an assignment to a column of this row, or None."""
     if row not in _HAS[event]:
         return error("TRG_NO_SUCH_ROW_IN_TRG", row, event)
     if row == "OLD":
@@ -90,7 +94,7 @@ def body_of(trigger: Trigger) -> Body:
 
 
 def check_columns(table: Table, body: Body) -> None:
-    """Error 1054 for a column that the table does not have, 1235 for one that keeps a secret; of the first that is named."""
+    """Check the named columns in order: raise error 1054 for a missing one, and 1235 for a secret one."""
     for row, name, slot in sorted(body.given, key=lambda each: each[2]):
         column = table.column(name)
         if column is None:
@@ -100,6 +104,6 @@ def check_columns(table: Table, body: Body) -> None:
 
 
 def assigned_columns(catalog: Catalog, table: Table) -> frozenset[str]:
-    """The columns that BEFORE UPDATE triggers may set, by lower-case name."""
+    """Return the columns that BEFORE UPDATE triggers may set, by lower-case name."""
     bodies = [body_of(trigger) for trigger in of(table.triggers, "BEFORE", "UPDATE")]
     return frozenset([name for body in bodies for name, _ in columns_set(catalog, table, body)])

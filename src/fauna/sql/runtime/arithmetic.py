@@ -72,7 +72,7 @@ def _unsigned(value: int, text: str = THE_EXPRESSION) -> int | bytes:
 
 
 def division_by_zero() -> None:
-    """NULL, with a warning, or an error while a strict statement stores."""
+    """Report a division by zero: a warning with a NULL result, or an error while a strict statement stores a value."""
     context = current()
     if context.division_by_zero:
         if context.storing and context.strict:
@@ -81,7 +81,7 @@ def division_by_zero() -> None:
 
 
 def quotient(a: int, b: int) -> int:
-    """Towards zero."""
+    """Divide, rounding towards zero."""
     size = abs(a) // abs(b)
     return size if (a < 0) == (b < 0) else -size
 

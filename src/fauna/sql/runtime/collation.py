@@ -1,12 +1,12 @@
 """Comparing strings as MariaDB's collations do.
 
 For: `compare`, `equal`, `sort_key`, `sort_keys`, `casefold_key` and `like` for a collation's name.  Not for: names and numbers
-of collations (catalog.charsets), rules on which collation an operation uses (the binder), SQLite (sql.collation_callbacks).
+of collations (catalog.charsets), rules on which collation an operation uses (the binder), SQLite (`collation_callbacks`).
 
 How.  A collation is a table from code point to weights and a PAD attribute.  A string's *key* is a str whose
 characters are the weights, so that Python's own comparison compares them.  The tables were taken from MariaDB itself
 (tools/collation_weights.py); expansions ('ß' is 'ss' in unicode_ci) are in them.  MySQL's 0900 tables and the contractions of
-uca1400 (sql.contractions) come from tools/uca_weights.py.  Both families have two revisions: see catalog.collation_revisions.
+uca1400 (`contractions`) come from tools/uca_weights.py.  Both families have two revisions: see catalog.collation_revisions.
 
     PAD SPACE   the shorter key is continued with the weight of a space: 'a' = 'a  ', 'a\\t' < 'a'
     NO PAD      a prefix is smaller
@@ -76,7 +76,7 @@ def _general_rule(code_point: int) -> str:
 
 
 def _unicode_520_rule(code_point: int) -> str:
-    """The implicit weights of the Unicode collation algorithm."""
+    """Return the implicit weights of the Unicode collation algorithm."""
     base = 0xFBC0
     if 0x3400 <= code_point <= 0x4DB5:
         base = 0xFB80
@@ -90,7 +90,7 @@ def _unicode_rule(code_point: int) -> str:
 
 
 def _uca1400_rule(code_point: int) -> str:
-    """The implicit weights as MariaDB's uca1400 collations have them; the tables hold every exception."""
+    """Return the implicit weights as MariaDB's uca1400 collations have them; the tables hold every exception."""
     base = 0xFB40 if 0x4E00 <= code_point <= 0x9FFF else 0xFBC0
     if 0x3400 <= code_point <= 0x4DBF or 0x20000 <= code_point <= 0x3134A:
         base = 0xFB80
@@ -98,7 +98,7 @@ def _uca1400_rule(code_point: int) -> str:
 
 
 def _uca0900_rule(code_point: int) -> str:
-    """The implicit weights of Unicode 9.0; the tables hold every exception."""
+    """Return the implicit weights of Unicode 9.0; the tables hold every exception."""
     base = 0xFB40 if 0x4E00 <= code_point <= 0x9FD5 else 0xFBC0
     if 0x3400 <= code_point <= 0x4DB5 or 0x20000 <= code_point <= 0x2CEA1:
         base = 0xFB80
@@ -256,7 +256,7 @@ _WITHOUT_TABLE: Final = frozenset({"cp1250_czech_cs", "latin2_czech_cs", "tis620
 
 
 def _table_name(collation: str) -> str | None:
-    """The weight table of a collation, '' for none needed; None when the collation cannot be compared by."""
+    """Return the weight table of a collation, '' for none needed; None when the collation cannot be compared by."""
     found = find_collation(collation)
     if found is None:
         raise error("UNKNOWN_COLLATION", collation)
@@ -348,7 +348,7 @@ def _padded(a: str, b: str, space: str) -> int:
 
 @lru_cache(maxsize=512)
 def compare(collation: str) -> Compare:
-    """-1, 0 or 1, as MariaDB orders the two strings."""
+    """Return a function that compares two strings as MariaDB does, giving -1, 0 or 1."""
     table, pads = _must_table(collation), _pads(collation)
     if levels_of(collation):
         key = _levels_key(collation)
@@ -463,7 +463,7 @@ def equal(collation: str) -> Callable[[str, str], bool]:
 
 
 def _key(table: str) -> Fold:
-    """A string's weights."""
+    """Return a string's weights."""
     if table == "":
         return _same
     upper_is_enough = table in _UPPER_TABLES
@@ -519,7 +519,7 @@ def _space(table: str) -> str:
 
 @lru_cache(maxsize=512)
 def casefold_key(collation: str) -> Fold:
-    """Equal exactly for equal strings: for grouping and hashing, not for ordering."""
+    """Return a key function whose results are equal exactly for equal strings; use it for grouping and hashing, not ordering."""
     if levels_of(collation):
         return _levels_key(collation)
     table = _must_table(collation)
@@ -532,7 +532,7 @@ def casefold_key(collation: str) -> Fold:
 
 @lru_cache(maxsize=512)
 def sort_key(collation: str) -> Callable[[str], bytes]:
-    """Bytes that order as the strings do."""
+    """Return a function that maps strings to bytes with the same order."""
     table = _must_table(collation)
     key = _levels_key(collation) if levels_of(collation) else _key(table)
     if collation == "binary":
@@ -702,7 +702,7 @@ def _like(collation: str, pattern: str, escape: str) -> Callable[[str], bool]:
 
 
 def without_wildcards(pattern: str, escape: str = "\\") -> str | None:
-    """The one text that the LIKE pattern is; None when it has wildcards."""
+    """Return the only text that the LIKE pattern matches; None if it has wildcards."""
     match like_parts(pattern, escape):
         case [str(word)] if word:
             return word

@@ -80,7 +80,7 @@ def _geometry(value: Stored, word: str, label: StoreLabel) -> Stored:
 
 
 def bytes_of(value: Stored, word: str) -> Stored:
-    """A value of such a column as its bytes."""
+    """Return a value of such a column as its bytes."""
     if value is None:
         return None
     return uuid.UUID(hex=str(value)).bytes if word == "uuid" else ipaddress.ip_address(str(value)).packed

@@ -27,7 +27,12 @@ from fauna.sqltypes import Stored
 
 
 class Column(NamedTuple):
-    """place: its index in a row.  kind: see `ast.JsonColumn`.  on_empty, on_error: (NULL, ERROR or DEFAULT, the default)."""
+    """A JSON_TABLE column.
+
+    place               its index in a row
+    kind                see `ast.JsonColumn`
+    on_empty, on_error  (NULL, ERROR or DEFAULT, the default)
+    """
 
     place: int
     name: str

@@ -79,7 +79,7 @@ def _tick() -> None:
 
 
 def type_of_key(key: str) -> SqlType:
-    """The type that `bind.variables.type_key` wrote."""
+    """Return the type that `bind.variables.type_key` wrote."""
     kind, length, scale, unsigned, collation, wide = key.split(":")
     return SqlType(Kind(int(kind)), int(length), int(scale), unsigned == "1", collation=collation, wide=wide == "1")
 
@@ -101,7 +101,7 @@ def _variable(slot: int) -> Any:
 
 
 def _uv_get(name: str, key: str) -> Any:
-    """The value as the type that the statement was bound for, whatever was assigned since."""
+    """Return the value as the type that the statement was bound for, whatever was assigned since."""
     found = current().user_variables.get(name)
     if found is None or found[1] is None:
         return None
@@ -138,7 +138,7 @@ def _rows_left(alias: str, rowid: Any, *columns: Any) -> int:
 
 
 def _recursion_ended(most: int) -> int:
-    """A WITH RECURSIVE would go on beyond max_recursive_iterations."""
+    """Report that a WITH RECURSIVE would exceed max_recursive_iterations."""
     context = current()
     if not any(each.errno == CONDITIONS["QUERY_RESULT_INCOMPLETE"][0] for each in context.warnings):
         context.warn("QUERY_RESULT_INCOMPLETE", "max_recursive_iterations", most)

@@ -33,12 +33,12 @@ from fauna.sqltypes import CHARS, Kind
 _QUOTED: Final = re.compile(r"""'(?:[^'\\]|\\.)*'|`((?:[^`]|``)*)`""", re.DOTALL)
 _BARE: Final = re.compile(r"[A-Za-z_$][\w$]*")
 _KEPT_MAX: Final = 2048
-_KEPT_CHARACTERS_MAX: Final = 4096  # of a text that is kept
+_KEPT_CHARACTERS_MAX: Final = 4096  # the longest text that is cached
 _kept: Final[BoundedCache[int, tuple[Table, str]]] = BoundedCache(_KEPT_MAX)
 
 
 def show_create_table(table: Table, next_auto_increment: int = 0, *, bare: bool = False) -> str:
-    """next_auto_increment: printed when above 1.  bare: without the options that other databases do not know."""
+    """Return SHOW CREATE TABLE.  `next_auto_increment` is printed if above 1; `bare` omits options unknown to other databases."""
     return f"{_body(table)}{_partition(table)}" if bare else f"{_body(table)} {_options(table, next_auto_increment)}"
 
 

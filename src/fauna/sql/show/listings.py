@@ -50,10 +50,13 @@ PROCESS_INFO_MAX: Final = 100
 
 @dataclass(frozen=True, slots=True)
 class ShowContext:
-    """info         the catalog (temporary tables laid over), the current database, statistics, variables, connections
-    warnings        of the last statement, and how many there were of each sort before the list was cut
-    replica         of a server that follows another: what SHOW SLAVE STATUS has to say, by column
-    sql_mode        what the statements that SHOW CREATE gives are written for"""
+    """The state that SHOW reads.
+
+    info      the catalog with temporary tables, the current database, statistics, variables and connections
+    warnings  the last statement's warnings, and their counts by level before the list was truncated
+    replica   on a follower, the values of SHOW SLAVE STATUS by column
+    sql_mode  the mode for which SHOW CREATE writes its statements
+    """
 
     info: InfoContext
     warnings: Sequence[Warning_] = ()
@@ -71,12 +74,12 @@ class ShowResult:
     filter: ast.Query | None = None
 
     def kept(self, positions: Iterable[int]) -> list[Row]:
-        """The rows at these positions, in their own order."""
+        """Return the rows at these positions, in their own order."""
         return [self.rows[at] for at in sorted(positions)]
 
 
 def show(statement: ast.Show | ast.Describe, context: ShowContext) -> ShowResult:
-    """The answer to SHOW or DESCRIBE; raises MySQL's errors for what does not exist."""
+    """Return the result of SHOW or DESCRIBE; raise MySQL's error for an object that does not exist."""
     if isinstance(statement, ast.Describe):
         statement = ast.Show("COLUMNS", table=statement.table, like=statement.pattern)
     listing = _LISTS.get(statement.what)
@@ -157,11 +160,14 @@ def _literal(value: Stored, writer: Callable[[Stored], str | bytes]) -> ast.Expr
 
 @dataclass(frozen=True, slots=True)
 class _List:
-    """table    of information_schema
-    fields      (name shown, column)
-    scope       how the rows wanted are told from others: '', 'database' or 'table'
-    like        position of the field that LIKE is about
-    only        (column, value) every row must have"""
+    """A SHOW statement defined over an information_schema table.
+
+    table   the information_schema table
+    fields  (displayed name, column) pairs
+    scope   the level at which rows are selected: '', 'database' or 'table'
+    like    the position of the field that LIKE filters
+    only    a (column, value) pair that every row must have
+    """
 
     table: str
     fields: tuple[tuple[str, str], ...]

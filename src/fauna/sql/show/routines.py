@@ -13,7 +13,7 @@ from fauna.sqltypes import CHARS
 
 
 def show_create_routine(procedure: Procedure, name: str) -> str:
-    """name: as the statement writes it, which is what MariaDB shows."""
+    """Return SHOW CREATE for a routine.  As in MariaDB, it shows `name` as the statement spells it."""
     user, _, host = procedure.definer.partition("@")
     quote = ansi_quoted if "ANSI_QUOTES" in procedure.sql_mode.split(",") else quote_name
     returns = f" RETURNS {returns_text(procedure.returns)}" if procedure.returns is not None else ""
@@ -33,7 +33,7 @@ def parameters_text(routine: Procedure) -> str:
 
 
 def returns_text(returns: Parameter) -> str:
-    """The type as MariaDB writes it."""
+    """Return the type as MariaDB writes it."""
     sql_type = returns.sql_type
     collation = public_name(sql_type.collation)
     charset = f" CHARSET {charset_of(collation).name} COLLATE {collation}" if sql_type.kind in CHARS else ""
