@@ -1,11 +1,13 @@
-"""Statements that a query node does not run itself: they go to the door of the group's primary, as the text that they are.
+"""The query node's router, which forwards statements as text to the proxy of the group's primary.
 
-For      the connections to that door, where a reply ends, what a session has set and gets again after a failover.
-Not for  the client's side (`router.commands`), and who leads the group (`cluster`).
+For      routing, privilege checks, backend connections, and restoring session state after a failover.
+Not for  the client protocol itself, or leader election (`cluster`).
 
-    primary.py      where the door is now, as the coordinator tells it
-    door.py         one connection to it: commands out, replies in
-    plain_text.py   statement text without comments, which both sides read alike
-    reply_end.py    where a reply ends, from its packets' headers
-    relay_threads.py  threads in C that have a door and its client for a while
+    commands.py, prepared.py, http_session.py   front ends for MySQL and HTTP clients
+    classify.py, dispatch.py, session.py        the route of each statement
+    privileges.py, restrictions.py              checks against the local catalog
+    offload.py, relay_threads.py                relay threads in C that forward repeated commands
+    backend/    connections, pooling, response parsing and discovery of the primary
+    metadata/   schema, accounts and global variables shared by all query nodes
+    rewrite/    SQL rewriting for row policies, HASHED columns and dialect differences
 """

@@ -1,4 +1,4 @@
-"""What a query node does with a statement: it goes to the door, is answered here, or is refused.  Told from its syntax tree."""
+"""Statement classification: the syntax tree decides whether a query node forwards, answers or refuses a statement."""
 
 from __future__ import annotations
 
@@ -24,11 +24,13 @@ from fauna.sql.routines.allowed import plain_statements
 
 
 class RouteKind(Enum):
-    """BACKEND  to the primary, as the text that it is
-    HERE     to the session of this query node
-    LISTS    to the primary for who may see everything, else here: the catalog here has what each may see
-    LAST     where the statement before it went
-    SET, USE, NAMED, KILL, POLICY  to both, see `shared_statements`
+    """The destination of a statement.
+
+    BACKEND  the primary, as text
+    HERE     the query node's local session
+    LISTS    the primary if the account may see everything; else the local session, which filters by visibility
+    LAST     the destination of the previous statement
+    SET, USE, NAMED, KILL, POLICY  both; see `shared_statements`
     """
 
     BACKEND = "backend"
@@ -44,17 +46,19 @@ class RouteKind(Enum):
 
 @dataclass(frozen=True, slots=True)
 class Route:
-    """command   of the door's
-    variables    user variables that it may set
-    leaves       what it leaves at its connection that no other can have, as the client will be told when it is lost
-    takes        what of that is gone with it
-    defines      what it makes, changes or drops, as `local_catalog.Named`; None: the session's database
-    after        any of these four, or `calls`: something is to be done when it has run
-    written      the text that goes there is another one: see `dialect`
-    calls        the procedures that it calls, as (database, name): their bodies are checked whoever calls them
-    locks        the relations that it reads with a locking clause, likewise
-    secured      row policies hold on its tables for this client: see `secured_text`
-    counted      the names under which SHOW STATUS counts its statements
+    """The route of a statement.
+
+    command    the properties of the backend command
+    variables  user variables that it may set
+    leaves     unrestorable state that it creates on its connection, as described to the client when it is lost
+    takes      such state that it removes
+    defines    the objects that it creates, alters or drops, as `schema_tracker.Named`; None is the session's database
+    after      one of these four, or `calls`, is set, so there is work to do after it has run
+    written    its text is rewritten before it is sent; see `dialect`
+    calls      the procedures that it calls, as (database, name); their bodies are checked for every caller
+    locks      the relations that it reads with a locking clause, in the same form
+    secured    row policies apply to its tables for this client; see `rewrite.row_security`
+    counted    the SHOW STATUS counters of its statements
     """
 
     way: RouteKind
@@ -75,13 +79,13 @@ class Route:
 
     @property
     def is_plain(self) -> bool:
-        """It goes to the primary as it is, and the reply is all that comes of it here."""
+        """Return whether the statement is forwarded unchanged and needs no follow-up work."""
         return self.way is RouteKind.BACKEND and not (self.after or self.written or self.secured)
 
 
 HERE: Final = Route(RouteKind.HERE)
 STATUS: Final = Route(RouteKind.HERE)
-"""This very one: the primary is asked for its counters first."""
+"""The route of SHOW STATUS, compared by identity: the primary's counters are fetched first."""
 _HERE_AFTER_COMMIT: Final = Route(RouteKind.HERE, COMMIT)
 _READS: Final = Route(RouteKind.BACKEND)
 _WRITES: Final = Route(RouteKind.BACKEND, WRITE)
@@ -97,7 +101,7 @@ _SHOWN_HERE: Final = frozenset({
     "CREATE PROCEDURE", "CREATE FUNCTION",
 })  # fmt: skip
 _SHOWN_LAST: Final = frozenset({"WARNINGS", "ERRORS", "COUNT WARNINGS", "COUNT ERRORS"})
-# Tables of information_schema that tell of accounts, sessions and settings, which are the query nodes'.
+# Tables of information_schema about accounts, sessions and settings, which the query nodes own.
 _INFORMATION_HERE: Final = frozenset({
     "processlist", "user_privileges", "schema_privileges", "table_privileges", "column_privileges", "applicable_roles",
     "enabled_roles", "global_variables", "session_variables", "system_variables", "global_status", "session_status", "schemata",
@@ -106,7 +110,10 @@ _INFORMATION_HERE: Final = frozenset({
 
 
 def route_of(statement: ast.Statement, database: str) -> Route:
-    """database: the session's if it is a system's, else "".  Error 1235 for what a cluster does not have."""
+    """Return a statement's route; raise error 1235 if a cluster does not support it.
+
+    `database` is the session's database if that is a system schema, else "".
+    """
     kind = type(statement)
     if kind in _FIXED:
         return _FIXED[kind]
@@ -148,11 +155,11 @@ def _query(statement: ast.Statement, database: str) -> Route:
 
 
 def _schemas(used: Used, database: str) -> tuple[set[str], set[str]]:
-    """Those of systems, and others.  Error 1235 for both, unless the server has both."""
+    """Return the system schemas and the other schemas used.  Raise error 1235 for a mix that the data node cannot serve."""
     schemas = {schema or database for schema in used.schemas}
     system, others = schemas & SYSTEM_SCHEMAS, schemas - SYSTEM_SCHEMAS
     if others and (system - _LISTED or system and _names(used) & _INFORMATION_HERE):
-        raise unsupported("tables of accounts, sessions and settings together with others on a cluster")
+        raise unsupported("combining tables of accounts, sessions or settings with other tables on a cluster")
     return system, others
 
 
@@ -184,7 +191,7 @@ def _load(statement: ast.LoadData, database: str) -> Route:
 
 
 def _inner(statement: Any, database: str) -> Route:
-    """EXPLAIN, and SET STATEMENT … FOR."""
+    """Route EXPLAIN or SET STATEMENT … FOR by its inner statement."""
     for setting in getattr(statement, "settings", ()):
         must_be_the_clients(setting.name)
     route = route_of(statement.statement, database)
@@ -194,7 +201,7 @@ def _inner(statement: Any, database: str) -> Route:
 
 
 def _flush(statement: ast.Flush, database: str) -> Route:
-    """A global read lock at the primary would stop the cluster's own writes, without which it loses its lease."""
+    """Route FLUSH.  A global read lock is refused: it would block the writes that the primary needs to keep its lease."""
     if not statement.read_lock:
         return _HERE_AFTER_COMMIT
     if not statement.tables or _schemas(Used(statement), database)[0]:
@@ -212,7 +219,7 @@ def _definition(statement: Any, database: str) -> Route:
     _schemas(used, database)
     stored = Used(replace(statement, query=None)) if isinstance(statement, ast.CreateTable) else used
     if stored.asks_for_client:
-        raise unsupported("CURRENT_USER() and its like in defaults, views and procedures on a cluster")
+        raise unsupported("CURRENT_USER() and similar functions in defaults, views and procedures on a cluster")
     if isinstance(statement, (ast.CreateProcedure, CreateTrigger, CreateEvent, AlterEvent)) and statement.body is not None:
         _must_go_there(statement.body)
     if isinstance(statement, ast.CreateTable) and statement.temporary:
@@ -224,7 +231,7 @@ def _definition(statement: Any, database: str) -> Route:
 
 
 def _must_go_there(body: ast.Statement) -> None:
-    """All statements of a procedure run at the server."""
+    """Refuse a procedure body unless all its statements can run on a data node."""
     for statement in plain_statements(body):
         if isinstance(statement, ast.SetStatement):
             if any(isinstance(item, ast.SetSystemVariable) and item.scope == "GLOBAL" for item in statement.items):
@@ -245,7 +252,7 @@ def _must_go_there(body: ast.Statement) -> None:
 
 
 def defined_by(statement: Any) -> Iterator[tuple[str | None, str, str]]:
-    """What is no longer as it was."""
+    """Yield the objects that a DDL statement changes."""
     if isinstance(statement, (ast.CreateDatabase, ast.AlterDatabase, ast.DropDatabase)):
         yield statement.name, "", ""
     elif isinstance(statement, (ast.CreateProcedure, ast.DropProcedure)):
@@ -263,7 +270,7 @@ def defined_by(statement: Any) -> Iterator[tuple[str | None, str, str]]:
 
 
 def _secures(statement: ast.Statement) -> bool:
-    """ALTER TABLE … ENABLE ROW LEVEL SECURITY and its like, which is no affair of the server's."""
+    """Return whether the statement only sets row security options, which the data node does not know."""
     if not isinstance(statement, ast.AlterTable) or len(statement.actions) != 1:
         return False
     [action] = statement.actions
@@ -275,7 +282,7 @@ def _secures(statement: ast.Statement) -> bool:
 
 
 def _only_enables_keys(statement: ast.Statement) -> bool:
-    """What dumps do around each table's rows, with the table locked."""
+    """Return whether the statement only enables or disables keys, as dumps do around the rows of a locked table."""
     return isinstance(statement, ast.AlterTable) and all(isinstance(action, ast.EnableKeys) for action in statement.actions)
 
 
@@ -292,12 +299,12 @@ def _show(statement: ast.Show, database: str) -> Route:
 
 
 def _compound(statement: Compound, database: str) -> Route:
-    """SIGNAL, and an IF around it, which is how a dump of accounts looks after who loads it."""
+    """Route SIGNAL, or an IF around it, with which a dump of accounts checks who is loading it."""
     others = any(not isinstance(each, _OF_VALUES) for each in plain_statements(statement.body))
     others = others or isinstance(statement.body, GetDiagnostics)
     used = Used(statement)
     if others or used.needs_server or _schemas(used, database)[1]:  # the tables here have no rows
-        raise unsupported("BEGIN NOT ATOMIC and its like on a cluster")
+        raise unsupported("BEGIN NOT ATOMIC and other compound statements on a cluster")
     return HERE
 
 

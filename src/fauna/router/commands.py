@@ -1,6 +1,6 @@
-"""The commands of a query node's client: those that go to the primary, and their answers, as the bytes that they are.
+"""The command phase of a query node's client: commands for the primary, and their replies, are forwarded as bytes.
 
-All others are answered by the session here, as on any server (`CommandPhase`).
+The local session answers all other commands, as on a standalone server (`CommandPhase`).
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ _FIELDS: Final = Route(RouteKind.BACKEND, Command(ROWS))
 
 
 class RouterCommands(CommandPhase):
-    """Its replies come from the server's session (`relay.server_session`), whose `Client` this is."""
+    """The command phase on a query node.  It is the `Client` that receives the replies of a `backend.session.ServerSession`."""
 
     def __init__(self, connection: Connection, session: Session, capabilities: int, statements: ClientStatements) -> None:
         super().__init__(connection, session, capabilities)
@@ -42,7 +42,7 @@ class RouterCommands(CommandPhase):
         self._answering = self._server
         self._relayed_prepared = RouterPrepared(self._prepared, statements, self._charsets, self.forward, self._await)
         self._offloaded = CommandOffloader(connection, statements, self._relayed_prepared, self._charsets, self._adopt)
-        self._after: tuple[Route, str] | None = None  # a command after which something is to be done
+        self._after: tuple[Route, str] | None = None  # a command that needs follow-up work
         self._task: asyncio.Task[bytes | Forward | None] | None = None
 
     def _function(self, command: int) -> Callable[[bytes], None]:
@@ -60,7 +60,7 @@ class RouterCommands(CommandPhase):
             protocol.COM_STMT_RESET: prepared.com_stmt_reset,
             protocol.COM_STMT_CLOSE: prepared.com_stmt_close,
         }
-        if command == protocol.COM_FIELD_LIST:  # the server would list them for anybody, and who may do all now may not later
+        if command == protocol.COM_FIELD_LIST:  # the data node checks no privileges, and the account's may change later
             security = self._statements.session.security
             is_free = security.granted_privileges is None and not security.restricted
             return relayed[command] if is_free else self._simple.com_field_list
@@ -102,7 +102,7 @@ class RouterCommands(CommandPhase):
             self.forward(replace(route, written=True), self._query(text), text=text)
 
     def _query(self, text: str) -> bytes:
-        """COM_QUERY with a text of ours."""
+        """Return the COM_QUERY payload for a text."""
         return b"\x03" + self._statements.encoded(text)
 
     def _com_init_db(self, payload: bytes) -> None:
@@ -115,7 +115,7 @@ class RouterCommands(CommandPhase):
         self._await(self._shared.kill(connection, query_only=False), payload)
 
     def forward(self, route: Route, payload: bytes, server: ServerSession | None = None, text: str = "") -> None:
-        """Send a command to the server as it is; its reply comes to `answer`.  text: the client's, where it is another one."""
+        """Forward a command; `answer` receives the reply.  `text` is the client's original if the payload was rewritten."""
         if route.after:
             if payload[0] != protocol.COM_QUERY:
                 text = self._relayed_prepared.text_of(payload)
@@ -127,7 +127,7 @@ class RouterCommands(CommandPhase):
         self._answering.run(payload, route.command, self)
 
     def _adopt(self, payload: bytes, command: Command) -> None:
-        """A relay thread has sent this, and left the rest to the loop."""
+        """Take over a command that a relay thread has sent."""
         is_text = payload[0] == protocol.COM_QUERY
         text = self._charsets.decoded(payload[1:]) if is_text else self._relayed_prepared.text_of(payload)
         self._statements.begin_statement(text)
@@ -138,8 +138,9 @@ class RouterCommands(CommandPhase):
         self._server.adopt(payload, command, self)
 
     def _await(self, work: Coroutine[Any, Any, bytes | Forward | None], payload: bytes) -> None:
-        """Something that takes more than one command there; it gives the reply, or what is to be sent, or leaves it to the
-        session here."""
+        """Run work that needs several backend commands.  It returns the reply, a command to forward, or None for the local
+        session.
+        """
         self.reply.begin_wait()
         self._task = self.reply.workers.loop.create_task(work)
         self._task.add_done_callback(partial(self._awaited, payload))
@@ -157,7 +158,7 @@ class RouterCommands(CommandPhase):
                 self._texts.answer(payload)
                 return
             here = super()._function(payload[0])
-            del self._used[payload[0]]  # the next one may go there again
+            del self._used[payload[0]]  # the next command may be forwarded again
             here(payload)
         elif isinstance(found, Forward):
             self.forward(found.route, self._query(found.text), found.server, found.authorised)
@@ -165,7 +166,7 @@ class RouterCommands(CommandPhase):
             self._charsets.read()
             self.answer(found, last=True)
 
-    # --- the server's answers (`relay.server_session.Client`) ----------------------------------------------------------
+    # --- replies from the data node (`backend.session.Client`) ---
 
     def answer(self, data: bytes, *, last: bool) -> None:
         connection = self._connection
@@ -202,11 +203,11 @@ class RouterCommands(CommandPhase):
             self.reply.fail(problem)
 
     def break_off(self) -> None:
-        """The client has a part of the reply: what is to come cannot come, and no packet can say so."""
+        """Abort the client's connection: it has part of a reply, and no packet can report that the rest is lost."""
         self._connection.abort()
 
     def wants_file(self, data: bytes) -> None:
-        """The client's next payloads are the file, up to an empty one."""
+        """Forward the file request.  The client's next payloads are the file, up to an empty one."""
         incoming = self._incoming
         incoming.reader.expect(data[3] + 1)
         incoming.on_payload = self._file_payload
@@ -221,7 +222,7 @@ class RouterCommands(CommandPhase):
             incoming.on_payload = self.payload
             self.reply.begin_wait()
 
-    # --- as just connected, or as somebody else ------------------------------------------------------------------------
+    # --- reset and change of user ---
 
     def _com_reset_connection(self, payload: bytes) -> None:
         self._relayed_prepared.forget()
@@ -238,7 +239,7 @@ class RouterCommands(CommandPhase):
         return self._after is not None and self._statements.may_define(self._after[0])
 
     def _note_unheard(self, reply: bytes) -> None:
-        """Record a definition whose client has gone: later statements are authorised on the local catalog."""
+        """Record DDL whose client has disconnected: later statements are authorised on the local catalog."""
         assert self._after is not None
         (route, text), self._after = self._after, None
         self._task = self.reply.workers.loop.create_task(self._statements.after(route, text, reply))

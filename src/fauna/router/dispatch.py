@@ -10,7 +10,7 @@ from fauna.router.session import ClientStatements, Forward
 from fauna.router.shared_statements import SharedStatements
 
 Pending = Coroutine[Any, Any, bytes | Forward | None]
-"""Work that has to wait for a data node. It returns the complete reply, or a result of `dispatch` that needs no waiting."""
+"""A coroutine that waits for a data node.  It returns the complete reply, or a result of `dispatch` that needs no waiting."""
 
 
 def dispatch(statements: ClientStatements, shared: SharedStatements, route: Route, text: str) -> Forward | Pending | None:

@@ -1,6 +1,6 @@
-"""A session for doors other than the MySQL port, before a cluster: its statements go where that port's go.
+"""A query node session for front ends other than the MySQL port; statements are routed in the same way.
 
-Its calls wait for the server, and so are made in threads; the relay lives on the event loop.
+Its calls block on the data node, so they are made in threads; the routing itself runs on the event loop.
 """
 
 from __future__ import annotations
@@ -22,14 +22,14 @@ from fauna.sqltypes import MustMove
 from fauna.wire.protocol import CLIENT_DEPRECATE_EOF, CLIENT_MULTI_RESULTS, MARIADB_CLIENT_EXTENDED_METADATA
 
 CAPABILITIES: Final = CLIENT_DEPRECATE_EOF | CLIENT_MULTI_RESULTS | MARIADB_CLIENT_EXTENDED_METADATA
-"""Of its session at the server."""
+"""The capabilities of the backend session."""
 _COM_QUERY: Final = b"\x03"
 Given = TypeVar("Given")
 
 
 @dataclass(frozen=True, slots=True)
 class Prepared:
-    """Its columns are known when it runs."""
+    """A prepared statement whose columns are known only when it runs."""
 
     statement_id: int
     text: str
@@ -47,7 +47,7 @@ class RouterHttpSession:
         self._prepared: list[Prepared] = []
 
     def use(self, database: str) -> None:
-        """Before the first statement: the server hears of it with that.  A system's database is for the session here."""
+        """Select the database before the first statement, which passes it to the data node.  System schemas stay local."""
         self._session.use(database)
         if self._session.catalog.database(database) is not None or database.lower() == "information_schema":
             self._server.remembered.database = database
@@ -67,12 +67,12 @@ class RouterHttpSession:
         return made
 
     def execute_prepared(self, statement_id: int, params: Params, *, inline: bool) -> Result | LocalInfile:
-        """With each value as a literal of its type, in the place of its ?."""
+        """Execute with each ? replaced by a literal of the value's type."""
         text = self._statements.with_arguments(self._prepared[statement_id].text, params)
         return self.execute(text, inline=inline)
 
     async def _run(self, text: str) -> bytes | None:
-        """The server's reply; None: the session here is to answer."""
+        """Return the data node's reply, or None if the local session must answer."""
         statements = self._statements
         statements.begin_statement(text)
         try:
@@ -96,7 +96,7 @@ class RouterHttpSession:
         return asyncio.run_coroutine_threadsafe(work, self._loop).result()
 
     def interrupt(self) -> None:
-        """From any thread."""
+        """Interrupt the running statement.  Any thread may call this."""
         self._session.interrupt()
 
     def close(self) -> None:

@@ -1,7 +1,7 @@
-"""The commands of a query node's client that a relay thread may hand on: those that have lately gone to the primary as they were.
+"""Offload of a client's commands to a relay thread, for commands that were recently forwarded to the primary unchanged.
 
-A loan begins between transactions, and lasts through them.  It may end while a command is under way, which the loop then goes on
-with: errors, long replies, KILL and a lost primary are dealt with there alone.
+An offload begins between transactions and lasts across them.  It may end during a command, which the event loop then
+continues: only the loop handles errors, long replies, KILL and a lost primary.
 """
 
 from __future__ import annotations
@@ -28,15 +28,18 @@ if TYPE_CHECKING:
     from fauna.native.library import RelayOffload
 
 OFFLOADED_MAX: Final = 64
-"""Prepared statements, and as many shapes of texts."""
+"""The limit on offloaded prepared statements, and separately on text digests."""
 RECENT_MAX: Final = 32
 PAYLOAD_BYTES_MAX: Final = 4096
 Adopt = Callable[[bytes, Command], None]
-"""Goes on with a command that a thread has sent."""
+"""A callback that continues a command sent by a relay thread."""
 
 
 class CommandOffloader:
-    """earned  there have been enough in a row: `offload_socket` is to be called when the reply is complete"""
+    """The offload state of one client.
+
+    earned  enough commands were forwarded in a row, so `offload_socket` must be called when the reply is complete
+    """
 
     def __init__(
         self, connection: Connection, statements: ClientStatements, prepared: RouterPrepared, charsets: ClientCharsets,
@@ -50,10 +53,10 @@ class CommandOffloader:
         self._adopt = adopt
         self._recent: deque[bytes] = deque(maxlen=RECENT_MAX)
         self._numbers: dict[int, None] = {}
-        self._texts: dict[str, str] = {}  # one for each shape
+        self._texts: dict[str, str] = {}  # one for each digest
 
     def forwarded(self, payload: bytes) -> None:
-        """This command goes to the primary."""
+        """Note a command that is forwarded to the primary."""
         if len(payload) <= PAYLOAD_BYTES_MAX:
             self._recent.append(payload)
             self.earned = self._connection.offloader.is_earned()
@@ -66,7 +69,8 @@ class CommandOffloader:
     def _start_offload(self, socket: OffloadedSocket) -> _Offload | None:
         statements, server = self._statements, self._statements.server
         session = statements.session
-        generations = [(each, each.number()) for each in (session.storage.catalogs, session.asked)]  # before it is looked at
+        # Read before the state that they guard
+        generations = [(each, each.number()) for each in (session.storage.catalogs, session.asked)]
         if session.security.restricted or statements.reads_replicas or not server.can_offload:
             return None
         self._learn()
@@ -77,7 +81,7 @@ class CommandOffloader:
         return _Offload(offload, statements, offloaded, self._adopt) if offload is not None else None
 
     def _learn(self) -> None:
-        """What has come lately, in the place of what came longest ago."""
+        """Add the recent commands, evicting the oldest."""
         flags = self._statements.session.scope.flags
         while self._recent:
             payload = self._recent.popleft()
@@ -99,7 +103,7 @@ class CommandOffloader:
         return Relayed(number, prepared.there, prepared.types, b"", route.command is READ), route
 
     def _of_text(self, text: str) -> tuple[Relayed, Route] | None:
-        """By the session as it is now: what is a literal depends on its sql_mode, and on its character set."""
+        """Return the relayed form and route of a text.  Its literals depend on the current sql_mode and character set."""
         template = _template(text, self._statements.session.scope.flags) if self._charsets.client_utf8 else None
         route = self._statements.plain_route(text) if template is not None else None
         if template is None or route is None:
@@ -108,7 +112,7 @@ class CommandOffloader:
 
 
 def _template(text: str, flags: int) -> str | None:
-    """Of one statement, with a hole for each literal."""
+    """Return the template of a single statement, with a placeholder for each literal."""
     normalized = normalize(text, flags)
     if normalized is None or not normalized.digest or ";" in normalized.digest or normalized.rows > 1 or normalized.more:
         return None
@@ -116,7 +120,7 @@ def _template(text: str, flags: int) -> str | None:
 
 
 class _Offload:
-    """An `result.offload.Offload`, with which the door comes back too."""
+    """A `result.offload.Offload` that also gives the backend connection back."""
 
     def __init__(
         self, offload: RelayOffload, statements: ClientStatements, offloaded: list[tuple[Relayed, Route]], adopt: Adopt
@@ -131,7 +135,7 @@ class _Offload:
         return self._offload.is_over()
 
     def take_count(self) -> int:
-        """The session counts what the thread has answered since the last call."""
+        """Count the statements that the thread has relayed since the last call."""
         counts = self._offload.take_counts()
         for place, times in enumerate(counts):
             if times:

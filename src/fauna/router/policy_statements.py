@@ -1,4 +1,4 @@
-"""CREATE POLICY and its like on a cluster, and what other definitions mean for policies, which the server does not know."""
+"""Row policy statements on a cluster, and the effect of other DDL on policies, which the data node does not know."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ _OF_POLICIES: Final = (CreatePolicy, AlterPolicy, DropPolicy, ast.AlterTable)
 
 
 def define(session: Session, definitions: SchemaLog, text: str) -> None:
-    """Run it in the catalog here, which has every rule, then let the group keep what the table has now.  Waits: in a thread."""
+    """Run the statement on the local catalog, which validates it, then store the table's policies in the group.  This blocks."""
     statement = parse(text, session.scope.flags)
     assert isinstance(statement, _OF_POLICIES)
     named = Named(statement.table.schema or session.database or "", statement.table.name)
@@ -50,7 +50,7 @@ def must_keep(session: Session, named: list[Named], statement: ast.Statement) ->
 
 
 def _must_stay_hashed(table: Table, actions: tuple[object, ...]) -> None:
-    """MODIFY and CHANGE drop the CHECK by which a column is known to be HASHED."""
+    """Refuse MODIFY and CHANGE of a HASHED column: they drop the CHECK that marks it as HASHED."""
     changed = {action.old_name.lower() for action in actions if isinstance(action, ast.ChangeColumn)}
     for column in table.columns:
         if column.is_hashed and column.name.lower() in changed:

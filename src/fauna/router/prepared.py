@@ -1,4 +1,4 @@
-"""COM_STMT_* of a query node's client: the server prepares, and has its own numbers for what is prepared.
+"""COM_STMT_* on a query node.  The data node prepares the statements and has its own ids for them.
 
 https://mariadb.com/kb/en/com_stmt_prepare/
 """
@@ -27,7 +27,7 @@ _LONG_DATA_MAX: Final = 1 << 30
 
 
 class _Told(NamedTuple):
-    """What the server has said of a statement."""
+    """The data node's reply to COM_STMT_PREPARE."""
 
     statement_id: int
     param_count: int
@@ -35,7 +35,7 @@ class _Told(NamedTuple):
 
 
 class RouterPrepared:
-    """Those that the session of this node can answer are its own: their numbers are above the server's."""
+    """A client's prepared statements.  Those that the local session answers have ids above the data node's."""
 
     def __init__(
         self,
@@ -53,10 +53,10 @@ class RouterPrepared:
         self._reply_with = reply_with
         self._prepared: dict[int, Prepared] = statements.server.remembered.prepared
         self._routes: dict[int, Route] = {}
-        self._texts: dict[int, str] = {}  # as the client had them
+        self._texts: dict[int, str] = {}  # as the client sent them
         self._origins: dict[int, Origin] = {}
-        self._secured: dict[int, str] = {}  # as they were sent there, where row policies held
-        self._filled: dict[int, PreparedStatement] = {}  # those whose arguments are looked at here
+        self._secured: dict[int, str] = {}  # as rewritten for row policies
+        self._filled: dict[int, PreparedStatement] = {}  # statements whose arguments are inspected here
         self._last = 0
 
     def forget(self) -> None:
@@ -86,7 +86,7 @@ class RouterPrepared:
         reply = await self._server.whole(payload, _PREPARE)
         if reply[4] == 0:
             number = there = int.from_bytes(reply[5:9], "little")
-            while number in self._prepared:  # another server had given it before
+            while number in self._prepared:  # a previous server has already used this id
                 number += 1
             origin = self._origins[number] = self._statements.origin(text, route)
             self._prepared[number] = Prepared(number, there, payload, int.from_bytes(reply[11:13], "little"), origin.database)
@@ -129,7 +129,7 @@ class RouterPrepared:
             self._forward(route, _with_number(payload, number))
 
     async def _run_secured(self, payload: bytes, number: int, *, secured: bool) -> bytes:
-        """What the policies ask may be something else by now."""
+        """Execute a statement under row policies, whose conditions may have changed since it was prepared."""
         text = self._texts[number]
         if number in self._filled:
             return await self._run_filled(payload, number)
@@ -146,7 +146,7 @@ class RouterPrepared:
         return await server.whole(payload, self._routes[number].command)
 
     async def _run_filled(self, payload: bytes, number: int) -> bytes:
-        """With its arguments in the text: a HASHED column gets hashes of them, and is compared with them here."""
+        """Execute with the arguments substituted, so that this node can hash and compare values for HASHED columns."""
         if payload[0] != protocol.COM_STMT_EXECUTE:
             raise unsupported("bulk operations on tables with HASHED columns, on a cluster")
         prepared, filled = self._prepared[number], self._filled[number]
@@ -166,7 +166,7 @@ class RouterPrepared:
         return await self._server.whole(_EXECUTE % number.to_bytes(4, "little"), self._routes[number].command)
 
     def plain_route(self, number: int) -> Route | None:
-        """Of a statement whose executions may go to the server as they are: see `ClientStatements.plain_route`."""
+        """Return the route of a statement whose executions may be forwarded unchanged; see `ClientStatements.plain_route`."""
         route = self._routes.get(number)
         if route is None or not route.is_plain or number in self._secured:
             return None
@@ -175,7 +175,7 @@ class RouterPrepared:
         return self._statements.plain_route(self._texts[number], route)
 
     def text_of(self, payload: bytes) -> str:
-        """Of the statement that is executed, as the client has it."""
+        """Return the client's text of the statement being executed."""
         return self._texts[self._number(payload)]
 
     def com_stmt_fetch(self, payload: bytes) -> None:
@@ -194,7 +194,7 @@ class RouterPrepared:
             self._here.com_stmt_reset(payload)
 
     def com_stmt_send_long_data(self, payload: bytes) -> None:
-        """No reply."""
+        """Handle COM_STMT_SEND_LONG_DATA, which has no reply."""
         prepared = self._prepared.get(self._number(payload))
         if prepared is None:
             self._here.com_stmt_send_long_data(payload)
@@ -202,7 +202,7 @@ class RouterPrepared:
             prepared.keep_long_data(payload)
 
     def com_stmt_close(self, payload: bytes) -> None:
-        """No reply."""
+        """Handle COM_STMT_CLOSE, which has no reply."""
         number = self._number(payload)
         if number in self._prepared:
             self._server.close_prepared(number)
@@ -223,5 +223,5 @@ class RouterPrepared:
 
 
 def _with_number(payload: bytes, number: int) -> bytes:
-    """In the place of that for the statement prepared last."""
+    """Replace the id that means "the last prepared statement" with `number`."""
     return payload[:1] + number.to_bytes(4, "little") + payload[5:]

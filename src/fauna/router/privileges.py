@@ -1,4 +1,4 @@
-"""Whether a session may have a statement run at the server, which knows of no accounts: asked of the local catalog."""
+"""Privilege checks on a query node, against the local catalog: the data node knows no client accounts."""
 
 from __future__ import annotations
 
@@ -49,25 +49,27 @@ _RUN_THERE: Final = (CreateTrigger, CreateEvent, AlterEvent)
 
 
 class Permission:
-    """Of one session.  What was allowed once is not asked again until its rights or the catalog have changed: neither of the same
-    text nor of one that differs in its literals."""
+    """The privilege checker of one session.
+
+    An allowed statement is cached, also for texts that differ in their literals, until the privileges or the catalog change.
+    """
 
     def __init__(self, session: Session, hashed: Callable[[], frozenset[tuple[str, str]]]) -> None:
-        """hashed: the tables with HASHED columns."""
+        """Create the checker.  `hashed` returns the tables with HASHED columns."""
         self._session = session
         self._hashed = hashed
-        self.needs_barrier = False  # the text of the last check may: see `view_barriers`
+        self.needs_barrier = False  # the last checked text may need one: see `view_barriers`
         self._allowed: BoundedCache[tuple[str, int, str | None], tuple[bool, bool]] = BoundedCache(_ALLOWED_MAX)
         self._known: tuple[object, object, object] = (None, None, None)
-        self._asking: list[Procedure] = []  # routines of which it is being asked
+        self._asking: list[Procedure] = []  # the routines being checked
 
     @property
     def catalog(self) -> object:
-        """The catalog of the last check."""
+        """Return the catalog of the last check."""
         return self._known[1]
 
     def must_be_given(self, text: str, flags: int) -> bool:
-        """Errors 1142 and its like.  Whether row policies hold on what it reads or writes."""
+        """Check privileges, raising error 1142 or similar; return whether row policies apply to the statement's tables."""
         session = self._session
         known = (session.security.granted_privileges, session.storage.catalog, session.instance.accounts.acl)
         if known[0] is not self._known[0] or known[1] is not self._known[1] or known[2] is not self._known[2]:
@@ -134,7 +136,7 @@ class Permission:
                         yield from self._functions_behind(relation, inner, node.schema or schema, seen)
 
     def _functions_behind(self, relation: object, tree: object, schema: str, seen: set[int]) -> Iterator[Procedure]:
-        """In a definer's view a function with SQL SECURITY INVOKER runs as that definer."""
+        """Yield the functions behind a relation.  In a definer's view, a SQL SECURITY INVOKER function runs as that definer."""
         for found in self._functions(tree, schema, seen):
             if isinstance(relation, View) and relation.security != "INVOKER" and found.security != "DEFINER":
                 found = replace(found, security="DEFINER", definer=relation.definer)
@@ -144,7 +146,7 @@ class Permission:
         return self._names_hashed(parse(text, self._session.scope.flags))
 
     def _names_hashed(self, statement: ast.Statement) -> bool:
-        """Whether it reads or writes a table with HASHED columns."""
+        """Return whether the statement reads or writes a table with HASHED columns."""
         hashed, database = self._hashed(), self._session.database or ""
         return (
             bool(hashed)
@@ -173,7 +175,7 @@ class Permission:
             self._must_hold(statement)
 
     def _bind(self, statement: ast.Statement, ask: Callable[[State, RequiredPrivileges], None] = must_hold_all) -> Plan:
-        """Its markers are anything."""
+        """Bind a statement whose markers may have any value."""
         statement = filled(statement, dict.fromkeys(deciding(statement), (NULL_TYPE, None)))
         return planned(self._session, bind_context(self._session, SlotTypes(()), None), statement, ask)
 
@@ -182,7 +184,9 @@ class Permission:
         self._must_run_called(statement)
         named = [node for node in walk(statement) if isinstance(node, ast.TableName)]
         if "information_schema" in {(each.schema or session.database or "").lower() for each in named}:
-            raise unsupported("information_schema together with other tables, on a cluster, for who may not see everything")
+            raise unsupported(
+                "information_schema together with other tables, on a cluster, for an account that cannot see everything"
+            )
         if isinstance(statement, ast.Explain):
             may_explain(session, self._bind(statement.statement).requirements)
         elif isinstance(statement, ast.SetForStatement):
@@ -220,7 +224,7 @@ class Permission:
         session = self._session
         must_hold(session, tuple(KINDS[type(statement)].requirements(session, statement)))
         if isinstance(statement, _RUN_THERE) and session.security.granted_privileges is not None:
-            raise unsupported("making triggers and events on a cluster, for who may not do everything: they do")
+            raise unsupported("CREATE or ALTER of triggers and events by an account without all privileges, on a cluster")
         if isinstance(statement, ast.CreateView):
             self._bind(ast.QueryStatement(statement.query), may_name)
         elif isinstance(statement, ast.CreateTable) and statement.query is not None:
@@ -241,14 +245,14 @@ class Permission:
                 self._must_read(ast.Do((replace(node, args=(ast.Marker(0),) * len(node.args)),)))
 
     def _must_call(self, statement: ast.CallProcedure) -> None:
-        """The server runs all of it with all rights: what it does is asked of who has made it, or of the caller."""
+        """Check a CALL.  The data node runs it with all privileges, so the body is checked against the definer or the caller."""
         session = self._session
         schema = statement.name[0] if len(statement.name) > 1 else session.database or ""
         must_hold(session, (RequiredPrivilege("EXECUTE", schema, statement.name[-1].lower(), None, "PROCEDURE"),))
         procedure = session.catalog.procedure(schema, statement.name[-1])
         if procedure is not None:
             self._must_run(procedure)
-        elif session.security.granted_privileges is not None:  # the server may have one, whose body nobody has checked
+        elif session.security.granted_privileges is not None:  # the data node may have one whose body is unchecked
             raise error("SP_DOES_NOT_EXIST", "PROCEDURE", f"{schema}.{statement.name[-1]}")
 
     def _must_run(self, procedure: Procedure) -> None:
@@ -273,10 +277,10 @@ class Permission:
             self._must_run_called(statement)
             return
         if isinstance(innermost(statement), (ast.PrepareStatement, ast.ExecuteStatement, ast.ExecuteImmediate)):
-            raise unsupported("dynamic SQL in a procedure on a cluster, for who may not do everything")
+            raise unsupported("dynamic SQL in a procedure on a cluster, for an account without all privileges")
         self._must_hold(statement)
         if self._is_secured(statement):
-            raise unsupported("a procedure on tables with row policies that hold for its definer, on a cluster")
+            raise unsupported("a procedure on tables with row policies that apply to its definer, on a cluster")
 
 
 def on_one_catalog(session: Session, work: Callable[[], Given]) -> Given:

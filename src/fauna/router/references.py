@@ -1,4 +1,4 @@
-"""What the tables and expressions of a statement name, and so where it can be answered.  Pure."""
+"""The tables, functions and variables that a statement references, which decide where it can run.  Pure."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from fauna.router.metadata.schema_tracker import SHARED
 from fauna.router.set_statement import KNOWN_THERE
 from fauna.sql.bind.functions import is_native
 
-# Who asks: the server knows of the agent's login only.
+# Functions that identify the client: the data node knows only the agent's login.
 OF_THE_CLIENT: Final = frozenset(
     {"CONNECTION_ID", "USER", "SESSION_USER", "SYSTEM_USER", "CURRENT_USER", "CURRENT_ROLE", "VERSION"}
 )
@@ -23,7 +23,7 @@ _VARIABLES_OF_THE_SERVER_SESSION: Final = frozenset({
     "autocommit", "last_insert_id", "identity", "insert_id", "in_transaction", "warning_count", "error_count", "rand_seed1",
     "rand_seed2", "timestamp",
 })  # fmt: skip
-# Of replication and the binlog, or of the server's files.
+# Functions for replication, the binary log or the server's files.
 _STEERING: Final = frozenset({
     "MASTER_POS_WAIT", "MASTER_GTID_WAIT", "BINLOG_GTID_POS", "WSREP_LAST_WRITTEN_GTID", "WSREP_LAST_SEEN_GTID",
     "WSREP_SYNC_WAIT_UPTO_GTID", "LOAD_FILE",
@@ -31,16 +31,18 @@ _STEERING: Final = frozenset({
 
 
 class Used:
-    """tables      schema and name, in lower case, without those of WITH; "" is the session's database
-    calls          functions, by name
-    variables      system variables
-    assigned       user variables that it may set
-    takes_values   of sequences
-    calls_stored   functions of the clients', which may write
+    """The references of a statement.
+
+    tables        schema and name in lower case, excluding WITH queries; "" is the session's database
+    calls         functions, by name
+    variables     system variables
+    assigned      user variables that it may set
+    takes_values  it takes sequence values
+    calls_stored  it calls stored functions, which may write
     """
 
     def __init__(self, statement: object) -> None:
-        """Errors 1235 and 1049 for what is not the clients' on a cluster."""
+        """Collect the references; raise error 1235 or 1049 for objects that clients may not use on a cluster."""
         self.tables: set[tuple[str, str]] = set()
         self._named_with: set[tuple[str, str]] = set()
         self.calls: set[str] = set()
@@ -91,12 +93,12 @@ class Used:
 
     @property
     def asks_for_node(self) -> bool:
-        """For a system variable that the server has otherwise, or not at all."""
+        """Return whether the statement reads a system variable that differs or is missing on the data node."""
         return self._of_all or bool(self.variables - KNOWN_THERE)
 
     @property
     def needs_server(self) -> bool:
-        """Though it has no table: something in it is known there only."""
+        """Return whether a statement without tables still needs state that only the data node has."""
         return bool(
             self.reads_assigned or self.assigned or self.takes_values or self.calls_stored or self.calls & _OF_THE_SERVER_SESSION
             or self.variables & _VARIABLES_OF_THE_SERVER_SESSION

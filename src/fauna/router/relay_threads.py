@@ -1,6 +1,6 @@
-"""Threads in C that hand a client's commands on to its door, and the replies back (`native/relay_thread.c`).
+"""Relay threads in C, which forward a client's commands to its backend connection and the replies back.
 
-One that has been started stays until the node ends.
+See `native/relay_thread.c`.  A thread, once started, runs until the node stops.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ NOT_UNDER_WAY: Final = -1
 
 
 class Relayed(NamedTuple):
-    """A prepared statement as `remembered.Prepared` has it, or with a `template` the texts that fit it."""
+    """A prepared statement as in `session_state.Prepared` or, with a `template`, the texts that match it."""
 
     number: int
     there: int
@@ -30,15 +30,15 @@ class Relayed(NamedTuple):
 
 
 class Left(NamedTuple):
-    """How things stand when a loan is taken back.
+    """The state at the end of an offload.
 
-    unsent, unanswered             the client's, as `Offload.take_back` gives them
-    types                          of each statement's parameters
-    status, warnings, insert_id    as `ResponseParser` has them, of the replies that the client has
-    under_way                      which of the statements is sent and not answered; the rest is about that one
-    payload                        as the client had it
-    unsent_there                   bytes of the door's socket
-    reply                          what has come of it
+    unsent, unanswered             the client's bytes, as `Offload.take_back` returns them
+    types                          the parameter types of each statement
+    status, warnings, insert_id    as in `ResponseParser`, for the replies that the client has received
+    under_way                      the index of the statement that is sent but unanswered; the rest describes it
+    payload                        the command as the client sent it
+    unsent_there                   unsent bytes of the backend socket
+    reply                          the part of the reply received so far
     """
 
     unsent: bytes
@@ -54,7 +54,7 @@ class Left(NamedTuple):
 
 
 class RelayThreads:
-    """Used in the event loop's thread alone."""
+    """The relay threads of a query node.  Only the event loop's thread uses this object."""
 
     def __init__(self) -> None:
         self._library = native.compiled()
@@ -63,7 +63,7 @@ class RelayThreads:
         self._until_s = 0.0
 
     def allow(self, for_s: float) -> None:
-        """They begin no command later than this, whatever holds up the event loop."""
+        """Let the threads start commands for `for_s` more seconds; they then stop even if the event loop is stalled."""
         self._until_s = time.monotonic() + for_s
         for thread in self._threads:
             thread.allow_until(self._until_s)
@@ -75,7 +75,7 @@ class RelayThreads:
         backend: BackendConnection,
         statements: Sequence[Relayed],
     ) -> RelayOffload | None:
-        """To the thread that has the fewest.  None: none takes it."""
+        """Offload to the least busy thread; return None if no thread accepts."""
         line = backend.quiet_line()
         if line is None:
             return None
@@ -87,7 +87,7 @@ class RelayThreads:
         )
 
     def _start(self) -> None:
-        """Where files have run out those that there are go on, and the loop."""
+        """Start a thread.  If file descriptors have run out, the existing threads and the loop carry on."""
         assert self._library is not None
         try:
             thread: RelayThread = self._library.RelayThread()
@@ -98,7 +98,7 @@ class RelayThreads:
 
     @property
     def written(self) -> int:
-        """Grows with each command of theirs that may have changed something, before its client is told."""
+        """Return a count that grows with each relayed command that may have changed data, before its client gets the reply."""
         return sum(thread.written() for thread in self._threads)
 
     def close(self) -> None:

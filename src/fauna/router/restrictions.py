@@ -1,7 +1,7 @@
-"""Checks that a query node adds for accounts without all privileges.
+"""Additional checks on a query node for accounts without all privileges.
 
-One server enforces these rules while it runs the statement.  A data node runs everything with all privileges, so the query node
-decides from the syntax tree, and refuses with error 1235 what it cannot decide.
+A standalone server enforces these rules while it runs the statement.  A data node runs everything with all privileges, so the
+query node decides from the syntax tree, and refuses with error 1235 what it cannot decide.
 """
 
 from __future__ import annotations
@@ -74,7 +74,7 @@ def check_several(session: Session, statements: Sequence[tuple[Route, str]]) -> 
         creates_temporary = isinstance(statement, ast.CreateTable) and statement.temporary
         renames = bool(renamed_tables(statement)) and (session.catalog.is_secured or _renames_view(session, statement))
         if creates_temporary and session.catalog.is_secured or renames or isinstance(statement, _CHANGING_NAMES):
-            raise unsupported("this definition in one text with other statements, on a cluster; send it alone")
+            raise unsupported("this DDL statement in one text with other statements, on a cluster; send it alone")
 
 
 def check_charset(session: Session, text: str) -> None:
@@ -148,7 +148,7 @@ def _check_alteration(session: Session, statement: ast.AlterTable | ast.RenameTa
 
 
 def _must_not_reveal_hashes(session: Session, table: Table, actions: tuple[object, ...], *, moves: bool) -> None:
-    """A default, a check, a unique key or a new type would copy or quote the hashes."""
+    """Require DECRYPT where a default, a check, a unique key or a new type could copy or quote the hashes."""
     named = {str(each).lower() for node in walk(actions) for each in _column_names(node)}
     for column in table.columns:
         if column.is_hashed and (moves or column.name.lower() in named):
@@ -164,7 +164,7 @@ def _column_names(node: object) -> Sequence[str]:
 
 
 def _must_not_depend_on_with_scope(session: Session, statement: ast.Statement) -> None:
-    """Under a nested WITH, MariaDB can take the name of an outer WITH query for a table, which must then be harmless to read."""
+    """Check nested WITH: MariaDB can mistake an outer WITH query's name for a table, which must then be harmless to read."""
     defined = _with_names(statement)
     for query in walk(statement) if defined else ():
         outer = defined - _with_names(query) if getattr(query, "with_", None) is not None else ()
@@ -176,7 +176,7 @@ def _must_not_depend_on_with_scope(session: Session, statement: ast.Statement) -
 
 
 def _must_not_list_through_views(session: Session, tree: object, schema: str, *, restricted: bool) -> None:
-    """The data node's information_schema shows everything.  restricted: the account that reads the tree may not see that."""
+    """Refuse views on the data node's unfiltered information_schema if the reading account is `restricted`."""
     for name in [each.table for each in walk(tree) if isinstance(each, ast.NamedTable)]:
         if restricted and (name.schema or schema).lower() == "information_schema":
             raise unsupported("a view on information_schema for an account without all privileges, on a cluster")
@@ -199,7 +199,7 @@ def _must_not_count_hidden_rows(session: Session, statement: ast.Explain) -> Non
 
 
 def _must_not_look_built_in(name: str) -> None:
-    """A data node takes `TRIM (x)`, with a space, for a stored function, whose body the query node would not have checked."""
+    """Refuse a function named like a built-in: a data node would take `TRIM (x)` for a call whose body was not checked."""
     try:
         is_ordinary = not name.isidentifier() or is_stored_call(parse_expression(f"{name}(1)"))
     except SqlError:

@@ -1,4 +1,4 @@
-"""The way of each statement, kept by its shape: texts that differ in literals go the same way, and one of them is parsed."""
+"""The route cache.  Texts that differ only in literals have the same digest and route, so only one is parsed."""
 
 from __future__ import annotations
 
@@ -20,16 +20,18 @@ TEXT_CHARACTERS_MAX: Final = 512
 
 
 class Routes:
-    """Of all clients of a query node; used on its event loop, and in threads for long texts: a lost entry is only found again.
+    """The routes of all clients of a query node.
 
-    Short texts that came lately are kept as they are, too: to find a shape takes most of the time between two packets."""
+    It is used on the event loop, and in threads for long texts; a lost entry is only computed again.  Recent short texts are
+    also cached verbatim, because normalizing takes most of the time between two packets.
+    """
 
     def __init__(self) -> None:
         self._by_digest: BoundedCache[tuple[str, int, str], Route] = BoundedCache(ROUTES_MAX)
         self._by_text: BoundedCache[tuple[str, int, str], Route] = BoundedCache(TEXTS_MAX)
 
     def find(self, text: str, flags: int, database: str | None) -> Route:
-        """SqlError for what is no statement, or is refused."""
+        """Return the route of a text; raise SqlError if it is invalid or refused."""
         system = database.lower() if database and database.lower() in SYSTEM_SCHEMAS else ""
         if len(text) > TEXT_CHARACTERS_MAX:
             return self._by_its_digest(text, flags, system)

@@ -1,4 +1,4 @@
-"""What a client of a query node has said: where each text goes, and what is kept of it for another connection."""
+"""The router session of a client: routes and authorises each text, and records state for restoring on another connection."""
 
 from __future__ import annotations
 
@@ -53,7 +53,7 @@ from fauna.session.session import Session
 from fauna.sqltypes import CHARS, SqlType, Stored
 
 log = logging.getLogger("fauna")
-# With which a session begins, whatever the server's own are.
+# Settings that every backend session gets first, regardless of the server's defaults.
 _FIRST: Final = (NAMES, "sql_mode", "time_zone", "innodb_snapshot_isolation")
 _ALL_READS: Final = Route(RouteKind.BACKEND)
 _OF_TRANSACTIONS: Final = IN_TRANSACTION | AUTOCOMMIT
@@ -62,9 +62,11 @@ _SYNTAX: Final = 1064
 
 
 class Origin(NamedTuple):
-    """database  the session's when a statement was prepared
-    quoting      `ClientStatements.quoting_changes` then; None for a text that reads alike in all modes and character sets
-    definition   of DDL: its text, and the form in which the server may store it
+    """The context in which a statement was prepared.
+
+    database    the session's database
+    quoting     `ClientStatements.quoting_changes`; None for a text that parses alike in all modes and character sets
+    definition  for DDL, its text and the form in which the data node may store it
     """
 
     database: str | None
@@ -73,9 +75,11 @@ class Origin(NamedTuple):
 
 
 class Forward(NamedTuple):
-    """What goes to the server in place of a text.  server: another one than the client's.
+    """A text to forward in place of the client's.
 
-    authorised: the statement that runs, where `text` is a rewriting of it or an EXECUTE."""
+    server      a backend session other than the client's
+    authorised  the statement that runs, if `text` is a rewriting of it or an EXECUTE
+    """
 
     route: Route
     text: str
@@ -84,7 +88,7 @@ class Forward(NamedTuple):
 
 
 class Shared(NamedTuple):
-    """What all clients of a query node have in common."""
+    """The components that all clients of a query node share."""
 
     routes: Routes
     definitions: SchemaLog
@@ -96,10 +100,12 @@ class Shared(NamedTuple):
 
 
 class ClientStatements:
-    """session   this node's own, which answers what the server does not
-    server       the client's session there
-    reads_replicas  it has asked for them
-    quoting_changes how often it has changed ANSI_QUOTES, NO_BACKSLASH_ESCAPES or its character set
+    """The routing state of one client.
+
+    session          the local session, which answers what the data node does not
+    server           the client's session on the data node
+    reads_replicas   the client has asked for replica reads
+    quoting_changes  the number of changes to ANSI_QUOTES, NO_BACKSLASH_ESCAPES or the character set
     """
 
     def __init__(self, session: Session, server: ServerSession, shared: Shared) -> None:
@@ -125,19 +131,17 @@ class ClientStatements:
         self.begin()
 
     def begin(self) -> None:
-        """As just connected, but for the database."""
+        """Set up the state of a new connection, keeping the database."""
         self.reads_replicas = False
         remembered = self.server.remembered
         remembered.keep_settings(assignments(self.session, (*_FIRST, *self.settings.of_sessions)))
         if self.session.variables.values["max_statement_time"]:  # the account has a limit
             remembered.keep_settings(assignments(self.session, ["max_statement_time"]))
 
-    # --- where to --------------------------------------------------------------------------------------------------------
+    # --- routing ---
 
     def must_be_allowed(self, text: str, route: Route) -> bool:
-        """Before each run of what goes to the server: SqlError for what this client may not have done, or not any more.
-
-        Whether row policies hold on its tables."""
+        """Check privileges before each forwarded execution, raising SqlError; return whether row policies apply."""
         session = self.session
         self.must_go_on(text)
         checked = session.security.granted_privileges is not None or bool(route.calls) or self.definitions.needs_checks()
@@ -151,7 +155,7 @@ class ClientStatements:
         return secured
 
     def must_go_on(self, text: str) -> None:
-        """Before a statement that does not go to the session here, which asks itself: errors 1820, 1226 and 1927."""
+        """Check a restricted session before a statement that bypasses the local session; raise error 1820, 1226 or 1927."""
         if self.session.security.restricted:
             must_go_on(self.session, text, again=False)
 
@@ -181,7 +185,7 @@ class ClientStatements:
 
     @property
     def codec(self) -> str:
-        """The codec of the client's character set, in which the server reads statements."""
+        """Return the codec of the client's character set, in which the data node reads statements."""
         return (charset_named(str(self.session.variables.values["character_set_client"])) or UTF8MB4).codec
 
     def encoded(self, text: str) -> bytes:
@@ -200,7 +204,7 @@ class ClientStatements:
 
     def _must_define_alike(self, origin: Origin) -> None:
         if origin.definition is not None and self._as_stored(origin.definition[0]) != origin.definition[1]:
-            raise unsupported("a prepared definition after a change of the privileges that it needs, on a cluster")
+            raise unsupported("a prepared DDL statement after a change of the privileges that it needs, on a cluster")
 
     @contextmanager
     def as_prepared(self, origin: Origin) -> Iterator[None]:
@@ -248,9 +252,10 @@ class ClientStatements:
         return route
 
     def plain_route(self, text: str, route: Route | None = None) -> Route | None:
-        """Of a text that may go to the primary as it is, until the catalog or the rights change; else None.
+        """Return the route if the text may be forwarded unchanged until the catalog or privileges change; else None.
 
-        For a session that is not held back.  route: that with which it was prepared."""
+        The session must not be restricted.  `route` is the route with which the text was prepared.
+        """
         try:
             if without_comments(text, self.session.scope.flags) is not text:
                 return None
@@ -262,7 +267,7 @@ class ClientStatements:
             return None
 
     def wants_replica(self, route: Route) -> bool:
-        """Whether a replica is to answer: nothing but a read, and not in a transaction, whose snapshot is the primary's."""
+        """Return whether a replica should answer: only a plain read outside a transaction, whose snapshot is on the primary."""
         return (
             route.way is RouteKind.BACKEND and route.command is READ and not (route.after or route.written or route.secured)
             and self.server.status & _OF_TRANSACTIONS == AUTOCOMMIT
@@ -276,7 +281,7 @@ class ClientStatements:
         return Forward(_ALL_READS, text, self._reader if ready else None)
 
     def leave_replica(self) -> None:
-        """The session there would not be as it is to be, or is over."""
+        """End the replica session, whose state is outdated or no longer needed."""
         if self._reader is not None:
             self._reader.end()
             self._reader = None
@@ -299,34 +304,34 @@ class ClientStatements:
         self.stay_here()
 
     def count(self, route: Route, times: int = 1) -> None:
-        """For SHOW STATUS: it is sent there."""
+        """Count a forwarded statement for SHOW STATUS."""
         for name in route.counted:
             self.session.status_counters[name] += times
 
     def asked(self, counter: str, times: int = 1) -> None:
-        """Likewise a client's commands.  counter: `ASKED` for texts, else that of executions."""
+        """Count a client's commands.  `counter` is `ASKED` for texts, else the counter of executions."""
         self.session.status_counters[counter] += times
         self.session.instance.sessions.counters.questions += times
 
     def go_there(self) -> None:
-        """The server is about to answer.  Whoever stops the session then stops it there."""
+        """Note that the data node runs the statement, so that an interrupt stops it there."""
         self._last = _ALL_READS
         self.session.watch.stop_waiting = self._stop
 
     def _stop(self) -> None:
-        """Called by any thread."""
+        """Stop the statement on the data node.  Any thread may call this."""
         self._loop.call_soon_threadsafe(self._stop_there)
 
     def _stop_there(self) -> None:
         self._stopping = self._loop.create_task(self.kills.stop(self.server))
 
     def stay_here(self) -> None:
-        """The session of this node is about to answer."""
+        """Note that the local session runs the statement."""
         self._last = HERE
         self.session.transactions.status_elsewhere = self.server.status & _OF_TRANSACTIONS
 
     def written(self, text: str) -> str:
-        """In the server's dialect, and with this client where it asks who that is."""
+        """Rewrite the text in MariaDB's dialect, with this client's identity in place of functions that ask for it."""
         session = self.session
         flags = session.scope.flags
         statement = parse(text, flags)
@@ -339,7 +344,7 @@ class ClientStatements:
         return Dialect(text, flags, statement, self._value_of).written()
 
     async def secured(self, text: str) -> str:
-        """The same with what row policies ask, and with hashes for HASHED columns; the server then has what the text needs."""
+        """Rewrite like `written`, adding row policies and hashes for HASHED columns, and create the helper objects needed."""
         matches: Matches = {}
         if self.definitions.hashed_tables():
             hashed = HashedText(self.session, text, self._ask)
@@ -348,7 +353,7 @@ class ClientStatements:
         return await self._with_policies(text, matches)
 
     def with_arguments(self, text: str, arguments: Sequence[tuple[SqlType, Stored]]) -> str:
-        """A prepared statement with them in the place of its markers."""
+        """Return a prepared statement's text with the arguments in place of its markers."""
         flags = self.session.scope.flags
         markers = [token for token in tokenize(text, flags) if token.key == "?"]
         for marker, (sql_type, value) in zip(reversed(markers), reversed(arguments), strict=True):
@@ -360,7 +365,7 @@ class ClientStatements:
         return text
 
     async def _ask(self, query: str) -> Sequence[Row]:
-        """In the client's own session there."""
+        """Run a query in the client's own session on the data node."""
         text = await self._with_policies(query, None)
         reply = await self.server.whole(b"\x03" + self.encoded(text), READ)
         return rows_of(reply, self.server.deprecate_eof)
@@ -385,7 +390,7 @@ class ClientStatements:
         return found, written
 
     def _telling(self, reply: bytes, errno: int) -> bytes:
-        """A reply that ends with this error, without the names that the client may not know."""
+        """Remove the names that the client may not see from a reply that ends with this error."""
         if errno == REFUSED:
             return self._row_views.named(reply)
         granted_privileges = self.session.security.granted_privileges
@@ -397,7 +402,7 @@ class ClientStatements:
     # --- afterwards --------------------------------------------------------------------------------------------------------
 
     async def after(self, route: Route, text: str, reply: bytes) -> bytes:
-        """Note what a statement has left behind, before the client has the end of its reply."""
+        """Record a statement's effects before the client gets the end of its reply."""
         backend = self.server.backend
         done = backend is not None and not backend.end.error
         try:
@@ -405,8 +410,8 @@ class ClientStatements:
                 await asyncio.to_thread(self._audit_ddl, each, done=done)
             if route.calls and any(effects := self._routine_ddl.effects(route.calls)):  # also after an error: DDL commits
                 await asyncio.to_thread(self._note_call, effects)
-        except (FaunaError, BackendClosed) as problem:  # it is done, whatever the other nodes know of it
-            log.warning("query nodes do not know of a definition: %s", problem)
+        except (FaunaError, BackendClosed) as problem:  # the statement has run even if other nodes do not know
+            log.warning("could not announce a DDL statement to the query nodes: %s", problem)
         if done:
             lost = self.server.remembered.lost
             for each in route.takes:
@@ -420,7 +425,7 @@ class ClientStatements:
         return reply
 
     def _follow_temporary_tables(self, text: str) -> None:
-        """Keep an empty copy of each, on which the statements that name it are checked."""
+        """Keep an empty local copy of each temporary table, against which statements are checked."""
         session = self.session
         for each in session.split(text):
             statement = innermost(parse(each, session.scope.flags))
@@ -438,7 +443,7 @@ class ClientStatements:
             self.session.execute(f"DROP TEMPORARY TABLE {named}", inline=False)
 
     def _audit_ddl(self, text: str, *, done: bool) -> None:
-        """Tell all query nodes what one statement has changed.  Waits: in a thread."""
+        """Announce a statement's changes to all query nodes.  This blocks, so it runs in a thread."""
         route = self._routes.find(text, self.session.scope.flags, self.session.database)
         if not route.defines:
             return
@@ -459,7 +464,7 @@ class ClientStatements:
         return bool(route.defines or route.calls and self._routine_ddl.effects(route.calls).statements)
 
     def _note_call(self, effects: Effects) -> None:
-        """Tell all query nodes what the DDL in a procedure has changed.  Waits: in a thread."""
+        """Announce the changes of a procedure's DDL to all query nodes.  This blocks, so it runs in a thread."""
         definers = {}
         for statement, names, definer in effects.statements:
             if isinstance(statement, ast.CreateView):
@@ -470,7 +475,7 @@ class ClientStatements:
         self.definitions.may_have_changed(named, definers, unknown=effects.unknown)
 
     def _definer_clause(self, given: tuple[str, str]) -> str:
-        """A role has no host."""
+        """Return the DEFINER clause; a role has no host."""
         user, host = definer_named(self.session, given)
         return f"DEFINER={quote_name(user)}" + (f"@{quote_name(host)}" if host else "")
 
@@ -478,7 +483,7 @@ class ClientStatements:
         return [Named(database or self.session.database or "", *rest) for database, *rest in route.defines]
 
     def _definer(self, statement: ast.Statement, named: Named) -> str:
-        """Who has made the view or the procedure that is made there, as CREATE has him."""
+        """Return the definer clauses, as in CREATE, of the view or procedure that the statement creates."""
         if not isinstance(statement, (ast.CreateView, ast.CreateProcedure)):
             return ""
         if isinstance(statement, ast.CreateView):
@@ -495,11 +500,11 @@ class ClientStatements:
 
 
 def _of_all(routes: list[Route]) -> Route:
-    """Of a text with these statements."""
+    """Return the combined route of a multi-statement text."""
     if all(route.way is RouteKind.HERE for route in routes):
         return HERE
     if any(route.way not in (RouteKind.BACKEND, RouteKind.LISTS) or route.written or route.secured for route in routes):
-        raise unsupported("SET, USE and what a query node answers itself in one text with other statements")
+        raise unsupported("SET, USE or a statement that the query node answers itself, in one text with other statements")
     command = Command(
         writes=any(route.command.writes for route in routes), commits=any(route.command.commits for route in routes)
     )

@@ -1,4 +1,4 @@
-"""SET on a cluster: what the session here sets, the server is to have, too."""
+"""SET on a cluster: variables set in the local session are also set on the data node."""
 
 from __future__ import annotations
 
@@ -17,13 +17,13 @@ from fauna.session.variables import SYNONYMS, VARIABLES, SessionVariables, must_
 from fauna.sql.bind.functions import is_native
 from fauna.sqltypes import FLOATS, SqlType, Stored
 
-# What steers replication and the binlog, or says what a table is made of: on a cluster that is the agents' affair.
+# Variables that control replication, the binary log or table storage; on a cluster only the agents set them.
 STEERING: Final = frozenset({
     "sql_log_bin", "server_id", "binlog_format", "gtid_mode", "gtid_domain_id", "gtid_seq_no", "pseudo_thread_id",
     "wsrep_on", "default_storage_engine", "default_tmp_storage_engine", "read_only",
     "system_versioning_asof", "system_versioning_alter_history",
 })  # fmt: skip
-# Of which MariaDB 10.11 does not know, or has another name for.
+# Variables that MariaDB 10.11 lacks or names differently.
 _NAMES_THERE: Final = {"transaction_isolation": "tx_isolation", "transaction_read_only": "tx_read_only"}
 _HERE_ONLY: Final = frozenset({
     "read_from", "max_execution_time", "show_compatibility_56", "idle_transaction_timeout", "innodb_strict_mode", "wait_timeout",
@@ -37,13 +37,13 @@ COLLATIONS_THERE: Final = {
     "utf8mb4_0900_as_cs": "utf8mb4_uca1400_nopad_as_cs",
     "utf8mb4_0900_bin": "utf8mb4_nopad_bin",
 }
-"""Which MariaDB 10.11 does not know, and what compares as they do."""
+"""Collations that MariaDB 10.11 lacks, each with an equivalent."""
 _CHARSETS: Final = ("character_set_client", "character_set_results", "collation_connection")
 NAMES: Final = "names"
-"""In place of these three, when they were set together: results are announced in that collation then."""
+"""The pseudo-variable for these three when set together, in which case results are announced in that collation."""
 _OF_SESSIONS: Final = frozenset({name for name, variable in VARIABLES.items() if variable.scope != "global"})
 KNOWN_THERE: Final = _OF_SESSIONS - _HERE_ONLY - STEERING - {*_NAMES_THERE}
-"""System variables that a session has there as it has them here."""
+"""System variables that have the same value in the local and the backend session."""
 _ONCE: Final = frozenset({"insert_id", "last_insert_id", "rand_seed1", "rand_seed2"})  # for the next statement, or from the last
 _OF_THE_SERVER: Final = (ast.Query, ast.NextValue, ast.SetValue)
 _CALLS_OF_THE_SERVER: Final = frozenset({
@@ -52,13 +52,13 @@ _CALLS_OF_THE_SERVER: Final = frozenset({
 
 
 class Assigned(NamedTuple):
-    """What a SET sets.
+    """The targets of a SET.
 
-    of_all      settings of the cluster: SET GLOBAL
-    settings    system variables, by the name that they have here
-    once        of them those that are not set again on another connection
-    variables   the ones with an @
-    known_here  the session here can tell the values: they come from no table, and from nothing that the server's has done
+    of_all      cluster-wide variables (SET GLOBAL)
+    settings    system variables, by their local names
+    once        those of them that are not restored on another connection
+    variables   user variables
+    known_here  the local session can compute the values: they use no table and no state of the backend session
     """
 
     of_all: tuple[str, ...]
@@ -69,7 +69,7 @@ class Assigned(NamedTuple):
 
 
 def assigned(statement: ast.SetStatement) -> Assigned:
-    """Error 1193 for an unknown variable, 1235 for one that is not the clients' on a cluster."""
+    """Return the targets; raise error 1193 for an unknown variable, or 1235 for one that clients may not set on a cluster."""
     settings: dict[str, None] = {}
     variables: dict[str, None] = {}
     of_all = [must_be_a_clusters(item.name) for item in statement.items if _is_global(item)]
@@ -112,7 +112,7 @@ def _is_global(item: object) -> TypeGuard[ast.SetSystemVariable]:
 
 
 def must_be_a_clusters(name: str) -> str:
-    """The name of a setting for all sessions of a cluster; errors 1193 and 1235."""
+    """Return the name of a variable that may be set cluster-wide; raise error 1193 or 1235 otherwise."""
     found = must_variable(name)
     if found.name.startswith("server_audit_") or found.name in ("init_connect", "max_prepared_stmt_count"):
         raise unsupported(f"SET GLOBAL {found.name} on a cluster")
@@ -121,14 +121,14 @@ def must_be_a_clusters(name: str) -> str:
 
 
 def must_be_the_clients(name: str) -> None:
-    """Error 1235 for a setting that steers the servers."""
+    """Raise error 1235 for a variable that controls the data nodes."""
     name = name.lower()
     if name in STEERING or name.startswith(("gtid_", "binlog_", "rpl_", "wsrep_")) or SYNONYMS.get(name) in STEERING:
         raise unsupported(f"SET {name} on a cluster")
 
 
 def assignments(session: State, names: Iterable[str]) -> dict[str, str]:
-    """For a SET at the server: the system variables as the session here has them; without those of which it does not know."""
+    """Return the assignments that give the data node the local values, omitting variables that it does not know."""
     found: dict[str, str] = {}
     for name in names:
         if name == NAMES:
@@ -153,7 +153,7 @@ def _written(value: object) -> str:
 
 
 def variable_assignments(session: State, names: Iterable[str]) -> dict[str, str]:
-    """The same of those with an @, with their types."""
+    """Return the assignments of user variables, preserving their types."""
     known = session.variables.user_defined
     return {name: f"@{quote_name(name)}={_collated(*known[name])}" for name in names if name in known}
 
@@ -168,7 +168,7 @@ def _collated(sql_type: SqlType, value: Stored) -> str:
 
 
 def literal(sql_type: SqlType, value: Stored) -> str:
-    """A value as a literal of its type."""
+    """Return a value as a literal of its type."""
     plain = to_python(sql_type)(value) if value is not None else None
     if plain is None:
         return "NULL"

@@ -1,4 +1,4 @@
-"""Statements that both the session here and the client's session at the server must know of: SET, USE, PREPARE and EXECUTE."""
+"""Statements that affect both the local and the backend session: SET, USE, PREPARE and EXECUTE."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ _OK: Final = Forward(_READS, "DO 0")
 
 
 class SharedStatements:
-    """Of one client.  Each gives the server's reply, or what is to go there, or None: the session here answers."""
+    """The handlers of one client.  Each returns the data node's reply, a text to forward, or None for the local session."""
 
     def __init__(self, statements: ClientStatements) -> None:
         self._statements = statements
@@ -75,7 +75,7 @@ class SharedStatements:
     # --- SET -------------------------------------------------------------------------------------------------------------
 
     async def _set(self, statement: ast.SetStatement, text: str) -> bytes | Forward | None:
-        """Both sessions have it, or neither."""
+        """Run SET in both sessions, or in neither."""
         session, remembered = self._session, self._server.remembered
         for_next = [isinstance(item, ast.SetSystemVariable) and item.for_next_transaction for item in statement.items]
         changes = assigned(statement)
@@ -91,7 +91,7 @@ class SharedStatements:
         before, before_own = dict(variables.values), dict(variables.user_defined)
         if changes.of_all:
             if changes.settings or changes.variables or not changes.known_here:
-                raise unsupported("SET GLOBAL together with other settings, or to what a table has, on a cluster")
+                raise unsupported("SET GLOBAL together with other settings, or to a value from a table, on a cluster")
             return await self._set_global(text, changes.of_all)
         flags, codec = session.scope.flags, self._statements.codec  # in which the server reads the SET itself
         command = COMMIT if "autocommit" in changes.settings else READ
@@ -157,18 +157,18 @@ class SharedStatements:
         return reply
 
     async def _set_global(self, text: str, names: Sequence[str]) -> Forward:
-        """This node has it, then all others."""
+        """Set global variables on this node, then publish them to the others."""
         variables = self._session.instance.variables
         before = dict(variables.values)
         await asyncio.to_thread(self._session.execute, text, inline=False)
-        if not variables.values["local_infile"]:  # the servers would go on with it
+        if not variables.values["local_infile"]:  # the data nodes would still allow it
             variables.values = before
             raise unsupported("SET GLOBAL local_infile = OFF on a cluster")
         await self._statements.settings.share(names, before)
         return _OK
 
     def _told(self, changes: Assigned) -> str:
-        """The SET with the values that the session here has now."""
+        """Return a SET with the local session's current values."""
         there = assignments(self._session, [*changes.settings, *changes.once])
         there |= variable_assignments(self._session, changes.variables)
         return f"SET {', '.join(filter(None, there.values()))}" if there else ""
@@ -192,7 +192,7 @@ class SharedStatements:
         return reply
 
     async def kill(self, connection: int, *, query_only: bool) -> Forward | None:
-        """KILL, and COM_PROCESS_KILL: of another query node's connection, or of one here."""
+        """Handle KILL or COM_PROCESS_KILL, for a connection of this or another query node."""
         session, kills = self._session, self._statements.kills
         if connection in kills.ids or connection <= 0:
             return None
@@ -201,7 +201,7 @@ class SharedStatements:
         return _OK
 
     async def commit(self) -> None:
-        """Before a statement of this node that ends transactions."""
+        """Commit on the data node, before a local statement that ends transactions."""
         reply = await self._server.whole(b"\x03COMMIT", COMMIT)
         if reply[4] == 0xFF:
             raise error_in(reply[4:])
@@ -217,7 +217,7 @@ class SharedStatements:
     # --- USE -------------------------------------------------------------------------------------------------------------
 
     async def use(self, database: str) -> bytes | None:
-        """USE, and COM_INIT_DB.  A system's database is for the session here."""
+        """Handle USE or COM_INIT_DB.  A system schema is selected only in the local session."""
         before = self._session.database
         self._session.use(database)
         if self._session.catalog.database(database) is None and database.lower() != "information_schema":
@@ -233,7 +233,7 @@ class SharedStatements:
                 self._server.backend.database = database
         return reply
 
-    # --- PREPARE and its like --------------------------------------------------------------------------------------------
+    # --- PREPARE, EXECUTE and DEALLOCATE ---
 
     async def _text_of(self, source: ast.Expr, what: str) -> str:
         if isinstance(source, ast.Literal):
@@ -251,7 +251,7 @@ class SharedStatements:
             self._statements.permission.must_evaluate(values)
 
     def _routed(self, text: str) -> tuple[Route, str]:
-        """Error 1295 for what cannot be prepared."""
+        """Route a text for PREPARE; raise error 1295 if it cannot be prepared."""
         route, text = self._statements.routed(text, several=False)
         if route.way is RouteKind.NAMED:
             raise error("UNSUPPORTED_PS")
@@ -265,7 +265,7 @@ class SharedStatements:
         name = statement.name.lower()
         try:
             route, text = self._routed(await self._text_of(statement.source, "PREPARE..FROM"))
-        except SqlError:  # what had that name is gone all the same
+        except SqlError:  # a failed PREPARE still drops the old statement of that name
             await self._drop(name)
             raise
         await self._drop(name)
@@ -281,7 +281,7 @@ class SharedStatements:
         return Forward(_READS, f"PREPARE {quote_name(name)} FROM {written}")
 
     async def _drop(self, name: str) -> None:
-        """What has that name, here or there."""
+        """Drop the named statement, locally or on the data node."""
         there = quote_name(name) in self._server.remembered.named
         self._forget(name)
         if there:
@@ -320,7 +320,7 @@ class SharedStatements:
         return Forward(_READS, text) if there else _OK
 
     def _with_arguments(self, text: str, using: Sequence[ast.Expr]) -> str:
-        """The text with what USING gives in the place of its markers."""
+        """Return the text with the USING values in place of its markers."""
         markers = [token for token in tokenize(text, self._session.scope.flags) if token.key == "?"]
         if len(markers) != len(using):
             raise error("WRONG_ARGUMENTS", "EXECUTE")
@@ -336,7 +336,7 @@ class SharedStatements:
         self._server.remembered.named.pop(quote_name(name), None)
 
     def forget(self) -> None:
-        """COM_RESET_CONNECTION."""
+        """Drop all named statements, for COM_RESET_CONNECTION."""
         self._named.clear()
 
 

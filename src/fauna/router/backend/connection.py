@@ -1,6 +1,7 @@
-"""One connection to the door of a group's primary: commands out, replies in, as bytes.
+"""A backend connection to a data node's proxy: commands out, replies in, as bytes.
 
-The agent behind it has logged in at its MariaDB server; after one line of JSON each way the line speaks MySQL's command phase.
+The agent has already logged in to its MariaDB server.  After one line of JSON in each direction, the connection speaks
+MySQL's command phase.
 """
 
 from __future__ import annotations
@@ -28,34 +29,36 @@ _COM_QUERY: Final = b"\x03"
 
 
 class BackendClosed(Exception):
-    """The connection has ended, or there was none: the server has done what it had been told, or has not."""
+    """A closed or failed backend connection.  The server may or may not have executed the last command."""
 
 
 class BackendRefused(SqlError):
-    """The door has let nobody in: it says why, and nothing was done."""
+    """A connection refused by the proxy, with its reason.  Nothing was executed."""
 
 
 class Reader(Protocol):
-    """Who gets the reply to the command that was sent last."""
+    """The receiver of the reply to the last command."""
 
     def reply(self, data: bytes, verdict: int) -> None:
-        """verdict: of `ResponseParser.feed`."""
+        """Receive part of the reply.  `verdict` is the result of `ResponseParser.feed`."""
         ...
 
     def backend_closed(self) -> None:
-        """The rest of it will not come."""
+        """Handle the loss of the connection before the reply is complete."""
         ...
 
 
 class BackendConnection(asyncio.Protocol):
-    """connection_id   the thread's number at the server
-    capabilities       of the agent's login there; wanted: those that were asked for
-    end                what the server has said of its session last
-    open               it can take a command
-    database           the one that it is in
-    used               it has had a session, and is to forget that before the next one
-    owner              whose session it has; told when it closes, as `reader` is
-    address            where it is
+    """A connection to a data node's proxy.
+
+    connection_id  the thread id on the server
+    capabilities   the capabilities of the agent's login; `wanted` are the requested ones
+    end            the response parser, with the last session status
+    open           the connection can take a command
+    database       its default database
+    used           it has served a session and must be reset before the next
+    owner          the session that uses it; notified when it closes, like `reader`
+    address        the proxy's address
     """
 
     def __init__(self, hello: dict[str, Any]) -> None:
@@ -78,7 +81,7 @@ class BackendConnection(asyncio.Protocol):
 
     @classmethod
     async def connect(cls, address: str, tls: ssl.SSLContext | None, hello: dict[str, Any]) -> BackendConnection:
-        """BackendClosed when nobody answers there, BackendRefused with what the agent says."""
+        """Connect to a proxy; raise BackendClosed if it is unreachable, or BackendRefused with the agent's error."""
         host, port = host_and_port(address)
         backend = cls(hello)
         backend.address = address
@@ -86,7 +89,7 @@ class BackendConnection(asyncio.Protocol):
             await connect(backend, host, port, tls)
             await backend._greeted
         except OSError as problem:
-            raise BackendClosed(f"the door at {address} cannot be reached: {shown(problem)}") from None
+            raise BackendClosed(f"the data node at {address} cannot be reached: {shown(problem)}") from None
         except BaseException:
             if hasattr(backend, "transport"):
                 backend.transport.abort()
@@ -106,7 +109,7 @@ class BackendConnection(asyncio.Protocol):
             reader.reply(data, self.end.feed(data))
         elif not self.open:
             self._greet(data)
-        else:  # the server says a last word to somebody who asked nothing: it closes
+        else:  # an unsolicited packet means that the server is closing
             self.close()
 
     def _greet(self, data: bytes) -> None:
@@ -126,7 +129,7 @@ class BackendConnection(asyncio.Protocol):
         except BackendRefused as refused:
             self._greeted.set_exception(refused)
         except (ValueError, KeyError, TypeError):
-            self._greeted.set_exception(BackendClosed("what answers there is no door of this cluster"))
+            self._greeted.set_exception(BackendClosed("the peer is not a data node of this cluster"))
         else:
             self.end = ResponseParser(self.deprecate_eof)
             self.open = True
@@ -135,7 +138,7 @@ class BackendConnection(asyncio.Protocol):
     def connection_lost(self, exc: Exception | None) -> None:
         self.open = False
         if not self._greeted.done():
-            self._greeted.set_exception(BackendClosed("the door has closed"))
+            self._greeted.set_exception(BackendClosed("the data node has closed the connection"))
         reader, owner = self.reader, self.owner
         self.reader = self.owner = None
         self.on_lost(self)
@@ -145,7 +148,7 @@ class BackendConnection(asyncio.Protocol):
             owner.backend_closed()
 
     def close(self) -> None:
-        """Now, without telling anybody."""
+        """Close immediately, without notifying the reader or the owner."""
         self.open = False
         self.reader = self.owner = None
         self.transport.abort()
@@ -155,10 +158,10 @@ class BackendConnection(asyncio.Protocol):
         self.open = False
         self.transport.abort()
 
-    # --- in the hands of a relay thread --------------------------------------------------------------------------------
+    # --- relay thread offload ---
 
     def quiet_line(self) -> tuple[int, TlsRecords | None] | None:
-        """Its socket and its TLS, if a thread can have them and nothing is on its way."""
+        """Return the socket and its TLS state if a relay thread can take them and no output is pending."""
         line: Any = self.transport
         socket = beneath(line)
         records = line.records if isinstance(line, TlsConnection) else None
@@ -167,7 +170,7 @@ class BackendConnection(asyncio.Protocol):
         return socket.get_extra_info("socket").fileno(), records
 
     def go_on(self, unsent: bytes, reply: bytes) -> None:
-        """After the thread.  unsent: bytes of the socket; reply: what the thread has read, which comes now."""
+        """Resume after a relay thread: write its `unsent` bytes, and process the `reply` bytes that it has read."""
         socket = beneath(self.transport)
         if self.open and not socket.is_closing():
             socket.write(unsent)
@@ -175,10 +178,10 @@ class BackendConnection(asyncio.Protocol):
             if reply:
                 self.data_received(reply)
 
-    # --- our own statements --------------------------------------------------------------------------------------------
+    # --- internal statements ---
 
     async def ask(self, statement: str | bytes) -> Sequence[Row]:
-        """Run one of our own: its rows, as text; SqlError for the server's, BackendClosed when no answer came."""
+        """Run an internal statement and return its rows as text; raise SqlError, or BackendClosed if no reply arrives."""
         text = statement.encode("utf-8", "surrogateescape") if isinstance(statement, str) else statement
         return rows_of(await self.command(_COM_QUERY + text), self.deprecate_eof)
 
@@ -187,9 +190,9 @@ class BackendConnection(asyncio.Protocol):
         return bool(self.capabilities & CLIENT_DEPRECATE_EOF)
 
     async def command(self, payload: bytes, kind: int = FIRST) -> bytes:
-        """The whole reply to a command."""
+        """Send a command and return its complete reply."""
         if not self.open:
-            raise BackendClosed("the door has closed")
+            raise BackendClosed("the data node has closed the connection")
         reply = _Collected()
         self.send(payload, reply, kind)
         try:
@@ -201,18 +204,18 @@ class BackendConnection(asyncio.Protocol):
         return whole
 
     async def must(self, payload: bytes) -> None:
-        """A command that is answered by OK, or by an SqlError."""
+        """Send a command that returns OK; raise SqlError if it fails."""
         reply = await self.command(payload)
         if self.end.error:
             raise error_in(reply[4:])
 
     def send(self, payload: bytes, reader: Reader, kind: int) -> None:
-        """The next command; kind: what the first packet of its reply is, as `reply_end` has it."""
+        """Send a command.  `kind` is the type of its reply's first packet, as in `response_parser`."""
         self.expect(reader, kind)
         self.tell(payload)
 
     def expect(self, reader: Reader, kind: int) -> None:
-        """The reply to a command.  If the last one is still unread the connection ends: nobody could tell them apart."""
+        """Register the reader of the next reply.  An unread earlier reply ends the connection, as the two would be confused."""
         if self.reader is not None:
             self.abandon()
             asyncio.get_running_loop().call_soon(self.reader.backend_closed)
@@ -220,7 +223,7 @@ class BackendConnection(asyncio.Protocol):
         self.end.begin(kind)
 
     def tell(self, payload: bytes) -> None:
-        """A command that has no reply."""
+        """Send a command without expecting a reply."""
         size = len(payload)
         if size < PACKET_BYTES_MAX:
             self.transport.write(size.to_bytes(4, "little") + payload)
@@ -229,7 +232,7 @@ class BackendConnection(asyncio.Protocol):
 
 
 def _pieces(payload: bytes) -> Iterator[bytes]:
-    """The packets of a long one."""
+    """Split a long payload into packets."""
     sequence = 0
     for start in range(0, len(payload) + 1, PACKET_BYTES_MAX):
         piece = payload[start : start + PACKET_BYTES_MAX]
@@ -238,7 +241,7 @@ def _pieces(payload: bytes) -> Iterator[bytes]:
 
 
 def _nobody(backend: BackendConnection) -> None:
-    """Nobody is interested in its end."""
+    """Ignore the closing of a connection."""
 
 
 class _Collected:
@@ -253,4 +256,4 @@ class _Collected:
 
     def backend_closed(self) -> None:
         if not self.whole.done():
-            self.whole.set_exception(BackendClosed("the door has closed"))
+            self.whole.set_exception(BackendClosed("the data node has closed the connection"))

@@ -1,4 +1,4 @@
-"""Where the group's primary is, as the coordinator tells it."""
+"""Discovery of the group's primary through the coordinator."""
 
 from __future__ import annotations
 
@@ -10,13 +10,14 @@ from fauna.cluster.topology import GROUP, Group
 from fauna.coordinator.protocol import Coordinator
 
 log = logging.getLogger("fauna")
-LOOK_S: Final = 1.0  # also when nobody has told of a change: a watcher may lag
+LOOK_S: Final = 1.0  # poll even without a notification: a watch may lag
 
 
 class Primary:
-    """Lives on an event loop; the coordinator is asked in threads, and no statement waits for it.
+    """The watcher of the current primary.  It runs on an event loop and queries the coordinator in threads, so no statement
+    waits.
 
-    group  as it was read last; None before the first time
+    group  the group as last read; None before the first read
     """
 
     def __init__(self, coordinator: Coordinator) -> None:
@@ -28,7 +29,7 @@ class Primary:
         self._watching: asyncio.Task[None] | None = None
 
     async def start(self) -> None:
-        """Returns when the group has been read once, be it that there is none yet."""
+        """Start watching, and return after the first read, even if there is no group yet."""
         self._end_watch = await asyncio.to_thread(self._coordinator.watch, GROUP, self._tell)
         await self._read()
         self._watching = self._loop.create_task(self._watch())
@@ -40,12 +41,12 @@ class Primary:
 
     @property
     def address(self) -> str | None:
-        """host:port of where clients' statements go now, if anywhere."""
+        """Return the host:port of the current primary, or None."""
         leader = self.group.leader if self.group is not None else None
         return leader.address if leader is not None else None
 
     async def changed(self, timeout_s: float) -> None:
-        """Wait for another group than the one that stands here, or for the time to be over."""
+        """Wait until the group changes or the timeout expires."""
         changed = self._changed
         try:
             async with asyncio.timeout(timeout_s):
@@ -54,7 +55,7 @@ class Primary:
             pass
 
     def look(self) -> None:
-        """Somebody has found the door closed: read the group now."""
+        """Read the group again now, after a backend connection has failed."""
         self._told.set()
 
     def _tell(self) -> None:
@@ -75,7 +76,7 @@ class Primary:
             found = await asyncio.to_thread(self._coordinator.read, GROUP)
             group = Group.from_json(found.value) if found is not None else None
         except Exception as problem:  # noqa: BLE001 (the watch must go on; the proxy refuses an outdated epoch meanwhile)
-            log.warning("the coordinator could not be asked: %s", problem)
+            log.warning("could not read the group from the coordinator: %s", problem)
             return
         if group != self.group:
             self.group = group

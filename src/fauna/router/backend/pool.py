@@ -1,8 +1,8 @@
-"""The connections that a query node has to the primary, shared by its clients.
+"""The pool of backend connections to the primary, shared by a query node's clients.
 
-A session keeps the door that it has had last, so that it costs nothing to go on with it.  When all are taken, the one that was
-used least lately is given to another session, unless its own could not go on elsewhere: it has a transaction, or has left
-something behind.  What sessions have set is set again then.
+A session keeps its last connection, so that continuing costs nothing.  When all are taken, the least recently used one goes
+to another session, unless its owner has a transaction or state that ties it to the connection.  Session settings are then
+restored on the next connection.
 """
 
 from __future__ import annotations
@@ -27,11 +27,11 @@ _COM_INIT_DB: Final = b"\x02"
 _COM_RESET_CONNECTION: Final = b"\x1f"
 _LOOK_S: Final = 60.0
 _IDLE_S: Final = 10.0
-_AGAIN_S: Final = 0.2  # between two tries at a primary that does not let us in
+_AGAIN_S: Final = 0.2  # between attempts to connect to a primary that refuses
 
 
 class Leader(Protocol):
-    """Whose connections these are: see `primary.Primary`."""
+    """The source of the pool's target address; see `discovery.Primary`."""
 
     @property
     def group(self) -> Group | None: ...
@@ -44,12 +44,14 @@ class Leader(Protocol):
 
 
 class Pool:
-    """shared_max   how many connections there are, this node's own among them, but for sessions that need one of their own
-    wait_s          how long a command waits for a primary, and for a free connection
-    waiting         commands that do
-    written         grows with each command that may have changed something; `threads` count their own
-    threads         that can have a session's door, while nobody else needs it
-    current         this node knows the accounts as they are; else commands wait for that
+    """A pool of backend connections.
+
+    shared_max  the connection limit, including this node's own but not those of sessions that need a dedicated one
+    wait_s      how long a command waits for a primary and for a free connection
+    waiting     the waiting commands
+    written     grows with each command that may have changed data; `threads` count their own
+    threads     relay threads, which may take a session's connection while no other session needs it
+    current     this node's accounts are up to date; otherwise commands wait
     """
 
     def __init__(self, primary: Leader, node: str, tls: ssl.SSLContext | None, shared_max: int, wait_s: float) -> None:
@@ -64,8 +66,8 @@ class Pool:
         self._tls = tls
         self._loop = asyncio.get_running_loop()
         self._backends: dict[BackendConnection, ServerSession | None] = {}
-        self._made: set[BackendConnection] = set()  # those outside of the pool, too
-        self._cleaning: set[BackendConnection] = set()  # given back, and not yet reset
+        self._made: set[BackendConnection] = set()  # including those outside the pool
+        self._cleaning: set[BackendConnection] = set()  # returned, but not yet reset
         self._opening = 0
         self.waiting: deque[asyncio.Future[None]] = deque()
         self._tasks: set[asyncio.Task[None]] = set()
@@ -88,13 +90,13 @@ class Pool:
         return self._shared() + self._opening < self.shared_max
 
     def _recall(self) -> None:
-        """No thread has a door."""
+        """Take all connections back from relay threads."""
         for owner in [*self._backends.values()]:
             if owner is not None:
                 owner.recall()
 
     def give_back(self, backend: BackendConnection) -> None:
-        """Its session is over."""
+        """Return the connection of an ended session to the pool."""
         backend.owner = None
         if not backend.open:
             return
@@ -103,7 +105,7 @@ class Pool:
         self._start(self._clean(backend))
 
     async def _clean(self, backend: BackendConnection) -> None:
-        """At once: an open transaction has locks."""
+        """Reset a returned connection immediately, because an open transaction holds locks."""
         try:
             await self._reset(backend)
         except (BackendClosed, SqlError):
@@ -128,7 +130,7 @@ class Pool:
             if left <= 0:
                 raise error("NO_PRIMARY", reason)
             if not self.current:
-                reason = "its accounts cannot be asked about"
+                reason = "the accounts cannot be read from it"
                 await self._until_current(left)
                 continue
             if session.backend is not None and session.backend.open:
@@ -162,7 +164,7 @@ class Pool:
                 await self._again_current.wait()
 
     def hold(self) -> None:
-        """Let no command through until `go_on`."""
+        """Block all commands until `go_on`."""
         self.current = False
         self._again_current.clear()
 
@@ -171,7 +173,7 @@ class Pool:
         self._again_current.set()
 
     def _free(self, session: ServerSession) -> BackendConnection | None:
-        """One that nobody has, or, when there are enough, that somebody can do without.  One that does not fit makes room."""
+        """Return an idle connection or, if the pool is full, one that its session can spare.  An unsuitable one is closed."""
         free = [backend for backend, owner in self._backends.items() if owner is None and backend not in self._cleaning]
         fitting = next((backend for backend in free if _fits(backend, session)), None)
         if fitting is not None:
@@ -187,7 +189,7 @@ class Pool:
         return None
 
     def _taken(self) -> BackendConnection | None:
-        """From a session that could go on with another one; those that are used less go first."""
+        """Take a connection from a session that can continue on another, preferring those not recently used."""
         for backend, owner in [*self._backends.items()] * 2:
             if owner is not None and owner.can_share:
                 if owner.recent:
@@ -203,7 +205,7 @@ class Pool:
         backend.close()
 
     def _shared(self) -> int:
-        """With those outside of the pool."""
+        """Return the number of shared connections, including those outside the pool."""
         shared = sum(
             owner is None or not owner.remembered.stays and not owner.in_transaction for owner in self._backends.values()
         )
@@ -215,7 +217,7 @@ class Pool:
         return backend
 
     async def _opened(self, session: ServerSession, left_s: float) -> BackendConnection | None:
-        """A new one, or None after another session has ended a command."""
+        """Open a new connection; if the pool is full, wait for another session's command to end and return None."""
         if not self._has_room():
             free = self._loop.create_future()
             self.waiting.append(free)
@@ -231,10 +233,10 @@ class Pool:
         return self._given(backend, session)
 
     async def connect(self, capabilities: int) -> BackendConnection:
-        """A connection of nobody's, outside of the pool."""
+        """Open a connection outside the pool."""
         group, address = self._primary.group, self._primary.address
         if group is None or address is None:
-            raise BackendClosed("nobody leads the group")
+            raise BackendClosed("the group has no primary")
         hello = {"node": self._node, "epoch": group.epoch, "catalog": group.catalog, "capabilities": capabilities}
         backend = await self._reached(address, hello, group.epoch)
         if backend.open:
@@ -243,7 +245,7 @@ class Pool:
         return backend
 
     async def _reached(self, address: str, hello: dict[str, object], epoch: int) -> BackendConnection:
-        """A machine that is gone says nothing: the attempt ends when another one leads."""
+        """Connect, giving up when the primary changes, because a dead machine never responds."""
         attempt = self._loop.create_task(BackendConnection.connect(address, self._tls, hello))
         try:
             while not attempt.done() and self._primary.group is not None and self._primary.group.epoch == epoch:
@@ -251,13 +253,13 @@ class Pool:
                 await asyncio.wait((attempt, changed), return_when=asyncio.FIRST_COMPLETED)
                 changed.cancel()
             if not attempt.done():
-                raise BackendClosed(f"another node than that at {address} leads")
+                raise BackendClosed(f"the node at {address} is no longer the primary")
             return attempt.result()
         finally:
             attempt.cancel()
 
     async def leave_former(self) -> None:
-        """A primary that stands still closes nothing: whoever waits for its answer is told once another one leads."""
+        """Close connections to a former primary, which may be frozen and never close them; waiting sessions are notified."""
         while True:
             await self._primary.changed(_LOOK_S)
             self._recall()
@@ -266,8 +268,10 @@ class Pool:
                 backend.transport.abort()
 
     async def leave_idle(self) -> None:
-        """Sessions that have left something behind have a connection of their own, while they are used: whoever says nothing for
-        ten seconds or twenty gives it back when there are too many, and finds all of it again at the next one."""
+        """Reclaim dedicated connections that are idle for 10 to 20 seconds when there are too many.
+
+        The session's state is restored on its next connection.
+        """
         while True:
             await asyncio.sleep(_IDLE_S)
             for backend, owner in [*self._backends.items()]:
@@ -282,23 +286,23 @@ class Pool:
                     owner.leave()
                     self._drop(backend)
 
-    # --- what a session finds there --------------------------------------------------------------------------------------
+    # --- restoring session state ---
 
     async def _prepare(self, backend: BackendConnection, session: ServerSession) -> None:
-        """Make it what the session has left behind."""
+        """Restore the session's state on the connection."""
         remembered = session.remembered
         if backend.used:
             await self._reset(backend)
         backend.used = True
         backend.owner = session
-        backend.end.insert_id = remembered.insert_id  # not that of who had it before
+        backend.end.insert_id = remembered.insert_id  # not the previous owner's
         if remembered.database is not None:
-            if backend.database == remembered.database:  # it would keep to what it has known of it, which may be old
+            if backend.database == remembered.database:  # the server may have stale data about the current database
                 await backend.must(_COM_INIT_DB + b"information_schema")
             try:
                 await backend.must(_COM_INIT_DB + remembered.database.encode())
                 backend.database = remembered.database
-            except SqlError:  # it has been dropped: the session has none then, as on one server
+            except SqlError:  # the database was dropped, so the session has none, as on one server
                 remembered.database = None
         for statement in remembered.statements():
             await backend.ask(statement)
@@ -326,7 +330,7 @@ class Pool:
         self.wake()
 
     def wake(self) -> None:
-        """A connection may be free."""
+        """Wake a waiting command, because a connection may be free."""
         while self.waiting:
             free = self.waiting.popleft()
             if not free.done():
@@ -360,5 +364,5 @@ async def _enter(backend: BackendConnection, database: str | None) -> bool:
 
 
 def _fits(backend: BackendConnection, session: ServerSession) -> bool:
-    """Nobody leaves a database but for another one."""
+    """Return whether the connection suits the session.  A default database can be changed but not unset."""
     return backend.wanted == session.capabilities and (backend.database is None or session.remembered.database is not None)

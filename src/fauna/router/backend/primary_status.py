@@ -1,4 +1,4 @@
-"""What only the primary can count, for SHOW STATUS on a query node: pages, rows, locks, scans and sorts."""
+"""The primary's counters for SHOW STATUS on a query node: pages, rows, locks, scans and sorts."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ _WAIT_S: Final = 2.0
 
 
 class PrimaryStatus:
-    """Of all clients of a query node; on its event loop."""
+    """The primary's counters, shared by all clients of a query node and used on its event loop."""
 
     def __init__(self, control: Control, counters: Counters) -> None:
         self._control = control
@@ -24,7 +24,7 @@ class PrimaryStatus:
         counters.of_primary = {}
 
     async def refresh(self) -> None:
-        """Who monitors is answered without a primary too, with what that has said last."""
+        """Refresh the counters.  Without a primary, monitoring clients get the last reported values."""
         if self._asking is None or self._asking.done():
             self._asking = asyncio.create_task(self._ask())
         await asyncio.wait([self._asking], timeout=_WAIT_S)

@@ -1,7 +1,7 @@
-"""Reads from replicas, for who asks for them: SET read_from = 'replica'.
+"""Replica reads, enabled by SET read_from = 'replica'.
 
-A replica answers when it has applied what the primary had committed when this node last told a client that something is done:
-who has written through this node reads it.  When no replica answers in time, the primary does.
+A replica serves a read once it has applied everything that the primary had committed when this node last acknowledged a
+write, so clients of this node read their own writes.  If no replica responds in time, the primary serves the read.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ WAIT_S: Final = 1.0
 
 
 class AnyReplica:
-    """Where the pool of replicas' connections goes."""
+    """The source of the target address for the pool of replica connections."""
 
     def __init__(self, primary: Primary) -> None:
         self._primary = primary
@@ -47,7 +47,7 @@ class AnyReplica:
 
 
 class Replicas:
-    """position  of the primary, that a replica must have applied"""
+    """The replica reads of a query node.  `position` is the primary's position that a replica must have applied."""
 
     def __init__(self, primary: Primary, pool: Pool, control: Control, node: str, tls: ssl.SSLContext | None) -> None:
         self._pool = pool
@@ -57,14 +57,14 @@ class Replicas:
         self._written = -1
 
     def session(self, of: ServerSession) -> ServerSession:
-        """A session at a replica that is as `of` is now."""
+        """Return a replica session with the current state of `of`."""
         found = ServerSession(self._there, of.capabilities)
         mine = of.remembered
         found.remembered = Remembered(mine.database, dict(mine.settings), dict(mine.variables))
         return found
 
     async def ready(self, session: ServerSession) -> bool:
-        """Whether that one answers, and has all that clients of this node know of."""
+        """Return whether the replica responds and has all writes that this node's clients know of."""
         try:
             async with asyncio.timeout(2 * WAIT_S):
                 position = await self._wanted()

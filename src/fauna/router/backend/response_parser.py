@@ -1,4 +1,4 @@
-"""Where the reply to a command ends: told by the headers of its packets, while its bytes go on to the client as they are.  Pure.
+"""The response parser, which finds the end of a reply from packet headers while the bytes are forwarded unchanged.  Pure.
 
 https://mariadb.com/kb/en/result-set-packets/
 """
@@ -14,14 +14,14 @@ PACKET_BYTES_MAX: Final = 0xFFFFFF
 MORE_RESULTS_EXIST: Final = 8
 CURSOR_EXISTS: Final = 64
 _EOF_BYTES_MAX: Final = 8  # of the EOF packet without CLIENT_DEPRECATE_EOF: a row that begins with its byte is longer
-_ROWS_IN_C_BYTES_MIN: Final = 64  # fewer behind a row are the reply's end, or little more
+_ROWS_IN_C_BYTES_MIN: Final = 64  # fewer bytes after a row are little more than the reply's end
 
-# What the next packet is.
-FIRST: Final = 0  # of a result: OK, an error, a file that is asked for, or the number of columns
+# The type of the next packet.
+FIRST: Final = 0  # of a result: OK, an error, a file request, or the column count
 COLUMNS: Final = 1
 COLUMNS_END: Final = 2  # the EOF packet after them
 ROWS: Final = 3
-PREPARED: Final = 4  # the answer to COM_STMT_PREPARE
+PREPARED: Final = 4  # the reply to COM_STMT_PREPARE
 DEFINITIONS: Final = 5  # of its parameters and columns, with their EOF packets
 
 MORE: Final = 0
@@ -30,16 +30,16 @@ FILE_WANTED: Final = 2
 
 
 class ResponseParser:
-    """Follows the replies of one connection, one after another.
+    """A parser of the consecutive replies on one connection.
 
         end.begin(FIRST)
-        end.feed(data)      MORE; DONE: `data` ends the reply; FILE_WANTED: the client is to send a file, then it goes on
+        end.feed(data)      MORE; DONE: `data` ends the reply; FILE_WANTED: the reply continues after the client's file
 
-    status         of the last OK or EOF packet
-    error          number of the error that the reply ends with, or 0
-    insert_id      of the last OK packet that had one
-    warnings       how many the last result has
-    statement_id   of the last COM_STMT_PREPARE
+    status         the flags of the last OK or EOF packet
+    error          the number of the error that ends the reply, or 0
+    insert_id      from the last OK packet that had one
+    warnings       the warning count of the last result
+    statement_id   from the last COM_STMT_PREPARE
     """
 
     def __init__(self, deprecate_eof: bool) -> None:
@@ -52,14 +52,14 @@ class ResponseParser:
         self._end_bytes_max = PACKET_BYTES_MAX - 1 if deprecate_eof else _EOF_BYTES_MAX
         self._next = FIRST
         self._count = 0  # definitions to come
-        self._skip = 0  # bytes to come of a packet that needs no look
-        self._continues = False  # the next packet goes on with the one before it
+        self._skip = 0  # remaining bytes of a packet that need not be parsed
+        self._continues = False  # the next packet continues the previous one
         self._kept = b""
         library = native.compiled()
         self._past_rows: Callable[[bytes, int], int] | None = library.past_rows if library is not None else None
 
     def begin(self, kind: int) -> None:
-        """Another command has been sent."""
+        """Start parsing the reply to a new command."""
         self.error = 0
         self._next = kind
         self._skip = 0
@@ -110,7 +110,7 @@ class ResponseParser:
         return MORE
 
     def _read(self, data: bytes, start: int, after: int, first: int) -> int:
-        """A packet that is no row and no column, from `start` to `after`."""
+        """Parse the packet from `start` to `after`, which is neither a row nor a column definition."""
         step = self._next
         if step == DEFINITIONS:
             self._count -= 1
@@ -138,10 +138,10 @@ class ResponseParser:
         return self._ended(data, position + _lenenc_bytes(data[position]))
 
     def _read_end(self, data: bytes, start: int, after: int) -> int:
-        """An EOF packet, or the OK packet that stands in its place."""
+        """Parse an EOF packet, or the OK packet that replaces it."""
         if after - start <= 5:
             status = data[start + 3] | data[start + 4] << 8
-            # CALL says that a cursor is there when its procedure has opened one: of the client's no other result follows.
+            # CALL also sets the cursor flag if its procedure opened one; after a client's cursor, no further result follows.
             if self._next == COLUMNS_END and status & (CURSOR_EXISTS | MORE_RESULTS_EXIST) != CURSOR_EXISTS:
                 self._next = ROWS
                 return MORE
@@ -151,7 +151,7 @@ class ResponseParser:
         return self._ended(data, position + _lenenc_bytes(data[position]))
 
     def _ended(self, data: bytes, position: int) -> int:
-        """An OK packet, from its status on."""
+        """Parse an OK packet from its status flags on."""
         self.warnings = data[position + 2] | data[position + 3] << 8
         return self._end_result(data[position] | data[position + 1] << 8)
 

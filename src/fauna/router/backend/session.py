@@ -1,4 +1,4 @@
-"""A client's session at the server: its commands go to a door, one after the other, and survive the door's end where they can."""
+"""A client's session on a data node.  Its commands run in order, and survive the loss of a connection where possible."""
 
 from __future__ import annotations
 
@@ -28,10 +28,12 @@ _OF_PREPARED: Final = frozenset({0x17, 0x1A, 0x1C, 0xFA})  # COM_STMT_EXECUTE, R
 
 
 class Command(NamedTuple):
-    """kind    what the first packet of its reply is
-    writes     it may change rows: after a lost answer nobody knows whether it has
-    commits    it may end the open transaction by a commit
-    undoes     it ends it by a rollback: what is lost already need not be told
+    """The properties of a forwarded command.
+
+    kind     the type of its reply's first packet
+    writes   it may change rows, so a lost reply leaves the outcome unknown
+    commits  it may commit the open transaction
+    undoes   it rolls back, so a transaction that is already lost need not be reported
     """
 
     kind: int = FIRST
@@ -48,69 +50,71 @@ DDL: Final = Command(writes=True, commits=True)
 
 
 class Client(Protocol):
-    """Who the answers go to."""
+    """The receiver of a session's replies."""
 
     def answer(self, data: bytes, *, last: bool) -> None:
-        """Packets of the reply; last: with these it is complete."""
+        """Receive packets of the reply; `last` means that they complete it."""
         ...
 
     def wants_file(self, data: bytes) -> None:
-        """The packet that asks the client for a file; the rest of the reply comes after that."""
+        """Receive the packet that requests a file; the reply continues after the file is sent."""
         ...
 
     def fail(self, problem: Exception) -> None:
-        """In place of a reply."""
+        """Receive an error instead of a reply."""
         ...
 
     def break_off(self) -> None:
-        """In the middle of a reply, of which the client has a part: there is no way to tell him."""
+        """Abort after part of a reply was sent, when no error can be reported any more."""
         ...
 
 
 class BackendSource(Protocol):
-    """Where connections come from (`pool`)."""
+    """The source of backend connections (`pool`)."""
 
     written: int
     threads: RelayThreads
 
     def have(self, session: ServerSession) -> None:
-        """Get the session a door that is as it has left its last one, then call `go_on` or `refused`."""
+        """Obtain a connection with the session's state restored, then call its `go_on` or `refused`."""
         ...
 
     def give_back(self, backend: BackendConnection) -> None: ...
 
     @property
     def current(self) -> bool:
-        """Whether commands may go to an open door at once."""
+        """Return whether commands may be sent on an open connection immediately."""
         ...
 
     @property
     def alone(self) -> bool:
-        """The primary has no replica that would acknowledge a commit."""
+        """Return whether the primary has no replica that could acknowledge a commit."""
         ...
 
     @property
     def waiting(self) -> Sized:
-        """Sessions for which there is none."""
+        """Return the sessions that are waiting for a connection."""
         ...
 
     def has_spare(self, besides: ServerSession) -> bool:
-        """Whether another session could get one now, without this one's."""
+        """Return whether another session could get a connection now without taking this one's."""
         ...
 
     def wake(self) -> None:
-        """A connection may be free."""
+        """Wake a waiting command, because a connection may be free."""
         ...
 
 
 class ServerSession:
-    """remembered   what it has set
-    backend            its connection; None, or one that is closed: it gets another with the next command
-    recent          it has been used since the pool has looked for one that can be shared
-    running         a command of its is under way
-    killed          that was to be stopped, there
-    position        that its server has been waited for to apply, when it is a replica
-    telling         of an error that names tables: what its client is told of it
+    """A client's session on a data node.
+
+    remembered  the state that it has set
+    backend     its connection; if None or closed, the next command gets another
+    recent      it has been used since the pool last looked for a connection to share
+    running     a command is in progress
+    killed      that command was killed on the server
+    position    on a replica, the position that it has waited for
+    telling     rewrites an error that names tables for the client
     """
 
     def __init__(self, backends: BackendSource, capabilities: int) -> None:
@@ -127,10 +131,10 @@ class ServerSession:
         self._command = READ
         self.running = False
         self._begun = False  # the client has a part of the reply
-        self._transaction_lost = False  # these two are still to be told
+        self._transaction_lost = False  # these two losses are not yet reported
         self._state_lost: dict[str, None] = {}
         self._ended = False
-        self._recall: Callable[[], None] | None = None  # while a relay thread has the door
+        self._recall: Callable[[], None] | None = None  # set while a relay thread has the connection
 
     @property
     def in_transaction(self) -> bool:
@@ -138,12 +142,12 @@ class ServerSession:
 
     @property
     def can_share(self) -> bool:
-        """Whether it could go on at another connection as if nothing had happened."""
+        """Return whether the session could continue transparently on another connection."""
         return self._is_at_rest and not self.remembered.stays
 
     @property
     def can_leave(self) -> bool:
-        """The same, though much may have to be set there again."""
+        """Return whether the session could continue on another connection, even if much state must be restored."""
         return self._is_at_rest and self.remembered.can_be_set_again
 
     @property
@@ -151,7 +155,7 @@ class ServerSession:
         return not (self.running or self.in_transaction) and self._recall is None
 
     def leave(self) -> None:
-        """Another session gets the door."""
+        """Give up the connection to another session."""
         assert self.backend is not None
         self.remembered.insert_id = self.backend.end.insert_id
         self.backend.owner = None
@@ -159,7 +163,7 @@ class ServerSession:
 
     @property
     def status(self) -> int:
-        """The flags that the server sent last."""
+        """Return the status flags that the server sent last."""
         return self.backend.end.status if self.backend is not None else AUTOCOMMIT
 
     @property
@@ -168,11 +172,11 @@ class ServerSession:
 
     @property
     def extended(self) -> bool:
-        """Definitions of columns have MariaDB's extended metadata."""
+        """Return whether column definitions have MariaDB's extended metadata."""
         return self.backend is not None and bool(self.backend.capabilities & MARIADB_CLIENT_EXTENDED_METADATA)
 
     async def whole(self, payload: bytes, command: Command) -> bytes:
-        """The reply to a command of our own for this session.  Cancelling it ends the session: the reply would be left unread."""
+        """Run an internal command and return its reply.  Cancelling it ends the session, as the reply would stay unread."""
         answer = _Whole()
         self.run(payload, command, answer)
         try:
@@ -186,7 +190,7 @@ class ServerSession:
         return self._ended
 
     def run(self, payload: bytes, command: Command, client: Client) -> None:
-        """Send it, now or when there is a door; the client gets the answer."""
+        """Send a command, now or when a connection is available; `client` receives the reply."""
         self._begin(payload, command, client)
         if command.writes and self._backends.alone:
             self.refused(error("NO_REPLICA"))
@@ -209,9 +213,10 @@ class ServerSession:
         self._begun = False
 
     def _run_again(self) -> None:
-        """On another connection.  What was lost with the last one is told first, and once.
+        """Run the command on another connection, after reporting once what was lost with the previous one.
 
-        ROLLBACK makes the loss of a transaction moot, but not that of temporary tables and locks."""
+        ROLLBACK makes the loss of a transaction moot, but not that of temporary tables and locks.
+        """
         transaction_lost, self._transaction_lost = self._transaction_lost, False
         if self._command.undoes or not (transaction_lost or self._state_lost):
             self._backends.have(self)
@@ -222,7 +227,7 @@ class ServerSession:
             self.refused(error("SESSION_LOST", ", ".join(lost)))
 
     def go_on(self, backend: BackendConnection) -> None:
-        """The door is there."""
+        """Continue with the connection that the pool has provided."""
         if self._ended:
             self._backends.give_back(backend)
             return
@@ -233,7 +238,7 @@ class ServerSession:
             backend.send(self._payload, self, self._command.kind)
 
     def _send_prepared(self, backend: BackendConnection) -> None:
-        """What is about a prepared statement: the numbers in it are the client's."""
+        """Send a prepared statement command, translating the client's statement id."""
         payload = self._payload
         prepared = self.remembered.prepared[int.from_bytes(payload[1:5], "little")]
         for part in prepared.long_data:
@@ -241,12 +246,12 @@ class ServerSession:
         backend.send(prepared.for_server(payload), self, self._command.kind)
 
     def refused(self, problem: Exception) -> None:
-        """There will be none."""
+        """Fail the command because no connection is available."""
         self.running = False
         if not self._ended:
             self._client.fail(problem)
 
-    # --- in the hands of a relay thread ----------------------------------------------------------------------------------
+    # --- relay thread offload ---
 
     @property
     def can_offload(self) -> bool:
@@ -261,7 +266,7 @@ class ServerSession:
         statements: Sequence[Relayed],
         recall: Callable[[], None],
     ) -> RelayOffload | None:
-        """Its door, with the client's socket.  recall: has the loan taken back."""
+        """Offload the connection and the client's socket to a relay thread.  `recall` ends the offload."""
         assert self.backend is not None
         offload = self._backends.threads.offload_socket(socket, generations, self.backend, statements)
         if offload is not None:
@@ -270,12 +275,12 @@ class ServerSession:
         return offload
 
     def recall(self) -> None:
-        """Before anything is asked of it or done to its door from outside: what stands here is true again."""
+        """End any offload, so that this state is accurate.  Call this before using the session or its connection from outside."""
         if self._recall is not None:
             self._recall()
 
     def adopt(self, payload: bytes, command: Command, client: Client) -> None:
-        """The thread has sent this, and the client has nothing of the reply."""
+        """Take over a command that the relay thread has sent; the client has received none of the reply."""
         assert self.backend is not None
         self._begin(payload, command, client)
         self.backend.expect(self, command.kind)
@@ -287,7 +292,7 @@ class ServerSession:
         self.recent = True
         backend.end.status, backend.end.warnings = left.status, left.warnings
         backend.end.insert_id = left.insert_id or backend.end.insert_id
-        if self.running:  # the reply comes from the loop, as any does, and not to who has recalled
+        if self.running:  # deliver the reply from the loop as usual, not inside the caller of `recall`
             asyncio.get_running_loop().call_soon(backend.go_on, left.unsent_there, left.reply)
         else:
             backend.go_on(b"", b"")
@@ -318,21 +323,21 @@ class ServerSession:
             self._client.answer(data, last=False)
 
     def _failed(self, backend: BackendConnection, reply: bytes) -> bytes:
-        """The reply with the error that the client is to have."""
+        """Return the reply with its error rewritten for the client."""
         if backend.end.error == _RECORD_HAS_CHANGED:
             backend.end.status &= ~IN_TRANSACTION
             return with_last(reply, reply.rindex(b"\xff\xfc\x03#"), error("SNAPSHOT_CONFLICT"))
         return self.telling(reply, backend.end.error) if backend.end.error in _NAMING else reply
 
     def _run_elsewhere(self, backend: BackendConnection) -> None:
-        """The door is about to close, and has not handed the command on."""
+        """Retry on another connection: the proxy is closing and has not forwarded the command."""
         self.backend = None
         self._note_losses(backend)
         backend.close()
         self._run_again()
 
     def backend_closed(self) -> None:
-        """While a command was under way, or between two."""
+        """Handle the loss of the connection, during a command or between two."""
         backend, self.backend = self.backend, None
         if self._ended or backend is None:
             return
@@ -351,7 +356,7 @@ class ServerSession:
             self._run_again()
 
     def _note_losses(self, backend: BackendConnection) -> bool:
-        """What has ended with it.  Whether a transaction has."""
+        """Record the state that was lost with the connection; return whether it included a transaction."""
         self.remembered.insert_id = backend.end.insert_id
         in_transaction = bool(backend.end.status & IN_TRANSACTION)
         self._transaction_lost |= in_transaction
@@ -360,7 +365,7 @@ class ServerSession:
         return in_transaction
 
     def pause(self) -> Callable[[], None]:
-        """The client does not read: let nothing more come, until what this gives is called."""
+        """Stop reading replies for a slow client, and return the function that resumes."""
         if self.backend is None:
             return _nothing
         transport = self.backend.transport
@@ -368,26 +373,26 @@ class ServerSession:
         return lambda: None if transport.is_closing() else transport.resume_reading()
 
     def close_prepared(self, number: int) -> None:
-        """COM_STMT_CLOSE, which has no reply."""
+        """Send COM_STMT_CLOSE, which has no reply."""
         prepared = self.remembered.prepared.pop(number)
         if self.backend is not None and self.backend.open:
             self.backend.tell(b"\x19" + prepared.there.to_bytes(4, "little"))
 
     def prepared_again(self, prepared: Prepared, command: bytes, there: int) -> None:
-        """The client's statement is another one at the server now."""
+        """Map the client's statement to a newly prepared one on the server, and close the old one."""
         if self.backend is not None and self.backend.open:
             self.backend.tell(b"\x19" + prepared.there.to_bytes(4, "little"))
         prepared.command, prepared.there, prepared.told = command, there, False
 
     def send_file(self, packet: bytes) -> None:
-        """A piece of the file that was asked for."""
+        """Forward a packet of the requested file."""
         if self.backend is not None:
             self.backend.transport.write(packet)
 
     # --- the end -------------------------------------------------------------------------------------------------------
 
     def forget(self) -> None:
-        """COM_RESET_CONNECTION: it is as just connected, in the same database."""
+        """Handle COM_RESET_CONNECTION: reset the session but keep its database."""
         self.remembered.clear()
         self._transaction_lost = False
         self._state_lost = {}
@@ -396,7 +401,7 @@ class ServerSession:
             self._backends.give_back(backend)
 
     def end(self) -> None:
-        """The client has gone."""
+        """End the session after the client has disconnected."""
         self._ended = True
         backend, self.backend = self.backend, None
         if backend is None:
@@ -428,7 +433,7 @@ class _Whole:
             self.reply.set_result(b"".join(self._pieces))
 
     def wants_file(self, data: bytes) -> None:
-        raise AssertionError("none of our own statements reads a file")
+        raise AssertionError("internal statements never read a file")
 
     def fail(self, problem: Exception) -> None:
         if not self.reply.done():

@@ -1,4 +1,4 @@
-"""What a session has set at the server, to be set again on another connection.  Pure."""
+"""Session state on a data node, recorded so that it can be restored on another connection.  Pure."""
 
 from __future__ import annotations
 
@@ -8,22 +8,22 @@ from typing import Final
 _COM_STMT_EXECUTE: Final = 0x17
 _COM_STMT_RESET: Final = 0x1A
 _NUMBER_END: Final = 5
-_HEAD_BYTES: Final = 10  # of COM_STMT_EXECUTE, before the parameters that are NULL
+_HEAD_BYTES: Final = 10  # of COM_STMT_EXECUTE, before the NULL bitmap
 
 
 @dataclass(slots=True)
 class Prepared:
-    """A statement of the binary protocol.
+    """A prepared statement of the binary protocol.
 
-    number      the client's for it
-    there       that of the server where it is prepared now
+    number      the client's statement id
+    there       its id on the current server
     command     COM_STMT_PREPARE as the client sent it
-    database    the session's when it was prepared, in which its names resolve
-    types       of the parameters, as the client has told them last; it need not tell them again
-    told        this server knows them
-    long_data   commands with parts of parameters, for the next execution
+    database    the session's database when it was prepared, in which its names resolve
+    types       the parameter types that the client last sent; it need not send them again
+    told        the current server has those types
+    long_data   the COM_STMT_SEND_LONG_DATA commands for the next execution
     executed    it has been executed with them
-    cursor      its rows are there, for the client to fetch
+    cursor      it has an open cursor
     """
 
     number: int
@@ -39,24 +39,24 @@ class Prepared:
 
     @property
     def is_ready(self) -> bool:
-        """Whether the server needs nothing but the client's next COM_STMT_EXECUTE, and keeps nothing of the last one."""
+        """Return whether the server needs only the next COM_STMT_EXECUTE and holds no state from the last one."""
         knows_types = len(self.types) == 2 * self.parameters and (self.told or not self.parameters)
         return knows_types and not self.long_data and not self.cursor
 
     def keep_long_data(self, command: bytes) -> None:
-        """COM_STMT_SEND_LONG_DATA, whose place is right before the execution: another server would not have it."""
+        """Buffer COM_STMT_SEND_LONG_DATA until the execution, which may run on another server."""
         self.begin_execution()
         self.executed = False
         self.long_data.append(command)
 
     def begin_execution(self) -> None:
-        """Long data are for one."""
+        """Discard the long data of the previous execution."""
         if self.executed:
             self.long_data.clear()
         self.executed = True
 
     def for_server(self, payload: bytes) -> bytes:
-        """The client's command about it as the server understands it."""
+        """Translate the client's command on this statement for the server."""
         if payload[0] == _COM_STMT_EXECUTE:
             self.cursor = payload[_NUMBER_END] != 0
         elif payload[0] == _COM_STMT_RESET:
@@ -76,10 +76,12 @@ class Prepared:
 
 @dataclass(slots=True)
 class Remembered:
-    """settings   by the variable's name: the assignment that sets it
-    variables     by name: the assignment of a user variable
-    named         statements of PREPARE, by name: their text as a literal, and the database in which they were prepared
-    lost          what no other connection can have: temporary tables, locks; named as the client is told
+    """The restorable state of a session.
+
+    settings   the assignment of each system variable, by name
+    variables  the assignment of each user variable, by name
+    named      statements of PREPARE, by name: their text as a literal, and the database in which they were prepared
+    lost       state that cannot be restored (temporary tables, locks), by its description in errors
     """
 
     database: str | None = None
@@ -91,30 +93,30 @@ class Remembered:
     insert_id: int = 0
 
     def clear(self) -> None:
-        """As just connected, in the same database."""
+        """Reset everything except the database."""
         for each in (self.settings, self.variables, self.prepared, self.named, self.lost):
             each.clear()
         self.insert_id = 0
 
     @property
     def stays(self) -> bool:
-        """Whether it needs a connection of its own: to set all this again for each statement would be too much."""
+        """Return whether the session needs a dedicated connection, because restoring its state per statement is too costly."""
         return bool(self.variables or self.prepared or self.named or self.lost)
 
     @property
     def can_be_set_again(self) -> bool:
-        """Whether another connection can have all of it."""
+        """Return whether all state can be restored on another connection."""
         return not self.lost and not any(each.cursor for each in self.prepared.values())
 
     def keep_settings(self, assignments: dict[str, str]) -> None:
-        """In the order in which they were set: one may be part of what another sets.  "": it is in another one now."""
+        """Record assignments in order, because one may overlap another.  "" removes one that another now covers."""
         for name, assignment in assignments.items():
             self.settings.pop(name, None)
             if assignment:
                 self.settings[name] = assignment
 
     def statements(self) -> list[str]:
-        """What sets it again, but for the database and prepared statements."""
+        """Return the statements that restore the state, except the database and prepared statements."""
         assignments = [*self.settings.values(), *self.variables.values()]
         if self.insert_id:
             assignments.append(f"last_insert_id={self.insert_id}")

@@ -1,6 +1,6 @@
-"""The reply to a COM_QUERY as results, for doors that do not pass its bytes on.  Pure.
+"""Decoding of a COM_QUERY reply into results, for front ends that do not forward its bytes.  Pure.
 
-Values that a number or bytes say better are those, all others the text that the server has sent.
+Numeric and binary values become numbers and bytes; all others remain the text that the server sent.
 """
 
 from __future__ import annotations
@@ -36,8 +36,11 @@ _UTF8_BYTES_MAX: Final = 4
 
 
 def result_of(reply: bytes, *, extended: bool) -> Result:
-    """The first one; the others follow it by `then`.  extended: column definitions have MariaDB's extended metadata.  The server
-    sends texts in utf8mb4, and OK packets after rows."""
+    """Return the first result; the others follow through `then`.
+
+    With `extended`, column definitions have MariaDB's extended metadata.  The server must send text in utf8mb4, and OK
+    packets after rows.
+    """
     return _next(packets_of(reply), extended, inline=False)
 
 
@@ -61,7 +64,7 @@ def _next(packets: Iterator[bytes], extended: bool, *, inline: bool) -> Result:
 
 
 def _ended(packet: bytes, result: Result, packets: Iterator[bytes], extended: bool) -> Result:
-    """With what an OK packet tells."""
+    """Complete the result from an OK packet."""
     reader = Reader(packet, 1)
     result.affected_rows, result.insert_id = reader.lenenc_int(), reader.lenenc_int()
     status, result.warnings = reader.integer(2), reader.integer(2)
@@ -72,7 +75,7 @@ def _ended(packet: bytes, result: Result, packets: Iterator[bytes], extended: bo
 
 
 def _column(packet: bytes, extended: bool) -> tuple[ResultColumn, Callable[[bytes], Any]]:
-    """It is named by its type as a word, and kept as what its values have become."""
+    """Return a column and its value converter.  The column reports its SQL type name, but is typed as its converted values."""
     reader = Reader(packet)
     for _ in range(4):  # catalog, schema, table and its own name
         reader.lenenc()

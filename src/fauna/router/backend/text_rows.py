@@ -1,4 +1,4 @@
-"""The reply to a COM_QUERY of our own: its rows as text, or its error.  Pure."""
+"""Decoding of the reply to an internal COM_QUERY: its rows as text, or its error.  Pure."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ Row = tuple[str | None, ...]
 
 
 def rows_of(reply: bytes, deprecate_eof: bool) -> Sequence[Row]:
-    """Of the first result."""
+    """Return the rows of the first result."""
     packets = packets_of(reply)
     first = next(packets)
     if first[0] == 0xFF:
@@ -32,7 +32,7 @@ def rows_of(reply: bytes, deprecate_eof: bool) -> Sequence[Row]:
 
 
 def error_in(packet: bytes) -> SqlError:
-    """What an error packet says."""
+    """Decode an error packet."""
     text = packet[3:].decode("utf-8", "replace")
     sqlstate, text = (text[1:6], text[6:]) if text[:1] == "#" else ("HY000", text)
     return SqlError(int.from_bytes(packet[1:3], "little"), sqlstate, text)
@@ -57,7 +57,7 @@ def _row(packet: bytes, columns: int) -> Row:
 
 
 def cell(reader: Reader) -> bytes | None:
-    """The next one of a row; None is NULL."""
+    """Read the next value of a row; None is NULL."""
     if reader.data.startswith(NULL, reader.position):
         reader.position += 1
         return None

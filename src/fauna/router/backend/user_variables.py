@@ -1,4 +1,4 @@
-"""User variables as the server has them, as assignments that set them again."""
+"""Capture of a data node's user variables, as assignments that restore them."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ _ASKED: Final = (
 
 
 async def values_there(server: ServerSession, names: Iterable[str]) -> dict[str, str]:
-    """By name."""
+    """Return the assignment that restores each variable, by name."""
     literals = {name: f"_utf8mb4 X'{name.encode('utf-8', 'replace').hex()}'" for name in names}
     collations = " ".join([f"WHEN {literal} THEN COLLATION(@{quote_name(name)})" for name, literal in literals.items()])
     asked = _ASKED.format(collations, ", ".join(literals.values()))

@@ -1,4 +1,4 @@
-"""The accounts of a cluster: one document at the group, which every query node has in memory."""
+"""The accounts of a cluster: one document in the replica group, which every query node caches in memory."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ _MADE: Final = (
 
 
 class GroupAccounts:
-    """number  of the document that is known here; each change has a higher one"""
+    """The cluster's accounts on this node.  `number` is the version of the cached document; each change increases it."""
 
     def __init__(self, control: Control, accounts: Accounts) -> None:
         self.number = -1
@@ -33,7 +33,7 @@ class GroupAccounts:
         self._accounts = accounts
 
     async def start(self) -> None:
-        """Returns when the accounts are there, if there are any.  Waits for a primary."""
+        """Load the accounts, if there are any.  This waits for a primary."""
         if not await self._control.ask(f"SHOW TABLES IN {SHARED} LIKE 'accounts'"):
             await self._control.ask(_MADE)
             await self._control.ask(f"INSERT IGNORE INTO {ACCOUNTS} VALUES (1, 0, {_written(AclSnapshot({}, {}))})")
@@ -41,7 +41,7 @@ class GroupAccounts:
         self._accounts.agree = self.change
 
     async def take(self, number: int) -> None:
-        """Have the document with that number, or a later one."""
+        """Load the document with that version, or a later one."""
         if number > self.number:
             self._learn(*self._read(*(await self._control.ask(f"SELECT number, roster FROM {ACCOUNTS} WHERE id = 1"))[0]))
             await asyncio.to_thread(self._accounts.keep, self._known)
@@ -52,7 +52,7 @@ class GroupAccounts:
                 self._newest = number, acl
 
     def _known(self, _: AclSnapshot) -> AclSnapshot:
-        """For `Accounts.keep`, which calls one at a time: an older document never comes after a newer one."""
+        """Return the newest snapshot to `Accounts.keep`, which serializes calls, so an older one never replaces a newer."""
         self.number, acl = self._newest
         return acl
 
@@ -61,7 +61,10 @@ class GroupAccounts:
         return int(number or 0), acl_from_json(acl or "")
 
     def change(self, changed: Callable[[AclSnapshot], AclSnapshot]) -> Callable[[AclSnapshot], AclSnapshot]:
-        """Called in a thread: the accounts of all, changed; what others have done meanwhile stays.  Gives what is to be kept."""
+        """Apply a change to the shared accounts, preserving concurrent changes, and return the update for `Accounts.keep`.
+
+        This blocks, so it is called in a thread.
+        """
         ask = self._control.ask_from_thread
         while True:
             number, acl = self._read(*ask(f"SELECT number, roster FROM {ACCOUNTS} WHERE id = 1")[0])
@@ -70,7 +73,7 @@ class GroupAccounts:
             try:
                 ask(f"UPDATE {ACCOUNTS} SET number = {number + 1}, roster = {written} WHERE id = 1 AND number = {number}")
             except BackendClosed:
-                pass  # whether it was done is asked next
+                pass  # the next query checks whether it was applied
             if ask(f"SELECT 1 FROM {ACCOUNTS} WHERE id = 1 AND number > {number} AND roster = {written}"):
                 self._learn(number + 1, after)
                 return self._known

@@ -1,4 +1,4 @@
-"""A query node's own connection to the primary, for what it shares with the others there: database `fauna_cluster`."""
+"""A query node's control connection to the primary, for the shared database `fauna_cluster`."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ _AGAIN_S: Final = 0.1
 
 
 class Control:
-    """One statement at a time, on an event loop; from other threads by `ask_from_thread`."""
+    """The control connection.  It runs one statement at a time on the event loop; other threads use `ask_from_thread`."""
 
     def __init__(self, pool: Pool) -> None:
         self._pool = pool
@@ -24,7 +24,7 @@ class Control:
         self._backend: BackendConnection | None = None
 
     async def ask(self, statement: str) -> Sequence[Row]:
-        """BackendClosed when its answer is lost: it may have been done.  Waits for a primary."""
+        """Run a statement, waiting for a primary.  Raise BackendClosed if the reply is lost; it may have been executed."""
         async with self._one:
             backend = self._backend
             if backend is None or not backend.open:
@@ -36,7 +36,7 @@ class Control:
         while True:
             try:
                 backend = await self._pool.connect(CLIENT_DEPRECATE_EOF)
-                await backend.ask("SET lock_wait_timeout = 1")  # a client may have locked the table that is asked about
+                await backend.ask("SET lock_wait_timeout = 1")  # a client may have locked the table being queried
                 return backend
             except (BackendClosed, BackendRefused) as problem:
                 if self._loop.time() > deadline:
@@ -44,7 +44,7 @@ class Control:
             await asyncio.sleep(_AGAIN_S)
 
     def ask_from_thread(self, statement: str) -> Sequence[Row]:
-        """The same for a thread that may wait."""
+        """Call `ask` from another thread, and wait for the result."""
         return asyncio.run_coroutine_threadsafe(self.ask(statement), self._loop).result()
 
     def close(self) -> None:

@@ -1,4 +1,4 @@
-"""What SET GLOBAL has set on a cluster: it holds for the new sessions of every query node, and is kept at the group."""
+"""SET GLOBAL on a cluster: values are stored in the replica group and apply to new sessions on every query node."""
 
 from __future__ import annotations
 
@@ -19,8 +19,10 @@ _MADE: Final = (
 
 
 class GroupSettings:
-    """number      of all changes that are known here
-    of_sessions  the settings that were changed and that a session has of its own: its server is to have them, too
+    """The cluster's global variables on this node.
+
+    number       the count of changes known here
+    of_sessions  the changed variables that have a session value, which backend sessions must also get
     """
 
     def __init__(self, control: Control, variables: GlobalVariables) -> None:
@@ -35,7 +37,7 @@ class GroupSettings:
         await self.take(-1)
 
     async def take(self, number: int) -> None:
-        """Have what there is, unless it is known already."""
+        """Load the shared values, unless version `number` is already known."""
         if number == self.number:
             return
         found = await self._control.ask(f"SELECT name, number, value FROM {SETTINGS}")
@@ -44,7 +46,7 @@ class GroupSettings:
         self.number = sum([int(times or 0) for _, times, _ in found])
 
     async def share(self, names: Iterable[str], before: Mapping[str, Any]) -> None:
-        """The values that this node has now are everybody's; `before` are back when that cannot be."""
+        """Publish this node's values to all nodes; on failure, restore `before`."""
         values = [(quote_string(name), quote_string(json.dumps(self._variables.values[name]))) for name in names]
         rows = ", ".join([f"({name}, 1, {value})" for name, value in values])
         try:

@@ -1,7 +1,8 @@
-"""KILL on a cluster: numbers of connections are each query node's own, and one node asks another by a row at the group.
+"""KILL on a cluster.  Each query node has its own range of connection ids, and asks another node through a shared row.
 
-A statement that waits for a replica to acknowledge its commit is left alone: killed, it would be told as done, on one server.
-Whatever is killed otherwise is answered only when a later row of ours has been acknowledged, since it may have got that far.
+A statement that is waiting for a replica to acknowledge its commit is not killed, because it would be reported as done while
+on one server only.  Any other killed statement is answered only after a later write of this node is acknowledged, since it
+may have reached that point.
 """
 
 from __future__ import annotations
@@ -39,7 +40,7 @@ _DENIED: Final = "denied"
 
 
 class Kills:
-    """ids  the numbers that this node gives to its clients' connections"""
+    """The KILL handling of a query node.  `ids` is the range of its clients' connection ids."""
 
     def __init__(self, control: Control, sessions: Sessions) -> None:
         self.ids = range(1, IDS_PER_NODE)
@@ -61,7 +62,7 @@ class Kills:
     # --- a client of this node's runs KILL ---------------------------------------------------------------------------------
 
     async def elsewhere(self, connection: int, account: Name | None, *, query_only: bool) -> None:
-        """Have another node do it.  account: who asks, None for one that may kill anybody's.  Errors 1094 and 1095."""
+        """Ask another node to kill a connection; raise error 1094 or 1095.  `account` is the requester, or None if privileged."""
         ask = self._control.ask
         who = quote_string("" if account is None else "@".join(account))
         id_ = secrets.randbits(62)
@@ -79,7 +80,7 @@ class Kills:
             raise error("NO_SUCH_THREAD", connection)
 
     async def look(self) -> None:
-        """Do what other nodes ask for."""
+        """Carry out the KILL requests of other nodes."""
         wanted = f"SELECT id, connection, query_only, account FROM {KILLS} WHERE {self.wanted}"
         for id_, connection, query_only, account in await self._control.ask(wanted):
             answer = self._kill(int(connection or 0), query_only == "1", account or "")
@@ -87,7 +88,7 @@ class Kills:
 
     @property
     def wanted(self) -> str:
-        """The condition for what is wanted of this node."""
+        """Return the SQL condition that selects the pending requests for this node."""
         return f"answer = '' AND connection BETWEEN {self.ids.start} AND {self.ids.stop}"
 
     def _kill(self, connection: int, query_only: bool, account: str) -> str:
@@ -102,10 +103,10 @@ class Kills:
             return _NONE
         return _DONE
 
-    # --- at the server -----------------------------------------------------------------------------------------------------
+    # --- on the data node ---
 
     async def stop(self, session: ServerSession) -> None:
-        """End the statement that the session has there."""
+        """Stop the session's statement on the data node."""
         session.recall()
         backend = session.backend
         if backend is None or not session.running:
@@ -121,7 +122,7 @@ class Kills:
             log.info("a statement could not be stopped: %s", problem)
 
     async def acknowledged(self) -> None:
-        """Returns when a replica has everything that was committed until now."""
+        """Wait until a replica has everything that was committed so far."""
         await self._control.ask(f"REPLACE INTO {KILLS} VALUES (0, 0, 0, '', '{secrets.token_hex(4)}')")
 
 

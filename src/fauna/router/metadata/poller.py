@@ -1,7 +1,7 @@
-"""What a query node asks the group about all the time: whether accounts or definitions have changed, and whom to kill.
+"""The metadata poller, which checks the replica group for changed accounts and definitions, and for KILL requests.
 
-A node that could not ask for STALE_S lets no statement through until it has: a REVOKE and a new row policy hold everywhere
-by then.
+A node that has failed to poll for STALE_S blocks all statements until it succeeds, so a REVOKE or a new row policy applies
+everywhere within that time.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ class Watch:
         self._reading: asyncio.Task[None] | None = None
 
     async def run(self) -> None:
-        """Until it is cancelled."""
+        """Poll until cancelled."""
         asked = (
             f"SELECT (SELECT number FROM {ACCOUNTS} WHERE id = 1), (SELECT COALESCE(MAX(number), 0) FROM {LOG}), "
             f"(SELECT COUNT(*) FROM {KILLS} WHERE {self._kills.wanted}), (SELECT COALESCE(SUM(number), 0) FROM {SETTINGS}), "
@@ -63,14 +63,14 @@ class Watch:
                 if kills:
                     await self._kills.look()
             except (BackendClosed, FaunaError) as problem:
-                log.info("the group cannot be asked about accounts: %s", problem)
+                log.info("could not read the accounts from the primary: %s", problem)
             finally:
                 stale.cancel()
             await asyncio.sleep(max(0.05, _ASK_S - (self._loop.time() - began)))
 
     async def _read_definitions(self) -> None:
-        """They may take long: accounts are asked about meanwhile."""
+        """Read changed definitions in a thread, so that accounts are still polled meanwhile."""
         try:
             await asyncio.to_thread(self._definitions.look)
         except (BackendClosed, FaunaError) as problem:
-            log.info("the group cannot be asked about definitions: %s", problem)
+            log.info("could not read the definitions from the primary: %s", problem)

@@ -1,4 +1,4 @@
-"""That this query node lives, and where: others read it in the coordinator."""
+"""Registration of a query node and its address in the coordinator."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ _RENEW_S: Final = 3.0
 
 
 class Registration:
-    """address  host:port for clients"""
+    """A query node's registration.  `address` is the host:port for clients."""
 
     def __init__(self, coordinator: Coordinator, node: str, address: str) -> None:
         self._coordinator = coordinator
@@ -25,12 +25,12 @@ class Registration:
         self._lease: Lease | None = None
 
     async def run(self) -> None:
-        """Until it is cancelled.  Clients are served without it, too."""
+        """Renew the registration until cancelled.  Clients are served even if that fails."""
         while True:
             try:
                 await asyncio.to_thread(self._renew)
             except Exception as problem:  # noqa: BLE001 (the renewals must go on)
-                log.warning("the coordinator could not be told that this node lives: %s", problem)
+                log.warning("could not renew this node's registration with the coordinator: %s", problem)
             await asyncio.sleep(_RENEW_S)
 
     def _renew(self) -> None:
@@ -44,6 +44,6 @@ class Registration:
         self._lease = coordinator.acquire_lease(name, self._node, LEASE_S)
 
     def end(self) -> None:
-        """Say that it is over.  Blocks."""
+        """Remove the registration.  This blocks."""
         if self._lease is not None:
             self._coordinator.release_lease(self._lease)

@@ -22,7 +22,7 @@ Called = tuple[tuple[str | None, str], ...]
 
 
 class Ddl(NamedTuple):
-    """A statement that may run.  definer: in whose name, "" for the caller."""
+    """A DDL statement that may run.  `definer` is the account that runs it, or "" for the caller."""
 
     statement: ast.Statement
     names: list[Named]
@@ -30,7 +30,7 @@ class Ddl(NamedTuple):
 
 
 class Effects(NamedTuple):
-    """What a CALL may change.  unknown: it also runs dynamic SQL or a procedure that the local catalog lacks."""
+    """The possible effects of a CALL.  unknown: it also runs dynamic SQL or a procedure that the local catalog lacks."""
 
     statements: list[Ddl]
     unknown: bool

@@ -1,4 +1,4 @@
-"""The order of definitions: a log at the group of what has changed, which every query node reads along."""
+"""The schema log: an ordered record of DDL changes in the replica group, which every query node follows."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ LOG: Final = f"{SHARED}.definitions"
 _DEFINERS: Final = f"{SHARED}.definers"
 _OPTIONS: Final = f"{SHARED}.table_options"
 POLICY_CHANGES: Final = f"{SHARED}.policy_changes"
-"""One row: the number in the log that a query node must have read to apply all row policies."""
+"""The table whose only row has the log position that a query node must have read to apply all row policies."""
 _MADE: Final = (
     f"CREATE TABLE IF NOT EXISTS {POLICY_CHANGES} (id INT PRIMARY KEY, number BIGINT NOT NULL)",
     f"CREATE TABLE IF NOT EXISTS {LOG} (number BIGINT PRIMARY KEY, names LONGTEXT NOT NULL) CHARACTER SET utf8mb4",
@@ -37,9 +37,9 @@ _DDL_COUNT: Final = (
 
 
 class SchemaLog:
-    """All of it waits for answers: in threads.
+    """A reader and writer of the schema log.  Its methods block, so they run in threads.
 
-    number  of the last change that is known here
+    number  the position of the last change known here
     """
 
     def __init__(self, instance: Instance, ask: Callable[[str], Sequence[Row]]) -> None:
@@ -54,13 +54,13 @@ class SchemaLog:
         self._catalog = SchemaTracker(instance, ask, self._definer, self._options)
 
     def hashed_tables(self) -> frozenset[tuple[str, str]]:
-        """Those with HASHED columns."""
+        """Return the tables with HASHED columns."""
         if self._instance.storage.catalog is not self._seen:
             self._survey()
         return self._hashed
 
     def needs_checks(self) -> bool:
-        """Tell whether the statements of unrestricted accounts are looked at too: for HASHED columns and stored functions."""
+        """Return whether unrestricted accounts need checks too, because there are HASHED columns or stored functions."""
         return bool(self.hashed_tables()) or self._has_functions
 
     def _survey(self) -> None:
@@ -81,7 +81,7 @@ class SchemaLog:
         return int(self._ask(f"SELECT COALESCE(MAX(number), 0) FROM {LOG}")[0][0] or 0)
 
     def look(self) -> None:
-        """Read what others have changed."""
+        """Read the changes of other nodes."""
         with self._reading:
             rows = self._ask(f"SELECT number, names FROM {LOG} WHERE number > {self.number} ORDER BY number")
             if not rows:
@@ -94,7 +94,7 @@ class SchemaLog:
             self.number = numbers[-1]
 
     def changed(self, names: Iterable[Named], definer: str = "") -> None:
-        """A statement has changed these.  definer: who has made the view or procedure, as CREATE has him."""
+        """Log that a statement has changed these objects.  `definer` is the DEFINER clause of a created view or procedure."""
         listed = quote_string(json.dumps([list(each) for each in names]))
         for each in names if definer else ():
             self._keep_definer(each, definer)
@@ -122,7 +122,10 @@ class SchemaLog:
             self.forget_options([each for each, text in changed.items() if not text])
 
     def _changed_by_dynamic_sql(self) -> dict[Named, str]:
-        """If a table with policies is gone, any new table may be that one renamed: then none is published."""
+        """Return the relations that dynamic SQL has changed.
+
+        If a table with policies is gone, any new table may be that one renamed, so no new table is published.
+        """
         changed = self._catalog.outdated(self._catalog.all_relations())
         if any(not text and self._catalog.options_of(each) for each, text in changed.items()):
             catalog = self._instance.storage.catalog
@@ -133,9 +136,10 @@ class SchemaLog:
         self._ask(f"REPLACE INTO {_DEFINERS} VALUES ({', '.join(map(quote_string, (*each, definer)))})")
 
     def change_options(self, table: Named, change: Callable[[], str | None]) -> None:
-        """Change what a table has here and not at the server, its row policies, by compare-and-set.
+        """Change a table's local-only options (its row policies) by compare-and-set.
 
-        `change` alters the local table and returns its new options; it runs again when another query node was faster."""
+        `change` alters the local table and returns its new options; it runs again if another query node was faster.
+        """
         with self._reading:
             for _ in range(_TRIES_MAX):
                 self._catalog.read([table])
@@ -185,7 +189,7 @@ class SchemaLog:
         return {(db or "", name or ""): options or "" for db, name, options in self._ask(f"SELECT * FROM {_OPTIONS}")}
 
     def _log(self, statement: str) -> None:
-        """Others do the same at the same time; once too often does no harm."""
+        """Run a logging statement, retrying after a conflict with other nodes; a duplicate entry is harmless."""
         for left in reversed(range(_TRIES_MAX)):
             try:
                 self._ask(statement)

@@ -1,6 +1,6 @@
-"""What exists at the group, in this query node's own database: every table, and no row.
+"""The local catalog of a query node: a copy of every definition in the replica group, without rows.
 
-It is read from the server's own SHOW CREATE, object by object, so that it does not matter how anything has come about.
+Each object is read from the data node's SHOW CREATE, so it does not matter how the object was created.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ from fauna.session.session import Session
 
 log = logging.getLogger("fauna")
 SHARED: Final = "fauna_cluster"
-"""The database that agents and query nodes have at the group for themselves."""
+"""The internal database of agents and query nodes in the replica group."""
 _NOT_CLIENTS: Final = f"('information_schema', 'mysql', 'performance_schema', 'sys', '{SHARED}')"
 _DATABASES: Final = f"SELECT SCHEMA_NAME FROM information_schema.SCHEMATA WHERE SCHEMA_NAME NOT IN {_NOT_CLIENTS}"
 # Views come last: they name tables.
@@ -36,7 +36,7 @@ ROUTINES: Final = ("PROCEDURE", "FUNCTION")
 
 
 class Named(NamedTuple):
-    """A table, a view or a sequence, or what `kind` says; name "": the database itself, and all that is in it."""
+    """The name of a table, view or sequence, or of an object of `kind`.  An empty `name` means the whole database."""
 
     database: str
     name: str = ""
@@ -47,14 +47,18 @@ class Named(NamedTuple):
 
 
 class SchemaTracker:
-    """Used by one thread at a time."""
+    """The loader of the local catalog, used by one thread at a time."""
 
     def __init__(
         self, instance: Instance, ask: Callable[[str], Sequence[Row]], definer: Callable[[Named], str | None],
         options: Callable[[], Mapping[tuple[str, str], str]],
     ) -> None:  # fmt: skip
-        """ask: runs a statement at the primary, and waits; definer: of a view, as CREATE VIEW has him: there all are the same;
-        options: of tables, by database and name, that the server does not know."""
+        """Create the tracker.
+
+        ask      runs a statement on the primary and waits
+        definer  returns a view's DEFINER clause; on the data node, all views have the same definer
+        options  returns the table options that the data node does not know, by database and name
+        """
         self._options_of_all = options
         self._options: Mapping[tuple[str, str], str] = {}
         self._ask = ask
@@ -69,7 +73,7 @@ class SchemaTracker:
         self.read([Named(name) for name in sorted(own | {name for [name] in self._ask(_DATABASES) if name})])
 
     def read(self, changed: Iterable[Named]) -> None:
-        """Have these as they are there now."""
+        """Reload these objects from the data node."""
         self._options = self._options_of_all()
         for each in changed:
             if each.name:
@@ -151,8 +155,8 @@ class SchemaTracker:
                 self._run(f"USE {quote_name(each.database)}")
                 self._run(text)
                 self._known[each] = text
-        except SqlError as problem:  # who may do everything does not need it here; others are told that there is none
-            log.warning("%s cannot be had in the local catalog: %s", each, problem)
+        except SqlError as problem:  # unrestricted accounts do not need it here; to others it does not exist
+            log.warning("%s cannot be loaded into the local catalog: %s", each, problem)
 
     def _replace_routine(self, routine: Named, text: str) -> bool:
         """Load a routine without a DROP, which would revoke the grants on it.  text: see `_text_of`."""
@@ -164,7 +168,7 @@ class SchemaTracker:
             self._run(mode)
             self._run(definition.replace("CREATE", "CREATE OR REPLACE", 1))
         except SqlError as problem:
-            log.warning("%s cannot be had in the local catalog: %s", routine, problem)
+            log.warning("%s cannot be loaded into the local catalog: %s", routine, problem)
             return False
         finally:
             self._run("SET NAMES utf8mb4, sql_mode = ''")

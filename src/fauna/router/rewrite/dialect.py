@@ -1,14 +1,14 @@
-"""A statement in MariaDB's dialect: what only MySQL and FaunaDB write is replaced in the text, all else stays as it is.  Pure.
+"""Translation to MariaDB's dialect: syntax that only MySQL and FaunaDB accept is replaced in the text.  Pure.
 
 a ->> '$.x'                     JSON_UNQUOTE(JSON_EXTRACT(a, '$.x'))
 FOR SHARE                       LOCK IN SHARE MODE
 INSERT … VALUES (…) AS new      VALUES(a) in place of new.a
 DELETE FROM t x WHERE …         DELETE x FROM t x WHERE …
-PARTITION BY KEY (a)            nothing: it says on which shard a row is, and there is one
+PARTITION BY KEY (a)            removed: it selects a row's shard, and there is only one
 ENGINE = MyISAM                 InnoDB
 COLLATE utf8mb4_0900_ai_ci      utf8mb4_unicode_520_nopad_ci
-CURRENT_USER()                  the client's own
-DEFINER = ann                   CURRENT_USER: the server has no account of that name, and query nodes keep who it is
+CURRENT_USER()                  the client's account
+DEFINER = ann                   CURRENT_USER: the data node has no such account, and query nodes store the real definer
 """
 
 from __future__ import annotations
@@ -47,7 +47,7 @@ _WITH_DEFINER: Final = (ast.CreateView, ast.CreateProcedure, CreateTrigger, Crea
 
 
 class Dialect:
-    """Finds what to replace.  value_of: of a function that asks who the client is, as a literal."""
+    """The rewriter of one statement.  `value_of` returns, as a literal, the value of a function that identifies the client."""
 
     def __init__(self, text: str, flags: int, statement: ast.Statement, value_of: Callable[[str], str]) -> None:
         self._text = text
@@ -57,7 +57,7 @@ class Dialect:
         self._edits: list[Edit] = []
 
     def written(self) -> str:
-        """The text; the same object when there is nothing to replace."""
+        """Return the rewritten text; the same object if nothing is replaced."""
         statement = self._statement
         inner = statement.statement if isinstance(statement, (ast.Explain, ast.SetForStatement)) else statement
         self._expressions()
@@ -78,7 +78,7 @@ class Dialect:
         return self._text[:end] + text if self._edits else self._text
 
     def _replace(self, first: int, last: int, text: str) -> None:
-        """The tokens from `first` to `last`."""
+        """Replace the tokens from `first` to `last`."""
         self._edits.append(Edit(self._tokens[first].start, self._tokens[last].end, text))
 
     # ── in expressions ──
@@ -153,7 +153,7 @@ class Dialect:
                 if node.secret != "HASHED":
                     raise unsupported(f"{node.secret} columns on a cluster")
                 if isinstance(statement, ast.AlterTable) and _changes(statement, node):
-                    raise unsupported("HASHED for a column that is there already, on a cluster")
+                    raise unsupported("making an existing column HASHED, on a cluster")
                 self._hashed(node)
             if isinstance(node, ast.TableOptions):
                 self._must_have(node)
@@ -170,9 +170,9 @@ class Dialect:
                 self._replace(place, self._end_of_partitions(place), "")
 
     def _hashed(self, column: ast.ColumnDef) -> None:
-        """Wide enough for a hash, and with the check by which it is known again."""
+        """Make the column wide enough for a hash, and add the CHECK that marks it as HASHED."""
         if column.type.name not in ("VARCHAR", "CHAR", "TINYTEXT", "TEXT", "MEDIUMTEXT", "LONGTEXT"):
-            raise unsupported(f"a HASHED column of another type than CHAR, VARCHAR or TEXT, as {column.name} is")
+            raise unsupported(f"a HASHED column of a type other than CHAR, VARCHAR or TEXT, such as {column.name}")
         tokens = self._tokens
         names = [place for place, token in enumerate(tokens) if token.kind in _NAMES and str(token.value) == column.name]
         first = next(place for place in names if tokens[place + 1].key[-4:] in ("CHAR", "TEXT"))
@@ -191,7 +191,7 @@ class Dialect:
         self._edits.append(Edit(end, end, f" {check_of(column.name)}"))
 
     def _without_attribute(self, place: int) -> None:
-        """In a dump it is a comment to the server, which is left alone."""
+        """Remove an attribute, unless it is inside a dump's executable comment."""
         start = self._tokens[place].start
         if self._text.rfind("/*!", 0, start) <= self._text.rfind("*/", 0, start):
             self._replace(place, place, "")
@@ -204,7 +204,7 @@ class Dialect:
             raise unsupported("row policies on a cluster")
 
     def _end_of_partitions(self, place: int) -> int:
-        """Of PARTITION BY KEY (a, b) PARTITIONS 4."""
+        """Return the position of the last token of PARTITION BY KEY (a, b) PARTITIONS 4."""
         tokens = self._tokens
         while tokens[place].key != ")":
             place += 1
@@ -239,5 +239,5 @@ def column_names(tokens: Sequence[Token], query: ast.Query, edits: Sequence[Edit
 
 
 def _changes(statement: ast.AlterTable, column: ast.ColumnDef) -> bool:
-    """Whether the column was there before."""
+    """Return whether the statement changes an existing column instead of adding it."""
     return not any(isinstance(action, ast.AddColumn) and action.column is column for action in statement.actions)

@@ -33,21 +33,21 @@ _EQUALITIES: Final = frozenset({"=", "<>", "<=>"})
 _NONE: Final = "!"  # no hash
 _MASK: Final = quote_string(MASK)
 Matches = dict[str, ast.Expr]
-"""By the name that a table has in a statement: which of its rows have the hashes that were asked for."""
+"""The conditions that select the rows with matching hashes, by the table's name in the statement."""
 
 
 def check_of(column: str) -> str:
-    """What the server asks of a HASHED column."""
+    """Return the CHECK constraint of a HASHED column on the data node."""
     return f"CHECK ({_CHECK.format(quote_name(column))})"
 
 
 def known_again(definition: str) -> str:
-    """SHOW CREATE TABLE of the server, with HASHED in the place of that check."""
+    """Replace that CHECK with HASHED in the data node's SHOW CREATE TABLE."""
     return _CHECKED.sub(" HASHED", definition)
 
 
 def hashed_tables(catalog: Catalog) -> frozenset[tuple[str, str]]:
-    """Tables with HASHED columns, and views that show them."""
+    """Return the tables with HASHED columns, and the views that show them."""
     tables = {(table.schema, table.name): _hashed_of(table) for table in catalog.tables()}
     hashed = {name: columns for name, columns in tables.items() if columns}
     if not hashed:
@@ -71,7 +71,7 @@ def _names(view: View) -> set[tuple[str, str]]:
 
 
 def _shows(view: View, hashed: Mapping[tuple[str, str], set[str]]) -> bool:
-    """Whether a column of it may be one that holds hashes."""
+    """Return whether a column of the view may hold hashes."""
     columns = set().union(*[hashed.get(name, set()) for name in _names(view)])
     items = [item for node in walk(parse(view.text)) if isinstance(node, ast.Select) for item in node.items]
     return bool(columns) and any(isinstance(item.expr, ast.Star) or _is_hashed(item.expr, columns) for item in items)
@@ -84,7 +84,7 @@ class _Comparison(NamedTuple):
 
 
 class HashedText:
-    """One statement.  text: as it may be sent; matches: see `Matches`, for who may not see the hashes."""
+    """A statement rewritten for HASHED columns.  `text` is the text to send; `matches` is for accounts that cannot see hashes."""
 
     def __init__(self, session: Session, text: str, ask: Callable[[str], Awaitable[Sequence[Row]]]) -> None:
         self.text = text
@@ -116,7 +116,7 @@ class HashedText:
                 self.text = self.text[: token.start] + self._edits[token.literal_index] + self.text[token.end :]
 
     def _tables(self, statement: object) -> Iterator[tuple[str, Table]]:
-        """By the name that each has in the statement."""
+        """Yield the tables with their names in the statement."""
         catalog, database = self._session.catalog, self._session.database or ""
         for node in walk(statement):
             name = node.table if isinstance(node, (ast.NamedTable, ast.Insert, ast.LoadData)) else None
@@ -127,7 +127,7 @@ class HashedText:
     # --- what is written -----------------------------------------------------------------------------------------------------
 
     def _assigned(self, statement: ast.Statement, hashed: set[str]) -> Iterator[tuple[ast.Expr, str]]:
-        """Each value that a HASHED column gets, and the column."""
+        """Yield each value that is assigned to a HASHED column, with the column."""
         if isinstance(statement, ast.Insert):
             target = next(self._tables(replace(statement, query=None)))[1]
             names = statement.columns or tuple([column.name for column in target.columns])
@@ -141,7 +141,7 @@ class HashedText:
             if each.column.parts[-1].lower() in hashed:
                 yield each.value, each.column.parts[-1]
             elif any(_is_hashed(node, hashed) for node in walk(each.value)):
-                raise unsupported("a HASHED column in the value of another one, on a cluster")
+                raise unsupported("a HASHED column in the value assigned to another column, on a cluster")
 
     async def _make(self, values: list[tuple[ast.Expr, str]]) -> None:
         loads = "NO_AUTO_VALUE_ON_ZERO" in self._session.scope.settings.sql_mode
@@ -151,7 +151,7 @@ class HashedText:
             if isinstance(value, (ast.DefaultValue, ast.InsertedValue, ast.Marker)):
                 continue
             if not isinstance(value, ast.Literal) or value.index is None and value.kind is not ast.LiteralKind.NULL:
-                raise unsupported(f"another value than a text for the HASHED column {column}, on a cluster")
+                raise unsupported(f"a value other than a string for the HASHED column {column}, on a cluster")
             if value.value is None or value.index is None:
                 continue
             text = _text(value)
@@ -167,7 +167,7 @@ class HashedText:
         self._edits[index] = quote_string(hash_of(text, cost))
 
     async def _do(self, work: Sequence[Callable[[], None]]) -> None:
-        """In the threads that hash for all."""
+        """Run the work in the shared hashing threads."""
         if work:
             batch = self._session.instance.means.hashing.begin(work, self._session.watch.stop_reason)
             await asyncio.to_thread(batch.ticket.wait)
@@ -182,13 +182,17 @@ class HashedText:
         found = list(_comparisons(where, hashed))
         named = {table.name for table in tables.values() if any(column.is_hashed for column in table.columns)}
         if len(found) != _mentions(statement, named, hashed):
-            raise unsupported("this use of a HASHED column on a cluster: = with a text works in WHERE of the statement itself")
+            raise unsupported(
+                "this use of a HASHED column on a cluster; compare it with = to a string in the statement's own WHERE clause"
+            )
         must_hide = isinstance(top, ast.Select) and not self._may_see(tables)
         if getattr(top, "returning", ()) and not self._may_see(tables):
-            raise unsupported("RETURNING from a table with HASHED columns, on a cluster, for who may not see them")
+            raise unsupported(
+                "RETURNING from a table with HASHED columns, on a cluster, for an account that cannot see the hashes"
+            )
         for each in found:
             if each.literal.index is None:
-                raise unsupported("this text for a HASHED column, on a cluster")
+                raise unsupported("this kind of string literal for a HASHED column, on a cluster")
             assert isinstance(top, (ast.Select, ast.Update, ast.Delete))
             known = await self._known(top, each, found)
             column = each.column
@@ -200,7 +204,7 @@ class HashedText:
                 self._edits[each.literal.index] = f"IF({deparse(asked)}, {name}, {quote_string(_NONE)})"
 
     async def _known(self, top: ast.Select | ast.Update | ast.Delete, asked: _Comparison, all_: list[_Comparison]) -> list[str]:
-        """The hashes of the text, among those of rows for which all else holds."""
+        """Return the hashes that match the string, among the rows that satisfy all other conditions."""
         others = {id(each.node) for each in all_}
         true = ast.Literal(ast.LiteralKind.INTEGER, 1)
         where = replaced(top.where, lambda node: true if id(node) in others else None)
@@ -226,10 +230,13 @@ class HashedText:
         return all(may(t.schema, t.name, column.name) for t in tables.values() for column in t.columns if column.is_hashed)
 
     def _hide(self, top: ast.Select, asked: _Comparison, tables: dict[str, Table], among: ast.Expr) -> None:
-        """The condition is asked where the rows come from: what the statement itself sees of the column is a mask."""
+        """Move the condition to the row source, because the statement itself sees only a mask."""
         outer = any(isinstance(each, ast.Join) and each.kind != "INNER" for each in walk(top.source, without=(ast.Query,)))
         if asked.node.op != "=" or outer or all(each is not asked.node for each in _conjuncts(top.where)):
-            raise unsupported("another comparison of a HASHED column than AND … = text, on a cluster, for who may not see it")
+            raise unsupported(
+                "comparing a HASHED column other than by AND … = 'string', on a cluster, for an account that cannot "
+                "see the hashes"
+            )
         column = asked.column.parts
         owners = [
             name for name, table in tables.items()
@@ -261,7 +268,7 @@ def _comparisons(where: object, hashed: set[str]) -> Iterator[_Comparison]:
 
 
 def _mentions(statement: ast.Statement, tables: set[str], hashed: set[str]) -> int:
-    """How often something is asked of a HASHED column.  To select it, to assign it and to ask whether it is NULL is none."""
+    """Count the uses of HASHED columns, other than selecting, assigning and testing for NULL."""
     top = statement.query if isinstance(statement, ast.QueryStatement) else statement
     count = 0
     for node in walk(top):

@@ -1,4 +1,4 @@
-"""What a broken foreign key tells of tables: MariaDB names both to anybody."""
+"""Redaction of foreign key errors, in which MariaDB names both tables to any account."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ _TABLES: Final = re.compile(rf"\({_NAME}\.{_NAME}, CONSTRAINT .* REFERENCES (?:{
 
 
 def without_hidden_names(reply: bytes, errno: int, granted_privileges: GrantedPrivileges) -> bytes:
-    """The reply, which ends with that error: it names what these rights let one see."""
+    """Return the error reply with only the names that these privileges allow the account to see."""
     start = reply.rindex(b"\xff" + errno.to_bytes(2, "little") + b"#")
     problem = error_in(reply[start:])
     found = _TABLES.search(problem.message)
@@ -28,6 +28,6 @@ def without_hidden_names(reply: bytes, errno: int, granted_privileges: GrantedPr
 
 
 def with_last(reply: bytes, start: int, problem: SqlError) -> bytes:
-    """The reply with another error as its last packet, whose payload begins at `start`."""
+    """Replace the reply's last packet, whose payload begins at `start`, with another error."""
     payload = b"\xff" + problem.errno.to_bytes(2, "little") + b"#" + problem.sqlstate.encode() + problem.message.encode()
     return reply[: start - 4] + len(payload).to_bytes(3, "little") + reply[start - 1 : start] + payload

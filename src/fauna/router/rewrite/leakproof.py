@@ -1,4 +1,4 @@
-"""Conditions that say yes or no of a row and nothing else: no error, no warning with a value, no variable.  Pure."""
+"""Leakproof conditions, which cannot reveal a row through an error, a warning or a variable.  Pure."""
 
 from __future__ import annotations
 
@@ -21,10 +21,10 @@ _LEAKPROOF: Final = (
 
 
 class Kinds:
-    """What the columns of a statement's tables hold; others may hold anything."""
+    """The value kinds of the columns of a statement's tables; other columns may hold anything."""
 
     def __init__(self, relations: Iterable[object], *, views: bool = False) -> None:
-        """views: the columns of views count as stored ones."""
+        """Collect the kinds.  With `views`, the columns of views count as stored ones."""
         self._texts: dict[str, set[bool]] = {}
         for relation in relations:
             of_view = relation.result_columns if views and isinstance(relation, View) else ()
@@ -36,7 +36,7 @@ class Kinds:
         return any(len(self._texts.get(name.lower(), ())) != 1 for name in (self._texts if names is None else names))
 
     def of(self, node: object) -> set[bool]:
-        """Whether it may be a text, and whether it may be something else.  A text that is written down is as good as a number."""
+        """Return the node's possible kinds: True for text, False for anything else.  A string literal fits either."""
         if isinstance(node, ast.Literal):
             return set() if isinstance(node.value, str) or node.value is None else {False}
         if isinstance(node, ast.Name):
@@ -47,7 +47,7 @@ class Kinds:
 
 
 def is_leakproof(statement: ast.Statement, kinds: Kinds) -> bool:
-    """Tell whether all is quiet that MariaDB may evaluate on a row before it knows that the row is visible."""
+    """Return whether everything that MariaDB may evaluate on a row before checking its visibility is leakproof."""
     conditions = _count_conditions(statement)
     return all(all(_findings(node, kinds, conditions)) for node in walk(statement))
 
@@ -59,7 +59,7 @@ def _count_conditions(tree: object) -> int:
 
 
 def _findings(node: object, kinds: Kinds, conditions: int) -> Iterator[bool]:
-    """conditions: how many the whole statement has; those outside of a derived table may be pushed into it."""
+    """Yield whether each part is leakproof.  `conditions` counts all in the statement, as MariaDB may push outer ones down."""
     if isinstance(node, (ast.Select, ast.Update, ast.Delete)):
         yield is_leakproof_condition(node.where, kinds)
     if isinstance(node, ast.WindowCall):  # if keys fix all rows, MariaDB then skips conditions that call stored functions
@@ -74,7 +74,7 @@ def _findings(node: object, kinds: Kinds, conditions: int) -> Iterator[bool]:
 
 
 def _keeps_names(select: ast.Select) -> bool:
-    """A condition on a computed or renamed column is pushed down as one on its expression, whatever the name suggests."""
+    """Return whether no column is computed or renamed; a condition on such a column is pushed down to its expression."""
     return all(
         isinstance(item.expr, (ast.Star, ast.AggregateCall)) or isinstance(item.expr, ast.Literal) and item.alias is None
         or isinstance(item.expr, ast.Name) and (item.alias or item.expr.parts[-1]).lower() == item.expr.parts[-1].lower()
@@ -104,7 +104,7 @@ def _is_leakproof_node(node: ast.Expr, kinds: Kinds) -> bool:
 
 
 def _are_alike(operands: Iterable[ast.Expr], kinds: Kinds) -> bool:
-    """Whether no text of a row is read as a number, which warns of the text."""
+    """Return whether no stored text is converted to a number, which would quote it in a warning."""
     found: set[bool] = set()
     for each in operands:
         found |= kinds.of(each)

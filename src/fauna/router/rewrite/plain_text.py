@@ -34,7 +34,7 @@ Span = tuple[int, int]
 
 
 def may_have_comments(text: str) -> bool:
-    """Tell quickly; False is certain."""
+    """Check quickly for comments; only False is certain."""
     return "/*" in text or "#" in text or "--" in text
 
 
@@ -69,7 +69,7 @@ def _until_comment(flags: int) -> re.Pattern[str]:
 
 
 def _comments(text: str, flags: int) -> list[Span]:
-    """Find them without the lexer where possible: the text may be a dump's INSERT of many megabytes."""
+    """Find comments without the lexer where possible: the text may be a dump's INSERT of many megabytes."""
     skip = _until_comment(flags & (ANSI_QUOTES | NO_BACKSLASH_ESCAPES)).match
     found: list[Span] = []
     position = 0

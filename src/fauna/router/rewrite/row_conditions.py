@@ -1,4 +1,4 @@
-"""The condition of row policies as MariaDB is to ask it: a part of what is sent there, since the server knows of no policies."""
+"""Row policy conditions to embed in forwarded statements, because the data node knows no policies."""
 
 from __future__ import annotations
 
@@ -29,9 +29,11 @@ READ: Final[tuple[Command, ...]] = ("SELECT",)
 
 
 class RowConditions:
-    """For who reads: a session's own account, in a view its definer.  applying: tables whose policies are being written.
+    """The policy conditions for a subject: the session's account or, in a view, its definer.
 
-    What HASHED columns hold is hidden with the rows; matches: see `hashed_columns`; None: they are asked for by this node."""
+    `applying` holds the tables whose policies are being expanded.  HASHED columns are masked along with the rows; for
+    `matches` see `hashed_columns`, and None means that this node itself reads the hashes.
+    """
 
     def __init__(
         self, session: Session, subject: Subject | None = None, applying: tuple[int, ...] = (), matches: Matches | None = None
@@ -42,14 +44,14 @@ class RowConditions:
         self._matches = matches
 
     def _masked(self, table: Table) -> set[str]:
-        """Columns of which who reads may not see the hashes."""
+        """Return the columns whose hashes the subject may not see."""
         if self._matches is None:
             return set()
         may = self._session.security.may_decrypt
         return {each.name for each in table.columns if each.is_hashed and not may(table.schema, table.name, each.name)}
 
     def hold_on(self, relation: object) -> bool:
-        """Whether some rows may be hidden from it, be it behind a view."""
+        """Return whether some rows may be hidden from the subject, even behind a view."""
         if isinstance(relation, Table):
             return policies_for(self._subject, relation, "SELECT") is not None or bool(self._masked(relation))
         if not isinstance(relation, View):
@@ -67,22 +69,23 @@ class RowConditions:
         return RowConditions(self._session, definer, self._applying, self._matches)
 
     def on_rows(self, table: Table, commands: Iterable[Command]) -> ast.Expr | None:
-        """What rows that are there must meet; None: all may be met."""
+        """Return the condition for existing rows, or None if all are allowed."""
         return _all_of([self._met(table, command, new=False) for command in commands])
 
     def on_new_rows(self, table: Table, command: Command, *, seen: bool) -> ast.Expr | None:
-        """What rows must meet that are to be there; seen: they must be visible, too."""
+        """Return the condition for new rows; with `seen`, they must also be visible."""
         return _all_of([self._met(table, command, new=True), *([self._met(table, "SELECT", new=False)] if seen else ())])
 
     def derived(
         self, relation: object, commands: Iterable[Command] = READ, alias: str = "", locking: ast.Locking | None = None
     ) -> ast.Query:
-        """The rows of a table or a view that it may see.  alias: which the statement gives it.
+        """Return a query of the visible rows of a table or view.  `alias` is its alias in the statement.
 
-        locking: for the tables of a view, which the locking clause of a query around them would not reach."""
+        locking: for the tables of a view, which the locking clause of a query around them would not reach.
+        """
         if isinstance(relation, View):
             if relation.columns or relation.check_option and commands is not READ:
-                raise unsupported("a view with names for its columns, on a table with row policies, on a cluster")
+                raise unsupported("a view with a column list or CHECK OPTION on a table with row policies, on a cluster")
             statement = parse(relation.text)
             assert isinstance(statement, ast.QueryStatement)
             query = self._as_written(statement.query, ascii_too=False)
@@ -96,7 +99,7 @@ class RowConditions:
         return ast.Select(items, source, _all_of([self.on_rows(relation, commands), match]))
 
     def among(self, node: object, schema: str, locking: ast.Locking | None = None) -> object:
-        """A tree of a text that belongs to a database, whose tables have the rows alone that may be seen."""
+        """Rewrite a tree that belongs to `schema` so that its tables yield only visible rows."""
         common = {each.name.lower() for each in walk(node) if isinstance(each, ast.Cte)}
         gone: set[tuple[str, str]] = set()
         locked = list(walk(node.source, without=(ast.Query,))) if locking is not None and isinstance(node, ast.Select) else []
@@ -118,7 +121,7 @@ class RowConditions:
             if own is not None and isinstance(query, ast.Select):
                 query = replace(query, locking=own)
             if has_windows and isinstance(query, (ast.Select, ast.SetOperation)) and query.limit is None:
-                query = replace(query, limit=_NO_LIMIT)  # see `quiet`
+                query = replace(query, limit=_NO_LIMIT)  # see `leakproof`
             return ast.DerivedTable(query, each.alias or each.table.name)
 
         def shorter(each: object) -> object:
@@ -167,7 +170,7 @@ class RowConditions:
         return replaced(tree, change)
 
     def _told(self, node: object) -> object | None:
-        """Who reads, as a literal: the server does not know it."""
+        """Replace a function that identifies the client with a literal, because the data node does not know the client."""
         if not isinstance(node, ast.Call) or node.name not in OF_THE_CLIENT:
             return None
         if node.name in ("CURRENT_USER", "CURRENT_ROLE"):

@@ -1,11 +1,11 @@
-"""A statement on tables with row policies, as it is sent to the server: with their conditions.
+"""Row security rewriting: a statement on tables with row policies is forwarded with their conditions.
 
     FROM t                     FROM (SELECT * FROM d.t WHERE condition) AS t
-    UPDATE t SET a = 1         … WHERE condition AND what the statement asks; a new row that is not allowed raises
+    UPDATE t SET a = 1         … WHERE condition AND the statement's own; a new row that is not allowed raises an error
     INSERT INTO t              INSERT INTO a view WITH CHECK OPTION, see `row_views`
 
-MariaDB asks the terms of a condition in an order of its own, and some of them have more to say than yes or no: an error or
-a warning with a value in it, a variable that is set.  Such terms are asked of allowed rows alone, without an index.
+MariaDB evaluates the terms of a condition in any order, and some can leak a value through an error, a warning or a variable.
+Such terms are evaluated on allowed rows only, without an index.
 """
 
 from __future__ import annotations
@@ -49,8 +49,11 @@ class _Found(NamedTuple):
 
 
 class SecuredText:
-    """views  that the text needs
-    checked   tables that it updates, with the columns that decide whether a new row is allowed"""
+    """A statement rewritten for row policies.
+
+    views    the views that the text needs
+    checked  the tables that it updates, with the columns that decide whether a new row is allowed
+    """
 
     def __init__(self, session: Session, text: str, matches: Matches | None) -> None:
         self.views: list[RowView] = []
@@ -115,13 +118,13 @@ class SecuredText:
             end = edit.end
         text += self._text[end:]
         if self._flags & NO_BACKSLASH_ESCAPES and text.count("\\") > self._text.count("\\"):
-            raise unsupported("NO_BACKSLASH_ESCAPES with row policies that need them, on a cluster")
+            raise unsupported("NO_BACKSLASH_ESCAPES with row policies that need backslash escapes, on a cluster")
         if self._flags & HIGH_NOT_PRECEDENCE and any("NOT " in edit.text for edit in self._edits):
             raise unsupported("HIGH_NOT_PRECEDENCE with row policies that have NOT, on a cluster")
         return text
 
     def _keep_column_names(self) -> None:
-        """A result column with a subquery is named by its text as the client wrote it."""
+        """Preserve the client's text as the name of a result column that has a subquery."""
         opening = (self._tokens[place - 1].key == "(" for place, token in enumerate(self._tokens) if token.key == "SELECT")
         statement = self._with_marks(()) if any(opening) else None
         if isinstance(statement, ast.QueryStatement):
@@ -130,7 +133,7 @@ class SecuredText:
     # --- which tables, and where they are named ------------------------------------------------------------------------------
 
     def _marked(self) -> tuple[ast.Statement, list[_Found]]:
-        """The tree of the text with a mark in the place of each name of such a table."""
+        """Parse the text with a marker in place of each name of a table with policies."""
         relations = self._candidates()
         places = self._naming_tables(relations) if relations else []
         statement = self._with_marks(places)
@@ -142,7 +145,7 @@ class SecuredText:
             token, schema = self._tokens[place], self._schema_before(place)
             if place in places:
                 if schema is None and str(token.value).lower() in common:
-                    raise unsupported("a WITH query of the name of a table with row policies, on a cluster")
+                    raise unsupported("a WITH query with the name of a table with row policies, on a cluster")
                 first = token if schema is None else self._tokens[place - 2]
                 found.append(_Found(nodes[f"{_MARK}{place}"], relation, first.start, token.end))
             elif schema is not None and self._tokens[place + 1].key == "." and places:  # d.t.a
@@ -195,7 +198,7 @@ class SecuredText:
         self._derive(found, query, locking, quiet=quiet)
 
     def _derive(self, found: _Found, query: ast.Query, locking: ast.Locking | None, *, quiet: bool) -> None:
-        """Put a derived table in the place of a name."""
+        """Replace a table name with a derived table."""
         is_merged = quiet and not getattr(query, "order_by", ())  # without a LIMIT, MariaDB ignores the order
         text = deparse_query(query) + ("" if is_merged or getattr(query, "limit", None) is not None else _ALL_ROWS)
         if locking is not None:
@@ -211,7 +214,7 @@ class SecuredText:
     # --- writing -------------------------------------------------------------------------------------------------------------
 
     def _write(self, statement: ast.Statement, found: dict[int, _Found], *, quiet: bool) -> set[int]:
-        """Which of the tables are written, and so are no subqueries."""
+        """Rewrite the write targets, and return them: they do not become derived tables."""
         if isinstance(statement, (ast.Insert, ast.LoadData)):
             target = found.get(id(statement.table))
             if target is not None:
@@ -252,7 +255,7 @@ class SecuredText:
     def _change(self, statement: ast.Update | ast.Delete, target: _Found, *, quiet: bool) -> None:
         table = target.relation
         if not isinstance(table, Table):
-            raise unsupported("UPDATE and DELETE by a view of a table with row policies, on a cluster")
+            raise unsupported("UPDATE and DELETE through a view of a table with row policies, on a cluster")
         alias = target.node.alias
         place, where = self._place_of_where()
         if isinstance(statement, ast.Update):
@@ -264,7 +267,7 @@ class SecuredText:
             self._ask(deparse(_named(condition, table, alias, qualified=False)), place, where, quiet=quiet)
 
     def _ask(self, condition: str, place: int, where: Token | None, *, quiet: bool) -> None:
-        """Put it before what WHERE says; place: of the token at which the conditions end."""
+        """Add the condition before those of WHERE.  `place` is the token at which they end."""
         end = self._tokens[place].start
         if where is None:
             self._edits.append(Edit(end, end, f" WHERE {condition} "))
@@ -274,7 +277,7 @@ class SecuredText:
             self._edits += [Edit(where.end, where.end, f" CASE WHEN ({condition}) THEN ("), Edit(end, end, ") END ")]
 
     def _check(self, statement: ast.Update, table: Table, alias: str | None, place: int) -> None:
-        """Raise for a new row that is not allowed: the last assignment sees it as it will be."""
+        """Append an assignment that raises an error for a forbidden new row; being last, it sees the final values."""
         condition = self._rows.on_new_rows(table, "UPDATE", seen=reads_rows(statement))
         if condition is not None:
             self.checked.append((table, _columns_in(condition)))
@@ -295,7 +298,9 @@ class SecuredText:
         self._edits.append(Edit(end, end, f", {own} = IF(IF({check}, TRUE, {FORBIDDEN}({told})), {own}, {own}) "))
 
     def _must_update_alone(self, statement: ast.Statement, table: Table) -> None:
-        """MariaDB runs an UPDATE that also reads its table as one of several tables, whose assignments all see the old row."""
+        """Refuse an UPDATE that also reads its table: MariaDB runs it as a multi-table UPDATE, whose assignments see the old
+        row.
+        """
         if sum(each is table for each in self._relations_under(statement, self._database)) > 1:
             raise unsupported("an UPDATE that must be checked against a row policy and also reads its table, on a cluster")
 
@@ -308,7 +313,7 @@ class SecuredText:
                     yield from self._relations_under(parse(relation.text), relation.schema)
 
     def _may_differ(self, statement: ast.Update, table: Table, condition: ast.Expr) -> bool:
-        """Whether a row that was allowed may be none that is, once these columns are set."""
+        """Return whether the assignments may turn an allowed row into a forbidden one."""
         set_ = {assignment.column.parts[-1].lower() for assignment in statement.assignments}
         generated = {column.name.lower() for column in table.columns if column.generated}
         if not _columns_in(condition).isdisjoint(set_ | generated | _set_implicitly(table)):
@@ -316,7 +321,7 @@ class SecuredText:
         return self._rows.on_rows(table, ("UPDATE",)) != self._rows.on_new_rows(table, "UPDATE", seen=False)
 
     def _change_joined(self, statement: ast.Update | ast.Delete, sources: list[_Found], *, quiet: bool) -> list[_Found]:
-        """Those that are written; the others are read as ever."""
+        """Rewrite a multi-table UPDATE or DELETE, and return its targets; the other tables are read as usual."""
         targets = [each for each in sources if self._is_written(statement, each)]
         if targets and (not quiet or any(isinstance(each, ast.Join) and each.kind != "INNER" for each in walk(statement.source))):
             raise unsupported("this UPDATE or DELETE of several tables with row policies, on a cluster")
@@ -324,13 +329,13 @@ class SecuredText:
         for each in targets:
             table = each.relation
             if not isinstance(table, Table):
-                raise unsupported("UPDATE and DELETE by a view of a table with row policies, on a cluster")
+                raise unsupported("UPDATE and DELETE through a view of a table with row policies, on a cluster")
             if isinstance(statement, ast.Update):
                 asked = self._rows.on_new_rows(table, "UPDATE", seen=True)
                 if asked is not None:
                     self.checked.append((table, _columns_in(asked)))
                 if asked is not None and self._may_differ(statement, table, asked):
-                    raise unsupported("UPDATE of several tables that sets what a row policy asks, on a cluster")
+                    raise unsupported("a multi-table UPDATE that sets a column used by a row policy, on a cluster")
             command: Command = "UPDATE" if isinstance(statement, ast.Update) else "DELETE"
             condition = self._rows.on_rows(table, (command, "SELECT"))
             if condition is not None:
@@ -353,7 +358,7 @@ class SecuredText:
         )  # fmt: skip
 
     def _place_of_where(self) -> tuple[int, Token | None]:
-        """Where the conditions of an UPDATE or a DELETE end, and its WHERE."""
+        """Return the position where the conditions of an UPDATE or DELETE end, and its WHERE token."""
         depth, where = 0, None
         for place, token in enumerate(self._tokens):
             depth += (token.key == "(") - (token.key == ")")
@@ -383,7 +388,7 @@ def _must_not_search(statement: ast.Statement, found: list[_Found]) -> None:
 
 
 def sources_of(source: object) -> Iterator[ast.NamedTable]:
-    """Of FROM itself, not of subqueries."""
+    """Return the tables in FROM itself, excluding subqueries."""
     return (each for each in walk(source, without=(ast.Query,)) if isinstance(each, ast.NamedTable))
 
 
@@ -406,7 +411,9 @@ def _columns_in(condition: ast.Expr) -> set[str]:
 
 
 def _named(condition: ast.Expr, table: Table, alias: str | None, *, qualified: bool) -> ast.Expr:
-    """The condition where the table has that alias; qualified: other tables may have columns of the same names."""
+    """Return the condition for the table under this alias.  `qualified` means that other tables may have the same column
+    names.
+    """
     if alias is None:
         return condition
     if alias != table.name and {alias.lower(), table.name.lower()} & {*exposed_names(condition)}:

@@ -1,5 +1,7 @@
-"""What the server needs for rows that policies let one write: a view for new ones, with CHECK OPTION, and a function that refuses
-changed ones.  They are made when they are needed first, and stay."""
+"""Helper objects on the data node for writes under row policies.
+
+A view WITH CHECK OPTION checks new rows, and a function refuses changed ones.  They are created on first use and kept.
+"""
 
 from __future__ import annotations
 
@@ -38,27 +40,27 @@ def _set_by(body: str, flags: int) -> set[str]:
 
 
 class RowView(NamedTuple):
-    """The rows of a table that may be written."""
+    """A view of the rows of a table that may be written."""
 
     table: Table
     condition: str
 
     @property
     def name(self) -> str:
-        """Another one for other columns: a view keeps those that there were."""
+        """Return the view's name, which depends on the columns, because a view keeps those that it was created with."""
         columns = [column.name for column in self.table.columns]
         digest = hashlib.sha256(repr((self.table.schema, self.table.name, columns, self.condition)).encode("utf-8", "replace"))
         return f"{SHARED}.rows_{digest.hexdigest()[:32]}"
 
 
 class RowViews:
-    """Of all clients of a query node."""
+    """The row views, shared by all clients of a query node."""
 
     def __init__(self, control: Control) -> None:
         self._control = control
         self._made: dict[str, str] = {}
         self._harmless: set[tuple[str, str, frozenset[str]]] = set()  # tables whose triggers leave these columns alone
-        self._definitions = -1  # the number of the last definition when that was found
+        self._definitions = -1  # the schema log position at which that was found
 
     async def have(self, view: RowView) -> None:
         if view.name not in self._made:
@@ -89,7 +91,7 @@ class RowViews:
             self._made[FORBIDDEN] = ""
 
     def named(self, reply: bytes) -> bytes:
-        """A reply that ends with error 1369, which names the table and not the view."""
+        """Rewrite a reply that ends with error 1369 to name the table instead of the view."""
         start = reply.rindex(b"\xff" + REFUSED.to_bytes(2, "little") + b"#")
         for name, table in self._made.items():
             if name.partition(".")[2].encode() in reply[start:]:

@@ -83,7 +83,7 @@ class StoredDefinitions(Permission):
         statement = ast.QueryStatement(query)
         self._must_hold(statement)
         if self._is_secured(statement):
-            raise unsupported("a view on a table with row policies or HASHED columns that hold for its creator, on a cluster")
+            raise unsupported("a view on a table with row policies or HASHED columns that apply to its creator, on a cluster")
 
     def _may_write(self, query: ast.Query, schema: str) -> bool:
         """Tell whether the account may make every change that an updatable view with this query can pass on."""
@@ -104,7 +104,7 @@ class StoredDefinitions(Permission):
             return self._may_write(_query_of(view), view.schema)
 
     def _must_move_harmless_views(self, statement: ast.RenameTable | ast.AlterTable) -> None:
-        """A view under a new name is a new view: a query node may still take that name for a table."""
+        """Check a renamed view like a new one: a query node may still take the new name for a table."""
         for name in restrictions.renamed_tables(statement):
             key = self._key(name)
             if isinstance(self._session.catalog.relation(*key), View):
@@ -191,7 +191,7 @@ class StoredDefinitions(Permission):
 
 
 def _sets_mode(statement: ast.SetForStatement) -> bool:
-    """The data node would store that mode, and read the text in it."""
+    """Return whether the statement sets sql_mode for a definition; the data node would store it and parse the text in it."""
     return any(each.name.lower() == "sql_mode" for each in statement.settings) and isinstance(
         innermost(statement), (ast.CreateView, ast.CreateProcedure)
     )

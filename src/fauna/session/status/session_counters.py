@@ -186,7 +186,7 @@ _OF_ROWS: Final = {
     "Innodb_rows_updated": "Handler_update",
     "Innodb_rows_deleted": "Handler_delete",
 }
-"""These counters have the names that MariaDB uses for the same requests to its storage engines."""
+"""The counters that are also counted as requests to MariaDB's storage engines."""
 _NAMES: Final = frozenset(
     {*_OF_PLANS, *_OF_TABLES, *_OF_STATS, *_OF_ROWS, *_COUNTED.values(), *_OF_FUNCTIONS.values(), *_SHOWN.values(), *_OF_SERVER}
 )
