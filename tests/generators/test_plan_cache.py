@@ -8,6 +8,7 @@ import random
 import pytest
 
 from tests.generators import plan_cache
+from tests.golden.sampling import sampled
 
 
 @pytest.fixture(scope="module")
@@ -16,7 +17,7 @@ def databases(tmp_path_factory):
         yield opened
 
 
-@pytest.mark.parametrize("name", plan_cache.script_names())
+@pytest.mark.parametrize("name", sampled("plan cache", plan_cache.script_names()))
 def test_golden_statements_after_a_twin(databases, name):
     report = databases.check(name, seed=1)
     assert report is None, report

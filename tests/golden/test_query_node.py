@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import zlib
 from collections.abc import Iterator
 
 import pytest
 
 from tests.golden import run, script
+from tests.golden.sampling import sampled
 from tests.harness import NotAvailable, Server, mariadb
 from tests.router.cluster import cluster
 
@@ -78,12 +78,7 @@ def node() -> Iterator[Server]:
         yield found.node
 
 
-def _sampled(name: str):
-    """CI runs half of the scripts, chosen by name so that a new script does not change the choice."""
-    return pytest.param(name, marks=[pytest.mark.long] * (zlib.crc32(name.encode()) % 2))
-
-
-@pytest.mark.parametrize("name", [_sampled(name) for name in script.names() if name not in NOT_COMPARED])
+@pytest.mark.parametrize("name", sampled("query node", [name for name in script.names() if name not in NOT_COMPARED]))
 def test_script(node: Server, name: str) -> None:
     recorded = {statement.line: statement.expected for statement in script.load(name).statements}
     found = run.differences(node, script.load(name))

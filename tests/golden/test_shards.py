@@ -7,6 +7,7 @@ from collections.abc import Iterator
 import pytest
 
 from tests.golden import run, script
+from tests.golden.sampling import sampled
 from tests.harness import Server, faunadb
 
 _ROWS_BY_SHARD = "each shard numbers, and meets, the rows that it copies by itself"
@@ -40,7 +41,7 @@ def spread_server(request: pytest.FixtureRequest) -> Iterator[tuple[Server, int]
         yield server, request.param
 
 
-@pytest.mark.parametrize("name", [name for name in script.names() if name not in NOT_COMPARED])
+@pytest.mark.parametrize("name", sampled("shards", [name for name in script.names() if name not in NOT_COMPARED]))
 def test_script(spread_server: tuple[Server, int], name: str) -> None:
     server, shards = spread_server
     found = run.differences(server, script.load(name), shards=shards)

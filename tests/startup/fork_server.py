@@ -16,7 +16,15 @@ import socket
 import sys
 import time
 
-PRELOADED = ("fauna.cli.serve", "fauna.cli.sql", "fauna.server.standalone", "fauna.database", "fauna.client.embedded_link")
+PRELOADED = (
+    "fauna.wire.server",
+    "fauna.web.server",
+    "fauna.cli.serve",
+    "fauna.cli.sql",
+    "fauna.server.standalone",
+    "fauna.database",
+    "fauna.client.embedded_link",
+)
 REQUEST_BYTES_MAX = 1 << 17
 PR_SET_PDEATHSIG = 1
 

@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from tests.unit.test_layers import MODULES, imports
 
-ENGINE = "shard.engines"
+ENGINE = "shard.sqlite"
 MAY_IMPORT_IT = {
-    "shard.engines": "it is the engine",
+    "shard.sqlite": "it is the engine",
     "execute.engine": "opens it, with the functions and collations of ours that SQLite calls back",
     "backup": "copies its files, and makes them anew",
     "rekeying": "writes its files anew",
@@ -20,5 +20,6 @@ MAY_IMPORT_IT = {
 
 def test_only_what_exists_for_its_files_imports_the_engine() -> None:
     importing = {name for name in MODULES if any(f"{other}.".startswith(f"{ENGINE}.") for other in imports(name))}
+    assert "execute.engine" in importing
     allowed = tuple([f"{name}." for name in MAY_IMPORT_IT])
     assert sorted([name for name in importing if not f"{name}.".startswith(allowed)]) == []

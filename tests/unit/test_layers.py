@@ -6,6 +6,7 @@ Imports inside functions and imports for type checkers count too.
 from __future__ import annotations
 
 import ast
+import functools
 from graphlib import TopologicalSorter
 from pathlib import Path
 
@@ -54,6 +55,7 @@ def name_of(path: Path) -> str:
 MODULES = {name_of(path): path for path in SOURCE.rglob("*.py") if path != SOURCE / "__init__.py"}
 
 
+@functools.cache
 def imports(name: str) -> set[str]:
     """Return the project modules that `name` imports anywhere in its source."""
     found = set()

@@ -11,6 +11,7 @@ from typing import Final
 
 from fauna.access.privileges import RequiredPrivilege
 from fauna.catalog.schema import Column, Table
+from fauna.ir.ciphertext import compares_two_columns, searched
 from fauna.ir.expressions import (
     AggregateOp,
     BoundQuery,
@@ -29,7 +30,6 @@ from fauna.ir.expressions import (
 )
 from fauna.ir.operations import Among, Between, Comparison, Count, Is, Like, Logic, NotZero, OneValue, OnlyValue, Ours
 from fauna.parser.privilege_words import DECRYPT
-from fauna.shard.sqlite.compile.secrets import referring, searched
 from fauna.sql.bind.bound_trees import everything
 from fauna.sql.bind.context import BindContext
 from fauna.sqltypes import BOOL_TYPE, CHARS
@@ -152,7 +152,7 @@ def _masked_operands(node: Op | AggregateOp) -> Sequence[Typed]:
     """Return the operands of a test for which a mask can give another result than the value."""
     if node.name in ("IS NULL", "COUNT") and not getattr(node, "distinct", False):
         return [each for each in node.args if not isinstance(each, ColumnRef) or each.type.kind not in CHARS]
-    if referring(node.operation, node.args) is not None:
+    if compares_two_columns(node.operation, node.args):
         return ()
     by_ciphertext = searched(node.operation, node.args)
     return [each for each in node.args if each is not by_ciphertext]

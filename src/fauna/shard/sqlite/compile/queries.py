@@ -11,6 +11,7 @@ from typing import Final
 
 from fauna import native
 from fauna.catalog.sqlite.encrypted_columns import granted, looked_for, revealed
+from fauna.ir.ciphertext import searched
 from fauna.ir.expressions import (
     DIRECT_MAX,
     RECURSIVE,
@@ -56,7 +57,7 @@ from fauna.shard.sqlite.compile.distinct import counts_texts, few_doubles
 from fauna.shard.sqlite.compile.index_rewrites import for_indexes
 from fauna.shard.sqlite.compile.past_rows import past_rows
 from fauna.shard.sqlite.compile.rollup import at_level
-from fauna.shard.sqlite.compile.secrets import by_column, known, referring, searched
+from fauna.shard.sqlite.compile.secrets import by_column, known, referring
 from fauna.shard.sqlite.compile.set_operations import COMPOUND_MAX, compared, in_turn, united, without_doubles
 from fauna.shard.sqlite.compile.table import EXPRESSIONS, over_rows, subquery
 from fauna.shard.sqlite.compile.text import sql_literal
