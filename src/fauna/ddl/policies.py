@@ -234,7 +234,7 @@ def _read(node: object, schema: str, catalog: Catalog, context: DdlContext, seen
 
 
 def qualify_names(work: DdlWork, altered: ast.TableName) -> None:
-    """Before a table is altered, qualify the bare names that older releases and dumps have left in policies that involve it."""
+    """Qualify the bare names that older releases and dumps left in the policies that involve a table about to be altered."""
     for table in work.catalog.secured_tables():
         before = table.row_security.policies
         if table.name == altered.name or any(altered.name in text for policy in before for text in policy.texts):
