@@ -1,4 +1,4 @@
-"""What of the package is compiled; everything else is in pyproject.toml."""
+"""Build steps for the compiled parts of the package; everything else is in pyproject.toml."""
 
 from __future__ import annotations
 
@@ -15,19 +15,19 @@ from parallel_build import ParallelBuild  # noqa: E402
 
 
 class Build(ParallelBuild):
-    """The C of `fauna.native`, always; the modules on every statement's path where a package is made."""
+    """The build command: always compiles `fauna.native`, and for a distributed wheel also the hot-path modules."""
 
     def run(self) -> None:
         if self.editable_mode:
-            compiling.build_native()  # beside its sources, if it is not there yet
+            compiling.build_native()  # in the source tree, unless it is up to date
             return
         super().run()
         if compiling.for_a_package():
-            print(f"compiling {len(compiling.MODULES)} modules: some minutes; FAUNA_COMPILE=0 leaves it out", flush=True)
+            print(f"compiling {len(compiling.MODULES)} modules (several minutes; FAUNA_COMPILE=0 skips this)", flush=True)
             compiling.build(compiling.SOURCES, compiling.MODULES, Path(self.build_lib))
 
 
-# One build serves every Python from 3.11 on.  Without a compiler the same is done in Python.
+# One build works on Python 3.11 and later.  Without a compiler, Python fallbacks are used.
 NATIVE = Extension(
     "fauna.native.library",
     sources=sorted(str(path.relative_to(ROOT)) for path in compiling.NATIVE.glob("*.c")),

@@ -1,24 +1,24 @@
-"""`make bench`: FaunaDB beside MariaDB and beside raw SQLite, on this machine, in the same run; writes docs/benchmarks.md.
+"""Benchmarks (`make bench`) that compare FaunaDB with MariaDB and raw SQLite in one run, and write docs/benchmarks.md.
 
-What it is for: ratios.  Machines are noisy and differ; what one server does compared with another, in turns on the same machine
-with the same durability, is what can be trusted.  What it is not for: absolute figures, or comparing runs on different days.
+Only the ratios are reliable.  Machines are noisy and differ, so the servers take turns on the same machine with the same
+durability.  Do not rely on absolute figures, or compare runs from different days.
 
 Parts:
-  sysbench   its four workloads with 8 threads, at each size
-  embedded   in the program: point SELECT and INSERT beside raw SQLite, a transaction on two shards beside one on one
-  chain      commits with the chain and without
-  many_rows  load, LOAD DATA, restore and an index, at each size
-  scans      all rows to a client, and a sort, at each size
+  sysbench   four sysbench workloads with 8 threads, at each table size
+  embedded   embedded point SELECT and INSERT against raw SQLite; a transaction on two shards against one on a single shard
+  chain      commits with and without the chain
+  many_rows  multi-row INSERT, LOAD DATA, restoring a dump and adding an index, at each table size
+  scans      a full scan sent to a client, and a sort, at each table size
 
-All of it takes most of an hour, three quarters of that for ten million rows: --rows 100000,1000000 leaves them out.
+A full run takes most of an hour, three quarters of it for ten million rows: --rows 100000,1000000 skips that size.
 
-Other questions have commands of their own, which print what they find:
-  python -m bench.writes        what a row costs to write, by how many there are, and the memory that takes
-  python -m bench.waits         how long others wait beside a client with values of 30 MB
-  python -m bench.catalog       definitions and questions with hundreds of tables
+Other benchmarks are separate commands that print their results:
+  python -m bench.writes        CPU time and memory per written row, by the number of rows
+  python -m bench.waits         latency of other clients while one client handles 30 MB values
+  python -m bench.catalog       DDL and metadata queries with hundreds of tables
   python -m bench.long_chain    opening, verifying, restoring and AS OF with a million blocks
-  python -m bench.spider        four shards beside MariaDB Spider
-  python -m bench.encryption    with and without --encrypt, and ciphers
-  python -m bench.query_nodes   a query node beside the MariaDB server behind it
-  python -m bench.engine        one call to the embedded engine
+  python -m bench.spider        four shards against MariaDB Spider
+  python -m bench.encryption    the cost of --encrypt, and of each cipher
+  python -m bench.query_nodes   a query node against the MariaDB server behind it
+  python -m bench.engine        the cost of one call to the storage engine
 """

@@ -1,4 +1,4 @@
-"""The command: see the package's docstring."""
+"""Command line of the benchmarks; the package's docstring describes them."""
 
 from __future__ import annotations
 
@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
-# Run from a clone: the product and the servers of the tests are beside us.
+# Import the product and the test harness from this checkout.
 ROOT = Path(__file__).resolve().parents[1]
 sys.path[:0] = [str(ROOT), str(ROOT / "src")]
 
@@ -22,12 +22,12 @@ from tests.harness import NotAvailable, Server, faunadb, mariadb  # noqa: E402
 
 THREADS = 8
 SMALL_ROWS = 100_000
-"""Of the tables where their size does not matter."""
+"""Table size for the workloads where size does not matter."""
 
 
 @dataclass(frozen=True)
 class Plan:
-    """sizes: rows of the tables; seconds: one run of sysbench."""
+    """The parameters of a run.  sizes: table sizes in rows; seconds: duration of one sysbench run."""
 
     sizes: tuple[int, ...]
     rounds: int
@@ -104,23 +104,23 @@ def _arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(
         prog="python -m bench", description=bench.__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
-    parser.add_argument("--quick", action="store_true", help="two minutes, with few rows: whether it works; writes no page")
+    parser.add_argument("--quick", action="store_true", help="run a two-minute smoke test with few rows; write no page")
     parser.add_argument(
-        "--only", default=",".join(PARTS), help=f"parts, of {','.join(PARTS)}; the page keeps the others' figures"
+        "--only", default=",".join(PARTS), help=f"parts to run, from {','.join(PARTS)}; the page keeps the results of the others"
     )
-    parser.add_argument("--rows", default="100000,1000000,10000000", help="sizes of the tables (%(default)s)")
-    parser.add_argument("--rounds", type=int, default=3, help="how often each server has its turn (%(default)s)")
+    parser.add_argument("--rows", default="100000,1000000,10000000", help="table sizes in rows (%(default)s)")
+    parser.add_argument("--rounds", type=int, default=3, help="number of measurements of each server (%(default)s)")
     parser.add_argument("--time", type=int, default=8, help="seconds for each run of sysbench (%(default)s)")
     args = parser.parse_args()
     args.only = args.only.split(",")
     if unknown := [name for name in args.only if name not in PARTS]:
-        parser.error(f"there is no part {', '.join(unknown)}; there are {', '.join(PARTS)}")
+        parser.error(f"unknown part {', '.join(unknown)}; choose from {', '.join(PARTS)}")
     try:
         args.rows = sorted(int(rows) for rows in args.rows.split(","))
     except ValueError:
-        parser.error("--rows: numbers with commas between them are expected")
+        parser.error("--rows must be a comma-separated list of numbers")
     if args.rounds < 1 or args.time < 1 or args.rows[0] < 1_000:
-        parser.error("at least one round of one second with 1,000 rows")
+        parser.error("--rounds and --time must be at least 1, and --rows at least 1,000")
     return args
 
 

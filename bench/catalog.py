@@ -1,10 +1,10 @@
-"""What definitions and questions about them cost, as there are more tables: `python bench/catalog.py [--mariadb] [PART …]`.
+"""Benchmark of DDL and metadata queries as the number of tables grows: `python bench/catalog.py [--mariadb] [PART …]`.
 
-Every figure is processor time of the server, so that a busy machine changes it little.
+Every figure is the server's CPU time, so a busy machine has little effect on it.
 
-    definitions   each kind of definition, with few tables and with many, on 1 shard and on 4
-    questions     information_schema and SHOW about one of many tables, warm
-    dump          mariadb-dump of many tables, both servers in turns
+    definitions   each kind of DDL statement, with few and with many tables, on 1 and on 4 shards
+    questions     information_schema and SHOW queries about one of many tables, with warm caches
+    dump          mariadb-dump of many tables, alternating between the two servers
 """
 
 from __future__ import annotations
@@ -79,12 +79,12 @@ QUESTIONS: Final = {
 
 
 def used_s(server: Server) -> float:
-    """Processor time of the server's process so far; Linux names its clock by its number."""
+    """Return the server's CPU time so far.  Linux derives the id of a process's CPU clock from its pid."""
     return time.clock_gettime((~server.pid << 3) | 2)
 
 
 def cost_ms(server: Server, run: Callable[[int], object], times: int = REPEATS) -> float:
-    """The median of three runs."""
+    """Return the median CPU time of three runs."""
     found = []
     for turn in range(3):
         before = used_s(server)
@@ -95,7 +95,7 @@ def cost_ms(server: Server, run: Callable[[int], object], times: int = REPEATS) 
 
 
 def settle(server: Server) -> None:
-    """Wait until the server has done what it does behind its clients' backs, for which it waits a second itself."""
+    """Wait until the server has finished its background work, which it starts after a one-second delay."""
     quiet = 0
     while quiet < 8:
         before = used_s(server)
@@ -143,7 +143,7 @@ def questions(server: Server) -> Iterator[tuple[str, float]]:
 
 
 def dumped_s(server: Server) -> tuple[float, float]:
-    """Time by the clock, and of the server's processor."""
+    """Dump the database and return the elapsed time and the server's CPU time."""
     command = ["mariadb-dump", "-h127.0.0.1", f"-P{server.port}", "-uroot", "--single-transaction", "shop"]
     before, started = used_s(server), time.monotonic()
     subprocess.run(command, check=True, stdout=subprocess.DEVNULL, env=os.environ | {"MYSQL_PWD": server.password})
@@ -158,13 +158,13 @@ def dumps() -> None:
         turns = [[dumped_s(server) for server in servers] for _ in range(5)]
         for at, server in enumerate(servers):
             clock, processor = (statistics.median(turn[at][i] for turn in turns) for i in range(2))
-            print(f"mariadb-dump of {DUMPED} tables, {server.name:8} {clock:.2f} s, of the server's processor {processor:6.2f} s")
+            print(f"mariadb-dump of {DUMPED} tables, {server.name:8} {clock:.2f} s, server CPU time {processor:6.2f} s")
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("parts", nargs="*", default=["definitions", "questions", "dump"], metavar="PART")
-    parser.add_argument("--mariadb", action="store_true", help="definitions and questions on MariaDB, too")
+    parser.add_argument("--mariadb", action="store_true", help="also run the parts 'definitions' and 'questions' on MariaDB")
     args = parser.parse_args()
     kinds: list[tuple[str, Callable[[], Server]]] = [
         ("faunadb, 1 shard", faunadb.start), ("faunadb, 4 shards", lambda: faunadb.start("--shards", "4")),
@@ -178,7 +178,7 @@ def main() -> None:
                     print(f"{name:28} {few:7.2f} {many:7.2f}   × {many / few:.1f}", flush=True)
         if "questions" in args.parts:
             with start() as server:
-                print(f"\n{kind}: ms for a question about one of {MANY} tables")
+                print(f"\n{kind}: ms per metadata query about one of {MANY} tables")
                 for name, cost in questions(server):
                     print(f"{name:28} {cost:7.2f}", flush=True)
     if "dump" in args.parts:

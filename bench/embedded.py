@@ -1,4 +1,4 @@
-"""In the process of the program: point SELECT and INSERT beside raw SQLite, and a transaction on two shards beside one on one."""
+"""Embedded benchmarks: point SELECT and INSERT against raw SQLite, and a transaction on two shards against one shard."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ _FILLED_AT_ONCE: Final = 1_000
 
 
 def measure(rows: int, rounds: int, seconds: float) -> list[Figure]:
-    """rows: of the table; seconds: for each thing in each round."""
+    """Run the embedded workloads.  rows: table size; seconds: duration of each workload in each round."""
     point, insert = (Figure(what, rows, "raw SQLite") for what in (POINT, INSERT))
     transaction = Figure(TWO_SHARDS, rows, "the same rows on one shard")
     with tempfile.TemporaryDirectory(prefix="fauna-bench-") as directory:
@@ -44,7 +44,7 @@ def measure(rows: int, rounds: int, seconds: float) -> list[Figure]:
 
 
 def _in_turns(both: list[Callable[[int], object]], begun: int, seconds: float, turn: int) -> tuple[Speed, Speed]:
-    """The other one and ours, in an order that changes from round to round."""
+    """Measure the baseline and FaunaDB, in an order that alternates between rounds."""
     found = {}
     for which in (0, 1) if turn % 2 else (1, 0):
         found[which] = _timed(both[which], begun, seconds)
@@ -60,7 +60,7 @@ def _timed(once: Callable[[int], object], begun: int, seconds: float) -> Speed:
 
 
 def _raw_sqlite(path: str, rows: int) -> Callable[..., apsw.Cursor]:
-    """Its `execute`; each commit is on disk."""
+    """Create a plain SQLite database with durable commits, and return its `execute`."""
     execute = apsw.Connection(path).cursor().execute
     execute("PRAGMA journal_mode=WAL").fetchall()
     execute("PRAGMA synchronous=FULL")
@@ -87,7 +87,7 @@ def _select(db: Any, rows: int) -> Callable[[int], object]:
 
 
 def _pairs(two: Any, rows: int) -> list[tuple[int, int]]:
-    """Keys of rows on two shards."""
+    """Return pairs of keys whose rows are on different shards."""
     dice = random.Random(2)
     by_shard: dict[Any, list[int]] = {}
     for key in dice.sample(range(rows), min(rows, 2_000)):

@@ -1,12 +1,12 @@
-"""What `--encrypt` costs: a server without and one with, in turns: `python -m bench.encryption`.
+"""Benchmark of `--encrypt`, alternating between a plain and an encrypted server: `python -m bench.encryption`.
 
-Told is the server's processor time for a statement in the round that others have disturbed least; the wall clock is not looked
-at: the machine may be busy.  What is read at random from a large table is decrypted again and again, what fits into the caches
-once.
+The result is the server's CPU time per statement in the least disturbed round.  Elapsed time is ignored because the machine
+may
+be busy.  Random reads of a large table decrypt pages repeatedly; pages that fit in the caches are decrypted once.
 
     python -m bench.encryption                           100,000 and 1,000,000 rows
     python -m bench.encryption --rows 10000 --rounds 3
-    python -m bench.encryption --ciphers                 SQLite alone, without a server: each cipher that it could be
+    python -m bench.encryption --ciphers                 each available cipher, on SQLite alone without a server
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ from typing import Final
 
 import apsw
 
-# Run from a clone: the product and the servers of the tests are beside us.
+# Import the product and the test harness from this checkout.
 ROOT = Path(__file__).resolve().parents[1]
 sys.path[:0] = [str(ROOT), str(ROOT / "src")]
 
@@ -40,7 +40,7 @@ REST_CPU_S: Final = 0.05
 
 
 def started(key: str) -> Server:
-    """key: "" for a server without encryption."""
+    """Start a server; an empty `key` means no encryption."""
     if key:
         os.environ[KEY] = key
     try:
@@ -50,7 +50,7 @@ def started(key: str) -> Server:
 
 
 def rest(server: Server) -> None:
-    """Return when the server has done what it does behind its clients' backs."""
+    """Wait until the server has finished its background work."""
     before = -1.0
     while server.cpu_s() - before > REST_CPU_S:
         before = server.cpu_s()
@@ -58,7 +58,7 @@ def rest(server: Server) -> None:
 
 
 def cost_us(server: Server, work: sysbench.Workload, test: str, threads: int) -> float:
-    """Processor time of the server for a transaction."""
+    """Return the server's CPU time per transaction."""
     before = server.cpu_s()
     found = sysbench.measure(server, work, test, threads)
     if found.failed:
@@ -67,7 +67,7 @@ def cost_us(server: Server, work: sysbench.Workload, test: str, threads: int) ->
 
 
 def ciphers(rows: int, rounds: int) -> None:
-    """One row by its key, with 16 MB of cache, as a server's connection has it."""
+    """Measure a primary key lookup with each cipher, with the 16 MB cache that a server's connection has."""
     with tempfile.TemporaryDirectory(prefix="bench-ciphers-") as directory:
         connections = {name: _filled(Path(directory) / name, name, rows) for name in CIPHERS}
         costs: dict[str, list[float]] = {name: [] for name in CIPHERS}
@@ -102,11 +102,11 @@ def _filled(path: Path, cipher: str, rows: int) -> apsw.Connection:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(prog="python -m bench.encryption", description="what --encrypt costs")
+    parser = argparse.ArgumentParser(prog="python -m bench.encryption", description="Measure the cost of --encrypt.")
     parser.add_argument("--rows", type=lambda text: [int(part) for part in text.split(",")], default=[100_000, 1_000_000])
     parser.add_argument("--rounds", type=int, default=30)
     parser.add_argument("--time", type=int, default=1, help="seconds of each measurement")
-    parser.add_argument("--only", default="", help="what is measured begins with this")
+    parser.add_argument("--only", default="", help="run only the workloads whose name starts with this")
     parser.add_argument("--ciphers", action="store_true", help="compare ciphers instead")
     args = parser.parse_args()
     if args.ciphers:

@@ -1,4 +1,4 @@
-"""What one call to the embedded engine costs: `python bench/engine.py`."""
+"""Benchmark of single calls to the storage engine: `python bench/engine.py`."""
 
 from __future__ import annotations
 

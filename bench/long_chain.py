@@ -1,9 +1,9 @@
-"""How fast a long chain is opened and read, beside a short one or beside reading the bytes alone: `python -m bench.long_chain`.
+"""Benchmark of opening and reading a long chain: `python -m bench.long_chain`.
 
-opening    a database with a long chain, beside one with a short one and the same rows
-AS OF      a row by its key as it was, beside the same row as it is, over the MySQL protocol
-verify     all of the long chain, beside reading the file
-restore    from a backup: a copy of the files, and then blocks
+opening    a database with a long chain, against one with a short chain and the same rows
+AS OF      a past version of a row by its key, against the current version, over the MySQL protocol
+verify     the whole chain, against just reading the file
+restore    from a backup: a copy of the files, then the later blocks
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from typing import Any, Final
 
 import pymysql
 
-# Run from a clone: the product and the servers of the tests are beside us.
+# Import the product and the test harness from this checkout.
 ROOT = Path(__file__).resolve().parents[1]
 sys.path[:0] = [str(ROOT), str(ROOT / "src")]
 
@@ -53,14 +53,14 @@ _READ_BYTES: Final = 1 << 20
 
 @dataclass(frozen=True)
 class Plan:
-    """blocks: of the long chain."""
+    """The parameters of a run.  blocks: length of the long chain."""
 
     blocks: int = 1_000_000
 
 
 @dataclass(frozen=True)
 class Figure:
-    """One line: what, how much with the chain, beside what, how often the one goes into the other, and what that should be."""
+    """A row of the result table: the workload, its result, the baseline, their ratio and the target."""
 
     what: str
     value: str
@@ -82,7 +82,7 @@ class Results:
 
 
 class _NotThere(Exception):
-    """What is to be measured is not part of this release."""
+    """The feature to be measured is not part of this release."""
 
 
 def run(plan: Plan) -> Results:
@@ -93,11 +93,11 @@ def run(plan: Plan) -> Results:
         _fill(short, SHORT_BLOCKS)
         started = time.perf_counter()
         _fill(long, plan.blocks)
-        print(f"chain: {plan.blocks:,} blocks made in {time.perf_counter() - started:.0f} s, without syncs", flush=True)
+        print(f"chain: {plan.blocks:,} blocks written in {time.perf_counter() - started:.0f} s, without syncs", flush=True)
         _opening(results, long, short)
-        _or_skipped(results, "verify", lambda: _verify(results, long, "1 row change a block"))
+        _or_skipped(results, "verify", lambda: _verify(results, long, "1 row change per block"))
         _fill(wide, plan.blocks // ROWS_AT_ONCE, ROWS_AT_ONCE)
-        _or_skipped(results, "verify", lambda: _verify(results, wide, f"{ROWS_AT_ONCE} row changes a block"))
+        _or_skipped(results, "verify", lambda: _verify(results, wide, f"{ROWS_AT_ONCE} row changes per block"))
         _or_skipped(results, "restore", lambda: _restore(results, long, Path(scratch)))
     _or_skipped(results, "AS OF", lambda: _as_of(results))
     return results
@@ -114,7 +114,7 @@ def _or_skipped(results: Results, what: str, measure: Callable[[], None]) -> Non
 
 
 def _fill(path: Path, blocks: int, rows: int = 1) -> None:
-    """Make a database of so many commits, each of so many rows; none is synced."""
+    """Create a database with `blocks` commits of `rows` rows each, without syncing."""
     settings = Settings(data=path)
     node = Instance.open(path, settings)
     _run_all(node, f"CREATE DATABASE {DATABASE}", f"USE {DATABASE}", TABLE, _insert(ROWS))
@@ -147,7 +147,7 @@ def _commit(path: Path, physical: str, blocks: int, rows: int = 1) -> None:
     update = f"UPDATE {physical} SET c2 = c2 + 1 WHERE c1 BETWEEN ? AND ?"
     for i in range(blocks):
         branch = shard.begin(Terms(Isolation.READ_COMMITTED))
-        lock_now(branch)  # which the checkpointer may have for a moment
+        lock_now(branch)  # the checkpointer may hold the write lock briefly
         first = i * 7919 % (ROWS - rows)
         branch.statements.write(update, (first, first + rows - 1))
         branch.commit().wait()
@@ -171,7 +171,7 @@ def _opening(results: Results, long: Path, short: Path) -> None:
 
 
 def _command(*words: str) -> tuple[float, dict[str, Any]]:
-    """How long a command took, and what it said in JSON."""
+    """Run a `faunadb` command and return its duration and its JSON output."""
     environment = os.environ | {"PYTHONPATH": str(Path(__file__).resolve().parents[1] / "src")}
     started = time.perf_counter()
     done = subprocess.run(
@@ -188,7 +188,7 @@ def _command(*words: str) -> tuple[float, dict[str, Any]]:
 
 
 def _reading_s(path: Path) -> float:
-    """How long it takes to read the file."""
+    """Return the time that it takes to read the file."""
     started = time.perf_counter()
     with path.open("rb", buffering=0) as file:
         while file.read(_READ_BYTES):
@@ -199,13 +199,13 @@ def _reading_s(path: Path) -> float:
 def _verify(results: Results, path: Path, what: str) -> None:
     taken, said = _command("verify", "--data", str(path))
     changes = results.plan.blocks + ROWS
-    clean = "" if said.get("clean") else ", which finds something"
+    clean = "" if said.get("clean") else ", with findings"
     results.add(f"verify, {what}{clean}", f"{changes / taken:,.0f}/s", f"{taken:,.1f} s in all", aim=">= 200,000/s")
     reading = _reading_s(path / "shard-0.db")
     size = (path / "shard-0.db").stat().st_size
     mib = size / (1 << 20)
     results.add(
-        f"verify, {what}: of the file", f"{mib / taken:,.0f} MiB/s", f"{mib / reading:,.0f} MiB/s reading it", reading / taken
+        f"verify, {what}: file throughput", f"{mib / taken:,.0f} MiB/s", f"{mib / reading:,.0f} MiB/s reading it", reading / taken
     )
 
 
@@ -221,11 +221,11 @@ def _restore(results: Results, path: Path, scratch: Path) -> None:
     _commit(path, _physical(path), more)
     making = time.perf_counter() - started
     taken, _ = _command("backup", str(backup), "--data", str(path))
-    results.add("backup, what came since: blocks", f"{more / taken:,.0f}/s", f"{taken:,.1f} s in all")
+    results.add("incremental backup, blocks", f"{more / taken:,.0f}/s", f"{taken:,.1f} s in all")
     taken, _ = _command("restore", str(backup), "--data", str(scratch / "restored"))
     blocks_s = max(taken - copied, 0.001)
     results.add(
-        "restore of blocks beyond the copy", f"{more / blocks_s:,.0f}/s", f"{more / making:,.0f}/s committing them",
+        "restore of blocks after the copy", f"{more / blocks_s:,.0f}/s", f"{more / making:,.0f}/s committing them",
         making / blocks_s,
     )  # fmt: skip
 
@@ -237,7 +237,7 @@ def _physical(path: Path) -> str:
     return relation.physical  # type: ignore[union-attr]
 
 
-# ── the past ──
+# ── history ──
 
 
 def _as_of(results: Results) -> None:
@@ -252,13 +252,13 @@ def _as_of(results: Results) -> None:
                 if turn == UPDATES // 2:
                     cursor.execute("SELECT NOW(6)")
                     moment = str(cursor.fetchone()[0])
-                    time.sleep(0.001)  # the next commit is later than that
+                    time.sleep(0.001)  # the next commit must be later than `moment`
             connection.commit()
             then = f"SELECT n FROM kv FOR SYSTEM_TIME AS OF TIMESTAMP '{moment}' WHERE id = %s"
             started = time.perf_counter()
             _must_ask(cursor, then)
             taken = time.perf_counter() - started
-            results.add("row versions made from blocks", f"{ROWS * (UPDATES + 1) / taken:,.0f}/s", f"{taken:,.1f} s in all")
+            results.add("row versions built from blocks", f"{ROWS * (UPDATES + 1) / taken:,.0f}/s", f"{taken:,.1f} s in all")
             times: dict[str, list[float]] = {"SELECT n FROM kv WHERE id = %s": [], then: []}
             for _ in range(OPENED):
                 for query, asked in times.items():
@@ -267,7 +267,7 @@ def _as_of(results: Results) -> None:
             results.add(
                 f"AS OF by key, {UPDATES + 1} versions of each row",
                 f"{past:,.0f} µs",
-                f"{live:,.0f} µs as it is",
+                f"{live:,.0f} µs for the current row",
                 past / live,
                 "<= 3",
             )
@@ -281,11 +281,11 @@ def _must_ask(cursor: Any, query: str) -> None:
             raise _NotThere(str(problem)) from None
         raise
     if cursor.fetchall() != ((UPDATES // 2 + 1,),):
-        raise RuntimeError(f"{query}: that is not what it was")
+        raise RuntimeError(f"{query}: wrong row version returned")
 
 
 def _asked_us(cursor: Any, query: str) -> float:
-    """The median of one query."""
+    """Return the median latency of a query."""
     times: list[float] = []
     end = time.perf_counter() + ASKED_S
     while (started := time.perf_counter()) < end:
@@ -295,11 +295,11 @@ def _asked_us(cursor: Any, query: str) -> float:
     return statistics.median(times) * 1e6
 
 
-# ── what is told ──
+# ── report ──
 
 
 def table(results: Results) -> str:
-    lines = ["| the chain | | beside | ratio | aim |", "|---|---:|---:|---:|---:|"]
+    lines = ["| workload | result | baseline | ratio | target |", "|---|---:|---:|---:|---:|"]
     for each in results.figures:
         if each.skipped:
             lines.append(f"| {each.what} | {each.skipped} | | | |")
@@ -314,7 +314,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(
         prog="python -m bench.long_chain", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
-    parser.add_argument("--blocks", type=int, default=1_000_000, help="of the long chain")
+    parser.add_argument("--blocks", type=int, default=1_000_000, help="length of the long chain")
     print("\n" + table(run(Plan(parser.parse_args().blocks))))
 
 

@@ -1,6 +1,6 @@
-"""What takes all rows of a table: loading it in three ways, reading it, sorting it, an index on a text.
+"""Whole-table benchmarks: three ways of loading, a full scan, a sort, and adding an index on a text column.
 
-Both servers are driven by the same programs, MariaDB's own, so what the client costs is the same.
+MariaDB's client programs drive both servers, so the client's cost is the same.
 """
 
 from __future__ import annotations
@@ -24,15 +24,15 @@ COLUMNS: Final = (
     "name VARCHAR(60) NOT NULL"
 )
 ROWS_IN_ALL: Final = 5_000_000
-"""That are written in the rounds together: so a large table is written once."""
+"""Row budget for all rounds together, so a large table is written only once."""
 _QUIET_AFTER_LOADING_S: Final = 3.0
-"""What a server does with new rows behind the client's back may begin seconds later, and is a part of what they cost."""
+"""Idle time to wait for.  Background work on new rows may start seconds later, and is part of their cost."""
 _BATCH_ROWS: Final = 5_000
 _NAMES: Final = ("Ångström", "baker", "Carter", "dyer", "Édouard", "fisher", "Gärtner", "hunter")
 
 
 class Work:
-    """On one server; `seconds` is how long the last thing took."""
+    """The workloads on one server; `seconds` is the duration of the latest one."""
 
     def __init__(self, server: Server, rows: Path, dump: Path) -> None:
         self.server, self._rows, self._dump = server, rows, dump
@@ -94,7 +94,7 @@ class Work:
 
 
 Steps = dict[str, tuple[Callable[[Work], None], Callable[[Work], None] | None]]
-"""What is measured, and what comes before it."""
+"""Workloads by name: the measured step and its setup."""
 WRITING: Final[Steps] = {
     LOAD: (Work.load, Work.empty),
     RESTORE: (Work.restore, Work.empty),
@@ -105,7 +105,7 @@ READING: Final[Steps] = {SCAN: (Work.scan, None), ORDERED: (Work.ordered, None)}
 
 
 def writing(servers: dict[int, tuple[Server, Server]], rounds_max: int) -> Iterator[Figure]:
-    """MariaDB and ours for each number of rows; a figure comes when its last round is over."""
+    """Run the write workloads on MariaDB and FaunaDB at each size, and yield each result after its last round."""
     with tempfile.TemporaryDirectory(prefix="fauna-bench-") as directory:
         tables = {rows: _prepared(both, rows, Path(directory)) for rows, both in servers.items()}
         for theirs, _ in tables.values():
@@ -124,7 +124,7 @@ def reading(servers: dict[int, tuple[Server, Server]], rounds: int) -> Iterator[
 
 
 def _in_turns(tables: dict[int, tuple[Work, Work]], steps: Steps, rounds: dict[int, int]) -> Iterator[Figure]:
-    """The sizes take turns too: what else the machine does then changes little of what a row costs in one beside another."""
+    """Run the steps, interleaving the sizes as well, so that other load on the machine affects all sizes alike."""
     figures = {(what, rows): Figure(what, rows) for what in steps for rows in tables}
     for turn in range(max(rounds.values())):
         for (what, rows), figure in figures.items():

@@ -1,7 +1,8 @@
-"""Our parser against sqlglot's MySQL dialect: what each accepts, gets wrong, and how long it takes.
+"""Comparison of FaunaDB's parser with sqlglot's MySQL dialect: accepted statements, wrong trees and speed.
 
-Run by hand (`python -m bench.parser_choice`); it says so and stops when sqlglot is not installed, which nothing in
-FaunaDB needs.  The figures it printed are in docs/decisions/0001-own-parser.md.
+Run it by hand (`python -m bench.parser_choice`).  It stops with a message if sqlglot, which FaunaDB does not depend on, is
+not
+installed.  Its results are in docs/decisions/0001-own-parser.md.
 """
 
 from __future__ import annotations
@@ -21,7 +22,7 @@ except ImportError:
 
 _STATEMENTS = Path(__file__).parent.parent / "tests" / "unit" / "sql" / "statements"
 
-# Pairs that MariaDB groups alike; a parser that has its precedence gives both the same tree.
+# Pairs that MariaDB groups alike; a parser with MariaDB's precedence gives both the same tree.
 GROUPINGS = (
     ("a | b & c", "a | (b & c)"),
     ("a & b | c", "(a & b) | c"),
@@ -49,7 +50,7 @@ GROUPINGS = (
     ("a + INTERVAL 1 DAY + b", "(a + INTERVAL 1 DAY) + b"),
 )
 
-# What a round trip through the tree must not change.
+# Expressions that a round trip through the tree must not change.
 KEPT = (
     "DATE_FORMAT(a, '%Y-%m-%d %H:%i:%s')", "DATE_FORMAT(a, '%e %b %y')", "STR_TO_DATE(a, '%d.%m.%Y')", "LENGTH(a)",
     "CHAR_LENGTH(a)",
@@ -104,7 +105,7 @@ def _print_groupings() -> None:
 
 
 def _ungrouped(text: str) -> str:
-    """The tree without its Paren nodes, which the grouped text has and the other has not."""
+    """Return the tree without Paren nodes, which only the parenthesized text has."""
     try:
         tree = sqlglot.parse_one(f"SELECT {text}", read="mysql").selects[0]
     except Exception as problem:  # noqa: BLE001 - IndexError and others, too, on damaged text

@@ -1,4 +1,4 @@
-"""The processor time that a server has used: its own clock, which counts what /proc only samples."""
+"""CPU time of a server, read from its CPU clock, which is exact where /proc only samples."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from tests.harness import Server
 
 REST_S: Final = 0.3
 _REST_MAX_S: Final = 30.0
-_CPUCLOCK_SCHED: Final = 2  # of linux/posix-timers.h
+_CPUCLOCK_SCHED: Final = 2  # from linux/posix-timers.h
 
 
 def cpu_ns(server: Server) -> int:
@@ -17,12 +17,12 @@ def cpu_ns(server: Server) -> int:
 
 
 def of_process_ns(pid: int) -> int:
-    """Of all its threads."""
+    """Return the CPU time of all threads of a process."""
     return time.clock_gettime_ns((~pid << 3) | _CPUCLOCK_SCHED)
 
 
 def cpu_at_rest_ns(server: Server, quiet_s: float = REST_S) -> int:
-    """The same, once it has done nothing for so long: what it does behind the client's back is in it."""
+    """Return the server's CPU time once it has been idle for `quiet_s`, so that background work is included."""
     before, quiet, end = cpu_ns(server), 0.0, time.monotonic() + _REST_MAX_S
     while True:
         time.sleep(REST_S)

@@ -1,11 +1,12 @@
-"""What a query node of a cluster costs, beside the MariaDB server behind it: `python -m bench.query_nodes`.
+"""Benchmark of a cluster's query node against the MariaDB server behind it: `python -m bench.query_nodes`.
 
-    point SELECT    the query node's processor time for one, forwarded; and that of a bare relay, which hands bytes both ways on
-                    the same loop and does nothing else.  The least of many short rounds, in turns: the machine may be busy
-    read_write …    sysbench through the query node, and at the primary itself over its Unix socket, in turns; the median
+    point SELECT    the query node's CPU time per forwarded statement, and that of a bare relay that only copies bytes on the
+                    same event loop.  The minimum of many short alternating rounds, because the machine may be busy
+    read_write …    sysbench through the query node, and directly on the primary's Unix socket; the median of alternating
+    rounds
 
-Both run against one cluster of three data nodes on this machine, made for it, or that of `--data`.  Who starts this must be
-whom its servers run as, or root.
+Both use a new local cluster of three data nodes, or the cluster in `--data`.  Run this as root or as the user that the
+cluster's servers run as.
 """
 
 from __future__ import annotations
@@ -25,7 +26,7 @@ from typing import Final
 
 import uvloop
 
-# Run from a clone: the product and the servers of the tests are beside us.
+# Import the product and the test harness from this checkout.
 ROOT = Path(__file__).resolve().parents[1]
 sys.path[:0] = [str(ROOT), str(ROOT / "src")]
 
@@ -34,7 +35,7 @@ from tests.harness import free_port  # noqa: E402
 from tests.harness.local_cluster import LocalCluster  # noqa: E402
 from tests.harness.server import PASSWORD  # noqa: E402
 
-EXCHANGES: Final = 100  # of each connection in a round
+EXCHANGES: Final = 100  # per connection and round
 SELECT: Final = b"\x03SELECT c FROM sbtest1 WHERE id = 4711"
 
 
@@ -42,7 +43,7 @@ SELECT: Final = b"\x03SELECT c FROM sbtest1 WHERE id = 4711"
 
 
 class _Half(asyncio.Protocol):
-    """One of its two sides."""
+    """A side of the relay."""
 
     other: _Half | None = None
 
@@ -76,7 +77,7 @@ class _Front(_Half):
 
 
 class _Echo(asyncio.Protocol):
-    """The server behind it, with the same answer to everything."""
+    """The server behind the relay, which sends the same reply to every command."""
 
     def __init__(self, answer: bytes) -> None:
         self.answer = answer
@@ -97,11 +98,11 @@ def _listen(port: int, behind: int | bytes) -> None:
     uvloop.run(run())
 
 
-# --- processor time for an exchange -------------------------------------------------------------------------------------------
+# --- CPU time per exchange ---
 
 
 def exchange(sockets: Sequence[socket.socket], command: bytes, answer_bytes: int) -> None:
-    """Each socket sends the command `EXCHANGES` times, the next one after the answer."""
+    """Send the command `EXCHANGES` times on each socket, waiting for each reply."""
     with selectors.DefaultSelector() as selector:
         left = {}
         for each in sockets:
@@ -120,7 +121,7 @@ def exchange(sockets: Sequence[socket.socket], command: bytes, answer_bytes: int
 
 
 def point_select(cluster: LocalCluster, node: int, threads: int, rounds: int) -> tuple[float, float]:
-    """Microseconds of the query node, and of the relay."""
+    """Return the CPU time per SELECT of the query node and of the relay, in microseconds."""
     command = len(SELECT).to_bytes(4, "little") + SELECT
     clients = [cluster.connect(database=sysbench.DATABASE) for _ in range(threads)]
     through = [client._sock for client in clients]
@@ -156,7 +157,7 @@ def _connected(port: int) -> socket.socket:
 
 
 def throughput(cluster: LocalCluster, server: int, work: sysbench.Workload, test: str, threads: int, rounds: int) -> list[float]:
-    """Transactions a second through the query node, and at the server itself."""
+    """Return the transactions per second through the query node and directly on the server."""
     node = sysbench.login(cluster.host, cluster.port, "root", PASSWORD)
     itself = [f"--mysql-socket=/proc/{server}/cwd/socket", "--mysql-user=root"]
     found: list[list[float]] = [[], []]
@@ -167,12 +168,12 @@ def throughput(cluster: LocalCluster, server: int, work: sysbench.Workload, test
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(prog="python -m bench.query_nodes", description="what a query node costs")
-    parser.add_argument("--data", type=Path, help="of a cluster that `faunadb cluster up` has started with this password")
-    parser.add_argument("--tests", default="oltp_read_write,oltp_write_only", help="of sysbench; empty: none")
+    parser = argparse.ArgumentParser(prog="python -m bench.query_nodes", description="Measure the overhead of a query node.")
+    parser.add_argument("--data", type=Path, help="directory of a cluster that `faunadb cluster up` started with this password")
+    parser.add_argument("--tests", default="oltp_read_write,oltp_write_only", help="sysbench workloads; empty for none")
     parser.add_argument("--threads", type=int, default=8)
     parser.add_argument("--time", type=int, default=10, help="seconds for each sysbench run")
-    parser.add_argument("--rounds", type=int, default=3, help="of sysbench")
+    parser.add_argument("--rounds", type=int, default=3, help="number of sysbench rounds")
     args = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="fauna-bench-") as directory:
         cluster = LocalCluster(args.data or Path(directory) / "cluster")
@@ -195,7 +196,7 @@ def _measure(cluster: LocalCluster, args: argparse.Namespace) -> None:
         cursor.execute(f"CREATE OR REPLACE DATABASE {sysbench.DATABASE}")
     sysbench.fill(sysbench.login(cluster.host, cluster.port, "root", PASSWORD), work)
     of_node, of_relay = point_select(cluster, node, args.threads, 60)
-    print(f"point SELECT: {of_node:.0f} µs of processor at the query node; a bare relay {of_relay:.0f} µs", flush=True)
+    print(f"point SELECT: {of_node:.0f} µs of CPU time on the query node, {of_relay:.0f} µs on a bare relay", flush=True)
     for test in filter(None, args.tests.split(",")):
         through, itself = throughput(cluster, nodes[primary]["pid"], work, test, args.threads, args.rounds)
         print(

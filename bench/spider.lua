@@ -1,4 +1,4 @@
--- What sysbench runs on the tables of bench/spider.py:  --work=point | transfer
+-- sysbench workloads for the tables of bench/spider.py:  --work=point | transfer
 
 sysbench.cmdline.options = {
    work = { "point: SELECT of a row by its key; transfer: UPDATE of two rows on two shards, as one transaction", "point" },

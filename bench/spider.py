@@ -1,11 +1,12 @@
-"""Several shards: FaunaDB with four beside MariaDB Spider over two data servers, and beside itself with one.
+"""Sharding benchmark: FaunaDB with four shards against MariaDB Spider with two data servers, and against one shard.
 
-All servers are up at the same time and are measured in turns, round by round; what is told is the median of the rounds.
-Before anything is measured the answers are compared, and at the end that no transaction was done by halves.
+All servers run at the same time and take turns in each round; the result is the median of the rounds.  Query results are
+compared before measuring, and a final check confirms that no transaction was applied partially.
 The command is `python -m bench.spider`.
 
-Spider is measured twice: as Debian installs it, and set for what is measured (`SET`): joins in batches, and internal XA, without
-which its COMMIT on two data servers is not atomic.  (Asking data servers at the same time, spider_bgs_mode, made it slower.)
+Spider is measured twice: with Debian's defaults, and tuned (`SET`) with batched joins and internal XA, without which its
+COMMIT
+on two data servers is not atomic.  (Querying the data servers in parallel, spider_bgs_mode, made it slower.)
 """
 
 from __future__ import annotations
@@ -24,7 +25,7 @@ from typing import Any, Final
 
 import pymysql
 
-# Run from a clone: the product and the servers of the tests are beside us.
+# Import the product and the test harness from this checkout.
 ROOT = Path(__file__).resolve().parents[1]
 sys.path[:0] = [str(ROOT), str(ROOT / "src")]
 
@@ -35,11 +36,11 @@ DATABASE: Final = "shop"
 SCRIPT: Final = Path(__file__).with_suffix(".lua")
 BATCH_ROWS: Final = 5_000
 PAIRS: Final = 4_000
-# A statement of Spider's that takes longer is ended; one that takes longer than SLOW_S is not repeated.
+# A Spider statement is stopped after LIMIT_S; one that takes longer than SLOW_S is not repeated.
 LIMIT_S: Final = 30
 SLOW_S: Final = 5.0
 
-# Rows for one row of `sales`, columns and keys, shard key.
+# Table -> (rows per row of `sales`, columns and keys, shard key).
 TABLES: Final = {
     "customers": (0.1, "id INT NOT NULL PRIMARY KEY, segment INT NOT NULL, name VARCHAR(50) NOT NULL", "id"),
     "returned": (0.2, "sale INT NOT NULL PRIMARY KEY, reason INT NOT NULL", "sale"),
@@ -79,7 +80,7 @@ SETTINGS: Final = (
 
 @dataclass(frozen=True)
 class Plan:
-    """rounds: at most so many; no new one begins when `limit_s` are over."""
+    """The parameters of a run.  rounds: the maximum; no round starts after `limit_s`."""
 
     rows: int = 1_000_000
     rounds: int = 5
@@ -107,14 +108,14 @@ class Subject:
 
 @dataclass
 class Line:
-    """What one subject did at one thing, round by round: milliseconds for one, or how many in a second (`per_s`)."""
+    """The results of one subject on one workload, by round: milliseconds per operation, or operations per second (`per_s`)."""
 
     what: str
     threads: int
     subject: str
     per_s: bool
     values: list[float] = field(default_factory=list)
-    cpu_ms: list[float] = field(default_factory=list)  # of the servers' processor time, for one
+    cpu_ms: list[float] = field(default_factory=list)  # the servers' CPU time per operation
     failed: str = ""
 
     @property
@@ -139,7 +140,7 @@ class Results:
         return line
 
     def faster(self, what: str, threads: int, ours: str, theirs: str) -> float:
-        """How many times as fast `ours` is as `theirs`; 0.0 when either was not measured."""
+        """Return the speed of `ours` relative to `theirs`, or 0.0 if either was not measured."""
         a, b = self.lines.get((what, threads, ours)), self.lines.get((what, threads, theirs))
         if a is None or b is None or not a.value or not b.value:
             return 0.0
@@ -147,12 +148,12 @@ class Results:
 
 
 def run(plan: Plan) -> Results:
-    """Measure everything; without Spider when it is not installed.  NotAvailable without sysbench."""
+    """Measure everything, skipping Spider if it is not installed.  Raise NotAvailable without sysbench."""
     results = Results(plan)
     end = time.monotonic() + plan.limit_s
     with contextlib.ExitStack() as running:
         subjects = _subjects(running)
-        # One of each server: the settings do not matter for what is in it.
+        # Load each server once: session settings do not affect its data.
         servers = [subject for subject in subjects if subject.name != SET]
         for subject in servers:
             _load(results, subject, plan.rows)
@@ -172,7 +173,7 @@ def run(plan: Plan) -> Results:
                     _drive(results, subject, TRANSFER, threads, work="transfer", pairs=pairs)
         for subject in servers:
             if _total(subject) != total:
-                raise RuntimeError(f"{subject.name}: a transaction was done by halves")
+                raise RuntimeError(f"{subject.name}: a transaction was applied partially")
     return results
 
 
@@ -198,7 +199,7 @@ def _subjects(running: contextlib.ExitStack) -> list[Subject]:
     return found
 
 
-# ── what is in the tables ──
+# ── table contents ──
 
 
 def _load(results: Results, subject: Subject, sales: int) -> None:
@@ -228,8 +229,7 @@ def _load(results: Results, subject: Subject, sales: int) -> None:
 
 
 def _compare_answers(subjects: list[Subject]) -> None:
-    """All of them give the same rows.  Not asked: Spider without its settings, which takes too long; nor what it takes too long
-    for with them."""
+    """Check that all subjects return the same rows.  Untuned Spider is skipped as too slow, and so is a query that times out."""
     for what, statement in QUERIES.items():
         answers: dict[str, Any] = {}
         for subject in subjects:
@@ -251,7 +251,7 @@ def _total(subject: Subject) -> Any:
 
 @contextlib.contextmanager
 def _pairs(four: Subject, rows: int) -> Iterator[Path]:
-    """A file of pairs of keys on two shards: an odd and an even one (Spider), on different shards of four (FaunaDB)."""
+    """Write a file of key pairs that span two shards: one odd and one even (Spider), on different shards of four (FaunaDB)."""
     chance = random.Random(2)
     with contextlib.closing(four.connect()) as connection, connection.cursor() as cursor:
 
@@ -304,18 +304,20 @@ def _drive(results: Results, subject: Subject, what: str, threads: int, **option
         print(f"shards: {subject.name}: {what}, {threads} threads: {found.failed}", flush=True)
 
 
-# ── what is told ──
+# ── report ──
 
-# (what, threads) -> how many times as fast as Spider, and as itself with one shard, FaunaDB with four is meant to be.
+# (workload, threads) -> target speed of four shards, relative to Spider and to one shard.
 AIMS_SPIDER: Final = dict.fromkeys([*((what, 1) for what in QUERIES), (TRANSFER, 1), (TRANSFER, 8)], 5.0)
 AIMS_ONE: Final = {(POINT, 1): 0.95, (POINT, 8): 0.95}
 
 EXPLAINED: Final = (
-    "`×`: how many times as fast FaunaDB with four shards is. `Spider`: MariaDB's as Debian installs it, over two data servers; "
-    "its COMMIT is not atomic then. `Spider, set`: joins in batches (BKAH, 64 MiB join buffer) and "
-    "`spider_internal_xa=1`. Queries run one at a time; `load` is INSERT of 5,000 rows a statement by one client; a "
-    "transaction is two UPDATEs by key between BEGIN and COMMIT, of rows that FaunaDB's one shard has both. "
-    "`CPU ms`: processor time of the servers for one query, row or transaction: Spider (set, where it was), four shards, one."
+    "`×`: relative speed of FaunaDB with four shards. `Spider`: MariaDB Spider with Debian's defaults and two data "
+    "servers; "
+    "its COMMIT is not atomic. `Spider, set`: batched joins (BKAH, 64 MiB join buffer) and "
+    "`spider_internal_xa=1`. Queries run one at a time; `load` is one client inserting 5,000 rows per statement; a "
+    "transaction is two UPDATEs by key between BEGIN and COMMIT (with one shard, both rows are on it). "
+    "`CPU ms`: the servers' CPU time per query, row or transaction for Spider (set, if measured), four shards and "
+    "one."
 )
 
 
@@ -345,7 +347,7 @@ def _shown(line: Line | None) -> str:
 
 
 def _times(results: Results, what: str, threads: int, theirs: str) -> str:
-    """How many times as fast four shards are, at least where the other was ended before it had answered."""
+    """Format the relative speed of four shards, as a lower bound if the other subject timed out."""
     found = results.faster(what, threads, FOUR, theirs)
     if not found:
         return ""
@@ -360,8 +362,8 @@ def main() -> int:
     parser = argparse.ArgumentParser(
         prog="python -m bench.spider", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
-    parser.add_argument("--rows", type=int, default=1_000_000, help="of the largest table")
-    parser.add_argument("--rounds", type=int, default=5, help="how often everything is measured, at most")
+    parser.add_argument("--rows", type=int, default=1_000_000, help="rows in the largest table")
+    parser.add_argument("--rounds", type=int, default=5, help="maximum number of rounds")
     args = parser.parse_args()
     try:
         found = run(Plan(args.rows, args.rounds))

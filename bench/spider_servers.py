@@ -1,10 +1,11 @@
-"""MariaDB Spider over private data servers, as Debian's packages have it: what several shards are compared with.
+"""MariaDB Spider from Debian's packages, with private data servers: the baseline of the sharding benchmark.
 
-A head, whose Spider tables hold no rows, and data servers, each with its part of every table in InnoDB.  All run as the
-servers of the tests do: unprivileged, in temporary directories, on loopback and free ports, stopped by their own process ids.
+The head server's Spider tables hold no rows; each data server has its part of every table in InnoDB.  All run like the
+servers
+of the tests: unprivileged, in temporary directories, on free loopback ports, and stopped by process id.
 
-Each data server has a loopback address of its own: Spider notes the branches of its internal XA by host name, so that two on one
-host are one to it, and the transaction fails with error 12606.
+Each data server has its own loopback address.  Spider identifies the branches of its internal XA by host name, so with two
+servers on one host the transaction fails with error 12606.
 """
 
 from __future__ import annotations
@@ -20,7 +21,7 @@ BUFFER_POOL = "--innodb-buffer-pool-size=512M"
 
 @dataclass(frozen=True)
 class Spider:
-    """`head` is whom clients talk to."""
+    """A Spider installation; clients connect to `head`."""
 
     head: Server
     data: Sequence[Server]
@@ -35,8 +36,9 @@ class Spider:
             )
 
     def make_table(self, database: str, table: str, body: str, key: str) -> None:
-        """A table of columns and keys `body`, its rows spread by the integer column `key`: a row is on data server `key` modulo
-        the number of them."""
+        """Create a table with the columns and keys in `body`, distributed by the integer column `key` modulo the number of
+        data servers.
+        """
         for server in self.data:
             server.query(f"CREATE TABLE {database}.{table} ({body}) ENGINE=InnoDB")
         parts = ", ".join(f'PARTITION p{n} COMMENT = \'srv "{database}_{n}", table "{table}"\'' for n in range(len(self.data)))
@@ -46,13 +48,13 @@ class Spider:
         )
 
     def cpu_s(self) -> float:
-        """CPU time that all of them have used so far."""
+        """Return the CPU time that all servers have used so far."""
         return self.head.cpu_s() + sum(server.cpu_s() for server in self.data)
 
 
 @contextlib.contextmanager
 def start(shards: int, *options: str) -> Iterator[Spider]:
-    """A head with `options` and so many data servers.  NotAvailable when the plugin is not installed."""
+    """Start a head with `options` and `shards` data servers.  Raise NotAvailable if the plugin is not installed."""
     with contextlib.ExitStack() as running:
         head = running.enter_context(mariadb.start("--plugin-load-add=ha_spider", *options))
         if not head.query("SELECT 1 FROM information_schema.engines WHERE engine = 'SPIDER' AND support = 'YES'"):

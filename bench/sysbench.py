@@ -1,4 +1,4 @@
-"""Runs sysbench on one server and reads what it says."""
+"""Wrapper that runs sysbench on one server and parses its output."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from tests.harness import NotAvailable, Server
 
 DATABASE: Final = "sbtest"
 TESTS: Final = ("oltp_point_select", "oltp_read_only", "oltp_read_write", "oltp_write_only")
-# What sysbench retries without counting it as a failure: deadlock, lock wait, and "changed since last read".
+# Errors that sysbench retries instead of failing: deadlock, "changed since last read" and lock wait timeout.
 IGNORED_ERRORS: Final = "1213,1020,1205"
 
 
@@ -29,7 +29,7 @@ class Workload:
 
 @dataclass(frozen=True)
 class Measured:
-    """One run; `failed` is what sysbench wrote when it gave up, `ignored_errors_s` are transactions it had to repeat."""
+    """The result of one run.  `failed` is sysbench's error output; `ignored_errors_s` is the rate of retried transactions."""
 
     server: str
     test: str
@@ -45,7 +45,7 @@ class Measured:
 
 
 def prepare(server: Server, work: Workload) -> None:
-    """Make and fill the tables afresh."""
+    """Recreate and fill the tables."""
     server.query(f"DROP DATABASE IF EXISTS {DATABASE}")
     server.query(f"CREATE DATABASE {DATABASE}")
     done = _on_tables(server, work, "oltp_read_write", 1, "prepare")
@@ -63,7 +63,7 @@ def measure(server: Server, work: Workload, test: str, threads: int) -> Measured
 
 
 def in_turns(servers: tuple[Server, Server], work: Workload, test: str, threads: int, rounds: int) -> list[tuple[Speed, Speed]]:
-    """Of both servers in each round, in an order that changes; RuntimeError when sysbench gives up."""
+    """Measure both servers in each round, in alternating order.  Raise RuntimeError if sysbench fails."""
     found = []
     for turn in range(rounds):
         speeds = {}
@@ -77,7 +77,7 @@ def in_turns(servers: tuple[Server, Server], work: Workload, test: str, threads:
 
 
 def measure_script(server: Server, script: Path, database: str, threads: int, time_s: int, **options: object) -> Measured:
-    """One run of a script of ours, with its own `options`; the CPU time is for the caller to add."""
+    """Run a custom script once with its `options`.  The caller adds the CPU time."""
     own = [f"--{name}={value}" for name, value in options.items()]
     done = _sysbench(server, str(script), database, threads, time_s, "run", *own)
     if done.returncode:
@@ -86,7 +86,7 @@ def measure_script(server: Server, script: Path, database: str, threads: int, ti
 
 
 def fill(login: Sequence[str], work: Workload) -> None:
-    """Make the tables of the database at a server that is reached by these options."""
+    """Create and fill the tables on the server that the `login` options name."""
     done = _run(login, "oltp_read_write", DATABASE, 1, work.time_s, "prepare", *_tables(work))
     if done.returncode:
         raise RuntimeError(f"sysbench could not fill the tables:\n{_complaint(done)}")
@@ -114,7 +114,7 @@ def _sysbench(
 
 
 def login(host: str, port: int, user: str, password: str) -> list[str]:
-    """sysbench's options for a server."""
+    """Return sysbench's connection options for a server."""
     return [f"--mysql-host={host}", f"--mysql-port={port}", f"--mysql-user={user}", f"--mysql-password={password}"]
 
 

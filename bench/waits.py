@@ -1,7 +1,8 @@
-"""How long others wait while a client sends, reads and changes a value of 30 MB: `python -m bench.waits [--shards N]`.
+"""Latency of other clients while one client writes and reads a 30 MB value: `python -m bench.waits [--shards N]`.
 
-Told is the longest wait of another client's SELECT by primary key, the same with nobody beside it, and the most memory that the
-server ever had.  Unlike the other benchmarks this one goes by the clock: the machine is to be quiet.
+The results are the longest latency of another client's primary key SELECT, with and without the large client, and the
+server's
+peak memory.  Unlike the other benchmarks, this one measures elapsed time, so the machine must be idle.
 """
 
 from __future__ import annotations
@@ -33,7 +34,7 @@ WORK: Final = {
 
 
 def write(options: dict[str, Any], sql: str, size: int | None, begun: Event) -> None:
-    """In a process of its own: the client with the large value."""
+    """Act as the client with the large value; runs in a separate process."""
     value = random.Random(1).randbytes(size) if size is not None else None
     with (
         contextlib.closing(pymysql.connect(**options, database="waits")) as connection,
@@ -80,7 +81,7 @@ def main() -> None:
                 begun.wait()
                 print(f"  {name:9} {longest_wait_s(server, writer) * 1000:7.1f}")
                 writer.join()
-            print(f"  memory at most {peak_mib(server):.0f} MiB")
+            print(f"  peak memory {peak_mib(server):.0f} MiB")
 
 
 if __name__ == "__main__":

@@ -1,13 +1,13 @@
-"""What a row costs to write, by how many rows a statement or transaction writes: `python -m bench.writes`.
+"""Benchmark of the cost per written row, by the size of the statement or transaction: `python -m bench.writes`.
 
-Told is the server's processor time for a row, and the most memory that it had meanwhile; both should be the same at every size.
-Processor time is counted until the server is at rest again, so what it does behind the client's back (checkpoints) is
-in it.  The wall clock is not looked at: the machine may be busy.
+The results are the server's CPU time per row and its peak memory; both should be the same at every size.  CPU time is counted
+until the server is idle again, so it includes background work (checkpoints).  Elapsed time is ignored because the machine may
+be busy.
 
     python -m bench.writes                                  four sizes up to a million, 1 and 4 shards
     python -m bench.writes --rows 1000,100000 --shards 1 --only UPDATE
-    python -m bench.writes --keys 1                         with an index on a column whose values are in no order
-    python -m bench.writes --servers mariadb                the same of MariaDB
+    python -m bench.writes --keys 1                         with an index on a column of unordered values
+    python -m bench.writes --servers mariadb                measure MariaDB
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ from typing import Any, Final
 
 import pymysql
 
-# Run from a clone: the product and the servers of the tests are beside us.
+# Import the product and the test harness from this checkout.
 ROOT = Path(__file__).resolve().parents[1]
 sys.path[:0] = [str(ROOT), str(ROOT / "src")]
 
@@ -32,20 +32,20 @@ from tests.harness import NotAvailable, Server, faunadb, mariadb  # noqa: E402
 
 DATABASE: Final = "writes"
 BATCH_ROWS: Final = 1_000
-"""Rows of one INSERT; all of them are in one transaction."""
+"""Rows per INSERT; all statements are in one transaction."""
 MEASURED_ROWS_MIN: Final = 20_000
-"""Fewer are written again and again until it is so many: told is the round that others have disturbed least."""
+"""Minimum number of rows to write.  Smaller sizes are repeated, and the least disturbed round is reported."""
 SINGLE_ROWS_MAX: Final = 100_000
-"""A client that sends every row by itself is what takes the time beyond that."""
+"""Largest size for row-by-row INSERT, beyond which the client takes most of the time."""
 
-# Values of `customer` are in no order, and come again.
+# Values of `customer` are unordered and repeat.
 CUSTOMER: Final = 7919
 COLUMNS: Final = "id INT NOT NULL PRIMARY KEY, customer INT NOT NULL, amount DECIMAL(10,2) NOT NULL, note VARCHAR(60) NOT NULL"
 
 
 @dataclass
 class Cost:
-    """Of one kind of write at one size."""
+    """The cost of one kind of write at one size."""
 
     us_a_row: float
     memory_mib: float
@@ -53,7 +53,7 @@ class Cost:
 
 @dataclass
 class Table:
-    """Costs by what is done and how many rows there are."""
+    """Costs by kind of write and number of rows."""
 
     server: str
     costs: dict[tuple[str, int], Cost] = field(default_factory=dict)
@@ -99,7 +99,7 @@ class Writes:
             yield f"({i}, {i * CUSTOMER % 100_003}, {i % 9973}.25, 'a note of some length, number {i}')"
 
     def insert(self) -> None:
-        """In one transaction, `BATCH_ROWS` by a statement."""
+        """Insert all rows in one transaction, `BATCH_ROWS` per statement."""
         self.run("BEGIN")
         batch: list[str] = []
         for value in self.values():
@@ -112,7 +112,7 @@ class Writes:
         self.run("COMMIT")
 
     def insert_single(self) -> None:
-        """In one transaction, each row by itself."""
+        """Insert all rows in one transaction, one per statement."""
         self.run("BEGIN")
         for value in self.values():
             self.run("INSERT INTO u VALUES " + value)
@@ -124,7 +124,7 @@ class Writes:
                 out.writelines(value[1:-1].replace(", ", "\t", 3).replace("'", "") + "\n" for value in self.values())
 
     def fill_t(self) -> None:
-        """With the rows of `u`."""
+        """Move the rows of `u` to `t`."""
         self.run("DROP TABLE IF EXISTS t", "RENAME TABLE u TO t")
 
     def load(self) -> None:
@@ -201,12 +201,14 @@ def main() -> int:
 
 
 def _arguments() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(prog="python -m bench.writes", description="what a row costs, by how many there are")
+    parser = argparse.ArgumentParser(prog="python -m bench.writes", description="Measure the cost per written row.")
     parser.add_argument("--rows", default="1000,10000,100000,1000000", help="sizes")
     parser.add_argument("--shards", default="1,4")
     parser.add_argument("--servers", default="faunadb")
-    parser.add_argument("--only", default=",".join(KINDS), help=f"of {', '.join(KINDS)}, parted by ';' or ','")
-    parser.add_argument("--keys", type=int, default=0, choices=(0, 1), help="1: with an index besides the primary key")
+    parser.add_argument(
+        "--only", default=",".join(KINDS), help=f"kinds of write, from {', '.join(KINDS)}, separated by ';' or ','"
+    )
+    parser.add_argument("--keys", type=int, default=0, choices=(0, 1), help="1 adds a secondary index")
     args = parser.parse_args()
     args.rows = sorted(int(rows) for rows in args.rows.split(","))
     args.shards = [int(shards) for shards in args.shards.split(",")]

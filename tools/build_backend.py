@@ -1,4 +1,4 @@
-"""What pip and `python -m build` call: setuptools, which is given mypyc when the wheel is to have compiled modules."""
+"""The build backend for pip and `python -m build`: setuptools, plus mypyc if the wheel gets compiled modules."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from setuptools.build_meta import *  # noqa: F403  (the other hooks are setuptoo
 
 
 def get_requires_for_build_wheel(config_settings: Any = None) -> list[str]:
-    """With the compiler come the packages that the modules import: their types are compiled in."""
+    """Return the build requirements.  mypyc also needs the runtime dependencies, whose types it compiles in."""
     required: list[str] = build_meta.get_requires_for_build_wheel(config_settings)
     if compiling.for_a_package():
         project = tomllib.loads(Path("pyproject.toml").read_text("utf-8"))["project"]
@@ -23,7 +23,7 @@ def get_requires_for_build_wheel(config_settings: Any = None) -> list[str]:
 
 
 def build_editable(wheel_directory: str, config_settings: Any = None, metadata_directory: str | None = None) -> str:
-    """Refused where a copy that was installed under the package's earlier name would be imported instead of these sources."""
+    """Build an editable wheel, unless a copy installed under the package's former name would shadow these sources."""
     site = Path(sysconfig.get_path("purelib"))
     if (site / "fauna" / "cli").is_dir() and [*site.glob("faunadb-*.dist-info")]:
         sys.exit("An older copy of this package is installed as 'faunadb' and would hide these sources: pip uninstall faunadb")

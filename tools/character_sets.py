@@ -1,13 +1,13 @@
-"""Ask a running private MariaDB for the bytes of its character sets, and keep what Python's codecs do not know.
+"""Generator of the character set mappings in which a running private MariaDB server differs from Python's codecs.
 
     python tools/character_sets.py --socket /path/to/mariadb.sock
 
 Writes src/fauna/catalog/encodings.json, read by fauna.parser.encodings:
 
-    {"latin1": {"bytes": "…"}}              one-byte sets: the character of each byte, U+FFFE for none
-    {"ujis": {"own": {"f5a1": "…"}}}        others: the characters, from a code on, that Python's codec has not or has others for
+    {"latin1": {"bytes": "…"}}              single-byte sets: the character of each byte, U+FFFE for none
+    {"ujis": {"own": {"f5a1": "…"}}}        others: runs of characters, by first code, that Python lacks or maps differently
 
-A set that Python has as MariaDB does is not in it.
+A character set on which Python and MariaDB agree is omitted.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ PYTHON = {
 
 
 def asked(cursor: Any, charset: str, prefix: str, numbers: str) -> dict[bytes, str]:
-    """The character of each code that has one."""
+    """Return the character of each valid code."""
     cursor.execute(
         f"SELECT UNHEX(CONCAT('{prefix}', HEX(seq))), HEX(CONVERT(CONVERT(UNHEX(CONCAT('{prefix}', HEX(seq))) USING {charset}) "
         f"USING utf32)) FROM mysql.{numbers} ORDER BY seq"

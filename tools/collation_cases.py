@@ -25,7 +25,7 @@ COLLATIONS = """
     utf8mb4_swedish_ci utf8mb4_german2_ci utf8mb4_turkish_ci utf8mb4_polish_ci
     latin1_swedish_ci latin1_bin ascii_general_ci ascii_bin
 """.split()
-# Sets before Unicode: one collation of each kind of table, with letters of their own.
+# Non-Unicode character sets: one collation for each kind of weight table, tested with letters of that set.
 OTHERS = """
     armscii8_general_ci big5_bin big5_chinese_ci cp1250_croatian_ci cp1250_general_ci cp1250_polish_ci cp1251_bin
     cp1251_bulgarian_ci cp1251_general_ci cp1251_general_cs cp1251_general_nopad_ci cp1251_ukrainian_ci cp1256_general_ci
@@ -51,7 +51,7 @@ def usable(charset: str) -> str:
 
 
 def letters_of(charset: str, chance: random.Random) -> str:
-    """Some characters of a set, ASCII's among them."""
+    """Return a sample of a character set's characters, including some ASCII."""
     known = CHARSETS[charset]
     codes = [bytes((byte,)) for byte in range(0xA0, 0x100)]
     if known.maxlen > 1:

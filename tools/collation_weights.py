@@ -1,14 +1,14 @@
-"""Take the weight tables of MariaDB's collations from a running private server and pack them into the package.
+"""Generator of the weight tables of MariaDB's collations, read from a running private server.
 
     python tools/collation_weights.py --socket /path/to/mariadb.sock
 
 Writes src/fauna/sql/collation_weights/<table>.bin, read by fauna.sql.runtime.collation.  The layout, before zlib:
 
-    one page per 256 code points that holds anything but the table's rule (general: the code point itself, U+FFFD
+    one page for each 256 code points that deviate from the table's default rule (general: the code point itself, U+FFFD
     past the BMP; unicode, unicode_520 and uca1400: the implicit weights of the Unicode collation algorithm;
     languages: the unicode table; byte tables: none)
         2 bytes    page number, big-endian
-        256 bytes  how many weights each code point has, 255: as the rule says
+        256 bytes  the number of weights of each code point; 255 means the default rule
         2 bytes each, big-endian: the weights, in code point order
 """
 
@@ -25,10 +25,10 @@ from fauna.sql.runtime.collation import _RULES
 
 OUT = Path(__file__).parent.parent / "src/fauna/sql/collation_weights"
 BY_RULE = 255
-# Those without contractions ('ch' as one letter), which weights of single characters cannot tell.
+# Languages without contractions ('ch' as one letter), which per-character weights cannot express.
 LANGUAGES = "swedish german2 polish romanian slovenian latvian estonian icelandic spanish turkish esperanto roman persian".split()
 
-# Of the character sets before Unicode; where `fauna.sql.runtime.collation` goes by the characters' codes there is no table.
+# Collations of non-Unicode character sets.  Those that `fauna.sql.runtime.collation` orders by character code need no table.
 OWN_TABLES = """
     armscii8_general_ci cp1250_croatian_ci cp1250_general_ci cp1250_polish_ci cp1251_bulgarian_ci cp1251_general_ci
     cp1251_general_cs cp1251_ukrainian_ci cp1256_general_ci cp1257_general_ci cp1257_lithuanian_ci cp850_general_ci
@@ -50,7 +50,7 @@ def unicode_weights(cursor: Any, collation: str) -> list[tuple[int, ...]]:
 
 
 def uca1400_tables(cursor: Any) -> dict[str, dict[int, tuple[int, ...]]]:
-    """The three levels.  A weight string holds them one after another, and the ranges of their weights do not overlap."""
+    """Return a table for each of the three levels.  A weight string concatenates the levels, whose ranges do not overlap."""
     tables: dict[str, dict[int, tuple[int, ...]]] = {"uca1400": {}, "uca1400_accents": {}, "uca1400_case": {}}
     for point, weights in enumerate(unicode_weights(cursor, "utf8mb4_uca1400_as_cs")):
         tables["uca1400"][point] = tuple(weight for weight in weights if weight >= 0x200)
@@ -60,7 +60,7 @@ def uca1400_tables(cursor: Any) -> dict[str, dict[int, tuple[int, ...]]]:
 
 
 def byte_weights(cursor: Any, charset: str, collation: str, codes: str) -> dict[int, tuple[int, ...]]:
-    """By Unicode code point, for those of the codes that are characters of the set; where two are one, the first counts."""
+    """Return the weights of the valid codes by Unicode code point.  If two codes map to one character, the first is used."""
     cursor.execute(
         f"SELECT seq, CONVERT(CHAR(seq USING {charset}) USING utf8mb4), "
         f"WEIGHT_STRING(CHAR(seq USING {charset}) COLLATE {collation}) FROM mysql.{codes} ORDER BY seq DESC"
@@ -109,7 +109,7 @@ def main() -> None:
     server = parser.add_mutually_exclusive_group(required=True)
     server.add_argument("--socket")
     server.add_argument("--port", type=int, help="on 127.0.0.1")
-    parser.add_argument("--uca1400", action="store_true", help="only the tables of the uca1400 collations")
+    parser.add_argument("--uca1400", action="store_true", help="write only the tables of the uca1400 collations")
     parser.add_argument("--password", default="", help="root's")
     given = parser.parse_args()
     connection = pymysql.connect(

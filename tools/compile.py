@@ -1,22 +1,25 @@
-"""Compile the modules on every statement's path with mypyc, and the C of `fauna.native`, beside their sources.  Without a C
-compiler the modules run as they are, and others do in Python what that C does.
+"""Build script that compiles the hot-path modules with mypyc, and the C extension `fauna.native`, in the source tree.
 
-    python tools/compile.py              compile; says so and ends well where that is not possible
-    python tools/compile.py --native     the C alone, if it has changed: a few seconds
-    python tools/compile.py --list       the modules' files
-    python tools/compile.py --remove     back to the sources alone
-    python tools/compile.py --remove-old the same, if a source has changed since
+Without a C compiler the modules run from source, and Python fallbacks replace the C extension.
 
-Wheels have them, too: setup.py.
+    python tools/compile.py              compile; if that is impossible, print the reason and exit with status 0
+    python tools/compile.py --native     compile only the C extension, if it has changed (a few seconds)
+    python tools/compile.py --list       list the modules' files
+    python tools/compile.py --remove     remove the compiled modules
+    python tools/compile.py --remove-old remove them if a source has changed since they were compiled
 
-Python prefers a compiled module to its source, so a change to one of these files needs this again: `make` sees to that, and
-the tests refuse to run compiled modules that are older than their sources.
+setup.py compiles the same modules into wheels.
 
-mypyc writes a C file for each module, and as many are compiled at a time as there are processors.  One file of all of them
-takes three times as long and is no faster to run.  The C is mended before it is compiled: see release_order.py.
+Python prefers a compiled module to its source, so a change to one of these files requires a rebuild.  `make` does that, and
+the
+tests refuse to run compiled modules that are older than their sources.
 
-What mypyc cannot do: `continue` inside `with`; an attribute like `_thread` or `_inline` (C reads `__thread`); a subclass
-outside MODULES of a class inside; a Final tuple of floats, which counts as not set.
+mypyc writes a C file for each module, and these are compiled in parallel, one per processor.  A single file takes three times
+as
+long to compile and runs no faster.  The C is patched before it is compiled: see release_order.py.
+
+mypyc does not support: `continue` inside `with`; an attribute like `_thread` or `_inline` (C reads `__thread`); a subclass
+outside MODULES of a class inside; a Final tuple of floats, which is treated as unset.
 """
 
 from __future__ import annotations
@@ -36,8 +39,8 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
 SOURCES = ROOT / "src"
-MADE = ROOT / ".venv" / ".compiled"  # how make knows that there is something compiled
-# They are compiled together: calls among them are then calls in C.
+MADE = ROOT / ".venv" / ".compiled"  # tells make that compiled modules exist
+# These modules are compiled together, so calls among them are direct C calls.
 MODULES = [
     f"fauna/{name}.py"
     for name in """
@@ -95,7 +98,7 @@ def remove() -> None:
 
 
 def obstacle() -> str:
-    """Why nothing can be compiled here, or ""."""
+    """Return the reason why nothing can be compiled on this machine, or ""."""
     if os.environ.get("FAUNA_COMPILE", "1") == "0":
         return "FAUNA_COMPILE is 0"
     if not any(shutil.which(name) for name in (os.environ.get("CC", "cc"), "gcc", "clang")):
@@ -106,8 +109,9 @@ def obstacle() -> str:
 
 
 def build(sources: Path, modules: list[str], into: Path | None = None) -> None:
-    """Compile `modules`, paths below the directory `sources`, in this process: beside their sources, or to the same places
-    below `into`."""
+    """Compile `modules` (paths relative to `sources`) in this process, next to their sources or to the same paths under
+    `into`.
+    """
     from mypyc.build import mypycify
     from parallel_build import ParallelBuild
     from release_order import mend
@@ -132,17 +136,20 @@ def build(sources: Path, modules: list[str], into: Path | None = None) -> None:
 
 
 def for_a_package() -> bool:
-    """Whether the modules are to be compiled into the wheel that is being built.
+    """Return whether the wheel being built gets compiled modules.
 
-    Yes, for `pip wheel` and `python -m build`.  Not for `pip install` of the sources, where somebody waits and pip does not say
-    what for.  FAUNA_COMPILE=1 is yes for both, 0 no.
+    It does for `pip wheel` and `python -m build`.  It does not for `pip install` from source, where pip would make the user
+    wait
+    without explanation.  FAUNA_COMPILE=1 enables compilation for both, and 0 disables it.
     """
     asked = os.environ.get("FAUNA_COMPILE")
     return asked == "1" or (asked is None and _front_end() in ("wheel", "build") and not obstacle())
 
 
 def _front_end() -> str:
-    """The command that a wheel is built for, as the nearest process above says it: a front end tells its back end nothing."""
+    """Return the command that is building the wheel.  A front end does not tell its backend, so parent processes are
+    inspected.
+    """
     process = os.getppid()
     while process > 1:
         try:
@@ -157,7 +164,7 @@ def _front_end() -> str:
 
 
 def build_native() -> str:
-    """Compile what is in C, if that is newer than what was made of it; returns why it could not be, or ""."""
+    """Compile the C extension if it is out of date.  Return the reason for a failure, or ""."""
     sources = [*NATIVE.glob("*.c"), *NATIVE.glob("*.h")]
     if NATIVE_MADE.exists() and NATIVE_MADE.stat().st_mtime > max(path.stat().st_mtime for path in sources):
         return ""
@@ -179,7 +186,7 @@ def build_native() -> str:
     if made.returncode:
         new.unlink(missing_ok=True)
         return _failed(made, "native.log")
-    new.replace(NATIVE_MADE)  # whoever has the old one loaded keeps it
+    new.replace(NATIVE_MADE)  # running processes keep the old file
     return ""
 
 
@@ -193,15 +200,15 @@ def _failed(made: subprocess.CompletedProcess[str], name: str) -> str:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--list", action="store_true", help="print the files")
-    parser.add_argument("--remove", action="store_true", help="remove what was compiled")
-    parser.add_argument("--remove-old", action="store_true", help="remove what was compiled if a source is newer")
-    parser.add_argument("--native", action="store_true", help="compile what is in C")
+    parser.add_argument("--remove", action="store_true", help="remove the compiled modules")
+    parser.add_argument("--remove-old", action="store_true", help="remove the compiled modules if a source is newer")
+    parser.add_argument("--native", action="store_true", help="compile only the C extension")
     parser.add_argument("--build", action="store_true", help=argparse.SUPPRESS)
     arguments = parser.parse_args()
     if arguments.native:
         reason = build_native()
         if reason:
-            print(f"the C of fauna.native is not compiled, because {reason}: the same is done in Python, more slowly")
+            print(f"the C extension fauna.native is not compiled, because {reason}: slower Python fallbacks are used")
         return 0
     if arguments.list:
         print(*(f"src/{name}" for name in MODULES))
@@ -217,7 +224,7 @@ def main() -> int:
         return 0
     reason = obstacle()
     if not reason:
-        print(f"compiling {len(MODULES)} modules (two minutes or three; FAUNA_COMPILE=0 leaves it out)", flush=True)
+        print(f"compiling {len(MODULES)} modules (two or three minutes; FAUNA_COMPILE=0 skips this)", flush=True)
         started = time.monotonic()
         made = subprocess.run([sys.executable, __file__, "--build"], capture_output=True, text=True)
         if made.returncode == 0:

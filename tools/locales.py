@@ -21,7 +21,7 @@ import pymysql
 OUT = Path(__file__).parent.parent / "src/fauna/sql/functions/locales.json"
 UNKNOWN_LOCALE = 1649
 MONTHS = [f"2024-{month:02d}-01" for month in range(1, 13)]
-DAYS = [f"2024-01-{day:02d}" for day in range(1, 8)]  # from a Monday on
+DAYS = [f"2024-01-{day:02d}" for day in range(1, 8)]  # starting on a Monday
 
 
 def names(cursor: Any, dates: list[str], specifier: str) -> list[str]:

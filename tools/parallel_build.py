@@ -1,4 +1,4 @@
-"""setuptools' build_ext, with as many C files compiled at a time as there are processors; it does one after the other."""
+"""A variant of setuptools' build_ext that compiles C files in parallel, one per processor."""
 
 from __future__ import annotations
 
@@ -21,9 +21,9 @@ class ParallelBuild(build_ext):
             except CompileError as problem:
                 if not extension.optional:
                     raise
-                self.warn(f"{extension.name} is left out: {problem}")
+                self.warn(f"{extension.name} is skipped: {problem}")
                 self.extensions.remove(extension)
-        super().build_extensions()  # what is left to do is to link them
+        super().build_extensions()  # only linking remains
 
     def _object(self, source: str, extension: Extension) -> str:
         return self.compiler.compile(

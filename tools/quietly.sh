@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Runs a command, and says every few seconds that it goes on and what it said last; all that it said only when it fails.
+# Runs a command and prints its latest output line every few seconds.  The full output is printed only if it fails.
 #
 #     tools/quietly.sh "installing FaunaDB" .venv/bin/python -m pip install .
 set -u
@@ -13,7 +13,7 @@ echo "$what"
 command=$!
 started=$SECONDS
 while sleep 2 && kill -0 "$command" 2>/dev/null; do
-  # Without what is not ASCII: cut in the middle of a character it would be no text.
+  # Drop non-ASCII bytes: truncation could split a multibyte character.
   printf '  %3d s  %.100s\n' "$((SECONDS - started))" "$(tail -n 1 "$log" | LC_ALL=C tr -cd ' -~')"
 done &
 ticker=$!

@@ -1,12 +1,13 @@
-"""Mend the C that mypyc writes: an object's old value is released after the new one is in its place.
+"""A patch for mypyc's generated C, so that an old value is released only after the new one is stored.
 
-mypyc (2.4) stores an attribute as "release the old value, then put the new one there", and puts a finished closure or generator
-on its free list before it has cleared it.  A release can run any code (a finalizer, a weak reference's callback, a switch to
-another thread); code that then reads the attribute reads freed memory, and code that then makes a closure gets the one that
-is still being cleared.  CPython's own rule for this is Py_SETREF's: https://docs.python.org/3/c-api/refcounting.html
+mypyc (2.4) releases an attribute's old value before it stores the new one, and puts a finished closure or generator on its
+free
+list before clearing it.  A release can run arbitrary code (a finalizer, a weak reference's callback, a switch to another
+thread).  If that code reads the attribute, it reads freed memory; if it creates a closure, it gets the one that is still
+          being
+cleared.  CPython solves this with Py_SETREF: https://docs.python.org/3/c-api/refcounting.html
 
-`mend` knows these two shapes.  Any other release through a pointer is refused, so that a newer mypyc is looked at again and not
-trusted.
+`mend` recognizes these two patterns.  It refuses any other release through a pointer, so that a newer mypyc must be reviewed.
 """
 
 from __future__ import annotations
@@ -33,18 +34,18 @@ _FREE_LIST = re.compile(
     re.MULTILINE | re.VERBOSE,
 )
 _PUT_ON_FREE_LIST = re.compile(r"\w+_free_instance = self;")
-# Integers are left as they are: releasing one runs nobody's code.
+# Integers are not patched: releasing one runs no Python code.
 _RELEASE = re.compile(r"\bCPy_X?DECREF\([^;\n]*->[^;\n]*\);")
 
 
 class UnknownShapeError(Exception):
-    """The C holds a release that `mend` does not know."""
+    """The C contains a release that `mend` does not recognize."""
 
 
 def mend(source: str) -> str:
-    """The C source `source` with every value released after its successor is stored.
+    """Return `source` with every value released after its replacement is stored.
 
-    Raises UnknownShapeError when a release through a pointer, or a use of a free list, has another shape than the known ones.
+    Raise UnknownShapeError if a release through a pointer, or a use of a free list, matches no known pattern.
     """
     expected = len(_PUT_ON_FREE_LIST.findall(source))
     cleared_first = r"\g<head>\g<clearing>\g<indent>if (\g<slot> == NULL) { \g<slot> = self; return; }\n"

@@ -1,9 +1,9 @@
 #!/usr/bin/env bash
-# Makes sure that programs which are not Python's are installed: `compile` for tools/compile.py, `test`, `bench`; `apps` are
-# phpMyAdmin, ZooKeeper and others, which tests use when they are there.
+# Installs the system packages for a purpose: `compile` for tools/compile.py, `test`, `bench`, or `apps` for phpMyAdmin,
+# ZooKeeper and other programs that the tests use if they are installed.
 #
-# As root on a machine with apt-get: installs what is missing (and asks for the package lists only then).
-# Otherwise: names what is missing; what needs it is done without or reported as skipped.  Never fails.
+# As root on a machine with apt-get: installs what is missing (and updates the package lists only if that fails).
+# Otherwise: lists the missing packages; steps and tests that need them are skipped.  Never fails.
 set -u
 
 # program or file -> Debian package
@@ -17,7 +17,7 @@ have() { PATH="$PATH:/usr/sbin:/sbin" command -v "$1"; }
 
 purpose=${1:-test}
 if [ "$purpose" = apps ]; then
-  # php-cgi and micro-httpd are what these packages take instead of Apache, which would start a server of its own.
+  # php-cgi and micro-httpd satisfy these packages' dependency on Apache, which would start a server of its own.
   need "php-cli php-cgi php-mysql php micro-httpd" eval 'php -m | grep -q mysqli'
   need mediawiki test -e /usr/share/mediawiki/index.php
   need adminer test -e /usr/share/adminer/adminer.php
@@ -53,12 +53,12 @@ fi
 
 [ ${#missing[@]} -eq 0 ] && exit 0
 if [ "$(id -u)" = 0 ] && command -v apt-get >/dev/null; then
-  echo "installing to $purpose: ${missing[*]}"
+  echo "installing packages for $purpose: ${missing[*]}"
   export DEBIAN_FRONTEND=noninteractive
   # A package must not start servers of its own; the tests start private ones.
   install() { apt-get install -y -q --no-install-recommends "${missing[@]}" >/dev/null 2>&1; }
   install || { apt-get update -q >/dev/null 2>&1; install; } || echo "could not install all of: ${missing[*]}"
 else
-  echo "not installed, done without: ${missing[*]}"
+  echo "continuing without these packages: ${missing[*]}"
 fi
 exit 0

@@ -48,7 +48,7 @@ def characters(end: int) -> list[str]:
 
 
 def write_0900(cursor: Any) -> None:
-    """MySQL ends each level but the last with a zero."""
+    """Write the tables of the 0900 collations.  MySQL ends each level but the last with a zero."""
     tables: list[dict[int, Weights]] = [{}, {}, {}]
     for char, weights in weigh(cursor, "utf8mb4_0900_as_cs", characters(0x110000)):
         for table, level in zip(tables, "".join(map(chr, weights)).split("\0"), strict=True):
@@ -58,7 +58,7 @@ def write_0900(cursor: Any) -> None:
 
 
 def levels_1400(weights: Weights) -> list[list[int]]:
-    """MariaDB has no separator, but the ranges of the three levels do not overlap."""
+    """Split weights into the three levels.  MariaDB has no separator, but the levels' ranges do not overlap."""
     return [[each for each in weights if low <= each < high] for low, high in ((0x200, 0x10000), (0x20, 0x200), (0, 0x20))]
 
 

@@ -2,11 +2,11 @@
 
 const ROWS_MAX = 500; // in one statement
 const VALUES_MAX = 10_000; // in one statement; the protocol's own limit is 65,535
-const BYTES_MAX = 1 << 20; // of text and bytes after which a statement is sent; far below max_allowed_packet
+const BYTES_MAX = 1 << 20; // size of strings and buffers at which a statement is sent; far below max_allowed_packet
 
 const size = (value) => (typeof value === 'string' || ArrayBuffer.isView(value) ? value.length : 0);
 
-/** `rows`, arrays of `width` values, in parts that one statement can take. */
+/** Splits `rows`, arrays of `width` values, into batches that fit in one statement. */
 function* batches(rows, width) {
   const most = Math.max(1, Math.min(ROWS_MAX, Math.floor(VALUES_MAX / Math.max(1, width))));
   let batch = [];

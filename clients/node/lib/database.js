@@ -9,7 +9,7 @@ const { shardConfig } = require('./shards.js');
 const { explained, run } = require('./statement.js');
 const { transaction } = require('./transaction.js');
 
-/** A server, reached by a few connections that are made when they are needed: one object serves a whole program. */
+/** A pool of connections to a server, opened on demand.  One object serves a whole program. */
 class Database extends Queries {
   constructor(pool, acquireTimeout, closed) {
     super();
@@ -21,25 +21,25 @@ class Database extends Queries {
   }
 
   /**
-   * Runs `work(tx)` in a transaction: committed when its promise is kept, rolled back when it is not.
-   * options: isolation, readOnly, and attempts, how often to run it in all when it ends in a retryable error.
+   * Runs `work(tx)` in a transaction: commits if its promise resolves, and rolls back if it rejects.
+   * options: isolation, readOnly, and attempts, the maximum number of runs if it fails with a retryable error.
    */
   async transaction(work, options) {
     return transaction((each) => this._use(each), work, options);
   }
 
-  /** The versions of the row with that primary key, newest first. */
+  /** Returns the versions of the row with that primary key, newest first. */
   async history(table, ...key) {
     const values = [table, ...key.flat()];
     return this.query(`CALL fauna.history(${values.map(() => '?').join(', ')})`, values);
   }
 
-  /** The database as it was at a time, for SELECT statements. */
+  /** Returns the database as it was at a time, for SELECT statements. */
   asOf(moment) {
     return new AsOf(this, moment);
   }
 
-  /** Ends all connections once their statements are done.  Again is no error. */
+  /** Closes all connections after their statements finish.  It may be called again. */
   async close() {
     if (!this._ended) {
       this._closed();
@@ -52,7 +52,7 @@ class Database extends Queries {
     return this.transaction((tx) => tx._use(work), options);
   }
 
-  /** One at a time as they are asked for, in bounded memory, on a connection of their own. */
+  /** Streams all rows on demand, in bounded memory, on a dedicated connection. */
   async *_readAll(name) {
     const connection = await this._connection();
     let atEnd = false;
@@ -60,7 +60,7 @@ class Database extends Queries {
       yield* scan(connection, name);
       atEnd = true;
     } finally {
-      // Whoever has had enough does not wait for the rest, which is on its way.
+      // A caller that stops early does not wait for the remaining rows.
       if (atEnd) connection.release();
       else connection.destroy();
     }
@@ -75,7 +75,7 @@ class Database extends Queries {
     }
   }
 
-  /** One that is free, waited for no longer than acquireTimeout; a late one goes back. */
+  /** Waits up to acquireTimeout for a free connection.  One that arrives later is returned to the pool. */
   async _connection() {
     if (this._ended) throw new Error('the connection is closed');
     const coming = this._pool.getConnection();
@@ -84,7 +84,7 @@ class Database extends Queries {
       timer = setTimeout(() => {
         coming.then((connection) => connection.release(), () => {});
         reject(new Error(
-          `no connection was free for ${this._acquireTimeout} ms: inside a transaction use its own query(…), not that of the database`,
+          `no connection was free for ${this._acquireTimeout} ms: inside a transaction, call tx.query(…) instead of db.query(…)`,
         ));
       }, this._acquireTimeout);
     });

@@ -2,12 +2,12 @@
 
 const { open } = require('./database.js');
 
-/** The connections that are open, the newest last: `shard` asks that one. */
+/** The open databases, newest last.  `shard` uses the newest. */
 const connected = [];
 
 /**
  * Connects to a server, and fails if it does not answer.
- * `options` are those of mysql2's pool, or a text `mysql://user:password@host:port/database`.
+ * `options` are those of mysql2's pool, or a URL `mysql://user:password@host:port/database`.
  */
 async function connect(options) {
   const db = await open(options, () => connected.splice(connected.indexOf(db), 1));
@@ -15,7 +15,7 @@ async function connect(options) {
   return db;
 }
 
-/** As `db.shard`, of the connection that was opened last. */
+/** Like `db.shard`, for the most recently opened connection. */
 const shard = {
   async config(table, number) {
     const db = connected.at(-1);

@@ -4,15 +4,15 @@ const { run } = require('./statement.js');
 const { readKeys } = require('./read_rows.js');
 const { prepareRows, writeRows } = require('./write_rows.js');
 
-/** What a database and a transaction in it have in common.  `_use(work)` lends `work` a connection of mysql2/promise. */
+/** The base class of Database and Transaction.  `_use(work)` calls `work` with a mysql2/promise connection. */
 class Queries {
   constructor() {
-    // Functions of their own, so that `const { read, write } = db` works.
+    // Arrow functions, so that `const { read, write } = db` works.
     this.write = { table: (name, rows) => this._write(name, rows) };
     this.read = { table: (name, keys) => (keys === undefined || keys === null ? this._readAll(name) : this._readKeys(name, keys)) };
   }
 
-  /** Runs one statement; its rows, of a CALL those of its first SELECT. */
+  /** Runs one statement and returns its rows; for CALL, those of its first SELECT. */
   async query(sql, params) {
     const { rows, columns, header } = await this._use((connection) => run(connection, sql, params));
     const hidden = { columns, affectedRows: header?.affectedRows ?? 0, insertId: header?.insertId ?? 0 };
@@ -20,7 +20,7 @@ class Queries {
     return rows;
   }
 
-  /** Runs one statement for its effect; how many rows it affected. */
+  /** Runs one statement and returns the number of affected rows. */
   async execute(sql, params) {
     return this._use(async (connection) => (await run(connection, sql, params)).header?.affectedRows ?? 0);
   }

@@ -9,7 +9,7 @@ const { forColumn, isInteger, isPlain, keyCondition, keyMark, keyParams } = requ
 const NONE = Symbol('no key');
 const ROWS_AHEAD = 100;
 
-/** The rows of these primary keys in the order of the keys; a key without a row has none. */
+/** Returns the rows with these primary keys, in the order of the keys.  Keys without a row are skipped. */
 async function readKeys(connection, name, keys) {
   if (!Array.isArray(keys)) throw new TypeError('read.table(name, keys) takes an array of keys');
   const table = await describe(connection, name);
@@ -20,11 +20,11 @@ async function readKeys(connection, name, keys) {
   return found;
 }
 
-/** A key as an array: it is given as a value, as an array of values in the key's order, or as an object such as the row itself. */
+/** Converts a key to an array.  It may be a value, an array of values in the key's order, or an object such as the row itself. */
 function keyOf({ primaryKey }, key, at) {
   const values = isPlain(key) ? primaryKey.map((column) => named(key, column.name)) : Array.isArray(key) ? key : [key];
   if (values.length !== primaryKey.length || values.includes(undefined)) {
-    throw new TypeError(`keys[${at}] is not a value for each of: ${primaryKey.map((column) => column.name).join(', ')}`);
+    throw new TypeError(`keys[${at}] must have a value for each of: ${primaryKey.map((column) => column.name).join(', ')}`);
   }
   return values.map((value, part) => (isInteger(primaryKey[part]) ? asInteger(value) : forColumn(primaryKey[part], value)));
 }
@@ -57,7 +57,7 @@ async function readExact(connection, table, keys, { lock = false } = {}) {
   return keys.map((key) => byKey.get(spelling(key)));
 }
 
-/** The server may find equal what differs as text: 'a' and 'A', 1.5 and 1.50, a date and a Date. */
+/** Reads one row by the server's comparison, which may equate different spellings: 'a' and 'A', 1.5 and 1.50, a date and a Date. */
 async function readOne(connection, table, key) {
   const { rows: [row] } = await run(connection, `${selectRows(table)} WHERE ${keyCondition(table, key)}`, keyParams(table, key));
   return row && remember(table, row);
@@ -89,7 +89,7 @@ function shortFloat(value) {
   return Math.fround(short) === value ? short : value;
 }
 
-/** The digits of a key in a column of integers.  What has none is nobody's key; MySQL would take 'x' for 0. */
+/** Returns the digits of an integer key.  A value without digits matches no row, although MySQL would treat 'x' as 0. */
 function asInteger(value) {
   if (typeof value === 'boolean') return String(Number(value));
   return /^\s*[-+]?\d+\s*$/.test(String(value)) ? String(BigInt(String(value).replace('+', ''))) : NONE;

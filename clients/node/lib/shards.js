@@ -4,14 +4,14 @@ const { run } = require('./statement.js');
 const { describe } = require('./table.js');
 
 /**
- * Where hash slots are: one object for each shard, or with `number` that shard's, null if there is none.
+ * Returns the slot map: one object per shard, or with `number` that shard's object (null if it does not exist).
  *
  * Without a table they are the rows of `fauna.shards`.  For a table: placement KEY (spread by the hash of the columns `key`),
- * BROADCAST (whole on every shard) or SINGLE (whole on the first), and the slots whose rows it has there.
+ * BROADCAST (whole on every shard) or SINGLE (whole on the first), and the slots that each shard holds.
  */
 async function shardConfig(connection, table, number) {
   if (number !== undefined && number !== null && !(Number.isInteger(Number(number)) && Number(number) >= 0)) {
-    throw new TypeError(`a shard is named by its number, 0 and up, not ${JSON.stringify(number)}`);
+    throw new TypeError(`the shard number must be a non-negative integer, not ${JSON.stringify(number)}`);
   }
   await mustBeFaunaDB(connection);
   const { rows } = await run(connection, 'SELECT * FROM fauna.shards ORDER BY shard');
@@ -35,7 +35,7 @@ async function ofTable(connection, name, shards) {
 
 const SLOTS = 16_384;
 
-/** As SHOW CREATE TABLE ends: with these words in a comment, or with the shard key unless that is the primary key. */
+/** Parses the placement from the end of SHOW CREATE TABLE: a comment, or the shard key unless it is the primary key. */
 function placementOf(created, table) {
   const [, whole] = /\/\*!\d+ (BROADCAST|SINGLE) \*\/\s*$/.exec(created) ?? [];
   if (whole) return { placement: whole, key: [] };
@@ -47,7 +47,7 @@ function placementOf(created, table) {
 
 async function mustBeFaunaDB(connection) {
   const { rows: [{ version }] } = await run(connection, 'SELECT VERSION() AS version');
-  if (!version.includes('FaunaDB')) throw new Error(`shard.config is not possible on ${version}: it has no shards of FaunaDB`);
+  if (!version.includes('FaunaDB')) throw new Error(`shard.config requires a FaunaDB server, but this server is ${version}`);
 }
 
 module.exports = { shardConfig };

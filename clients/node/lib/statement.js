@@ -1,11 +1,11 @@
 'use strict';
 
-// Quoted texts, quoted names and comments, whose question marks are their own; then a placeholder.
+// Matches strings, quoted names and comments, in which a question mark is not a placeholder, or else a placeholder.
 const TOKEN = /'(?:[^'\\]|\\.|'')*'|"(?:[^"\\]|\\.|"")*"|`[^`]*`|--[ \t\n][^\n]*|#[^\n]*|\/\*.*?\*\/|\?/gs;
 
 /**
- * The text to send and its values in order: an array among them becomes a list, for `IN ?` and for `IN (?)`; an array of arrays
- * becomes a list of rows.  Without arrays both are as they were.
+ * Returns the SQL to send and its values in order.  An array value becomes a list, for `IN ?` and for `IN (?)`; an array of arrays
+ * becomes a list of rows.  Without arrays both are unchanged.
  */
 function arrange(sql, params) {
   const values = Array.isArray(params) ? params : [params];
@@ -29,7 +29,7 @@ function arrange(sql, params) {
 }
 
 function list(values, flat) {
-  if (!values.length) throw new TypeError('an empty list has no form in SQL: leave the condition out');
+  if (!values.length) throw new TypeError('an empty list cannot be expressed in SQL: omit the condition');
   return values
     .map((value) => {
       if (Array.isArray(value)) return `(${list(value, flat)})`;
@@ -41,18 +41,18 @@ function list(values, flat) {
 
 const RETRYABLE = [1205, 1213];
 
-/** mysql2's error, which also says whether the same transaction, run again from its start, may succeed. */
+/** Adds `retryable` to mysql2's error: whether the transaction may succeed if it is run again from the start. */
 function explained(problem) {
   if (problem instanceof Error) problem.retryable = RETRYABLE.includes(problem.errno);
   return problem;
 }
 
 /**
- * Runs one statement on a connection of mysql2/promise: `{ rows, columns, header }`, of several results (CALL) the first one's
- * rows.  Values travel beside the text, never in it.
+ * Runs one statement on a mysql2/promise connection and returns `{ rows, columns, header }`; for CALL, the rows of the first
+ * result.  Values are sent as bound parameters, never in the SQL text.
  */
 async function run(connection, sql, params) {
-  if (typeof sql !== 'string') throw new TypeError(`a statement is text, not ${typeof sql}`);
+  if (typeof sql !== 'string') throw new TypeError(`the statement must be a string, not ${typeof sql}`);
   let answer;
   try {
     if (params === undefined || params === null) answer = await connection.query(sql);
@@ -75,10 +75,10 @@ async function run(connection, sql, params) {
 
 const names = (fields) => (fields ?? []).map((field) => field.name);
 
-/** The protocol has no form for these, and mysql2 would send something else. */
+/** Throws for a value that the protocol cannot represent, for which mysql2 would send a different value. */
 function refuse(value) {
-  if (typeof value === 'number' && !Number.isFinite(value)) throw new TypeError(`${value} has no form in SQL`);
-  if (value instanceof Date && Number.isNaN(value.getTime())) throw new TypeError('an invalid Date has no form in SQL');
+  if (typeof value === 'number' && !Number.isFinite(value)) throw new TypeError(`${value} cannot be expressed in SQL`);
+  if (value instanceof Date && Number.isNaN(value.getTime())) throw new TypeError('an invalid Date cannot be expressed in SQL');
 }
 
 module.exports = { arrange, explained, run };

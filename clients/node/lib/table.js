@@ -4,19 +4,19 @@ const { explained, run } = require('./statement.js');
 
 const quoted = (name) => `\`${name.replaceAll('`', '``')}\``;
 
-const NO_SUCH_TABLE = [1044, 1049, 1142, 1146]; // also: no right to what the name would be with a database in it
+const NO_SUCH_TABLE = [1044, 1049, 1142, 1146]; // includes access denied when the name is read as database.table
 const ACCESS_DENIED = [1142, 1143];
 
 const FORMATS = { 245: 'json', 255: 'geometry' }; // by the protocol's column type
 const MAY_BE_PARSED = /json|text|geom|point|linestring|polygon/;
 
 /**
- * What `name` is: `{ name, columns, primaryKey, uniqueKeys, parsed }`, the name quoted, `primaryKey` the columns in the key's order, and
+ * Describes a table as `{ name, columns, primaryKey, uniqueKeys, parsed }`, the name quoted, `primaryKey` the columns in the key's order, and
  * `uniqueKeys` whether there are others.  `database.table` is a table of another database, or else one with a dot in its name.
  * `parsed` lists the visible columns whose values mysql2 parses; their `format` is 'json' or 'geometry'.
  */
 async function describe(connection, name) {
-  if (typeof name !== 'string' || !name) throw new TypeError(`a table is named by text, not ${JSON.stringify(name)}`);
+  if (typeof name !== 'string' || !name) throw new TypeError(`the table name must be a non-empty string, not ${JSON.stringify(name)}`);
   const dot = name.indexOf('.');
   if (dot < 1 || dot === name.length - 1) return described(connection, quoted(name));
   try {

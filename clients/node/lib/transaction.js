@@ -6,10 +6,10 @@ const { Queries } = require('./queries.js');
 const { scan } = require('./read_rows.js');
 
 const ISOLATIONS = ['READ COMMITTED', 'REPEATABLE READ', 'SERIALIZABLE'];
-const RETRY_PAUSE_MS = 10; // doubled at each attempt, and spread at random so that rivals do not meet again
+const RETRY_PAUSE_MS = 10; // doubled at each attempt, with jitter so that conflicting transactions do not collide again
 const RETRY_PAUSE_MAX_MS = 1000;
 
-/** An open transaction: what `db.transaction` hands to its work. */
+/** An open transaction, which `db.transaction` passes to its callback. */
 class Transaction extends Queries {
   constructor(connection) {
     super();
@@ -78,17 +78,17 @@ async function once(connection, work, options) {
     return result;
   } catch (problem) {
     tx._connection = null;
-    // A connection that cannot roll back is of no use to whoever comes next; the server rolls back when it has gone.
+    // A connection that cannot roll back must not be reused; the server rolls back when it is closed.
     await run(connection, 'ROLLBACK').catch(() => connection.destroy());
     throw problem;
   }
 }
 
-/** As `once`, and again from its start, at most `attempts` times in all, when it ends in a retryable error. */
+/** Like `once`, but retries after a retryable error, up to `attempts` runs in total. */
 async function transaction(lend, work, options = {}) {
   const { attempts = 1 } = options;
   if (typeof work !== 'function') throw new TypeError('transaction(work) takes a function, which is given the transaction');
-  if (!(Number.isInteger(attempts) && attempts > 0)) throw new TypeError(`attempts is a whole number above 0, not ${attempts}`);
+  if (!(Number.isInteger(attempts) && attempts > 0)) throw new TypeError(`attempts must be a positive integer, not ${attempts}`);
   begin(options);
   for (let attempt = 1; ; attempt++) {
     try {

@@ -13,8 +13,8 @@ const isBit = (column) => /^bit\b/.test(column.type);
 const isText = (column) => /char\b|text\b|^enum\b|^set\b/.test(column.type);
 
 /**
- * A value for a column, as mysql2 can send it: documents as JSON text; a number for a column of text as text, for the index of
- * such a column is by text; what has a form of its own (a decimal or date of some library) in that form.
+ * Converts a column's value for mysql2: a document to JSON text, a number for a text column to a string (so that the column's
+ * index applies), and an object with its own representation (a library's decimal or date) to that representation.
  */
 function forColumn(column, value) {
   if (column.format === 'json' && typeof value === 'boolean') return String(value);

@@ -22,10 +22,10 @@ async function prepareRows(connection, name, rows, { lock }) {
 }
 
 /**
- * Writes rows into a table, in the transaction that is open on the connection; how many they were.
+ * Writes rows into a table, in the transaction that is open on the connection, and returns their number.
  *
- * A row whose primary key is there takes the place of that row, without removing it: rows that refer to it stay.  Any other
- * unique key that is taken is an error, not another row overwritten.  Columns that a row does not name get their default,
+ * A row with an existing primary key updates that row in place, so rows that reference it are kept.  A duplicate in any other
+ * unique key is an error and overwrites nothing.  Columns that a row does not name get their default,
  * except that an existing row keeps its invisible columns.
  */
 async function writeRows(connection, { table, rows }) {
@@ -41,7 +41,7 @@ async function writeRows(connection, { table, rows }) {
  * JSON and geometry values that have no known stored form.
  */
 function inOrder(table, row, at) {
-  if (!row || typeof row !== 'object' || Array.isArray(row)) throw new TypeError(`rows[${at}] is no object with a value for each column`);
+  if (!row || typeof row !== 'object' || Array.isArray(row)) throw new TypeError(`rows[${at}] must be an object with a value for each column`);
   const given = new Map(Object.entries(row).map(([name, value]) => [name.toLowerCase(), value]));
   const unresolved = [];
   const values = table.columns.map((column) => {
@@ -154,7 +154,7 @@ async function insert(connection, table, rows, rest) {
 const mark = (value) => (value === DEFAULT ? 'DEFAULT' : '?');
 const isGiven = (value) => value !== DEFAULT;
 
-/** One row by itself: the server says whether its key is there, by its own rules of what is equal. */
+/** Writes a single row.  The server decides, by its own comparison rules, whether the key exists. */
 async function writeRow(connection, table, replaced, row) {
   const valueOf = (column) => row[table.columns.indexOf(column)];
   const key = keyParams(table, keyOf(table, row));
