@@ -9,7 +9,7 @@ from collections.abc import Callable
 import apsw
 
 from fauna.shard.data_directory import DataDirectory
-from fauna.shard.shard import Isolation, TableAccess, Terms, lock_now
+from fauna.shard.shard import Isolation, TableAccess, TransactionOptions, lock_now
 from fauna.shard.sqlite.shard import SqliteShard
 
 ROWS = 100_000
@@ -31,7 +31,7 @@ def main() -> None:
     with tempfile.TemporaryDirectory(dir=".") as path:
         directory = DataDirectory(path)
         shard = SqliteShard(directory, sync=lambda descriptor: None)
-        branch = shard.begin(Terms(Isolation.READ_COMMITTED))
+        branch = shard.begin(TransactionOptions(Isolation.READ_COMMITTED))
         branch.statements.execute_ddl(
             [
                 ("CREATE TABLE t1 (c0 INTEGER PRIMARY KEY, c1 INTEGER NOT NULL, c2 TEXT NOT NULL) STRICT", ()),
@@ -54,7 +54,7 @@ def main() -> None:
         )
 
         def autocommit_write(i: int) -> None:
-            branch = shard.begin(Terms(Isolation.READ_COMMITTED))
+            branch = shard.begin(TransactionOptions(Isolation.READ_COMMITTED))
             lock_now(branch)
             branch.statements.write(update, (i,), inline=True)
             branch.commit().wait()
@@ -62,7 +62,7 @@ def main() -> None:
         measure("autocommit update, no sync", 5_000, autocommit_write)
 
         def read_transaction(i: int) -> None:
-            branch = shard.begin(Terms(Isolation.REPEATABLE_READ))
+            branch = shard.begin(TransactionOptions(Isolation.REPEATABLE_READ))
             for step in range(10):
                 branch.statements.query(point, (i + step,), [TableAccess("t1", i + step, i + step)], inline=True)
             branch.commit()
@@ -70,7 +70,7 @@ def main() -> None:
         measure("REPEATABLE READ: 10 point queries and commit", 5_000, read_transaction)
 
         def write_transaction(i: int) -> None:
-            branch = shard.begin(Terms(Isolation.REPEATABLE_READ))
+            branch = shard.begin(TransactionOptions(Isolation.REPEATABLE_READ))
             for step in range(10):
                 branch.statements.query(point, (i + step,), [TableAccess("t1", i + step, i + step)], inline=True)
             lock_now(branch)

@@ -33,7 +33,7 @@ from fauna.execute.engine import configure, equal_key  # noqa: E402
 from fauna.session.instance.instance import Instance  # noqa: E402
 from fauna.settings import Settings  # noqa: E402
 from fauna.shard.data_directory import DataDirectory  # noqa: E402
-from fauna.shard.shard import Isolation, Terms, lock_now  # noqa: E402
+from fauna.shard.shard import Isolation, TransactionOptions, lock_now  # noqa: E402
 from fauna.shard.sqlite.shard import Callbacks, SqliteShard  # noqa: E402
 from tests.harness import faunadb  # noqa: E402
 from tests.unit.session.running import run_on  # noqa: E402
@@ -146,7 +146,7 @@ def _commit(path: Path, physical: str, blocks: int, rows: int = 1) -> None:
     shard = SqliteShard(directory, callbacks=Callbacks(configure, equal_key), sync=lambda descriptor: None)
     update = f"UPDATE {physical} SET c2 = c2 + 1 WHERE c1 BETWEEN ? AND ?"
     for i in range(blocks):
-        branch = shard.begin(Terms(Isolation.READ_COMMITTED))
+        branch = shard.begin(TransactionOptions(Isolation.READ_COMMITTED))
         lock_now(branch)  # the checkpointer may hold the write lock briefly
         first = i * 7919 % (ROWS - rows)
         branch.statements.write(update, (first, first + rows - 1))

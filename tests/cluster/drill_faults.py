@@ -8,7 +8,7 @@ import signal
 from collections.abc import Callable, Iterable
 from typing import Any, Final
 
-from fauna.cluster.local.processes import Process, read_processes, server_below
+from fauna.cluster.local.processes import Process, read_processes, server_of_agent
 from tests.cluster.drill_machines import Machines
 from tests.harness.local_cluster import LocalCluster, until
 
@@ -34,7 +34,7 @@ class Struck:
         return self.dice.choice(self.members)
 
     def server(self, name: str) -> Process:
-        found = server_below(self.programs[name])
+        found = server_of_agent(self.programs[name])
         assert found is not None, f"{name} has no server"
         return found
 

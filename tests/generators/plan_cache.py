@@ -27,7 +27,7 @@ from fauna.parser.normalize import normalize
 from fauna.result import Result
 from fauna.serving.blocking_calls import BlockingCalls
 from fauna.session.client_info import ClientInfo
-from fauna.session.digest_plans import TogetherOnly, insert_plans, plan_of
+from fauna.session.digest_plans import MustPlanRowsTogether, insert_plans, plan_of
 from fauna.session.instance.instance import Instance
 from fauna.session.session import CACHED, Session
 from fauna.sql.bind.context import ListOutOfPlace
@@ -143,7 +143,7 @@ def _contrast(actual: object, expected: object) -> str:
 def _cache_plan(session: Session, twin: str) -> None:
     """Plan the twin without running it; one that cannot be planned leaves the cache empty."""
     normalized = normalize(twin, session.current_scope().flags)
-    with contextlib.suppress(SqlError, TogetherOnly, ListOutOfPlace, UnicodeEncodeError):
+    with contextlib.suppress(SqlError, MustPlanRowsTogether, ListOutOfPlace, UnicodeEncodeError):
         if normalized is not None and (normalized.rows > 1 or normalized.more):
             insert_plans(session, normalized)
         elif normalized is not None:

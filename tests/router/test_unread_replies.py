@@ -11,9 +11,9 @@ import pytest
 from fauna.cluster.topology import Group
 from fauna.router.backend.connection import CLIENT_DEPRECATE_EOF
 from fauna.router.backend.pool import Pool
-from fauna.router.backend.session import READ, ServerSession
+from fauna.router.backend.session import READ, BackendSession
 from fauna.router.backend.text_rows import rows_of
-from fauna.router.metadata.connection import Control
+from fauna.router.metadata.connection import ControlConnection
 from tests.router.cluster import Cluster
 
 
@@ -33,7 +33,7 @@ async def give_up(work: Coroutine[Any, Any, object]) -> None:
 def test_after_a_timeout(group: Cluster) -> None:
     async def check() -> None:
         pool = Pool(FixedPrimary(group), "test", None, 4, 10)
-        control, session = Control(pool), ServerSession(pool, CLIENT_DEPRECATE_EOF)
+        control, session = ControlConnection(pool), BackendSession(pool, CLIENT_DEPRECATE_EOF)
         await control.ask("DO 0")
         await give_up(control.ask("SELECT 'late', SLEEP(1)"))
         assert await control.ask("SELECT 'mine'") == [("mine",)]
@@ -50,7 +50,7 @@ def test_after_a_timeout(group: Cluster) -> None:
 def test_a_connection_is_not_handed_on_before_it_is_reset(group: Cluster) -> None:
     async def check() -> None:
         pool = Pool(FixedPrimary(group), "test", None, 4, 10)
-        first, second = ServerSession(pool, CLIENT_DEPRECATE_EOF), ServerSession(pool, CLIENT_DEPRECATE_EOF)
+        first, second = BackendSession(pool, CLIENT_DEPRECATE_EOF), BackendSession(pool, CLIENT_DEPRECATE_EOF)
         await first.whole(b"\x03DO 0", READ)
         asking = asyncio.create_task(second.whole(b"\x03SELECT 'mine'", READ))
         await asyncio.sleep(0)  # it has asked the pool, which has not yet looked

@@ -28,7 +28,7 @@ from fauna.coordinator.local import FILE_NAME, LocalCoordinator
 from fauna.shard.data_directory import DataDirectory
 from fauna.shard.deadlocks import WaitGraph
 from fauna.shard.interrupt import Watch
-from fauna.shard.shard import Isolation, Terms
+from fauna.shard.shard import Isolation, TransactionOptions
 from fauna.shard.sqlite.connection import Handle
 from fauna.shard.sqlite.settings import EngineSettings
 from fauna.shard.sqlite.shard import Callbacks, InstanceParts, SqliteShard
@@ -160,7 +160,7 @@ class World:
 
     def _begin(self, isolation: Isolation, lock_wait_timeout_s: float, watch: Watch) -> DistributedTransaction:
         parts = SharedParts(lambda: self.shards, self.fence_state, self.committer, self.clock, lambda: self.slots)
-        return DistributedTransaction(parts, Terms(isolation, lock_wait_timeout_s=lock_wait_timeout_s, watch=watch))
+        return DistributedTransaction(parts, TransactionOptions(isolation, lock_wait_timeout_s=lock_wait_timeout_s, watch=watch))
 
     def drop(self) -> None:
         """The process is gone: nothing is finished or told."""

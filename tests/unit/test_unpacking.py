@@ -15,7 +15,7 @@ from fauna.backup.container import MAGIC, FileReader
 from fauna.backup.errors import Damaged
 from fauna.chain.encoding import Malformed, split_payload, varint
 from fauna.chain.packing import ZSTD, Packer, unpacked
-from fauna.chain.unpacking import CannotUnpack, TooLarge, ZstdUnpacker, unpack_zlib
+from fauna.chain.unpacking import DecompressionError, TooLarge, ZstdUnpacker, unpack_zlib
 from fauna.errors import SqlError
 from fauna.wire.framing import Compression
 
@@ -43,7 +43,7 @@ def _in_little_memory(call: Callable[[], object], kind: type[Exception]) -> None
 @pytest.mark.parametrize("sized", [True, False])
 def test_frames(sized: bool) -> None:
     bomb = _bomb(sized=sized)
-    _in_little_memory(lambda: ZstdUnpacker().unpack(bomb, 1 << 20), CannotUnpack)
+    _in_little_memory(lambda: ZstdUnpacker().unpack(bomb, 1 << 20), DecompressionError)
     _in_little_memory(lambda: unpacked(ZSTD + bomb, ZstdUnpacker()), Malformed)
     assert ZstdUnpacker().unpack(zstandard.compress(b"x" * 100), 100) == b"x" * 100
 
@@ -66,7 +66,7 @@ def test_the_last_change_of_a_block_may_be_large() -> None:
 def test_zlib() -> None:
     bomb = zlib.compress(bytes(MUCH))
     _in_little_memory(lambda: unpack_zlib(bomb, 1000), TooLarge)
-    with pytest.raises(CannotUnpack):
+    with pytest.raises(DecompressionError):
         unpack_zlib(b"nothing", 1000)
     packet = len(bomb).to_bytes(3, "little") + b"\0" + (1000).to_bytes(3, "little") + bomb
     _in_little_memory(lambda: Compression().unwrap(packet), SqlError)

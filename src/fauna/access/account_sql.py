@@ -8,7 +8,7 @@ from typing import Final
 from fauna.access.acl import PUBLIC, AclSnapshot, Document, Name, Option, StoredAccount
 from fauna.access.blocked_accounts import UNBOUNDED
 from fauna.access.granting import SERVER, Level, held
-from fauna.access.passwords import MYSQL_NATIVE_PASSWORD, NOBODY_S
+from fauna.access.passwords import MYSQL_NATIVE_PASSWORD, NO_PASSWORD_MATCHES
 from fauna.access.privileges import GRANT_OPTION, Grants, Privileges, says
 from fauna.parser.accounts import LIMITS
 from fauna.parser.privilege_words import DECRYPT, PRIVILEGES
@@ -127,7 +127,7 @@ def _identified(account: StoredAccount, quick: Quick) -> str:
     if account.plugin == MYSQL_NATIVE_PASSWORD:
         return f" IDENTIFIED BY PASSWORD '{stored}'"
     ours = _text(stored).replace("/", "\\/")  # an unescaped slash could end the comment
-    known = quick(account) or NOBODY_S
+    known = quick(account) or NO_PASSWORD_MATCHES
     return f" IDENTIFIED VIA {MYSQL_NATIVE_PASSWORD} USING '{known}' /*!999999 OR {account.plugin} USING {ours} */"
 
 

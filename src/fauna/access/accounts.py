@@ -10,7 +10,7 @@ from dataclasses import replace
 from typing import Final
 
 from fauna.access import stored_documents
-from fauna.access.acl import ROOT_S, AclSnapshot, Document, Name, StoredAccount
+from fauna.access.acl import DEFAULT_ROOT_DOCUMENT, AclSnapshot, Document, Name, StoredAccount
 from fauna.access.blocked_accounts import BlockedAccounts
 from fauna.access.host_names import HostNames
 from fauna.access.login_delays import LoginDelays
@@ -26,7 +26,7 @@ from fauna.access.passwords import (
 from fauna.access.subjects import Subjects
 from fauna.catalog.schema import ScriptLine
 from fauna.errors import error
-from fauna.shard.shard import Isolation, Shard, Terms, lock_now
+from fauna.shard.shard import Isolation, Shard, TransactionOptions, lock_now
 
 CREATE: Final = (
     "CREATE TABLE IF NOT EXISTS accounts (user TEXT NOT NULL, host TEXT NOT NULL, plugin TEXT NOT NULL, "
@@ -72,7 +72,7 @@ class Accounts:
         accounts = {}
         for user, host, plugin, stored in shard.autocommit_query(_LOAD, (), inline=False):
             name = Name(str(user), str(host))
-            document = documents.get(name, ROOT_S if user == "root" else Document())
+            document = documents.get(name, DEFAULT_ROOT_DOCUMENT if user == "root" else Document())
             accounts[name] = StoredAccount(*name, str(plugin), str(stored), document)
         self.acl = AclSnapshot(accounts, roles)
         self.published()
@@ -87,7 +87,7 @@ class Accounts:
     def keep(self, changed: Callable[[AclSnapshot], AclSnapshot], by: str = "", besides: Sequence[ScriptLine] = ()) -> None:
         """Apply a change like `change`, but only to this instance."""
         with self._changing:
-            branch = self._shard.begin(Terms(Isolation.READ_COMMITTED, alone=True, user=by))
+            branch = self._shard.begin(TransactionOptions(Isolation.READ_COMMITTED, alone=True, user=by))
             try:
                 lock_now(branch)
                 after = changed(self.acl)
@@ -127,13 +127,15 @@ class Accounts:
         stored = stored_password(plugin, password)
 
         def changed(acl: AclSnapshot) -> AclSnapshot:
-            account = acl.accounts.get(name) or StoredAccount(*name, "", "", ROOT_S if user == "root" else Document())
+            account = acl.accounts.get(name) or StoredAccount(
+                *name, "", "", DEFAULT_ROOT_DOCUMENT if user == "root" else Document()
+            )
             return acl.with_account(replace(account, plugin=plugin, authentication_string=stored))
 
         self.change(changed)
         self.known.remember(self.acl.accounts[name], password)
 
-    def let_root_in(self, password: str) -> None:
+    def reset_root(self, password: str) -> None:
         """Recreate root with this password and all privileges, regardless of its current state."""
         self.change(lambda acl: acl.without_accounts([Name("root", "%")]))
         self.set_password("root", "%", password)

@@ -12,8 +12,8 @@ from operator import is_not, or_
 from typing import Final, NamedTuple, TypeVar
 
 from fauna.access.granting import merged
-from fauna.access.hosts import fits, names_somebody, rank
-from fauna.access.passwords import NOBODY_S
+from fauna.access.hosts import fits, needs_host_name, rank
+from fauna.access.passwords import NO_PASSWORD_MATCHES
 from fauna.access.privilege_names import EVERYTHING
 from fauna.access.privileges import GrantedPrivileges, Grants
 from fauna.errors import error
@@ -63,7 +63,7 @@ class Document:
     until_flush: bool = False
 
 
-ROOT_S: Final = Document(Grants(EVERYTHING))
+DEFAULT_ROOT_DOCUMENT: Final = Document(Grants(EVERYTHING))
 """The document of a root account that has none stored, because it dates from the first start."""
 
 
@@ -110,7 +110,9 @@ class AclSnapshot:
         An account that accepts no password, such as MariaDB's local root, is skipped if another matches.
         """
         fitting = [each for each in self._open_to(user) if fits(each.host, host, host_name)]
-        return next((each for each in fitting if each.authentication_string != NOBODY_S), fitting[0] if fitting else None)
+        return next(
+            (each for each in fitting if each.authentication_string != NO_PASSWORD_MATCHES), fitting[0] if fitting else None
+        )
 
     def _open_to(self, user: str) -> list[StoredAccount]:
         """Return the accounts that `user` can match, including anonymous ones; for equal hosts the named account is first."""
@@ -121,7 +123,7 @@ class AclSnapshot:
     def names_hosts(self) -> bool:
         """Return whether any account needs the client's host name for matching."""
         if not self._names_hosts:
-            self._names_hosts.append(any(names_somebody(name.host) for name in self.accounts))
+            self._names_hosts.append(any(needs_host_name(name.host) for name in self.accounts))
         return self._names_hosts[0]
 
     def of_user(self, user: str) -> list[StoredAccount]:

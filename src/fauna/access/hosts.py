@@ -39,7 +39,7 @@ def rank(host: str) -> tuple[int, tuple[int | str, ...]]:
     return 0, says(host)
 
 
-def names_somebody(host: str) -> bool:
+def needs_host_name(host: str) -> bool:
     """Return whether matching this host requires the client's host name."""
     return host != LOCALHOST and ":" not in host and _NAMES_SOMEBODY.search(host) is not None
 

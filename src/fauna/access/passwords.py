@@ -10,7 +10,7 @@ from typing import Final
 CACHING_SHA2_PASSWORD: Final = "caching_sha2_password"
 MYSQL_NATIVE_PASSWORD: Final = "mysql_native_password"
 PLUGINS: Final = (CACHING_SHA2_PASSWORD, MYSQL_NATIVE_PASSWORD)
-NOBODY_S: Final = "invalid"
+NO_PASSWORD_MATCHES: Final = "invalid"
 """MariaDB's stored value for an account that no password matches."""
 NONCE_BYTES: Final = 20
 _SALT_BYTES: Final = 20

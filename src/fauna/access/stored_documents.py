@@ -11,7 +11,7 @@ import json
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
-from fauna.access.acl import ROOT_S, AclSnapshot, Document, Name
+from fauna.access.acl import DEFAULT_ROOT_DOCUMENT, AclSnapshot, Document, Name
 from fauna.access.privilege_names import EVERYTHING
 from fauna.access.privileges import GRANT_OPTION, Grants, Privileges
 from fauna.catalog.schema import ScriptLine
@@ -37,7 +37,9 @@ def differences(before: AclSnapshot, after: AclSnapshot) -> list[ScriptLine]:
 
 def _kept(acl: AclSnapshot) -> dict[tuple[str, str, str], Document]:
     accounts = {
-        (ACCOUNT, *name): each.document for name, each in acl.accounts.items() if name.user != "root" or each.document != ROOT_S
+        (ACCOUNT, *name): each.document
+        for name, each in acl.accounts.items()
+        if name.user != "root" or each.document != DEFAULT_ROOT_DOCUMENT
     }
     return accounts | {(ROLE, name, ""): document for name, document in acl.roles.items()}
 

@@ -36,7 +36,7 @@ class Subject:
     def holds_everything(self) -> bool:
         return self._granted_privileges is None
 
-    def passes_by(self, schema: str, table: str, *, forced: bool) -> bool:
+    def bypasses_policies(self, schema: str, table: str, *, forced: bool) -> bool:
         """Return whether the subject bypasses the table's policies: it has all privileges, or it has ALTER and GRANT OPTION
         on the table and the policies are not forced.
         """

@@ -43,7 +43,7 @@ def opened(directory: Path, element: Element, database: str, key: Key | None) ->
         yield reader
 
 
-def check_whole(reader: FileReader, element: Element) -> None:
+def check_size_and_hash(reader: FileReader, element: Element) -> None:
     """Check a fully read file's size and SHA-256 against the manifest."""
     if reader.size != element.size or reader.sha256 != element.sha256:
         raise Damaged(

@@ -26,7 +26,7 @@ from cryptography.hazmat.primitives.ciphers.aead import AESGCM
 
 from fauna.backup.errors import BackupError, Damaged
 from fauna.backup.secrets import SALT_BYTES, Key
-from fauna.chain.unpacking import CannotUnpack, ZstdUnpacker
+from fauna.chain.unpacking import DecompressionError, ZstdUnpacker
 from fauna.directories import open_private
 from fauna.operating_system import sync_file
 
@@ -151,7 +151,7 @@ class FileReader:
                     raise Damaged(f"'{self.path}': chunk {number} has been altered or is in the wrong place") from None
             try:
                 yield unpacker.unpack(stored, CHUNK_BYTES)
-            except CannotUnpack as failed:
+            except DecompressionError as failed:
                 raise Damaged(f"'{self.path}': chunk {number} cannot be decompressed: {failed}") from None
             number += 1
         if self._file.read(1):

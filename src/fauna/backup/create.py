@@ -95,7 +95,7 @@ def take(
             _must_be_free(target)
             manifest, key = manifests.begin(source.database, secret or _secret_of(source.directory))
             full = True
-        return _Taking(source, target, manifest, key, watcher).run(full=full)
+        return _BackupRun(source, target, manifest, key, watcher).run(full=full)
 
 
 def _read(source: OpenDatabase, target: Path, secret: Secret | None) -> tuple[Manifest, Key | None]:
@@ -140,7 +140,7 @@ def remove_copies(data: Path) -> None:
         remove_image(each)
 
 
-class _Taking:
+class _BackupRun:
     def __init__(self, source: OpenDatabase, target: Path, manifest: Manifest, key: Key | None, watcher: Watcher) -> None:
         self._source = source
         self._target = target

@@ -40,9 +40,9 @@ def rekey(data: Path, now: KeySource, new: KeySource, told: Told) -> int:
 
     Raise StartError, leaving the directory unchanged, if it cannot be opened, lacks space or the disk fails.
     """
-    if not (data / "shard-0.db").exists() and not rekeyed.is_cut_short(data):
+    if not (data / "shard-0.db").exists() and not rekeyed.is_rekey_interrupted(data):
         raise StartError(f"'{data}' is not a data directory: it has no shard-0.db")
-    keyring.must_be_apart(data, new)
+    keyring.refuse_key_inside_directory(data, new)
     given = new.read() if new else b""
     directory = open_directory(data, now)
     try:

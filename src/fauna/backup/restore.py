@@ -19,7 +19,7 @@ import apsw
 
 from fauna.access.secrets.shredded_keys import ShreddedKeys
 from fauna.backup import manifest as manifests
-from fauna.backup.blocks import check_whole, opened, stored_blocks
+from fauna.backup.blocks import check_size_and_hash, opened, stored_blocks
 from fauna.backup.errors import BackupError, Damaged
 from fauna.backup.manifest import BLOCKS, FULL, Element, Manifest, shown_utc
 from fauna.backup.progress import Step, Watcher, unwatched
@@ -113,7 +113,7 @@ def restore(
     try:
         (unfinished / MARK).touch()
         sync_directory(unfinished)
-        restored = _Restoring(source, manifest, key, directory, watcher).run(until)
+        restored = _RestoreRun(source, manifest, key, directory, watcher).run(until)
         restored = replace(restored, shredded=restore_keys(source, manifest, key, unfinished, shredded))
     except DoesNotFit as problem:
         raise Damaged(f"'{source}': {problem}") from None
@@ -171,7 +171,7 @@ def _check_time(manifest: Manifest, until: Until) -> None:
                 raise BackupError(f"the backup has the blocks 1 to {last} of shard {shard}, not block {height}")
 
 
-class _Restoring:
+class _RestoreRun:
     def __init__(self, source: Path, manifest: Manifest, key: Key | None, directory: DataDirectory, watcher: Watcher) -> None:
         self._source = source
         self._manifest = manifest
@@ -232,7 +232,7 @@ class _Restoring:
         copies = [each for each in self._manifest.elements(FULL, number) if each.last_us <= time_us]
         if copies:
             self._unpack(copies[-1], path)
-            self._prepared += copying.leave_behind(path)
+            self._prepared += copying.drop_transient_state(path)
         shard = open_shard(self._directory, number)
         try:
             identify(shard, self._manifest.database, number)
@@ -257,7 +257,7 @@ class _Restoring:
                 file.write(content)
                 done += len(content)
                 self._watcher(Step(f"unpacking shard {element.shard}", done, element.content))
-            check_whole(reader, element)
+            check_size_and_hash(reader, element)
 
     def _apply(self, shard: SqliteShard, time_us: int) -> None:
         """Apply blocks from successive files, up to `time_us`."""
@@ -302,7 +302,7 @@ class _Restoring:
                 for each in stored_blocks(stored):
                     if each.header.height >= first:
                         yield each.encoded, each.changes
-                check_whole(stored, element)
+                check_size_and_hash(stored, element)
             return
         path = self._directory.path / _OLD_BLOCKS
         self._unpack(element, path)

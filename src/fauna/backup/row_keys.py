@@ -17,7 +17,7 @@ from fauna.access.secrets import key_lines, shredded_keys
 from fauna.access.secrets.key_lines import DamagedKeys
 from fauna.access.secrets.row_keys import FILE, RowKeys
 from fauna.access.secrets.shredded_keys import DamagedList, ShreddedKeys
-from fauna.backup.blocks import check_whole, opened
+from fauna.backup.blocks import check_size_and_hash, opened
 from fauna.backup.container import SUFFIX, FileWriter
 from fauna.backup.errors import BackupError, Damaged
 from fauna.backup.manifest import KEYS, Element, Manifest
@@ -102,4 +102,4 @@ def _lines(source: Path, element: Element, database: str, key: Key | None) -> It
         for content in reader.chunks():
             *lines, rest = (rest + content).split(b"\n")
             yield from lines
-        check_whole(reader, element)
+        check_size_and_hash(reader, element)

@@ -9,7 +9,7 @@ from typing import Any, Final
 import apsw
 
 from fauna.backup import manifest as manifests
-from fauna.backup.blocks import check_whole, opened, stored_blocks
+from fauna.backup.blocks import check_size_and_hash, opened, stored_blocks
 from fauna.backup.errors import Damaged
 from fauna.backup.manifest import BLOCKS, FULL, KEYS, Element, Manifest
 from fauna.backup.progress import Step, Watcher, unwatched
@@ -55,7 +55,7 @@ def verify(
         return found
     found.oldest_us, found.newest_us = manifest.oldest_us, manifest.newest_us
     with keyring.scratch_directory("fauna-verify-", scratch) as directory:
-        verifying = _Verifying(source, manifest, key, configure, directory, watcher, found)
+        verifying = _VerifyRun(source, manifest, key, configure, directory, watcher, found)
         for shard in range(manifest.shards):
             verifying.shard(shard)
         verifying.keys()
@@ -87,7 +87,7 @@ class _Link:
         return header
 
 
-class _Verifying:
+class _VerifyRun:
     def __init__(
         self, source: Path, manifest: Manifest, key: Key | None, configure: Configure, scratch: Path, watcher: Watcher,
         found: Verified,
@@ -165,7 +165,7 @@ class _Verifying:
                         self._watcher(Step("verifying", self._done + reader.size, self._total))
             finally:
                 self._found.bytes += reader.size
-            check_whole(reader, element)
+            check_size_and_hash(reader, element)
         self._check_end(link, element)
 
     def _copy(self, element: Element, known: dict[int, str]) -> None:
@@ -176,7 +176,7 @@ class _Verifying:
                     file.write(content)
                     self._watcher(Step("verifying", self._done + reader.size, self._total))
                 self._found.bytes += reader.size
-                check_whole(reader, element)
+                check_size_and_hash(reader, element)
             self._file(path, element, known)
         finally:
             remove_image(path)

@@ -42,7 +42,7 @@ def with_bare_columns(expr: ast.Expr) -> ast.Expr:
     return changed
 
 
-def check_home(expr: ast.Expr, schema: str, table: str, clause: str, name: str) -> None:
+def check_column_qualifiers(expr: ast.Expr, schema: str, table: str, clause: str, name: str) -> None:
     """Raise error 1901 for a column that is qualified with another table."""
     for node in walk(expr):
         if isinstance(node, ast.Name) and node.parts[:-1] not in ((), (table,), (schema, table)):
@@ -81,7 +81,7 @@ _CHANGING_NODES: Final = (
 )
 
 
-def find_changing(expr: ast.Expr) -> ast.Expr | None:
+def find_nondeterministic(expr: ast.Expr) -> ast.Expr | None:
     """Return the first nondeterministic part of an expression, or None."""
     for node in walk(expr):
         if isinstance(node, ast.Call) and (node.name in _CHANGING or (node.name == "UNIX_TIMESTAMP" and not node.args)):

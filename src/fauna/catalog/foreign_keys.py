@@ -14,7 +14,7 @@ ids, so it leaves the triggers alone.  CASCADE to the same table needs PRAGMA re
 A key whose parent table does not exist (created under foreign_key_checks=0) accepts only NULLs.
 
 With several shards, the related rows may be on shards that a trigger cannot see.  Such a key has no triggers, and the query
-node enforces it (`at_query_node`).
+node enforces it (`is_enforced_by_query_node`).
 """
 
 from __future__ import annotations
@@ -82,7 +82,7 @@ def naming(problem: SqlError, table: Table, key: ForeignKey) -> SqlError:
     return problem
 
 
-def at_query_node(catalog: Catalog, table: Table, key: ForeignKey) -> bool:
+def is_enforced_by_query_node(catalog: Catalog, table: Table, key: ForeignKey) -> bool:
     """Return whether the query node, rather than triggers, enforces this key.
 
     That is so if the child or the parent is not entirely on the first shard, or if the key cascades to such a key.
@@ -114,7 +114,7 @@ def triggers(catalog: Catalog) -> dict[str, str]:
 def _triggers_of(catalog: Catalog, keys: Iterable[tuple[Table, ForeignKey]]) -> dict[str, str]:
     made: dict[str, str] = {}
     for table, key in keys:
-        if not at_query_node(catalog, table, key):
+        if not is_enforced_by_query_node(catalog, table, key):
             for which, text in _key_triggers(catalog, table, key):
                 name = _trigger_name(table, key, which)
                 made[name] = f"CREATE TRIGGER {name} {text}"
@@ -123,7 +123,7 @@ def _triggers_of(catalog: Catalog, keys: Iterable[tuple[Table, ForeignKey]]) -> 
 
 def _touching(catalog: Catalog, changed: Iterable[tuple[str, str]]) -> list[tuple[Table, ForeignKey]]:
     """The keys whose child or parent is named.  With several shards also the keys that lead to these from parent to child,
-    because `at_query_node` depends on all descendants."""
+    because `is_enforced_by_query_node` depends on all descendants."""
     keys: list[tuple[Table, ForeignKey]] = []
     ahead = list(changed)
     seen = set(ahead)

@@ -33,6 +33,6 @@ def number_table(schema: str, name: str) -> Table | None:
     return Table(schema, name, 0, _COLUMNS, _INDEXES, engine=ENGINE)
 
 
-def is_fixed(schema: str, name: str) -> SqlError:
+def number_table_error(schema: str, name: str) -> SqlError:
     """Return the error for an attempt to change a number table."""
     return error("ILLEGAL_HA", ENGINE, schema, name)

@@ -60,7 +60,7 @@ def co_located(a: Table, b: Table) -> bool:
     return bool(here.columns) and [*map(comparison_class, here.columns)] == [*map(comparison_class, there.columns)]
 
 
-def keeps_places(old: Table, new: Table) -> bool:
+def keeps_rows_on_shards(old: Table, new: Table) -> bool:
     """Return whether altering `old` to `new` is certain to leave every row on its shard.  Columns are matched by number."""
     before, after = placement_of(old), placement_of(new)
     if before.kind != after.kind or len(before.columns) != len(after.columns):

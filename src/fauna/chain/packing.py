@@ -7,7 +7,7 @@ from typing import Final
 import zstandard
 
 from fauna.chain.encoding import Malformed, read_varint
-from fauna.chain.unpacking import CannotUnpack, TooLarge, ZstdUnpacker
+from fauna.chain.unpacking import DecompressionError, TooLarge, ZstdUnpacker
 
 RAW: Final = b"\x00"
 ZSTD: Final = b"\x01"
@@ -62,7 +62,7 @@ def unpacked(payload: bytes, unpacker: ZstdUnpacker) -> bytes:
             return unpacker.unpack(data, _START_BYTES)
         except TooLarge:
             return unpacker.unpack(data, min(_end(unpacker.start(data, _START_BYTES)), _PAYLOAD_BYTES_MAX))
-    except CannotUnpack as failed:
+    except DecompressionError as failed:
         raise Malformed(f"its changes cannot be decompressed: {failed}") from None
 
 

@@ -13,11 +13,11 @@ import zstandard
 from fauna.errors import FaunaError
 
 
-class CannotUnpack(FaunaError):
+class DecompressionError(FaunaError):
     """Damaged compressed data. The message describes the damage."""
 
 
-class TooLarge(CannotUnpack):
+class TooLarge(DecompressionError):
     """Compressed data that would expand beyond the limit."""
 
 
@@ -37,7 +37,7 @@ class ZstdUnpacker:
                 raise TooLarge(f"it has {size:,} bytes, but the limit is {bytes_max:,}")
             found: bytes = self._decompressor.decompress(data, max_output_size=bytes_max)
         except zstandard.ZstdError as problem:
-            raise CannotUnpack(str(problem)) from None
+            raise DecompressionError(str(problem)) from None
         return found
 
     def start(self, data: bytes, size: int) -> bytes:
@@ -46,7 +46,7 @@ class ZstdUnpacker:
             with self._decompressor.stream_reader(data) as reader:
                 found: bytes = reader.read(size)
         except zstandard.ZstdError as problem:
-            raise CannotUnpack(str(problem)) from None
+            raise DecompressionError(str(problem)) from None
         return found
 
 
@@ -56,7 +56,7 @@ def unpack_zlib(data: bytes, bytes_max: int) -> bytes:
     try:
         found = unpacker.decompress(data, bytes_max + 1)
     except zlib.error as problem:
-        raise CannotUnpack(str(problem)) from None
+        raise DecompressionError(str(problem)) from None
     if len(found) > bytes_max:
         raise TooLarge(f"it has more than {bytes_max:,} bytes")
     return found

@@ -99,7 +99,7 @@ class ChangeSource:
 
         `visible` filters what the reader may see of an event.
         """
-        with _told_as_errors():
+        with _translate_errors():
             return ChangeReader(self, position, tables, whole=whole, visible=visible)
 
     def definitions(self, chains: Sequence[Blocks], heights: Sequence[int]) -> TableDefinitions:
@@ -119,7 +119,7 @@ class ChangeSource:
 
 
 @contextmanager
-def _told_as_errors() -> Iterator[None]:
+def _translate_errors() -> Iterator[None]:
     """Translate an unreadable block into an error for the client."""
     try:
         yield
@@ -240,7 +240,7 @@ class ChangeReader:
 
         The work per call is bounded, so the result may be empty although more events exist. `wait` then returns at once.
         """
-        with _told_as_errors():
+        with _translate_errors():
             return self._fetch(limit)
 
     def _fetch(self, limit: int) -> Sequence[ChangeEvent]:

@@ -32,7 +32,7 @@ from fauna.backup.errors import BackupError, Damaged
 from fauna.backup.manifest import shown_utc
 from fauna.backup.progress import Step, Watcher
 from fauna.backup.runner import DONE, RUNNING, secret_of
-from fauna.cli.backup_options import PASSPHRASE, add_secret, given_secret, told_by
+from fauna.cli.backup_options import PASSPHRASE, add_secret, given_secret, progress_watcher
 from fauna.cli.sql import add_connection, connector
 from fauna.errors import FaunaError, SqlError
 from fauna.link.interface import Link
@@ -97,7 +97,7 @@ def _of_directory(args: argparse.Namespace, target: Path) -> int:
     progress = Progress("backup", quiet=args.json)
     instance = Instance.open(args.data, with_key(args.data, vars(args)))
     try:
-        taken = take(instance.backups.source, target, secret, full=args.full, watcher=told_by(progress))
+        taken = take(instance.backups.source, target, secret, full=args.full, watcher=progress_watcher(progress))
     finally:
         progress.end()
         instance.close()
@@ -126,7 +126,7 @@ def _of_server(args: argparse.Namespace, target: Path) -> int:
             raise BackupError(f"{refused.message}: name the cluster with --data, or with --cluster and --certificates") from None
         found = _call(link, "CALL fauna.backup_status()")
         while found["state"] == RUNNING:
-            told_by(progress)(Step(found["what"], found["done"], found["total"], found["unit"]))
+            progress_watcher(progress)(Step(found["what"], found["done"], found["total"], found["unit"]))
             time.sleep(_POLL_S)  # the server offers no call that waits for completion
             found = _call(link, "CALL fauna.backup_status()")
     except KeyboardInterrupt:
@@ -169,9 +169,9 @@ def _verify(args: argparse.Namespace, source: Path) -> int:
 
     progress = Progress("backup", quiet=args.json)
     try:
-        found = verify(source, configure_connection, given_secret(args), scratch=args.scratch, watcher=told_by(progress))
+        found = verify(source, configure_connection, given_secret(args), scratch=args.scratch, watcher=progress_watcher(progress))
         if args.restore and not found.problems:
-            found.problems += _restored_problems(args, source, told_by(progress))
+            found.problems += _restored_problems(args, source, progress_watcher(progress))
     except FaunaError as problem:
         progress.end()
         print(f"faunadb: {problem}", file=sys.stderr)

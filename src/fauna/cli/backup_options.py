@@ -32,7 +32,7 @@ def given_secret(args: argparse.Namespace) -> Secret | None:
     return found or (Secret(key.read()) if key else None)
 
 
-def told_by(progress: Progress) -> Watcher:
+def progress_watcher(progress: Progress) -> Watcher:
     """Return a callback that displays the steps of a backup or restore."""
 
     def tell(step: Step) -> None:

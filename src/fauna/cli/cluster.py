@@ -34,7 +34,7 @@ from pathlib import Path
 from typing import Final
 
 from fauna.cli.backup_options import add_secret
-from fauna.cli.cluster_target import reached_cluster
+from fauna.cli.cluster_target import cluster_target_of
 from fauna.cluster.local.local_cluster import AUTHORITY, FILE_NAME, SERVICES, LocalCluster
 from fauna.errors import FaunaError, StartError
 from fauna.operating_system import require_linux
@@ -139,8 +139,8 @@ def _steps() -> Callable[[str], None]:
 
 
 def _up_from_backup(args: argparse.Namespace) -> int:
-    from fauna.backup.cluster.new_cluster import fill, let_others_join
-    from fauna.cli.backup_options import given_secret, told_by
+    from fauna.backup.cluster.new_cluster import fill, start_and_add_nodes
+    from fauna.cli.backup_options import given_secret, progress_watcher
     from fauna.cluster.local.starting import start
     from fauna.progress import Progress
 
@@ -149,17 +149,17 @@ def _up_from_backup(args: argparse.Namespace) -> int:
     tell, progress = _steps(), Progress("restore", quiet=not sys.stderr.isatty())
     cluster = LocalCluster.make(args.data, 1, args.coordinator or "", args.port)
     try:
-        fill(cluster, args.from_backup, given_secret(args), told_by(progress))
+        fill(cluster, args.from_backup, given_secret(args), progress_watcher(progress))
     finally:
         progress.end()
     tell("restored the backup to the first data node")
-    start(let_others_join(cluster, args.nodes), "", tell)
+    start(start_and_add_nodes(cluster, args.nodes), "", tell)
     print(f"ready for connections on 127.0.0.1:{cluster.port}, with the backup's accounts, in {cluster.directory}", flush=True)
     return 0
 
 
 def _status(args: argparse.Namespace) -> int:
-    cluster = reached_cluster(args)
+    cluster = cluster_target_of(args)
     if args.json:
         print(json.dumps({"nodes": [asdict(node) for node in cluster.statuses()]}, indent=1))
         return 0
@@ -234,7 +234,7 @@ def _resume(args: argparse.Namespace) -> int:
     if args.name is not None:
         print(f"resumed {args.name}: process {_listed(wake(LocalCluster.load(args.data), args.name))}")
         return 0
-    with contextlib.closing(reached_cluster(args).coordinator.open()) as coordinator:
+    with contextlib.closing(cluster_target_of(args).coordinator.open()) as coordinator:
         changed = allow_failovers(coordinator)
     print(
         "automatic failover is enabled again"
@@ -247,7 +247,7 @@ def _resume(args: argparse.Namespace) -> int:
 def _switchover(args: argparse.Namespace) -> int:
     from fauna.cluster.admin import switch_over
 
-    cluster = reached_cluster(args)
+    cluster = cluster_target_of(args)
     name = args.name
     if name is None:
         replicas = [node for node in cluster.statuses() if node.role == "replica" and node.lag_ms is not None]
@@ -265,7 +265,7 @@ def _upgrade(args: argparse.Namespace) -> int:
     from fauna.cluster.local.faults import restart_query_nodes
     from fauna.cluster.upgrading import upgrade
 
-    upgrade(reached_cluster(args), args.names, lambda step: print(step, flush=True))
+    upgrade(cluster_target_of(args), args.names, lambda step: print(step, flush=True))
     if not args.cluster and not args.names:
         for name in restart_query_nodes(LocalCluster.load(args.data)):
             print(f"{name} serves clients again")
@@ -282,13 +282,13 @@ def _add_node(args: argparse.Namespace) -> int:
 
 
 def _remove_node(args: argparse.Namespace) -> int:
-    from fauna.cluster.admin import take_out_ended
+    from fauna.cluster.admin import remove_stopped_member
     from fauna.cluster.local.resizing import remove_node
 
     if args.cluster:
-        there = reached_cluster(args)
+        there = cluster_target_of(args)
         with contextlib.closing(there.coordinator.open()) as coordinator:
-            take_out_ended(coordinator, args.name, there.certificates)
+            remove_stopped_member(coordinator, args.name, there.certificates)
         print(f"{args.name} was removed from the cluster; if restarted, it will clone the data and rejoin")
         return 0
     cluster = LocalCluster.load(args.data)
@@ -302,7 +302,7 @@ def _check(args: argparse.Namespace) -> int:
     from fauna.cli.cluster_check import examine
     from fauna.cli.doctor import show
 
-    return show(list(examine(reached_cluster(args), None if args.cluster else LocalCluster.load(args.data))), as_json=args.json)
+    return show(list(examine(cluster_target_of(args), None if args.cluster else LocalCluster.load(args.data))), as_json=args.json)
 
 
 def _certificates(args: argparse.Namespace) -> int:

@@ -11,7 +11,7 @@ from pathlib import Path
 
 from fauna.backup.cluster.manifest import CHANGES, Taken
 from fauna.backup.manifest import shown_utc
-from fauna.cli.backup_options import given_secret, told_by
+from fauna.cli.backup_options import given_secret, progress_watcher
 from fauna.cluster.peer_client import Peers
 from fauna.cluster.tls import client_context
 from fauna.progress import Progress, shown_bytes
@@ -25,13 +25,13 @@ def is_cluster(args: argparse.Namespace) -> bool:
 
 def take(args: argparse.Namespace, target: Path) -> int:
     from fauna.backup.cluster.create import Backup
-    from fauna.cli.cluster_target import reached_cluster
+    from fauna.cli.cluster_target import cluster_target_of
 
-    progress, cluster = Progress("backup", quiet=args.json), reached_cluster(args)
+    progress, cluster = Progress("backup", quiet=args.json), cluster_target_of(args)
     with contextlib.closing(cluster.coordinator.open()) as coordinator:
         peers = Peers("backup", client_context(cluster.certificates))
         try:
-            taken = Backup(coordinator, peers, target, told_by(progress)).take(given_secret(args), full=args.full)
+            taken = Backup(coordinator, peers, target, progress_watcher(progress)).take(given_secret(args), full=args.full)
         finally:
             progress.end()
             peers.close()
@@ -53,7 +53,7 @@ def verify(args: argparse.Namespace, source: Path) -> int:
 
     progress = Progress("backup", quiet=args.json)
     try:
-        found = problems(source, given_secret(args), args.scratch if args.restore else None, told_by(progress))
+        found = problems(source, given_secret(args), args.scratch if args.restore else None, progress_watcher(progress))
     finally:
         progress.end()
     if args.json:
@@ -68,7 +68,7 @@ def restore(args: argparse.Namespace, at_us: int | None) -> int:
 
     progress, began_s = Progress("restore", quiet=args.json), time.monotonic()
     try:
-        last = restore(args.source, args.data, given_secret(args), at_us, told_by(progress))
+        last = restore(args.source, args.data, given_secret(args), at_us, progress_watcher(progress))
     finally:
         progress.end()
     seconds = time.monotonic() - began_s

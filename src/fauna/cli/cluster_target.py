@@ -11,7 +11,7 @@ from fauna.coordinator.addresses import coordinator_address
 from fauna.errors import StartError
 
 
-def reached_cluster(args: argparse.Namespace) -> ClusterTarget:
+def cluster_target_of(args: argparse.Namespace) -> ClusterTarget:
     if args.cluster or args.certificates:
         if not (args.cluster and args.certificates):
             raise StartError("--cluster and --certificates must be given together", "any node's certificates will do")

@@ -125,7 +125,7 @@ def _export(source: Snapshot, form: str, args: argparse.Namespace, told: tables.
             for text in statements.statements(source, args.tables or None, progress=told, left_out=left_out):
                 out.write(text)
     elif args.query is not None:
-        left_out = tables.write_answer(source, args.query, path, _text_form(form, args), told)
+        left_out = tables.write_query_result(source, args.query, path, _text_form(form, args), told)
     elif form == "xlsx" and path is not None:
         tables.write_workbook(source, args.tables, path, _text_form(form, args), told)
     elif path is not None and args.output.endswith("/"):

@@ -37,7 +37,7 @@ from fauna.importing import directory, dump, mysql_server, sqlite_file
 from fauna.importing.columns import Conventions
 from fauna.importing.dates import FIRST_YEAR, ORDERS
 from fauna.importing.delimited import BACKSLASHES
-from fauna.importing.kind import kind_of
+from fauna.importing.file_type import kind_of
 from fauna.importing.report import Report
 from fauna.importing.table import TableOptions, import_table
 from fauna.link.address import options_of

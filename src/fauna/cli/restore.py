@@ -29,7 +29,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from fauna.backup.manifest import shown_utc
-from fauna.cli.backup_options import add_secret, given_secret, told_by
+from fauna.cli.backup_options import add_secret, given_secret, progress_watcher
 from fauna.progress import Progress
 from fauna.settings import with_key
 
@@ -81,7 +81,7 @@ def run(args: argparse.Namespace) -> int:
                 password = os.environ.get(ROOT_PASSWORD, "")
                 if not password:
                     password = made = new_password()
-                instance.accounts.let_root_in(password)
+                instance.accounts.reset_root(password)
         finally:
             instance.close()
 
@@ -89,7 +89,13 @@ def run(args: argparse.Namespace) -> int:
     began = time.monotonic()
     try:
         restored = restore(
-            args.source, settings, finish, given_secret(args), until=until, shredded=args.shredded, watcher=told_by(progress)
+            args.source,
+            settings,
+            finish,
+            given_secret(args),
+            until=until,
+            shredded=args.shredded,
+            watcher=progress_watcher(progress),
         )
     finally:
         progress.end()

@@ -74,10 +74,10 @@ def run(args: argparse.Namespace) -> int:
     if args.cluster or args.certificates:
         return _query_node(args, settings)
     must_be_free(settings.data)
-    from fauna.execute.engine import count_no_memory
+    from fauna.execute.engine import disable_memory_statistics
     from fauna.server.standalone import serve
 
-    count_no_memory()
+    disable_memory_statistics()
     if args.promote:
         from fauna.follow.start import promote
 

@@ -158,13 +158,13 @@ class Stream:
     def __next__(self) -> Row:
         for row in self._rows:
             return self._row(row)
-        self._answer.must_end_well()
+        self._answer.raise_pending_error()
         raise StopIteration
 
     def close(self) -> None:
         """Close the stream. The rest of a procedure still runs, and any error from it is raised."""
         self._answer.close()
-        self._answer.must_end_well()
+        self._answer.raise_pending_error()
 
     def __enter__(self) -> Stream:
         return self
@@ -190,7 +190,7 @@ class _Queries:
 
     def execute(self, sql: str, params: Any = None) -> int:
         """Run one statement and return the number of affected rows; for a CALL, those of the whole procedure."""
-        return self._link.run(sql, params).must_end_well().affected_rows
+        return self._link.run(sql, params).raise_pending_error().affected_rows
 
     def execute_many(self, sql: str, rows: Iterable[Any]) -> int:
         """Run a statement for each row of parameters, all or nothing, and return the total number of affected rows.

@@ -190,7 +190,7 @@ class Connection:
         """Raise the error that ended the last statement (a CALL), if no cursor has read that far."""
         answer, self.unread = self.unread, None
         if answer is not None:
-            answer.must_end_well()
+            answer.raise_pending_error()
 
     def ping(self) -> None:
         """Raise an error if the server does not respond."""

@@ -55,7 +55,7 @@ def _batch(rows: Iterator[Any], statement: Statement, size: int) -> tuple[int, l
 
 
 def _add(total: Answer, answer: Answer) -> None:
-    total.affected_rows += answer.must_end_well().affected_rows
+    total.affected_rows += answer.raise_pending_error().affected_rows
     total.warnings += answer.warnings
     total.insert_id = answer.insert_id or total.insert_id
 

@@ -117,7 +117,7 @@ def take_out(coordinator: Coordinator, name: str, certificates: Path) -> None:
     change_group(coordinator, without)
 
 
-def take_out_ended(coordinator: Coordinator, name: str, certificates: Path) -> None:
+def remove_stopped_member(coordinator: Coordinator, name: str, certificates: Path) -> None:
     """Remove a node on another machine, whose agent the operator has stopped or which is permanently dead."""
     must_be_removable(group_of(coordinator), name)
     if coordinator.lease(node_lease(name)) is not None:

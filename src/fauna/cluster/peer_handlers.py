@@ -153,7 +153,7 @@ class PeerHandlers:
         return {"position": self.fence()}
 
     def fence(self) -> int:
-        with _Hands(self._server) as server:
+        with _LockedServer(self._server) as server:
             if not server.process.running:
                 raise Refused("this node's server is not running, so it cannot report its position")
             self._fence_state.shut()
@@ -162,7 +162,7 @@ class PeerHandlers:
 
     def _follow(self, node: str, question: Reply) -> Reply:
         self._promises.obey(node, int(question["epoch"]))
-        with _Hands(self._server) as server:
+        with _LockedServer(self._server) as server:
             server.follow(str(question["address"]), str(question["user"]))
         return {}
 
@@ -206,7 +206,7 @@ class PeerHandlers:
         )
 
 
-class _Hands:
+class _LockedServer:
     """A context manager that locks the server, or refuses the request if the agent holds the lock for too long."""
 
     def __init__(self, server: Server) -> None:

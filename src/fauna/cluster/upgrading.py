@@ -34,7 +34,7 @@ def upgrade(cluster: ClusterTarget, names: Sequence[str], tell: Tell) -> None:
         if unknown:
             raise FaunaError(f"'{unknown[0]}' is not a member; the members are: {', '.join(sorted(group.members))}")
         for name in sorted(names or group.members, key=lambda name: (name == group.primary, name in group.voters, name)):
-            before = _must_be_well(cluster)
+            before = _wait_until_healthy(cluster)
             if before[name].role == "primary":
                 others = [each for each in before.values() if each.name != name and each.name in group.voters]
                 if not others:
@@ -49,7 +49,7 @@ def upgrade(cluster: ClusterTarget, names: Sequence[str], tell: Tell) -> None:
 
 def _restart(cluster: ClusterTarget, coordinator: Coordinator, name: str) -> str:
     """Restart a node, wait until it replicates again, and return its versions."""
-    former = _must_be_well(cluster)[name].pid
+    former = _wait_until_healthy(cluster)[name].pid
     peers = Peers("upgrade", client_context(cluster.certificates))
     try:
         peers.ask(group_of(coordinator).members[name].address, {"ask": "restart"}, _ASKED_S_MAX)
@@ -71,7 +71,7 @@ def _restart(cluster: ClusterTarget, coordinator: Coordinator, name: str) -> str
     )
 
 
-def _must_be_well(cluster: ClusterTarget) -> dict[str, NodeStatus]:
+def _wait_until_healthy(cluster: ClusterTarget) -> dict[str, NodeStatus]:
     """Wait until all data nodes are healthy, so that a replica remains during a restart. A failover may be in progress."""
     ends_s = time.monotonic() + _SWITCHOVER_S_MAX
     while True:

@@ -160,7 +160,7 @@ def _rebuild(work: DdlWork, table: Table, by: Partitioning, action: RebuildParti
 def _exchange(work: DdlWork, table: Table, by: Partitioning, action: ExchangePartition) -> Table:
     """Swap the rows of a partition with those of a table that has the same structure."""
     place = _place(table, by, action.name)
-    other = partition_rows.must_be_alike(work, table, action.table)
+    other = partition_rows.must_get_exchangeable_table(work, table, action.table)
     if by.sub and place.sub is None:
         raise error("PARTITION_INSTEAD_OF_SUBPARTITION")
     inside = condition_of_places(by, [place])
@@ -192,7 +192,7 @@ def _to_table(work: DdlWork, table: Table, by: Partitioning, action: PartitionTo
 def _to_partition(work: DdlWork, table: Table, by: Partitioning, action: TableToPartition) -> Table:
     """Move a table's rows to a new partition, and drop the table."""
     _must_convert(by)
-    other = partition_rows.must_be_alike(work, table, action.table)
+    other = partition_rows.must_get_exchangeable_table(work, table, action.table)
     new = _with(work, table, by, _new(work, table, by, [action.definition]), len(by.partitions))
     assert new.partitioning is not None
     partition_rows.must_fit(work, other, condition(new.partitioning, [len(by.partitions)]))

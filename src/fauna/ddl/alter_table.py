@@ -155,7 +155,7 @@ def _change_column(alteration: Alteration, action: ast.ChangeColumn) -> None:
     work = alteration.work
     column = define_column(action.column, old.number, alteration.draft.table.collation, work.context, work.notes)
     column = in_revision_of_column(work, alteration.draft.table.schema, column, old)
-    hashed_columns.must_stay(old, column)
+    hashed_columns.must_stay_hashed(old, column)
     if column.secret and not old.secret:
         work.notes.add("WAS_PLAIN", old.name, level="Warning")
     if bool(column.generated) != bool(old.generated) and not (old.stored or column.stored):

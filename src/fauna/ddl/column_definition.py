@@ -65,7 +65,7 @@ def define_column(definition: ast.ColumnDef, number: int, table_collation: str, 
         secret=definition.secret,
     )
     if column.is_hashed:
-        column = hashed_columns.with_room(column, notes)
+        column = hashed_columns.widened_for_hash(column, notes)
     if definition.generated is not None:
         return replace(column, generated=context.deparse(definition.generated), stored=definition.stored, nullable=True)
     if definition.on_update is not None:

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from fauna.catalog import foreign_keys
 from fauna.catalog.literals import NAME_MAX
-from fauna.catalog.number_table import is_fixed, numbers_of
+from fauna.catalog.number_table import number_table_error, numbers_of
 from fauna.catalog.schema import Catalog, Database, Relation, ScriptLine, Sequence, Table, is_reserved
 from fauna.ddl.planned import DdlContext, DdlPlan, Notes, OrderedCopy
 from fauna.ddl.sqlite import partitions, tables
@@ -74,7 +74,9 @@ class DdlWork:
     def missing(self, name: ast.TableName) -> SqlError:
         """Return the error for a relation that is not in the catalog."""
         schema = self.schema_of(name)
-        return is_fixed(schema, name.name) if numbers_of(schema, name.name) else error("NO_SUCH_TABLE", schema, name.name)
+        return (
+            number_table_error(schema, name.name) if numbers_of(schema, name.name) else error("NO_SUCH_TABLE", schema, name.name)
+        )
 
     def must_get_table(self, name: ast.TableName) -> Table:
         relation = self.find(name)

@@ -7,10 +7,10 @@ from dataclasses import dataclass, field, replace
 from typing import Final
 
 from fauna.catalog.expressions import (
-    check_home,
+    check_column_qualifiers,
     check_names,
     expression_default_text,
-    find_changing,
+    find_nondeterministic,
     has_subquery,
     names_in,
     with_bare_columns,
@@ -110,7 +110,7 @@ def _name_columns_alone(draft: Draft, checks: list[Check], context: DdlContext) 
 
     def bare(text: str, clause: str, name: str) -> tuple[ast.Expr, str]:
         expr = context.parse_expression(text)
-        check_home(expr, draft.table.schema, draft.table.name, clause, name)
+        check_column_qualifiers(expr, draft.table.schema, draft.table.name, clause, name)
         expr = with_bare_columns(expr)
         return expr, context.deparse(expr)
 
@@ -190,7 +190,7 @@ def _check_functions(expr: ast.Expr, clause: str, name: str) -> None:
 
 def _check_unchanging(expr: ast.Expr, clause: str, name: str, context: DdlContext) -> None:
     """Raise error 1901 for a nondeterministic function.  MariaDB allows them in VIRTUAL columns; SQLite does not."""
-    found = find_changing(expr)
+    found = find_nondeterministic(expr)
     if found is not None:
         raise error("GENERATED_FUNCTION_NOT_ALLOWED", context.deparse(found), clause, f"`{name}`")
 

@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Final
 
-from fauna.catalog.expressions import find_changing, has_subquery, names_in, with_bare_columns
+from fauna.catalog.expressions import find_nondeterministic, has_subquery, names_in, with_bare_columns
 from fauna.catalog.schema import FUNCTIONAL_PREFIX, Column, Table
 from fauna.ddl.keys import Key
 from fauna.ddl.planned import DdlContext
@@ -66,7 +66,7 @@ def _new_column(expr: ast.Expr, key: str, number: int, context: DdlContext) -> C
         raise error("FUNCTIONAL_INDEX_ON_FIELD")
     if isinstance(expr, ast.RowExpr):
         raise error("FUNCTIONAL_INDEX_ROW_VALUE", key)
-    if has_subquery(expr) or find_changing(expr) is not None:
+    if has_subquery(expr) or find_nondeterministic(expr) is not None:
         raise error("FUNCTIONAL_INDEX_FUNCTION", key)
     text = context.deparse(with_bare_columns(expr))
     return Column(f"{FUNCTIONAL_PREFIX}{number}", number, _NO_TYPE_YET, generated=text, invisible=True)

@@ -20,7 +20,7 @@ _PASSWORD_NAMES: Final = frozenset(
 """Column names that suggest a plaintext password.  A column of hashes is more often called `password_hash`."""
 
 
-def with_room(column: Column, notes: Notes) -> Column:
+def widened_for_hash(column: Column, notes: Notes) -> Column:
     """Widen the column to hold a hash.  The declared length describes the plaintext, which is not stored."""
     sql_type = column.sql_type
     if sql_type.kind not in _TYPES or column.declared or column.declared_json:
@@ -53,7 +53,7 @@ def _must_not_name(hashed: set[str], text: str, where: str, context: DdlContext)
         raise unsupported(f"a HASHED column in {where}")
 
 
-def must_stay(old: Column, new: Column) -> None:
+def must_stay_hashed(old: Column, new: Column) -> None:
     """Raise error 1235 if a column would stop being HASHED."""
     if old.is_hashed and not new.is_hashed:
         raise unsupported(

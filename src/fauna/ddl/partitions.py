@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any, Final
 
-from fauna.catalog.expressions import find_changing, has_subquery, names_in, rename_columns
+from fauna.catalog.expressions import find_nondeterministic, has_subquery, names_in, rename_columns
 from fauna.catalog.literals import quote_name
 from fauna.catalog.partitioning import MAXVALUE, Partition, Partitioning, Subpartition, Subpartitioning
 from fauna.catalog.schema import Column, Table
@@ -71,7 +71,7 @@ def _subject(table: Table, by: PartitionBy, context: DdlContext) -> tuple[str, t
         return "", tuple([column.name for column in columns])
     names = tuple(dict.fromkeys(names_in(by.expression)))
     found = [_column(table, name) for name in names]
-    if find_changing(by.expression) is not None:
+    if find_nondeterministic(by.expression) is not None:
         raise error("PARSE", context.deparse(by.expression), 1)  # as MariaDB finds it
     if not found or has_subquery(by.expression):
         raise error("WRONG_EXPR_IN_PARTITION_FUNC")

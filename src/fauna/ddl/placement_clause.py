@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Final
 
-from fauna.catalog.placement import keeps_places
+from fauna.catalog.placement import keeps_rows_on_shards
 from fauna.catalog.schema import Catalog, Column, Table
 from fauna.catalog.shard_slots import may_be_hashed
 from fauna.ddl.draft import Draft
@@ -90,5 +90,5 @@ def place_again(draft: Draft, options: ast.TableOptions) -> None:
 
 def check_keeps_places(catalog: Catalog, old: Table, new: Table, *, renamed: bool) -> None:
     """Refuse a rename together with a new shard key: the rows that move to other shards are found by the table's name."""
-    if catalog.slots.shards > 1 and not new.temporary and renamed and not keeps_places(old, new):
+    if catalog.slots.shards > 1 and not new.temporary and renamed and not keeps_rows_on_shards(old, new):
         raise unsupported("with several shards, ALTER TABLE to another shard key and another name at once")

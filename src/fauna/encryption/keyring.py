@@ -29,17 +29,17 @@ def key_of(file: Path | str) -> DirectoryKey | None:
     return _keys.get(os.path.realpath(os.path.dirname(file))) if _keys else None
 
 
-def is_sealing() -> bool:
+def encrypts_temporary_files() -> bool:
     """Return whether temporary files must be encrypted, because this process has an encrypted directory or columns open."""
     return bool(_keys or _with_secrets)
 
 
-def have_secrets(directory: Path) -> None:
+def register_encrypted_columns(directory: Path) -> None:
     """Record that this process decrypts columns of this database, so their values may reach temporary files."""
     _with_secrets.add(directory)
 
 
-def have_no_secrets(directory: Path) -> None:
+def unregister_encrypted_columns(directory: Path) -> None:
     """Record that this database is closed."""
     _with_secrets.discard(directory)
 
@@ -55,14 +55,14 @@ def unlock(directory: Path, source: KeySource) -> None:
         return
     if any(directory.glob("*.db")):
         raise _not_encrypted(directory)
-    must_be_apart(directory, source)
+    refuse_key_inside_directory(directory, source)
     key, document = directory_key.new_key(source.read())
     write_private(directory / directory_key.FILE, document)
     sync_directory(directory)  # before anything is encrypted with it
     _keys[os.path.realpath(directory)] = key
 
 
-def must_be_apart(directory: Path, source: KeySource) -> None:
+def refuse_key_inside_directory(directory: Path, source: KeySource) -> None:
     """Raise StartError if the key file is inside the directory that it protects, where stealing one would yield both."""
     if source.file and Path(source.file).expanduser().resolve().is_relative_to(directory.resolve()):
         raise StartError(f"key file '{source.file}' is in the data directory", "keep it elsewhere, preferably on another disk")
@@ -72,7 +72,7 @@ def unlock_to_read(directory: Path, source: KeySource) -> None:
     """Load the key of a directory for read-only use; other processes may have it open."""
     name = os.path.realpath(directory)
     _keys.pop(name, None)
-    if rekeyed.is_cut_short(directory):
+    if rekeyed.is_rekey_interrupted(directory):
         raise StartError(f"a key change of '{directory}' was interrupted", "start a server on it once, which completes it")
     if not (directory / directory_key.FILE).exists():
         if source:

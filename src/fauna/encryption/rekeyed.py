@@ -38,7 +38,7 @@ def commit(directory: Path) -> None:
     finish(directory)
 
 
-def is_cut_short(directory: Path) -> bool:
+def is_rekey_interrupted(directory: Path) -> bool:
     """Return whether committed files have yet to be moved into place."""
     return (directory / FINISHED).exists()
 

@@ -151,7 +151,7 @@ def temporary_file(prefix: str = "faunadb-", within: Path | None = None, *, buff
     """Return an anonymous temporary file, encrypted if this process has an encrypted data directory open."""
     buffering = _BUFFER if buffered else 0
     file: IO[bytes] = tempfile.TemporaryFile(prefix=prefix, dir=within, buffering=buffering)  # noqa: SIM115 (the caller closes it)
-    if not keyring.is_sealing():
+    if not keyring.encrypts_temporary_files():
         return file
     with file:
         sealed = SealedFile(Chunks(os.dup(file.fileno())))

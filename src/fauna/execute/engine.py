@@ -31,7 +31,7 @@ from fauna.shard.sqlite.scratch import SqliteScratch
 from fauna.shard.sqlite.settings import EngineSettings
 from fauna.shard.sqlite.shard import Callbacks, InstanceParts, SqliteShard
 from fauna.shard.sqlite.stored_columns import StoredColumns
-from fauna.shard.sqlite.wal.group_commit import Foundation
+from fauna.shard.sqlite.wal.group_commit import CommitDependency
 from fauna.shard.sqlite.without_tables import WithoutTables
 from fauna.sql.convert import register_conversions
 from fauna.sql.fulltext.callbacks import register_fulltext
@@ -54,7 +54,7 @@ COMPILER: Final = Compiler(SqliteDialect())
 """The compiler shared by all shards."""
 
 
-def count_no_memory() -> None:
+def disable_memory_statistics() -> None:
     """Turn off SQLite's memory statistics, which take a lock on every allocation.  Call it only in a process that FaunaDB
     owns, before anything is opened.
     """
@@ -122,7 +122,7 @@ def open_directory(path: str | Path, key: KeySource = NO_KEY) -> DataDirectory:
 
 def shard_opener(
     directory: DataDirectory, settings: Settings, clock: HybridClock, configure: Configure = configure,
-    grown: Callable[[], None] | None = None, foundation: Foundation | None = None,
+    grown: Callable[[], None] | None = None, foundation: CommitDependency | None = None,
 ) -> Callable[[int], SqliteShard]:  # fmt: skip
     """Return a function that opens or creates the shards of a directory.  configure: registers SQLite's callbacks; grown:
     called after each commit; foundation: the data that commits depend on.

@@ -20,11 +20,11 @@ from fauna.execute.row_queries import OutsideView, must_be_in_view, query_row
 from fauna.execute.run import Args, Counts, Run, assignments, replaced, row_if_there, whole_row
 from fauna.execute.source_rows import guards_target, selected_rows
 from fauna.execute.triggers import has_any
-from fauna.execute.unique_keys import Taken, as_stored, claim, first_in_the_way
+from fauna.execute.unique_keys import Taken, as_stored, claim, first_conflicting_shard
 from fauna.execute.writing import delete_row, is_ignorable, rowid_after, update_row
 from fauna.ir.row_statements import DeleteRow
 from fauna.plan.context import IGNORING
-from fauna.plan.placement import SpreadKey
+from fauna.plan.placement import CrossShardKey
 from fauna.plan.writing import InsertPlan, Replacement, RowProgram, RowQuery, TargetDelete, Upsert, UpsertByRow
 from fauna.shard.engine_errors import (
     CheckViolation,
@@ -207,7 +207,7 @@ class Inserter:
 
     def _taken(self, row: Sequence[Stored], shards: Sequence[int]) -> Taken | None:
         """Return the conflict if a row on another shard already has one of this row's unique keys."""
-        keys: Sequence[SpreadKey] = self.plan.spread_keys
+        keys: Sequence[CrossShardKey] = self.plan.spread_keys
         if self.numbering.generated:  # no other row has been given this number
             auto = self.names[self.plan.auto : self.plan.auto + 1]
             keys = [key for key in keys if [*key.columns] != auto]
@@ -435,7 +435,7 @@ class Inserter:
 
     def _updated_on(self, upsert: Upsert, row: Sequence[Stored], taken: Taken) -> int:
         """Return the shard of the row that ON DUPLICATE KEY UPDATE changes; `taken` may not be the only conflict."""
-        shard = first_in_the_way(self.run, self.plan.table, upsert.order, self._named(row), inline=self.run.inline)
+        shard = first_conflicting_shard(self.run, self.plan.table, upsert.order, self._named(row), inline=self.run.inline)
         return taken.shard if shard is None else shard
 
     def _upsert(self, upsert: Upsert, row: Sequence[Stored], shards: Sequence[int]) -> None:

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from fauna.catalog.schema import Table
 from fauna.execute.engine import equal_key
 from fauna.execute.run import Run
-from fauna.plan.placement import SpreadKey
+from fauna.plan.placement import CrossShardKey
 from fauna.shard.engine_errors import UniqueViolation
 from fauna.shard.shard import MatchCheck
 from fauna.sqltypes import Stored
@@ -21,7 +21,7 @@ class Taken:
     """A key conflict: `shard` has a row with the same value of `key`."""
 
     shard: int
-    key: SpreadKey
+    key: CrossShardKey
 
     def problem(self, table: Table) -> UniqueViolation:
         """Return the error that the engine would raise for this duplicate key."""
@@ -34,7 +34,7 @@ class Taken:
 def claim(
     run: Run,
     table: Table,
-    keys: Sequence[SpreadKey],
+    keys: Sequence[CrossShardKey],
     row: Mapping[str, Stored],
     shard: int,
     *,
@@ -63,8 +63,8 @@ def claim(
     return None
 
 
-def first_in_the_way(
-    run: Run, table: Table, keys: Sequence[SpreadKey], row: Mapping[str, Stored], *, inline: bool = False
+def first_conflicting_shard(
+    run: Run, table: Table, keys: Sequence[CrossShardKey], row: Mapping[str, Stored], *, inline: bool = False
 ) -> int | None:
     """Return the shard of the row that conflicts on the first violated key.  May raise MustWait."""
     for key, values, lock in _values(run, table, [key for key in keys if row.keys() >= {*key.columns}], row):
@@ -75,8 +75,8 @@ def first_in_the_way(
 
 
 def _values(
-    run: Run, table: Table, keys: Sequence[SpreadKey], row: Mapping[str, Stored]
-) -> list[tuple[SpreadKey, list[Stored], tuple[Stored, ...] | None]]:
+    run: Run, table: Table, keys: Sequence[CrossShardKey], row: Mapping[str, Stored]
+) -> list[tuple[CrossShardKey, list[Stored], tuple[Stored, ...] | None]]:
     """Return each key whose values are not NULL, with those values and its row lock key."""
     found = [(key, [as_stored(run, table, name, row[name]) for name in key.columns]) for key in keys]
     return [(key, values, lock_key(table, key, values)) for key, values in found if None not in values]
@@ -88,7 +88,7 @@ def as_stored(run: Run, table: Table, name: str, value: Stored) -> Stored:
     return run.encrypted(value, table.secret_name(column)) if column.is_deterministic else value
 
 
-def lock_key(table: Table, key: SpreadKey, values: Sequence[Stored]) -> tuple[Stored, ...] | None:
+def lock_key(table: Table, key: CrossShardKey, values: Sequence[Stored]) -> tuple[Stored, ...] | None:
     """Return the row lock key for these key values, or None if row locks do not cover the key."""
     if not key.locks:
         return None

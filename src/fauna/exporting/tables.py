@@ -48,7 +48,7 @@ class Form:
         return json_lines.lines(columns, rows) if self.name == "jsonl" else delimited.lines(columns, rows, self.delimited)
 
 
-def write_answer(source: Snapshot, sql: str, path: Path | None, form: Form, told: Told) -> list[str]:
+def write_query_result(source: Snapshot, sql: str, path: Path | None, form: Form, told: Told) -> list[str]:
     """Write the rows of a SELECT; return what the file does not keep."""
     answer = source.link.run(sql, stream=True, as_text=True)
     if answer.shape is None:

@@ -13,7 +13,7 @@ from typing import IO, Final
 
 import apsw
 
-from fauna.chain.unpacking import CannotUnpack, ZstdUnpacker
+from fauna.chain.unpacking import DecompressionError, ZstdUnpacker
 from fauna.clock import SystemClock
 from fauna.directories import remove_database, sync_directory
 from fauna.errors import StartError
@@ -63,7 +63,7 @@ def _fetch(source: Source, shard: int, path: Path, told: Callable[[int, int], No
     remove_database(unfinished)
     with copying.received(unfinished, configure) as file:
         _receive(source, shard, file, told)
-    copying.leave_behind(unfinished)
+    copying.drop_transient_state(unfinished)
     copying.complete(unfinished)
     unfinished.rename(path)
     sync_directory(path.parent)
@@ -79,7 +79,7 @@ def _receive(source: Source, shard: int, file: IO[bytes], told: Callable[[int, i
             return
         try:
             data = unpacker.unpack(content, PART_BYTES)
-        except CannotUnpack as problem:
+        except DecompressionError as problem:
             raise unexpected(f"part {part} of shard {shard}, which cannot be decompressed: {problem}") from None
         digest.update(data)
         file.write(data)

@@ -53,7 +53,7 @@ class Malformed:
 
 
 @dataclass(slots=True)
-class Seen:
+class Occurrences:
     """A count of similar values, with the first one as an example."""
 
     count: int = 0
@@ -75,12 +75,12 @@ class Notices:
 
     def __init__(self, first: int = 0) -> None:
         self._first = first
-        self._seen: dict[str, Seen] = {}
+        self._seen: dict[str, Occurrences] = {}
 
     def add(self, what: str, line: int, value: str) -> None:
         if line >= self._first:
             if what not in self._seen:
-                self._seen[what] = Seen()
+                self._seen[what] = Occurrences()
             self._seen[what].add(line, value)
 
     def notes(self) -> list[str]:

@@ -14,7 +14,7 @@ from datetime import datetime
 from typing import Final
 
 from fauna.importing import dates, numbers
-from fauna.importing.cells import Code, Document, JsonString, Number, Seen, Text
+from fauna.importing.cells import Code, Document, JsonString, Number, Occurrences, Text
 
 RECENT_MAX: Final = 4096
 TEXT_CHARS: Final = 40  # a longer value that begins with no digit is a text
@@ -35,7 +35,7 @@ _LIKE_CODE: Final = re.compile(r"[0-9]{3}(?:\.[0-9]{3}){2,}|[0-9]+(?:\.(?:[01][0
 _ISO_DATE: Final = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2}(?:[T ][0-9]{2}:[0-9:.]+(?:Z|[+-][0-9:]+)?)?")
 
 
-class Ask(Exception):
+class AmbiguousInput(Exception):
     """An ambiguity that only the user can resolve; the message names the option to use."""
 
 
@@ -74,7 +74,7 @@ class Notation:
     """
 
     orders: frozenset[str] = frozenset(dates.ORDERS)
-    seen: Seen = field(default_factory=Seen)
+    seen: Occurrences = field(default_factory=Occurrences)
 
 
 @dataclass(slots=True)
@@ -82,52 +82,52 @@ class Column:
     """Statistics of the values of one column that have been read so far."""
 
     name: str
-    kinds: dict[str, Seen] = field(default_factory=lambda: {kind: Seen() for kind in _KINDS})
-    missing: Seen = field(default_factory=Seen)
-    empty: Seen = field(default_factory=Seen)  # strings without a visible character, as opposed to empty cells
-    error: Seen = field(default_factory=Seen)
+    kinds: dict[str, Occurrences] = field(default_factory=lambda: {kind: Occurrences() for kind in _KINDS})
+    missing: Occurrences = field(default_factory=Occurrences)
+    empty: Occurrences = field(default_factory=Occurrences)  # strings without a visible character, as opposed to empty cells
+    error: Occurrences = field(default_factory=Occurrences)
     longest: int = 0
-    recent: dict[object, Seen] = field(default_factory=dict)  # cache: the counter of each classified value
+    recent: dict[object, Occurrences] = field(default_factory=dict)  # cache: the counter of each classified value
 
     # Texts.
-    declared: Seen = field(default_factory=Seen)  # declared as text, though they read as something else
-    documents: Seen = field(default_factory=Seen)
-    encoded: Seen = field(default_factory=Seen)  # JSON strings that hold an object or array
-    json_dates: Seen = field(default_factory=Seen)
-    formula: Seen = field(default_factory=Seen)
-    hard_spaces: Seen = field(default_factory=Seen)
+    declared: Occurrences = field(default_factory=Occurrences)  # declared as text, though they read as something else
+    documents: Occurrences = field(default_factory=Occurrences)
+    encoded: Occurrences = field(default_factory=Occurrences)  # JSON strings that hold an object or array
+    json_dates: Occurrences = field(default_factory=Occurrences)
+    formula: Occurrences = field(default_factory=Occurrences)
+    hard_spaces: Occurrences = field(default_factory=Occurrences)
 
     # Numbers.
-    marks: dict[str, Seen] = field(default_factory=dict)  # by the form of `numbers.FORMS`
-    styled: Seen = field(default_factory=Seen)  # with a unit, a sign or other decoration
+    marks: dict[str, Occurrences] = field(default_factory=dict)  # by the form of `numbers.FORMS`
+    styled: Occurrences = field(default_factory=Occurrences)  # with a unit, a sign or other decoration
     units: set[str] = field(default_factory=set)
     bare: bool = False  # some numbers have no decoration
     whole: int = 0  # digits before the decimal mark; 1,234 and 1.234 are not counted here
     fraction: int = 0
     cents: bool = False  # a fraction other than .0
-    beyond_double: Seen = field(default_factory=Seen)
-    code: Seen = field(default_factory=Seen)  # digits that are no number: 007, 10.0.0.1
-    plus: Seen = field(default_factory=Seen)  # +49 is a code, unless the column is `signed`
+    beyond_double: Occurrences = field(default_factory=Occurrences)
+    code: Occurrences = field(default_factory=Occurrences)  # digits that are no number: 007, 10.0.0.1
+    plus: Occurrences = field(default_factory=Occurrences)  # +49 is a code, unless the column is `signed`
     signed: bool = False
     like_code: bool = True  # all of them match `_LIKE_CODE`
     spellings: dict[str, str] = field(default_factory=dict)  # of fractions, by their digits without trailing zeros
     serial: str = ""  # the first one that may be a spreadsheet's day
-    respelled: Seen = field(default_factory=Seen)  # 1.10 beside 1.1
+    respelled: Occurrences = field(default_factory=Occurrences)  # 1.10 beside 1.1
 
     # Dates and times.
-    orders: dict[str, Seen] = field(default_factory=dict)  # of dates that can be read in one order only
-    open_dates: Seen = field(default_factory=Seen)  # in several
+    orders: dict[str, Occurrences] = field(default_factory=dict)  # of dates that can be read in one order only
+    open_dates: Occurrences = field(default_factory=Occurrences)  # in several
     open_orders: frozenset[str] = frozenset(dates.ORDERS)
     notations: dict[str, Notation] = field(default_factory=dict)  # by mark
-    short_years: Seen = field(default_factory=Seen)
-    doubtful: Seen = field(default_factory=Seen)  # 10-11-12 and 10.11.12, which may be part numbers and versions
-    versions: Seen = field(default_factory=Seen)  # 1.2.10
-    zoned: Seen = field(default_factory=Seen)
-    unzoned: Seen = field(default_factory=Seen)
+    short_years: Occurrences = field(default_factory=Occurrences)
+    doubtful: Occurrences = field(default_factory=Occurrences)  # 10-11-12 and 10.11.12, which may be part numbers and versions
+    versions: Occurrences = field(default_factory=Occurrences)  # 1.2.10
+    zoned: Occurrences = field(default_factory=Occurrences)
+    unzoned: Occurrences = field(default_factory=Occurrences)
     has_time: bool = False
     lacks_time: bool = False
     digits: int = 0  # of fractions of a second
-    no_seconds: Seen = field(default_factory=Seen)
+    no_seconds: Occurrences = field(default_factory=Occurrences)
 
     def see(self, line: int, value: str) -> None:
         key = value if type(value) is str else (type(value), value)
@@ -149,7 +149,7 @@ class Column:
         if len(self.recent) < RECENT_MAX and len(value) < TEXT_CHARS:
             self.recent[key] = seen
 
-    def _declared(self, line: int, value: str) -> Seen:
+    def _declared(self, line: int, value: str) -> Occurrences:
         if isinstance(value, Document):
             return self.documents
         if isinstance(value, Number):
@@ -171,7 +171,7 @@ class Column:
             self.declared.add(line, value)
         return seen
 
-    def _kind_of(self, line: int, value: str) -> Seen:
+    def _kind_of(self, line: int, value: str) -> Occurrences:
         """Classify the value and record its properties; return the counter for its kind."""
         if value.isdigit() and value.isascii() and value[0] != "0" and len(value) <= numbers.DOUBLE_DIGITS:
             self.whole, self.bare, self.like_code = max(self.whole, len(value)), True, False
@@ -186,11 +186,11 @@ class Column:
             return self._other(line, value)
         return self.kinds["text"]
 
-    def _number(self, line: int, value: str, form: str) -> Seen:
+    def _number(self, line: int, value: str, form: str) -> Occurrences:
         self.like_code = self.like_code and _LIKE_CODE.fullmatch(value) is not None
         self.signed = self.signed or value[0] == "-"
         if form not in self.marks:
-            self.marks[form] = Seen()
+            self.marks[form] = Occurrences()
         self.marks[form].add(line, value)
         if not form.startswith("either"):
             self._measure(line, value, numbers.number(value, numbers.MARKS.get(form, ".")))
@@ -209,7 +209,7 @@ class Column:
         if not self.beyond_double.count and not numbers.fits_double(literal):
             self.beyond_double.add(line, value)
 
-    def _other(self, line: int, value: str) -> Seen:
+    def _other(self, line: int, value: str) -> Occurrences:
         lowered = value.lower()
         if lowered in MISSING:
             return self.missing
@@ -230,7 +230,7 @@ class Column:
             return self.kinds["time"]
         return self._styled_number(line, value)
 
-    def _styled_number(self, line: int, value: str) -> Seen:
+    def _styled_number(self, line: int, value: str) -> Occurrences:
         number, unit = numbers.stripped(value)
         match = numbers.FORMS.fullmatch(number)
         if match is not None:
@@ -248,7 +248,7 @@ class Column:
             self.code.add(line, value)
         return self.kinds["text"]
 
-    def _date(self, line: int, value: str, moment: dates.Moment) -> Seen:
+    def _date(self, line: int, value: str, moment: dates.ParsedDate) -> Occurrences:
         self.has_time = self.has_time or moment.has_time
         self.lacks_time = self.lacks_time or not moment.has_time
         self.digits = max(self.digits, moment.digits)
@@ -267,7 +267,7 @@ class Column:
             self.open_dates.add(line, value)
             self.open_orders &= frozenset(moment.orders)
         elif moment.orders[0]:
-            self.orders.setdefault(moment.orders[0], Seen()).add(line, value)
+            self.orders.setdefault(moment.orders[0], Occurrences()).add(line, value)
         return self.kinds["date"]
 
     @property
@@ -286,7 +286,7 @@ class Column:
         """Return whether the column has neither a name nor a value, so that it is a margin beside the table."""
         return self.name == f"column_{number}" and not self.longest
 
-    def slips(self, kind: str) -> list[Seen]:
+    def slips(self, kind: str) -> list[Occurrences]:
         """Return the values that are not of this kind."""
         others = [seen for other, seen in self.kinds.items() if other != kind] if kind != "text" else []
         return [seen for seen in (self.error, *others) if seen.count]

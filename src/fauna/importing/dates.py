@@ -36,7 +36,7 @@ SERIALS: Final = range(14_611, 73_051)
 """Days of 1940 to 2099 as spreadsheets number them."""
 
 
-class Moment:
+class ParsedDate:
     """A parsed date whose order of day, month and year may still be ambiguous.
 
     orders      the field orders in which the date is valid
@@ -135,12 +135,12 @@ def _zone(text: str) -> timezone:
 
 
 @lru_cache(maxsize=1 << 14)
-def moment(value: str) -> Moment | None:
+def moment(value: str) -> ParsedDate | None:
     """Parse a date with an optional time; return None if `value` is not a valid date."""
     match = _MOMENT.fullmatch(value)
     if match is None:
         return None
-    found = Moment(match)
+    found = ParsedDate(match)
     try:
         if found.zoned and found.orders:
             found.literal(found.orders[0])

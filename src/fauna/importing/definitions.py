@@ -174,7 +174,7 @@ def _with_indexes_added_later(run: Run, definition: str, problem: Error) -> list
     return told
 
 
-def in_any_order(statements: Mapping[str, str], run: Callable[[str], str]) -> dict[str, str]:
+def run_in_dependency_order(statements: Mapping[str, str], run: Callable[[str], str]) -> dict[str, str]:
     """Run statements that may depend on each other, such as CREATE VIEW; return the errors of those that fail in every
     order.
 

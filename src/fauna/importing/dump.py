@@ -171,11 +171,11 @@ class _Run:
         self.report.left_out += [f"line {piece.line}: {what}" for what in lost]
 
     def _run_text(self, sql: str) -> None:
-        self.link.run_bytes(sql.encode("utf-8", "surrogateescape")).must_end_well()
+        self.link.run_bytes(sql.encode("utf-8", "surrogateescape")).raise_pending_error()
 
     def _run(self, piece: Piece, insert: re.Match[bytes] | None) -> None:
         try:
-            answer = self.link.run_bytes(piece.sql).must_end_well()
+            answer = self.link.run_bytes(piece.sql).raise_pending_error()
             if answer.warnings and insert is not None:
                 self._look_at_warnings(piece)
         except Error as problem:

@@ -1,6 +1,7 @@
 """Type inference: a column gets a type only if every value converts back to what the file says.
 
-Each column is judged by its own values.  Where they can be read in several ways, the column stays text or `Ask` names the
+Each column is judged by its own values.  Where they can be read in several ways, the column stays text or `AmbiguousInput` names
+the
 option that decides.
 """
 
@@ -11,7 +12,7 @@ from collections.abc import Container, Iterator
 from typing import Final
 
 from fauna.importing import dates, numbers
-from fauna.importing.columns import Ask, Column, Conventions
+from fauna.importing.columns import AmbiguousInput, Column, Conventions
 
 VARCHAR_CHARS: Final = 255
 SECOND_DIGITS: Final = 6
@@ -93,7 +94,7 @@ def mark_of(column: Column, given: Conventions) -> str:
     if mark is not None:
         return mark
     if len(shown) == 2:
-        raise Ask(
+        raise AmbiguousInput(
             f"{column.name} has decimal points and decimal commas ({shown['.']}; {shown[',']}): choose one with "
             f"--decimal . or --decimal ,; {as_text(column)}"
         )
@@ -101,7 +102,7 @@ def mark_of(column: Column, given: Conventions) -> str:
     if shown or either is None:
         return next(iter(shown), ".")
     readings = " or ".join(numbers.number(either.value, mark) for mark in ".,")
-    raise Ask(
+    raise AmbiguousInput(
         f"{column.name}, line {either.line}: {either.value} can be {readings}: choose the decimal mark with "
         "--decimal . or "
         f"--decimal , (for this column only: --decimal '{column.name}=.')"
@@ -127,16 +128,16 @@ def check_units(column: Column, way_out: str) -> None:
     """Raise Ask if the numbers would become comparable by losing their units."""
     if len(column.units) > 1:
         shown = ", ".join(sorted(unit or "none" for unit in column.units))
-        raise Ask(f"{column.name} has numbers of several units ({shown}; {column.styled}): {way_out}")
+        raise AmbiguousInput(f"{column.name} has numbers of several units ({shown}; {column.styled}): {way_out}")
     if column.units - {""} and column.bare:
-        raise Ask(f"{column.name}: some numbers have a unit, and some have none ({column.styled}): {way_out}")
+        raise AmbiguousInput(f"{column.name}: some numbers have a unit, and some have none ({column.styled}): {way_out}")
 
 
 def check_serials(column: Column, given: Conventions) -> None:
     """Raise Ask if a column that is named like a date has the numbers by which spreadsheets count days."""
     seen = column.kinds["number"]
     if _NAMED_AS_DATE.search(column.name) and column.whole == 5 and dates.is_serial(seen.value):
-        raise Ask(
+        raise AmbiguousInput(
             f"{column.name} has numbers such as {seen.value} (line {seen.line}), as spreadsheets store dates; this would be "
             f"{dates.of_serial(seen.value, given.day_zero)}: --type '{column.name}=date' reads them as dates, "
             f"--type '{column.name}=number' keeps them as numbers"
@@ -145,13 +146,15 @@ def check_serials(column: Column, given: Conventions) -> None:
 
 def check_zones(column: Column, way_out: str) -> None:
     if column.zoned.count and column.unzoned.count:
-        raise Ask(f"{column.name} has times with and without a time zone ({column.zoned}; {column.unzoned}): {way_out}")
+        raise AmbiguousInput(
+            f"{column.name} has times with and without a time zone ({column.zoned}; {column.unzoned}): {way_out}"
+        )
 
 
 def check_second_digits(column: Column, sql_type: str) -> None:
     if column.digits > SECOND_DIGITS:
         example = column.zoned.value or column.unzoned.value or column.kinds["time"].value
-        raise Ask(
+        raise AmbiguousInput(
             f"{column.name} has fractions of seconds of over 6 digits ({example!r}): {as_text(column)}, "
             f"--type '{column.name}={sql_type}(6)' cuts them to 6"
         )
@@ -174,7 +177,7 @@ def order_of(column: Column, given: Conventions) -> str:
         return order
     if len(column.orders) > 1:
         shown = "; ".join(f"{dates.ORDERS[order]}: {seen}" for order, seen in column.orders.items())
-        raise Ask(f"{column.name} has dates in several orders ({shown}): correct them, or {as_text(column)}")
+        raise AmbiguousInput(f"{column.name} has dates in several orders ({shown}): correct them, or {as_text(column)}")
     for notation in column.notations.values():  # 05.03.2024 is no evidence about 1/2/2024
         if len(notation.orders) > 1:
             raise _which_order(column, notation.seen.line, notation.seen.value, notation.orders)
@@ -185,10 +188,12 @@ def order_of(column: Column, given: Conventions) -> str:
     raise _which_order(column, column.open_dates.line, column.open_dates.value, column.open_orders)
 
 
-def _which_order(column: Column, line: int, value: str, possible: Container[str]) -> Ask:
+def _which_order(column: Column, line: int, value: str, possible: Container[str]) -> AmbiguousInput:
     found = dates.moment(value)
     assert found is not None
     orders = [order for order in found.orders if order in possible] or list(found.orders)
     readings = " or ".join(found.literal(order) for order in orders)
     options = " or ".join(f"--dates {order}" for order in orders)
-    return Ask(f"{column.name}, line {line}: {value} can be {readings}: choose the order with {options}; {as_text(column)}")
+    return AmbiguousInput(
+        f"{column.name}, line {line}: {value} can be {readings}: choose the order with {options}; {as_text(column)}"
+    )

@@ -8,8 +8,8 @@ from dataclasses import replace
 from typing import Final
 
 from fauna.catalog.literals import quote_name
-from fauna.importing.columns import Ask, Column
-from fauna.importing.typed import Decided
+from fauna.importing.column_plans import ColumnPlan
+from fauna.importing.columns import AmbiguousInput, Column
 
 KEY_CHARS: Final = 768
 ROW_BYTES: Final = 65_535
@@ -32,14 +32,14 @@ def key_chars(longest: Sequence[int], others: int) -> list[int] | None:
     return [chars + spare // len(longest) for chars in longest] if spare >= 0 else None
 
 
-def laid_out(decisions: list[Decided], columns: Sequence[Column], key: Sequence[str]) -> tuple[list[Decided], list[str]]:
+def laid_out(decisions: list[ColumnPlan], columns: Sequence[Column], key: Sequence[str]) -> tuple[list[ColumnPlan], list[str]]:
     """Resize inferred text columns to fit the key and the row; return them, and the key's clauses for CREATE TABLE."""
     names = {each.name.lower(): place for place, each in enumerate(decisions) if each.written}
     decisions = list(decisions)
     if len(key) == 1 and key[0].lower().endswith(_AUTO):
         name, places = key[0][: -len(_AUTO)], []
         if name.lower() in names:
-            raise Ask(f"the file has a column {name!r}: --primary-key {name} makes it the key")
+            raise AmbiguousInput(f"the file has a column {name!r}: --primary-key {name} makes it the key")
         clauses = [f"{quote_name(name)} BIGINT NOT NULL AUTO_INCREMENT PRIMARY KEY"]
     else:
         places = [_place(name, names, decisions) for name in key]
@@ -52,21 +52,21 @@ def laid_out(decisions: list[Decided], columns: Sequence[Column], key: Sequence[
     return decisions, clauses
 
 
-def _place(name: str, names: dict[str, int], decisions: list[Decided]) -> int:
+def _place(name: str, names: dict[str, int], decisions: list[ColumnPlan]) -> int:
     if name.lower() not in names:
         there = ", ".join(decisions[place].name for place in names.values())
-        raise Ask(
+        raise AmbiguousInput(
             f"there is no column {name!r} for the key; the columns are {there}; --primary-key '{name}=auto' adds an "
             "AUTO_INCREMENT column"
         )
     return names[name.lower()]
 
 
-def _fit_key(decisions: list[Decided], columns: Sequence[Column], places: list[int]) -> None:
+def _fit_key(decisions: list[ColumnPlan], columns: Sequence[Column], places: list[int]) -> None:
     texts = [place for place in places if decisions[place].sql_type in ("VARCHAR(255)", "TEXT", "LONGTEXT")]
     lengths = key_chars([columns[place].longest for place in texts], len(places) - len(texts))
     if lengths is None:
-        raise Ask(
+        raise AmbiguousInput(
             f"a key holds {KEY_CHARS} characters, and these values are longer; --primary-key 'id=auto' adds an AUTO_INCREMENT key"
         )
     for place, chars in zip(texts, lengths, strict=True):

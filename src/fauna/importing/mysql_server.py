@@ -15,7 +15,7 @@ from fauna.exporting.snapshot import Column, Snapshot, is_generated, is_mariadb
 from fauna.exporting.sql_text import masked
 from fauna.exporting.visibility import hidden_objects
 from fauna.importing.checksums import Checksums
-from fauna.importing.definitions import FLAT_GEOMETRY, default_collation_notes, from_mysql, in_any_order, make
+from fauna.importing.definitions import FLAT_GEOMETRY, default_collation_notes, from_mysql, make, run_in_dependency_order
 from fauna.importing.empty_database import Databases
 from fauna.importing.report import Report, Table
 from fauna.importing.substitutes import lost_encryption, with_local_sequences
@@ -110,7 +110,9 @@ def _bring_views(link: Link, old: Snapshot, names: list[str], report: Report) ->
             report.notes += [f"the view {name}: {note}" for note in default_collation_notes(views[name])]
         return ""
 
-    report.left_out += [f"the view {name}: {why}" for name, why in in_any_order({name: name for name in views}, create).items()]
+    report.left_out += [
+        f"the view {name}: {why}" for name, why in run_in_dependency_order({name: name for name in views}, create).items()
+    ]
 
 
 def _changes_default_collation(link: Link, old: Snapshot) -> bool:

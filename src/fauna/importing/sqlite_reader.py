@@ -14,7 +14,7 @@ import apsw
 
 from fauna.importing import dates
 from fauna.importing.inference import SECOND_DIGITS
-from fauna.importing.sqlite_types import SCALES, Facts, is_temporal
+from fauna.importing.sqlite_types import SCALES, ColumnStatistics, is_temporal
 from fauna.link.exceptions import InterfaceError
 
 _ISO_DAY: Final = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2}")
@@ -124,7 +124,7 @@ class SqliteFile:
         missing = f"NOT EXISTS (SELECT 1 FROM {quoted(parent)} AS p WHERE {equal})"
         return bool(self.run(f"SELECT 1 FROM {quoted(table)} AS c WHERE {present} AND {missing} LIMIT 1"))
 
-    def facts(self, table: str, column: str, declared: str) -> Facts:
+    def facts(self, table: str, column: str, declared: str) -> ColumnStatistics:
         """Collect a column's statistics in one pass; a column of dates or times takes a second one."""
         name = quoted(column)
         number, real, text = f"typeof({name}) IN ('integer', 'real')", f"typeof({name}) = 'real'", f"typeof({name}) = 'text'"
@@ -138,7 +138,7 @@ class SqliteFile:
         )[0]
         integers, reals, texts, blobs, nulls = (int(count) for count in found[:5])
         bounds = [value if value is not None and math.isfinite(value) else 0 for value in found[5:7]]
-        facts = Facts(
+        facts = ColumnStatistics(
             integers=integers, reals=reals, texts=texts, blobs=blobs, nulls=nulls, least=math.floor(bounds[0]),
             greatest=math.ceil(bounds[1]), infinite=any(value in (math.inf, -math.inf) for value in found[5:7]),
             chars=found[7] or 0, padded=bool(found[8]), beyond_double=bool(found[9]),
@@ -146,7 +146,7 @@ class SqliteFile:
         )  # fmt: skip
         return self._with_dates(facts, table, column) if texts and texts == facts.count and is_temporal(declared) else facts
 
-    def _with_dates(self, facts: Facts, table: str, column: str) -> Facts:
+    def _with_dates(self, facts: ColumnStatistics, table: str, column: str) -> ColumnStatistics:
         moments = days = clocks = zoned = 0
         fractions = False
         for (value,) in self.rows(table, [column]):

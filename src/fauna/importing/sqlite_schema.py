@@ -12,7 +12,7 @@ from fauna.importing.definitions import make
 from fauna.importing.literals import family
 from fauna.importing.report import Report
 from fauna.importing.sqlite_reader import Index, SqliteFile, quoted
-from fauna.importing.sqlite_types import Facts, type_note, type_of
+from fauna.importing.sqlite_types import ColumnStatistics, type_note, type_of
 from fauna.importing.target import value_of
 from fauna.link.exceptions import Error, InterfaceError
 from fauna.link.interface import Link
@@ -41,7 +41,7 @@ class Column:
     name: str
     declared: str
     sql_type: str
-    facts: Facts
+    facts: ColumnStatistics
     required: bool
     default: str | None
     place: int

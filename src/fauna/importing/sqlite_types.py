@@ -24,7 +24,7 @@ _TEXTS: Final = frozenset({"varchar", "char", "nvarchar", "nchar", "character", 
 
 
 @dataclass(frozen=True, slots=True)
-class Facts:
+class ColumnStatistics:
     """Statistics of a column: the number of values in each storage class, and their bounds.
 
     moments        strings that are ISO 8601 dates or times
@@ -67,7 +67,7 @@ def is_temporal(declared: str) -> bool:
     return _word(declared) in _MOMENTS
 
 
-def type_note(declared: str, sql_type: str, facts: Facts) -> str | None:
+def type_note(declared: str, sql_type: str, facts: ColumnStatistics) -> str | None:
     """Say why a column does not have the kind of type that it declares, or what its type reinterprets."""
     counts = {"integer": facts.integers, "real": facts.reals, "text": facts.texts, "blob": facts.blobs}
     held = " and ".join(f"{count:,} {kind}" for kind, count in counts.items() if count)
@@ -87,7 +87,7 @@ def type_note(declared: str, sql_type: str, facts: Facts) -> str | None:
     return "; ".join(notes) or None
 
 
-def type_of(declared: str, facts: Facts, *, in_key: bool) -> str:
+def type_of(declared: str, facts: ColumnStatistics, *, in_key: bool) -> str:
     """Return a type that holds all values unchanged.  All integer key columns get the same type, as foreign keys require."""
     match = _PARTS.fullmatch(declared)
     word = _word(declared)
@@ -105,7 +105,7 @@ def type_of(declared: str, facts: Facts, *, in_key: bool) -> str:
     return _binary(facts, in_key) if "blob" in word else _text(word, size, facts, in_key)
 
 
-def _integer(word: str, size: int, facts: Facts, *, unsigned: bool, in_key: bool) -> str:
+def _integer(word: str, size: int, facts: ColumnStatistics, *, unsigned: bool, in_key: bool) -> str:
     if 0 <= facts.least and facts.greatest <= 1 and ("bool" in word or (word, size) == ("tinyint", 1)):
         return "TINYINT(1)"
     bits = INT_BITS.get(word, 64)
@@ -114,7 +114,7 @@ def _integer(word: str, size: int, facts: Facts, *, unsigned: bool, in_key: bool
     return f"{word.upper()}{' UNSIGNED' if unsigned else ''}" if kept else "BIGINT"
 
 
-def _fraction(word: str, size: int, scale: int, facts: Facts) -> str:
+def _fraction(word: str, size: int, scale: int, facts: ColumnStatistics) -> str:
     whole = len(str(max(abs(facts.least), abs(facts.greatest))))
     if word in ("decimal", "numeric") or facts.beyond_double:
         if facts.scale is not None and facts.scale <= scale <= _SCALE_MAX and whole + scale <= size <= _DIGITS_MAX:
@@ -125,7 +125,7 @@ def _fraction(word: str, size: int, scale: int, facts: Facts) -> str:
     return "LONGTEXT" if facts.beyond_double else "DOUBLE"
 
 
-def _text(word: str, size: int, facts: Facts, in_key: bool) -> str:
+def _text(word: str, size: int, facts: ColumnStatistics, in_key: bool) -> str:
     if facts.texts and facts.texts == facts.count and word in _MOMENTS:
         if facts.days == facts.texts and word != "time":
             return "DATE" if word == "date" else "DATETIME"
@@ -140,5 +140,5 @@ def _text(word: str, size: int, facts: Facts, in_key: bool) -> str:
     return "LONGTEXT"
 
 
-def _binary(facts: Facts, in_key: bool) -> str:
+def _binary(facts: ColumnStatistics, in_key: bool) -> str:
     return "VARBINARY(255)" if in_key and facts.chars <= 255 else "LONGBLOB"

@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from fauna.catalog.literals import quote_name
 from fauna.importing import dates, sqlite_expressions
-from fauna.importing.definitions import in_any_order
+from fauna.importing.definitions import run_in_dependency_order
 from fauna.importing.literals import family
 from fauna.importing.report import Report
 from fauna.importing.sqlite_reader import SqliteFile, quoted
@@ -32,7 +32,7 @@ class _NotComparable(Exception):
 def create(link: Link, file: SqliteFile, report: Report) -> None:
     """Create the views, once the tables have their rows."""
     views = {name: str(sql) for kind, name, _, sql in file.objects if kind == "view"}
-    failed = in_any_order(views, partial(run_in_dialect, link))
+    failed = run_in_dependency_order(views, partial(run_in_dialect, link))
     kept = [name for name in views if name not in failed]
     doubts: dict[str, str] = {}
     wrong: dict[str, str] = {}

@@ -12,9 +12,10 @@ from typing import Final
 from fauna.catalog.literals import quote_name
 from fauna.client.database import MAIN
 from fauna.exporting.snapshot import is_generated
-from fauna.importing import keys, typed
+from fauna.importing import column_plans, keys
 from fauna.importing.cells import Cells, Notices
-from fauna.importing.columns import FORMULA_TEXT, Ask, Column, Conventions, only_dashes
+from fauna.importing.column_plans import ColumnPlan
+from fauna.importing.columns import FORMULA_TEXT, AmbiguousInput, Column, Conventions, only_dashes
 from fauna.importing.literals import Inexact
 from fauna.importing.report import Report, Table
 from fauna.importing.table_source import SourceOptions, TableSource, opened
@@ -27,7 +28,6 @@ from fauna.importing.target import (
     transaction,
     value_of,
 )
-from fauna.importing.typed import Decided
 from fauna.link.exceptions import Error, InterfaceError
 from fauna.link.interface import Link
 
@@ -45,7 +45,7 @@ Told = Callable[[int, str], None]
 class TableOptions:
     """The user's options for a tabular file.  None means that the setting is detected.
 
-    types        column types by name, as `typed.as_told` accepts them
+    types        column types by name, as `typed.with_given_type` accepts them
     skipped      lines whose rows are skipped
     sums         whether a row of totals or units is imported like any other row
     skip_bad     skip unreadable rows instead of stopping
@@ -136,24 +136,24 @@ def import_table(
 
 
 def _planned(
-    source: TableSource, columns: list[Column], known: list[typed.Known], options: TableOptions
-) -> tuple[list[Decided], list[str], list[str]]:
+    source: TableSource, columns: list[Column], known: list[column_plans.ExistingColumn], options: TableOptions
+) -> tuple[list[ColumnPlan], list[str], list[str]]:
     """Return the plan for each column, notes on columns that only one side has, and the clauses of a new table's key."""
     given = replace(options.conventions, point=source.declares, day_zero=source.day_zero)
     try:
         _must_be_there(columns, [*(name.lower() for name in options.types), *given.marks, *given.orders])
         if known and options.key:
-            raise Ask("--primary-key is for a new table; ALTER TABLE adds a key to one that exists")
+            raise AmbiguousInput("--primary-key is for a new table; ALTER TABLE adds a key to one that exists")
         if known:
             return *_known_columns(columns, known, options, given), []
         decisions, key = keys.laid_out(_new_columns(columns, options, given), columns, options.key)
         return decisions, [], key
-    except Ask as question:
+    except AmbiguousInput as question:
         raise InterfaceError(0, f"{source.name}: {question}") from None
 
 
 @contextmanager
-def _made(link: Link, database: str, table: str, columns: list[Decided], key: list[str]) -> Iterator[str]:
+def _made(link: Link, database: str, table: str, columns: list[ColumnPlan], key: list[str]) -> Iterator[str]:
     """Yield the name of a staging table that is renamed to `table` on success.  Create the database if necessary."""
     new = make_database(link, database)
     partial = f"{table[:PARTIAL_CHARS]}~importing"
@@ -208,58 +208,64 @@ def _no_row(source: TableSource, line: int, why: str) -> InterfaceError:
     return InterfaceError(0, f"{source.name}, line {line}: {why}: --skip-lines {line} leaves it out, --sums keeps it as a row")
 
 
-def _new_columns(columns: list[Column], options: TableOptions, given: Conventions) -> list[Decided]:
+def _new_columns(columns: list[Column], options: TableOptions, given: Conventions) -> list[ColumnPlan]:
     told = {name.lower(): sql_type for name, sql_type in options.types.items()}
-    if all(told.get(column.name.lower()) == typed.SKIP for column in columns):
-        raise Ask("every column is skipped")
+    if all(told.get(column.name.lower()) == column_plans.SKIP for column in columns):
+        raise AmbiguousInput("every column is skipped")
     found = []
     for number, column in enumerate(columns, 1):
-        sql_type = typed.SKIP if column.is_nothing(number) else told.get(column.name.lower())
+        sql_type = column_plans.SKIP if column.is_nothing(number) else told.get(column.name.lower())
         if sql_type is None:
-            found.append(typed.inferred(column, given, formulas=options.formulas))
-        elif sql_type == typed.SKIP:
-            found.append(typed.without(column))
+            found.append(column_plans.inferred(column, given, formulas=options.formulas))
+        elif sql_type == column_plans.SKIP:
+            found.append(column_plans.without(column))
         else:
-            found.append(typed.as_told(column, sql_type, given, formulas=options.formulas))
+            found.append(column_plans.with_given_type(column, sql_type, given, formulas=options.formulas))
     return found
 
 
 def _must_be_there(columns: list[Column], told: Iterable[str]) -> None:
     unknown = set(told) - {column.name.lower() for column in columns}
     if unknown:
-        raise Ask(f"there is no column {unknown.pop()!r}; the columns are {', '.join(column.name for column in columns)}")
+        raise AmbiguousInput(
+            f"there is no column {unknown.pop()!r}; the columns are {', '.join(column.name for column in columns)}"
+        )
 
 
 def _known_columns(
-    columns: list[Column], known: list[typed.Known], options: TableOptions, given: Conventions
-) -> tuple[list[Decided], list[str]]:
+    columns: list[Column], known: list[column_plans.ExistingColumn], options: TableOptions, given: Conventions
+) -> tuple[list[ColumnPlan], list[str]]:
     """Match the file's columns to an existing table; also return notes on columns that only one side has."""
     told = {name.lower() for name in options.types}
-    skipped = {name.lower() for name, sql_type in options.types.items() if sql_type == typed.SKIP}
+    skipped = {name.lower() for name, sql_type in options.types.items() if sql_type == column_plans.SKIP}
     skipped |= {column.name for number, column in enumerate(columns, 1) if column.is_nothing(number)}
-    places = typed.places([column.name for column in columns if column.name.lower() not in skipped], known)
+    places = column_plans.places([column.name for column in columns if column.name.lower() not in skipped], known)
     taken = [each.name for each in places.values()]
     absent = [each.name for each in known if each.name not in taken and not each.computed and not each.counted]
     more = [column.name for column in columns if column.name not in places and column.name.lower() not in skipped]
     if len(set(taken)) < len(taken):
-        raise Ask(f"two columns of the file match the table's {max(taken, key=taken.count)!r}: --type 'NAME=skip' leaves one out")
+        raise AmbiguousInput(
+            f"two columns of the file match the table's {max(taken, key=taken.count)!r}: --type 'NAME=skip' leaves one out"
+        )
     if not taken:
         hint = "; no header was recognised, and --header takes the first row as one" if columns[0].name == "column_1" else ""
-        raise Ask(f"no column of the file matches the table, whose columns are {', '.join(each.name for each in known)}{hint}")
+        raise AmbiguousInput(
+            f"no column of the file matches the table, whose columns are {', '.join(each.name for each in known)}{hint}"
+        )
     if more and absent:
         hint = f"rename the column in the file, or leave it out with --type '{more[0]}=skip'"
-        raise Ask(f"the table has no column {more[0]!r}, and the file has no column {absent[0]!r}: {hint}")
+        raise AmbiguousInput(f"the table has no column {more[0]!r}, and the file has no column {absent[0]!r}: {hint}")
     notes = [f"left out because the table has no such column: {', '.join(more)}"] if more else []
     notes += [f"not in the file, so filled with their defaults: {', '.join(absent)}"] if absent else []
     return [
-        typed.into(column, places[column.name], given, formulas=options.formulas, told=column.name.lower() in told)
+        column_plans.into(column, places[column.name], given, formulas=options.formulas, told=column.name.lower() in told)
         if column.name in places
-        else typed.without(column)
+        else column_plans.without(column)
         for column in columns
     ], notes
 
 
-def _columns_of(link: Link, database: str, table: str) -> list[typed.Known]:
+def _columns_of(link: Link, database: str, table: str) -> list[column_plans.ExistingColumn]:
     """Return the columns of an existing table.  Generated columns are marked, because they are not written."""
     answer = link.run(
         "SELECT column_name, column_type, is_nullable, extra FROM information_schema.columns WHERE table_schema = ? AND "
@@ -272,7 +278,7 @@ def _columns_of(link: Link, database: str, table: str) -> list[typed.Known]:
         with suppress(Error):  # an account with privileges on single columns may not read the definition
             checks = str(next(iter(link.run(f"SHOW CREATE TABLE {quote_name(database, table)}").rows))[1])
     return [
-        typed.Known(
+        column_plans.ExistingColumn(
             name, "json" if f"json_valid({quote_name(name)})" in checks else sql_type, nullable == "NO", is_generated(extra),
             "auto_increment" in extra.lower(),
         )
@@ -280,7 +286,7 @@ def _columns_of(link: Link, database: str, table: str) -> list[typed.Known]:
     ]  # fmt: skip
 
 
-def _report_slips(decisions: list[Decided], bad: Told) -> None:
+def _report_slips(decisions: list[ColumnPlan], bad: Told) -> None:
     for column in decisions:
         for slip, why in column.slips:
             more = f" ({slip.count - 1:,} more)" if slip.count > 1 else ""
@@ -290,7 +296,7 @@ def _report_slips(decisions: list[Decided], bad: Told) -> None:
 class _Rows:
     """The file's rows as literals.  Rows that cannot be converted go to `bad`, and rounded values to `notices`."""
 
-    def __init__(self, source: TableSource, decisions: list[Decided], options: TableOptions, notices: Notices) -> None:
+    def __init__(self, source: TableSource, decisions: list[ColumnPlan], options: TableOptions, notices: Notices) -> None:
         self.source = source
         self.options = options
         self.columns = [(place, each) for place, each in enumerate(decisions) if each.written]
@@ -311,9 +317,9 @@ class _Rows:
             if not filled or all(values[at] != "NULL" or self._takes_null(line, column) for at, column in filled):
                 yield line, ",".join(values)
 
-    def _takes_null(self, line: int, column: Decided) -> bool:
+    def _takes_null(self, line: int, column: ColumnPlan) -> bool:
         """Refuse or report a NULL that the server would replace with a value of its own."""
-        if column.for_null == typed.NOW:
+        if column.for_null == column_plans.NOW:
             self._refuse(line, column, None, f"NOT NULL would store {column.for_null} instead", "")
             return False
         self._notices.add(f"{column.name}: empty cells get {column.for_null}", line, "")
@@ -337,7 +343,7 @@ class _Rows:
                 return None
         return values
 
-    def _refuse(self, line: int, column: Decided, cell: str | None, why: str, hint: str) -> None:
+    def _refuse(self, line: int, column: ColumnPlan, cell: str | None, why: str, hint: str) -> None:
         self.bad(line, f"{column.name} is {(cell or '')[:40]!r}, and {column.sql_type} {why}")
         if not self.options.skip_bad:
             self.bad.stop(self.source.name, f"{hint}--skip-bad leaves such rows out")

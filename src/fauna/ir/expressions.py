@@ -12,7 +12,7 @@ from typing import Final, Literal
 
 from fauna.catalog.schema import Column, Table
 from fauna.catalog.slot_map import SlotMap
-from fauna.ir.operations import Operation, Ours
+from fauna.ir.operations import CallbackFunction, Operation
 from fauna.sqltypes import CHARS, Kind, SqlType, Stored
 
 Convert = Callable[[Stored], Stored]
@@ -415,7 +415,7 @@ def is_constant(node: Typed) -> bool:
 
 
 def _callback(node: Op) -> str:
-    return node.operation.name if isinstance(node.operation, Ours) else ""
+    return node.operation.name if isinstance(node.operation, CallbackFunction) else ""
 
 
 def same_value(one: Typed, other: Typed, assumed: list[tuple[Slot, Slot]] | None = None) -> bool:

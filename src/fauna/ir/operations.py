@@ -43,7 +43,7 @@ class Native(Operation):
 
 
 @dataclass(frozen=True, slots=True)
-class Ours(Operation):
+class CallbackFunction(Operation):
     """A function that FaunaDB registers on every connection: see `sql/functions` and `sql/runtime/operator_callbacks`.
 
     first, last   constant arguments before and after the operands
@@ -65,7 +65,7 @@ class Position(Operation):
 
 
 @dataclass(frozen=True, slots=True)
-class Outermost(Operation):
+class GreatestOrLeast(Operation):
     """GREATEST and LEAST; the first of equal operands wins.  dates: they are DATEs, but constants may have a time."""
 
     greatest: bool
@@ -154,7 +154,7 @@ class NumberAfter(Operation):
 
 
 @dataclass(frozen=True, slots=True)
-class RowsOfAll(Operation):
+class LimitPlusOffset(Operation):
     """The sum of LIMIT and OFFSET; unlimited if it exceeds 64 bits."""
 
 
@@ -300,7 +300,7 @@ NOT: Final = Logic("NOT")
 
 
 @dataclass(frozen=True, slots=True)
-class InTurn(Operation):
+class ShortCircuit(Operation):
     """AND or OR with short-circuit evaluation from the left."""
 
     operator: str
@@ -322,7 +322,7 @@ class NotZero(Operation):
 
 
 @dataclass(frozen=True, slots=True)
-class Tied(Operation):
+class WithTiesTest(Operation):
     """WITH TIES: whether a row stays.  Operands: LIMIT, OFFSET, the row's rank and its number."""
 
 
@@ -354,7 +354,7 @@ class Exists(Operation):
 
 
 @dataclass(frozen=True, slots=True)
-class AmongRows(Operation):
+class InSubquery(Operation):
     """IN (subquery).
 
     among   as for a list
@@ -457,7 +457,7 @@ class Near(Operation):
 
 
 @dataclass(frozen=True, slots=True)
-class Searched(Operation):
+class FullTextRelevance(Operation):
     """A row's full-text relevance.  Operands: the search string, the rowid, and the row's texts.
 
     index   the engine's name of the index; "" if there is none where the row is

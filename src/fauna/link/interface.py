@@ -83,7 +83,7 @@ class Answer:
             raise self.following
         return self.following
 
-    def must_end_well(self) -> Answer:
+    def raise_pending_error(self) -> Answer:
         """Return the last result; raise the error that ended a later part of the statement, if any."""
         last = self
         while (answer := last.next()) is not None:
@@ -167,7 +167,7 @@ class Guard:
 def rows_of(answer: Answer) -> Rows:
     """Convert a result to the `Rows` that `db.query` returns."""
     if answer.following is not None:
-        answer.must_end_well()
+        answer.raise_pending_error()
     shape = answer.shape
     if shape is None:
         rows = Rows()

@@ -19,6 +19,6 @@ _KEEPS: Final = re.compile(
 )
 
 
-def keeps_meanings(sql: str) -> bool:
+def keeps_prepared_valid(sql: str) -> bool:
     """Return whether prepared statements keep their meaning after `sql` runs; False if that is unknown."""
     return _KEEPS.match(sql) is not None

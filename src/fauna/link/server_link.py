@@ -28,7 +28,7 @@ from fauna.link.address import Address
 from fauna.link.binary_protocol import Read, execute_payload, read_row, reader
 from fauna.link.exceptions import InterfaceError, OperationalError, ProgrammingError, error_of
 from fauna.link.interface import Answer, Column, Guard, Shape
-from fauna.link.invalidation import keeps_meanings
+from fauna.link.invalidation import keeps_prepared_valid
 from fauna.link.placeholders import arrange, statement_of
 from fauna.link.surrogate_utf8 import ANY_BYTES
 
@@ -62,7 +62,7 @@ class _Form:
 class _Prepared:
     statement_id: int
     param_count: int
-    keeps_meanings: bool
+    keeps_prepared_valid: bool
     form: _Form | None = None  # of the first result, as last received
 
 
@@ -170,7 +170,7 @@ class ServerLink:
 
     def _keeps_meanings(self, sql: str) -> bool:
         """Return whether the statements prepared before `sql` keep their meaning after it."""
-        return keeps_meanings(sql) and not (self._address.multi_statements and ";" in sql)
+        return keeps_prepared_valid(sql) and not (self._address.multi_statements and ";" in sql)
 
     # ── prepared statements ────────────────────────────────────────────────────────────────────────────────────
 
@@ -179,7 +179,7 @@ class ServerLink:
         if prepared.param_count != len(values):
             # The server counts the placeholders differently: refuse the statement rather than bind it wrongly.
             raise ProgrammingError(0, f"the server finds {prepared.param_count} placeholders, {len(values)} values were given")
-        if not prepared.keeps_meanings:
+        if not prepared.keeps_prepared_valid:
             self._outdated = True
         connection = self._connection
         connection._execute_command(COMMAND.COM_STMT_EXECUTE, execute_payload(prepared.statement_id, values))

@@ -1,6 +1,7 @@
 """Extraction of long literals from statements of several megabytes, before anything else reads the text.
 
-Such a statement is a few words and some long values.  `take_out` scans the client's bytes in chunks, so that other threads
+Such a statement is a few words and some long values.  `extract_long_literals` scans the client's bytes in chunks, so that other
+threads
 can run in between, and builds each value directly.  The text keeps a placeholder: a short literal of the same kind and with
 the same beginning.  A `LongText` is that text with its values; code that reads literals from it passes them to `with_values`.
 """
@@ -69,7 +70,7 @@ class LongText(str):
         return text
 
 
-def take_out(data: bytes, start: int, flags: int, charset: Charset) -> str:
+def extract_long_literals(data: bytes, start: int, flags: int, charset: Charset) -> str:
     """Decode `data` from `start` on; return a LongText if it has long literals."""
     if charset.codec in WITH_ASCII_HALVES:
         return charset.decode(data[start:])

@@ -27,7 +27,7 @@ class RowPlace:
 
 
 @dataclass(frozen=True, slots=True)
-class SpreadKey:
+class CrossShardKey:
     """A unique key whose duplicates could be on different shards.
 
     index       its SQLite name; "" for the rowid

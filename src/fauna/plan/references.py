@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from fauna.catalog.cascaded_values import Fit
 from fauna.catalog.schema import Table
-from fauna.plan.placement import RowMove, Spread, SpreadKey
+from fauna.plan.placement import CrossShardKey, RowMove, Spread
 from fauna.sqltypes import Stored
 
 
@@ -57,7 +57,7 @@ class ChildAction:
     spread: Spread
     shards: Callable[[Sequence[Stored]], Sequence[int] | None]
     move: RowMove | None
-    keys: tuple[SpreadKey, ...]
+    keys: tuple[CrossShardKey, ...]
     parents: tuple[ParentCheck, ...]
     is_own: bool
     children: Callable[[], tuple[ChildAction, ...]]

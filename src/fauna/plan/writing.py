@@ -10,7 +10,7 @@ from fauna.catalog.sqlite.columns import ROWID
 from fauna.ir.expressions import ParamSource, Slot
 from fauna.plan.distribution import Distribution, Route
 from fauna.plan.parameters import BuildOne, Parameters, ShardStatement, Supply
-from fauna.plan.placement import RowMove, RowPlace, Spread, SpreadKey
+from fauna.plan.placement import CrossShardKey, RowMove, RowPlace, Spread
 from fauna.plan.query import InnerLock
 from fauna.plan.references import ChildAction, ParentCheck
 from fauna.plan.required_privileges import NO_REQUIRED_PRIVILEGES, RequiredPrivileges
@@ -122,9 +122,9 @@ class Upsert:
 
     sql: str
     params: Parameters
-    keys: tuple[SpreadKey, ...]
+    keys: tuple[CrossShardKey, ...]
     parents: tuple[ParentCheck, ...]
-    order: tuple[SpreadKey, ...]
+    order: tuple[CrossShardKey, ...]
     by_row: UpsertByRow | None = None
 
 
@@ -174,8 +174,8 @@ class InsertPlan:
     requirements: RequiredPrivileges = NO_REQUIRED_PRIVILEGES
     place: RowPlace | None = None
     numbers_rows: bool = False
-    spread_keys: tuple[SpreadKey, ...] = ()
-    late_keys: tuple[SpreadKey, ...] = ()
+    spread_keys: tuple[CrossShardKey, ...] = ()
+    late_keys: tuple[CrossShardKey, ...] = ()
     parents: tuple[ParentCheck, ...] = ()
     children: tuple[ChildAction, ...] = ()
     triggered: bool = False
@@ -246,7 +246,7 @@ class TargetUpdate:
     columns: tuple[str, ...] = ()
     place: RowPlace | None = None
     move: RowMove | None = None
-    spread_keys: tuple[SpreadKey, ...] = ()
+    spread_keys: tuple[CrossShardKey, ...] = ()
     parents: tuple[ParentCheck, ...] = ()
     children: tuple[ChildAction, ...] = ()
     triggered: bool = False

@@ -28,7 +28,7 @@ from fauna.errors import FaunaError, SqlError, error
 from fauna.execute.engine import COMPILER
 from fauna.execute.unique_keys import lock_key
 from fauna.ir.row_statements import ReadRows
-from fauna.plan.placement import RowsMove, SpreadKey
+from fauna.plan.placement import CrossShardKey, RowsMove
 from fauna.resharding import goal as goals
 from fauna.resharding.candidates import Candidates
 from fauna.resharding.goal import Goal
@@ -325,7 +325,7 @@ class Mover:
 def _move_rows(
     transaction: DistributedTransaction,
     moving: _Move,
-    keys: Sequence[SpreadKey],
+    keys: Sequence[CrossShardKey],
     table: Table,
     move: RowsMove,
     rowids: Sequence[int],

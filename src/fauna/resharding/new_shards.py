@@ -31,12 +31,12 @@ _SCHEMA: Final = (
 )
 
 
-def copied_tables(catalog: Catalog) -> list[Table]:
+def broadcast_tables(catalog: Catalog) -> list[Table]:
     """Return the broadcast tables."""
     return [table for table in catalog.tables() if placement_of(table).kind == "BROADCAST"]
 
 
-def triggers_left_behind(before: Catalog, after: Catalog) -> list[str]:
+def single_shard_triggers(before: Catalog, after: Catalog) -> list[str]:
     """Return the triggers that enforce foreign keys on a single shard and are not used with several.
 
     Raise error 1235 for a foreign key that is not supported with several shards.
@@ -51,7 +51,7 @@ def triggers_left_behind(before: Catalog, after: Catalog) -> list[str]:
 
 def may_have_shards(catalog: Catalog, shards: int) -> None:
     """Raise error 1235 if the catalog cannot be used with this many shards."""
-    triggers_left_behind(catalog, catalog.with_slots(catalog.slots.grown(shards)))
+    single_shard_triggers(catalog, catalog.with_slots(catalog.slots.grown(shards)))
 
 
 def begin_move(storage: Storage, lock_wait_timeout_s: float) -> DistributedTransaction:
@@ -79,11 +79,11 @@ def add_shards(storage: Storage, shards: int, lock_wait_timeout_s: float) -> Non
             for writer in writers:
                 lock_now(writer.branch)
             before = storage.catalog  # no DDL can run now
-            written = [table.physical for table in (before.tables() if alone else copied_tables(before))]
+            written = [table.physical for table in (before.tables() if alone else broadcast_tables(before))]
             for writer in writers:
                 writer.execute_ddl((), written)
             after = before.with_slots(before.slots.grown(shards))
-            drops = triggers_left_behind(before, after)
+            drops = single_shard_triggers(before, after)
             for number in range(len(storage.shards), shards):
                 new.append(storage.make_shard(number))
                 fill(new[-1], storage.shards[-1], before, drops)
@@ -113,7 +113,7 @@ def fill(new: Shard, model: Shard, catalog: Catalog, without: Sequence[str]) -> 
     count = int(str(_read(model, "SELECT count FROM definition_count")[0][0]))
     branch = locked(new)
     branch.statements.execute_ddl([*script, ("UPDATE definition_count SET count = ?1", (count,))], ())
-    for table in copied_tables(catalog):
+    for table in broadcast_tables(catalog):
         move = rows_move(COMPILER, table)
         rows = model.autocommit_query(move.all_rows, (), inline=False)
         try:

@@ -16,8 +16,8 @@ from fauna.parser.ast.partitions import PartitionToTable, TableToPartition
 from fauna.parser.ast.routines import AlterRoutine, Compound, GetDiagnostics
 from fauna.parser.ast.triggers import CreateTrigger
 from fauna.router.backend.session import COMMIT, DDL, READ, ROLLBACK, WRITE, Command
-from fauna.router.references import Used
-from fauna.router.set_statement import must_be_the_clients
+from fauna.router.references import StatementReferences
+from fauna.router.set_statement import must_be_client_settable
 from fauna.session.statements.dispatch import KINDS
 from fauna.session.system_tables import SYSTEM_SCHEMAS
 from fauna.sql.routines.allowed import plain_statements
@@ -132,13 +132,13 @@ def innermost(statement: ast.Statement) -> ast.Statement:
     return statement
 
 
-def locks_taken(used: Used) -> tuple[str, ...]:
+def locks_taken(used: StatementReferences) -> tuple[str, ...]:
     """Return what `Route.leaves` has for a statement that calls GET_LOCK."""
     return (_LOCKS,) if "GET_LOCK" in used.calls else ()
 
 
 def _query(statement: ast.Statement, database: str) -> Route:
-    used = Used(statement)
+    used = StatementReferences(statement)
     system, others = _schemas(used, database)
     if system and not others:
         if _names(used) & {"global_status", "session_status"}:
@@ -154,7 +154,7 @@ def _query(statement: ast.Statement, database: str) -> Route:
     return Route(RouteKind.BACKEND, WRITE if writes else READ, tuple(used.assigned), leaves, takes)
 
 
-def _schemas(used: Used, database: str) -> tuple[set[str], set[str]]:
+def _schemas(used: StatementReferences, database: str) -> tuple[set[str], set[str]]:
     """Return the system schemas and the other schemas used.  Raise error 1235 for a mix that the data node cannot serve."""
     schemas = {schema or database for schema in used.schemas}
     system, others = schemas & SYSTEM_SCHEMAS, schemas - SYSTEM_SCHEMAS
@@ -163,12 +163,12 @@ def _schemas(used: Used, database: str) -> tuple[set[str], set[str]]:
     return system, others
 
 
-def _names(used: Used) -> set[str]:
+def _names(used: StatementReferences) -> set[str]:
     return {name for _, name in used.tables}
 
 
 def _writing(statement: ast.Statement, database: str) -> Route:
-    used = Used(statement)
+    used = StatementReferences(statement)
     system, others = _schemas(used, database)
     if system and not others:
         return HERE  # which refuses it
@@ -193,7 +193,7 @@ def _load(statement: ast.LoadData, database: str) -> Route:
 def _inner(statement: Any, database: str) -> Route:
     """Route EXPLAIN or SET STATEMENT … FOR by its inner statement."""
     for setting in getattr(statement, "settings", ()):
-        must_be_the_clients(setting.name)
+        must_be_client_settable(setting.name)
     route = route_of(statement.statement, database)
     if route.way in (RouteKind.SET, RouteKind.USE, RouteKind.NAMED, RouteKind.KILL, RouteKind.POLICY):
         raise unsupported("SET STATEMENT before SET, USE, KILL, dynamic SQL and policies, on a cluster")
@@ -204,7 +204,7 @@ def _flush(statement: ast.Flush, database: str) -> Route:
     """Route FLUSH.  A global read lock is refused: it would block the writes that the primary needs to keep its lease."""
     if not statement.read_lock:
         return _HERE_AFTER_COMMIT
-    if not statement.tables or _schemas(Used(statement), database)[0]:
+    if not statement.tables or _schemas(StatementReferences(statement), database)[0]:
         raise unsupported("FLUSH TABLES WITH READ LOCK of all tables or of system tables, on a cluster")
     return Route(RouteKind.BACKEND, COMMIT, leaves=(_TABLE_LOCKS,))
 
@@ -212,12 +212,12 @@ def _flush(statement: ast.Flush, database: str) -> Route:
 def _definition(statement: Any, database: str) -> Route:
     if _secures(statement):
         return Route(RouteKind.POLICY)
-    used = Used(statement)
+    used = StatementReferences(statement)
     defined = tuple(defined_by(statement))
     if {(each[0] or database).lower() for each in defined} & SYSTEM_SCHEMAS:
         return HERE  # which refuses it
     _schemas(used, database)
-    stored = Used(replace(statement, query=None)) if isinstance(statement, ast.CreateTable) else used
+    stored = StatementReferences(replace(statement, query=None)) if isinstance(statement, ast.CreateTable) else used
     if stored.asks_for_client:
         raise unsupported("CURRENT_USER() and similar functions in defaults, views and procedures on a cluster")
     if isinstance(statement, (ast.CreateProcedure, CreateTrigger, CreateEvent, AlterEvent)) and statement.body is not None:
@@ -238,8 +238,8 @@ def _must_go_there(body: ast.Statement) -> None:
                 raise unsupported("SET GLOBAL in a procedure on a cluster")
             for item in statement.items:
                 if isinstance(item, ast.SetSystemVariable) and item.name.lower() == "sql_log_bin":
-                    must_be_the_clients(item.name)
-        elif isinstance(statement, (ast.QueryStatement, ast.Do)) and not Used(statement).asks_for_client:
+                    must_be_client_settable(item.name)
+        elif isinstance(statement, (ast.QueryStatement, ast.Do)) and not StatementReferences(statement).asks_for_client:
             continue
         elif route_of(statement, "").way not in (
             RouteKind.BACKEND,
@@ -302,7 +302,7 @@ def _compound(statement: Compound, database: str) -> Route:
     """Route SIGNAL, or an IF around it, with which a dump of accounts checks who is loading it."""
     others = any(not isinstance(each, _OF_VALUES) for each in plain_statements(statement.body))
     others = others or isinstance(statement.body, GetDiagnostics)
-    used = Used(statement)
+    used = StatementReferences(statement)
     if others or used.needs_server or _schemas(used, database)[1]:  # the tables here have no rows
         raise unsupported("BEGIN NOT ATOMIC and other compound statements on a cluster")
     return HERE

@@ -12,12 +12,12 @@ from functools import partial
 from typing import Any, Final
 
 from fauna.router.backend.response_parser import ROWS
-from fauna.router.backend.session import Command, ServerSession
+from fauna.router.backend.session import BackendSession, Command
 from fauna.router.classify import Route, RouteKind
 from fauna.router.dispatch import dispatch
 from fauna.router.offload import CommandOffloader
 from fauna.router.prepared import RouterPrepared
-from fauna.router.session import ClientStatements, Forward
+from fauna.router.session import Forward, RouterSession
 from fauna.router.shared_statements import SharedStatements
 from fauna.session.charset import LONG_BYTES
 from fauna.session.status.session_counters import ASKED
@@ -31,14 +31,14 @@ _FIELDS: Final = Route(RouteKind.BACKEND, Command(ROWS))
 
 
 class RouterCommands(CommandPhase):
-    """The command phase on a query node.  It is the `Client` that receives the replies of a `backend.session.ServerSession`."""
+    """The command phase on a query node.  It is the `Client` that receives the replies of a `backend.session.BackendSession`."""
 
-    def __init__(self, connection: Connection, session: Session, capabilities: int, statements: ClientStatements) -> None:
+    def __init__(self, connection: Connection, session: Session, capabilities: int, statements: RouterSession) -> None:
         super().__init__(connection, session, capabilities)
         self._statements = statements
         self.reply.on_end = statements.end_statement
         self._shared = SharedStatements(statements)
-        self._server: ServerSession = statements.server
+        self._server: BackendSession = statements.server
         self._answering = self._server
         self._relayed_prepared = RouterPrepared(self._prepared, statements, self._charsets, self.forward, self._await)
         self._offloaded = CommandOffloader(connection, statements, self._relayed_prepared, self._charsets, self._adopt)
@@ -114,7 +114,7 @@ class RouterCommands(CommandPhase):
         connection = commands.ComProcessKill.parse(payload).connection_id
         self._await(self._shared.kill(connection, query_only=False), payload)
 
-    def forward(self, route: Route, payload: bytes, server: ServerSession | None = None, text: str = "") -> None:
+    def forward(self, route: Route, payload: bytes, server: BackendSession | None = None, text: str = "") -> None:
         """Forward a command; `answer` receives the reply.  `text` is the client's original if the payload was rewritten."""
         if route.after:
             if payload[0] != protocol.COM_QUERY:

@@ -6,14 +6,14 @@ from collections.abc import Coroutine
 from typing import Any
 
 from fauna.router.classify import STATUS, Route, RouteKind
-from fauna.router.session import ClientStatements, Forward
+from fauna.router.session import Forward, RouterSession
 from fauna.router.shared_statements import SharedStatements
 
 Pending = Coroutine[Any, Any, bytes | Forward | None]
 """A coroutine that waits for a data node.  It returns the complete reply, or a result of `dispatch` that needs no waiting."""
 
 
-def dispatch(statements: ClientStatements, shared: SharedStatements, route: Route, text: str) -> Forward | Pending | None:
+def dispatch(statements: RouterSession, shared: SharedStatements, route: Route, text: str) -> Forward | Pending | None:
     """Return the text to send to a data node, work to await first, or None if the local session answers.
 
     This is not a coroutine, so that a statement that is forwarded unchanged costs no task."""
@@ -34,5 +34,5 @@ def dispatch(statements: ClientStatements, shared: SharedStatements, route: Rout
     return Forward(route, text, None, "")
 
 
-async def _secured(statements: ClientStatements, route: Route, text: str) -> Forward:
+async def _secured(statements: RouterSession, route: Route, text: str) -> Forward:
     return Forward(route, await statements.secured(text), None, text)

@@ -14,7 +14,7 @@ from fauna.parser.lexer import tokenize
 from fauna.result import LocalInfile, Result
 from fauna.router.backend.text_results import result_of
 from fauna.router.dispatch import dispatch
-from fauna.router.session import ClientStatements, Forward
+from fauna.router.session import Forward, RouterSession
 from fauna.router.shared_statements import SharedStatements
 from fauna.session.session import Session
 from fauna.session.statement import Params
@@ -38,7 +38,7 @@ class Prepared:
 
 
 class RouterHttpSession:
-    def __init__(self, session: Session, statements: ClientStatements) -> None:
+    def __init__(self, session: Session, statements: RouterSession) -> None:
         self._session = session
         self._statements = statements
         self._server = statements.server

@@ -17,7 +17,7 @@ from fauna.router.backend.session import READ, Command
 from fauna.router.classify import Route
 from fauna.router.prepared import RouterPrepared
 from fauna.router.relay_threads import NOT_UNDER_WAY, Left, Relayed
-from fauna.router.session import ClientStatements
+from fauna.router.session import RouterSession
 from fauna.session.lifecycle import end_batch
 from fauna.session.status.session_counters import ASKED, RELAYED
 from fauna.wire.client_charsets import ClientCharsets
@@ -42,7 +42,7 @@ class CommandOffloader:
     """
 
     def __init__(
-        self, connection: Connection, statements: ClientStatements, prepared: RouterPrepared, charsets: ClientCharsets,
+        self, connection: Connection, statements: RouterSession, prepared: RouterPrepared, charsets: ClientCharsets,
         adopt: Adopt,
     ) -> None:  # fmt: skip
         self.earned = False
@@ -59,7 +59,7 @@ class CommandOffloader:
         """Note a command that is forwarded to the primary."""
         if len(payload) <= PAYLOAD_BYTES_MAX:
             self._recent.append(payload)
-            self.earned = self._connection.offloader.is_earned()
+            self.earned = self._connection.offloader.streak_reached()
 
     def offload_socket(self) -> None:
         self.earned = False
@@ -123,7 +123,7 @@ class _Offload:
     """A `result.offload.Offload` that also gives the backend connection back."""
 
     def __init__(
-        self, offload: RelayOffload, statements: ClientStatements, offloaded: list[tuple[Relayed, Route]], adopt: Adopt
+        self, offload: RelayOffload, statements: RouterSession, offloaded: list[tuple[Relayed, Route]], adopt: Adopt
     ) -> None:
         self._offload = offload
         self._statements = statements

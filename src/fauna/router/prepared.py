@@ -13,7 +13,7 @@ from fauna.router.backend.response_parser import PREPARED, ROWS
 from fauna.router.backend.session import Command
 from fauna.router.backend.session_state import Prepared
 from fauna.router.classify import Route, RouteKind
-from fauna.router.session import ClientStatements, Origin
+from fauna.router.session import Origin, RouterSession
 from fauna.wire import protocol
 from fauna.wire.client_charsets import ClientCharsets
 from fauna.wire.prepared_statement import PreparedStatement
@@ -40,7 +40,7 @@ class RouterPrepared:
     def __init__(
         self,
         here: PreparedStatements,
-        statements: ClientStatements,
+        statements: RouterSession,
         charsets: ClientCharsets,
         forward: Callable[[Route, bytes], None],
         reply_with: Callable[[Coroutine[Any, Any, bytes], bytes], None],
@@ -166,7 +166,7 @@ class RouterPrepared:
         return await self._server.whole(_EXECUTE % number.to_bytes(4, "little"), self._routes[number].command)
 
     def plain_route(self, number: int) -> Route | None:
-        """Return the route of a statement whose executions may be forwarded unchanged; see `ClientStatements.plain_route`."""
+        """Return the route of a statement whose executions may be forwarded unchanged; see `RouterSession.plain_route`."""
         route = self._routes.get(number)
         if route is None or not route.is_plain or number in self._secured:
             return None

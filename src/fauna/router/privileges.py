@@ -21,7 +21,7 @@ from fauna.plan.plan import Plan
 from fauna.plan.required_privileges import RequiredPrivileges
 from fauna.router import restrictions
 from fauna.router.classify import innermost
-from fauna.router.references import Used
+from fauna.router.references import StatementReferences
 from fauna.router.rewrite.row_conditions import RowConditions
 from fauna.router.rewrite.row_security import OF_ROWS
 from fauna.router.rewrite.view_barriers import reads_guarded_view
@@ -29,7 +29,7 @@ from fauna.router.route_cache import TEXT_CHARACTERS_MAX
 from fauna.router.set_statement import is_stored_call
 from fauna.session.binding import bind_context, planned
 from fauna.session.privileges.check import may_explain, may_name, must_hold, must_hold_all
-from fauna.session.privileges.definers import in_the_name_of
+from fauna.session.privileges.definers import as_definer
 from fauna.session.privileges.required_set import required_to_set
 from fauna.session.privileges.row_visibility import is_held
 from fauna.session.routines.procedures import statements_of
@@ -48,7 +48,7 @@ Given = TypeVar("Given")
 _RUN_THERE: Final = (CreateTrigger, CreateEvent, AlterEvent)
 
 
-class Permission:
+class PrivilegeChecker:
     """The privilege checker of one session.
 
     An allowed statement is cached, also for texts that differ in their literals, until the privileges or the catalog change.
@@ -68,7 +68,7 @@ class Permission:
         """Return the catalog of the last check."""
         return self._known[1]
 
-    def must_be_given(self, text: str, flags: int) -> bool:
+    def check_privileges(self, text: str, flags: int) -> bool:
         """Check privileges, raising error 1142 or similar; return whether row policies apply to the statement's tables."""
         session = self._session
         known = (session.security.granted_privileges, session.storage.catalog, session.instance.accounts.acl)
@@ -167,7 +167,7 @@ class Permission:
     def must_evaluate(self, expressions: Sequence[ast.Expr]) -> None:
         """Check expressions that the server evaluates outside of a query: the values of SET and of USING."""
         statement = ast.Do(tuple(expressions))
-        Used(statement)
+        StatementReferences(statement)
         self._session.new_context(storing=False)
         if self._session.security.granted_privileges is None:
             self._must_run_called(statement)
@@ -264,7 +264,7 @@ class Permission:
         session.scope_changed()
         self._asking.append(procedure)
         try:
-            with in_the_name_of(session, definer):
+            with as_definer(session, definer):
                 for each in statements_of(session, procedure):
                     self._must_run_in_body(each)
         finally:

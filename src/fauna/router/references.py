@@ -30,7 +30,7 @@ _STEERING: Final = frozenset({
 })  # fmt: skip
 
 
-class Used:
+class StatementReferences:
     """The references of a statement.
 
     tables        schema and name in lower case, excluding WITH queries; "" is the session's database

@@ -76,7 +76,7 @@ class RelayThreads:
         statements: Sequence[Relayed],
     ) -> RelayOffload | None:
         """Offload to the least busy thread; return None if no thread accepts."""
-        line = backend.quiet_line()
+        line = backend.idle_socket()
         if line is None:
             return None
         thread = least_busy(self._threads, self._threads_max, self._start)

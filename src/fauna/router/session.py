@@ -21,16 +21,16 @@ from fauna.router import policy_statements, restrictions
 from fauna.router.backend.connection import BackendClosed
 from fauna.router.backend.primary_status import PrimaryStatus
 from fauna.router.backend.replicas import Replicas
-from fauna.router.backend.session import AUTOCOMMIT, IN_TRANSACTION, READ, Command, ServerSession
+from fauna.router.backend.session import AUTOCOMMIT, IN_TRANSACTION, READ, BackendSession, Command
 from fauna.router.backend.text_rows import Row, rows_of
-from fauna.router.backend.user_variables import values_there
+from fauna.router.backend.user_variables import backend_user_variables
 from fauna.router.classify import HERE, Route, RouteKind, innermost
 from fauna.router.metadata.global_variables import GroupSettings
 from fauna.router.metadata.kills import Kills
 from fauna.router.metadata.routine_ddl import Effects, RoutineDdl
 from fauna.router.metadata.schema_log import SchemaLog
 from fauna.router.metadata.schema_tracker import Named
-from fauna.router.privileges import Permission, on_one_catalog
+from fauna.router.privileges import PrivilegeChecker, on_one_catalog
 from fauna.router.rewrite import view_locks
 from fauna.router.rewrite.dialect import Dialect
 from fauna.router.rewrite.hashed_columns import HashedText, Matches
@@ -65,7 +65,7 @@ class Origin(NamedTuple):
     """The context in which a statement was prepared.
 
     database    the session's database
-    quoting     `ClientStatements.quoting_changes`; None for a text that parses alike in all modes and character sets
+    quoting     `RouterSession.quoting_changes`; None for a text that parses alike in all modes and character sets
     definition  for DDL, its text and the form in which the data node may store it
     """
 
@@ -83,7 +83,7 @@ class Forward(NamedTuple):
 
     route: Route
     text: str
-    server: ServerSession | None = None
+    server: BackendSession | None = None
     authorised: str = ""
 
 
@@ -99,7 +99,7 @@ class Shared(NamedTuple):
     status: PrimaryStatus
 
 
-class ClientStatements:
+class RouterSession:
     """The routing state of one client.
 
     session          the local session, which answers what the data node does not
@@ -108,10 +108,10 @@ class ClientStatements:
     quoting_changes  the number of changes to ANSI_QUOTES, NO_BACKSLASH_ESCAPES or the character set
     """
 
-    def __init__(self, session: Session, server: ServerSession, shared: Shared) -> None:
+    def __init__(self, session: Session, server: BackendSession, shared: Shared) -> None:
         self.session = session
         self.server = server
-        self.permission = Permission(session, shared.definitions.hashed_tables)
+        self.permission = PrivilegeChecker(session, shared.definitions.hashed_tables)
         self._stored = StoredDefinitions(session, shared.definitions.hashed_tables)
         self._routine_ddl = RoutineDdl(session)
         self.settings = shared.settings
@@ -120,7 +120,7 @@ class ClientStatements:
         self._loop = asyncio.get_running_loop()
         self._stopping: asyncio.Task[None] | None = None
         self._replicas = shared.replicas
-        self._reader: ServerSession | None = None  # at a replica
+        self._reader: BackendSession | None = None  # at a replica
         self._routes = shared.routes
         self.definitions = shared.definitions
         self._row_views = shared.row_views
@@ -145,7 +145,7 @@ class ClientStatements:
         session = self.session
         self.must_go_on(text)
         checked = session.security.granted_privileges is not None or bool(route.calls) or self.definitions.needs_checks()
-        secured = checked and self.permission.must_be_given(text, session.scope.flags)
+        secured = checked and self.permission.check_privileges(text, session.scope.flags)
         if route.defines:
             policy_statements.must_keep(session, self._defined(route), innermost(parse(text, session.scope.flags)))
         if route.calls:
@@ -382,7 +382,7 @@ class ClientStatements:
 
     def _secured_text(self, text: str, matches: Matches | None) -> tuple[SecuredText, str]:
         if matches is not None and self.session.storage.catalog is not self.permission.catalog:
-            self.permission.must_be_given(text, self.session.scope.flags)
+            self.permission.check_privileges(text, self.session.scope.flags)
         found = SecuredText(self.session, text, matches)
         written = found.written()
         if written is not text:
@@ -407,7 +407,7 @@ class ClientStatements:
         done = backend is not None and not backend.end.error
         try:
             for each in self.session.split(text) if route.defines else ():
-                await asyncio.to_thread(self._audit_ddl, each, done=done)
+                await asyncio.to_thread(self._announce_ddl, each, done=done)
             if route.calls and any(effects := self._routine_ddl.effects(route.calls)):  # also after an error: DDL commits
                 await asyncio.to_thread(self._note_call, effects)
         except (FaunaError, BackendClosed) as problem:  # the statement has run even if other nodes do not know
@@ -418,7 +418,7 @@ class ClientStatements:
                 lost.pop(each, None)
             lost |= dict.fromkeys(route.leaves)
             if route.variables:
-                there = await values_there(self.server, route.variables)
+                there = await backend_user_variables(self.server, route.variables)
                 self.server.remembered.variables |= there
             if self.session.security.granted_privileges is not None and (route.leaves or route.takes):
                 self._follow_temporary_tables(text)
@@ -442,7 +442,7 @@ class ClientStatements:
         if named[:2] in self.session.temporaries.by_name:
             self.session.execute(f"DROP TEMPORARY TABLE {named}", inline=False)
 
-    def _audit_ddl(self, text: str, *, done: bool) -> None:
+    def _announce_ddl(self, text: str, *, done: bool) -> None:
         """Announce a statement's changes to all query nodes.  This blocks, so it runs in a thread."""
         route = self._routes.find(text, self.session.scope.flags, self.session.database)
         if not route.defines:

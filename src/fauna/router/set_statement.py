@@ -72,7 +72,7 @@ def assigned(statement: ast.SetStatement) -> Assigned:
     """Return the targets; raise error 1193 for an unknown variable, or 1235 for one that clients may not set on a cluster."""
     settings: dict[str, None] = {}
     variables: dict[str, None] = {}
-    of_all = [must_be_a_clusters(item.name) for item in statement.items if _is_global(item)]
+    of_all = [must_be_cluster_settable(item.name) for item in statement.items if _is_global(item)]
     for item in statement.items:
         if _is_global(item):
             continue
@@ -103,7 +103,7 @@ def name_there(name: str) -> str | None:
 
 def _setting(item: ast.SetSystemVariable) -> tuple[str, ...]:
     name = must_variable(item.name).name
-    must_be_the_clients(name)
+    must_be_client_settable(name)
     return ("collation_connection",) if name == "character_set_connection" else (name,)
 
 
@@ -111,16 +111,16 @@ def _is_global(item: object) -> TypeGuard[ast.SetSystemVariable]:
     return isinstance(item, ast.SetSystemVariable) and item.scope == "GLOBAL"
 
 
-def must_be_a_clusters(name: str) -> str:
+def must_be_cluster_settable(name: str) -> str:
     """Return the name of a variable that may be set cluster-wide; raise error 1193 or 1235 otherwise."""
     found = must_variable(name)
     if found.name.startswith("server_audit_") or found.name in ("init_connect", "max_prepared_stmt_count"):
         raise unsupported(f"SET GLOBAL {found.name} on a cluster")
-    must_be_the_clients(found.name)
+    must_be_client_settable(found.name)
     return found.name
 
 
-def must_be_the_clients(name: str) -> None:
+def must_be_client_settable(name: str) -> None:
     """Raise error 1235 for a variable that controls the data nodes."""
     name = name.lower()
     if name in STEERING or name.startswith(("gtid_", "binlog_", "rpl_", "wsrep_")) or SYNONYMS.get(name) in STEERING:

@@ -20,13 +20,13 @@ from fauna.parser.trees import walk
 from fauna.router import policy_statements
 from fauna.router.backend.session import COMMIT, READ, Command
 from fauna.router.backend.text_rows import error_in, rows_of
-from fauna.router.backend.user_variables import values_there
+from fauna.router.backend.user_variables import backend_user_variables
 from fauna.router.classify import Route, RouteKind, locks_taken
 from fauna.router.metadata.poller import STALE_S
 from fauna.router.privileges import values_of
-from fauna.router.references import Used
+from fauna.router.references import StatementReferences
 from fauna.router.rewrite.plain_text import in_mode
-from fauna.router.session import ClientStatements, Forward, Origin
+from fauna.router.session import Forward, Origin, RouterSession
 from fauna.router.set_statement import Assigned, assigned, assignments, is_stored_call, name_there, variable_assignments
 from fauna.session.accounts.names import lacks
 from fauna.session.evaluation import evaluate
@@ -46,7 +46,7 @@ _OK: Final = Forward(_READS, "DO 0")
 class SharedStatements:
     """The handlers of one client.  Each returns the data node's reply, a text to forward, or None for the local session."""
 
-    def __init__(self, statements: ClientStatements) -> None:
+    def __init__(self, statements: RouterSession) -> None:
         self._statements = statements
         self._session: Session = statements.session
         self._server = statements.server
@@ -107,7 +107,7 @@ class SharedStatements:
                 sent = text if session.security.granted_privileges is None else await self._statements.secured(text)
             reply = await self._must(sent, command, codec)
             if not changes.known_here:
-                remembered.lost |= dict.fromkeys(locks_taken(Used(statement)))
+                remembered.lost |= dict.fromkeys(locks_taken(StatementReferences(statement)))
                 await self._adopt_settings(changes.settings)
         except SqlError:
             variables.values, variables.user_defined = before, before_own
@@ -117,7 +117,7 @@ class SharedStatements:
         if changes.known_here:
             remembered.variables |= variable_assignments(session, changes.variables)
         elif changes.variables:
-            remembered.variables |= await values_there(self._server, changes.variables)
+            remembered.variables |= await backend_user_variables(self._server, changes.variables)
         remembered.keep_settings(assignments(session, changes.settings))
         if (session.current_scope().flags ^ flags) & (ANSI_QUOTES | NO_BACKSLASH_ESCAPES) or self._statements.codec != codec:
             self._statements.quoting_changes += 1
@@ -179,7 +179,7 @@ class SharedStatements:
         chosen = self._session.transactions.next
         parts = [] if chosen.isolation is None else [f"ISOLATION LEVEL {chosen.isolation.name.replace('_', ' ')}"]
         parts += [] if chosen.read_only is None else ["READ ONLY" if chosen.read_only else "READ WRITE"]
-        self._session.transactions.stood_alone()
+        self._session.transactions.end_autocommit_read()
         return await self._server.whole(_COM_QUERY + f"SET TRANSACTION {', '.join(parts)}".encode(), READ)
 
     async def _set_transaction(self, statement: ast.SetTransaction, text: str) -> bytes | Forward:
@@ -341,7 +341,7 @@ class SharedStatements:
 
 
 def _reads_only_system_tables(statement: ast.SetStatement) -> bool:
-    used = Used(statement)
+    used = StatementReferences(statement)
     return bool(used.tables) and used.schemas <= SYSTEM_SCHEMAS and not (used.calls_stored or used.takes_values)
 
 

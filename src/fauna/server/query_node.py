@@ -18,11 +18,11 @@ from fauna.router.backend.discovery import Primary
 from fauna.router.backend.pool import Pool
 from fauna.router.backend.primary_status import PrimaryStatus
 from fauna.router.backend.replicas import Replicas
-from fauna.router.backend.session import ServerSession
+from fauna.router.backend.session import BackendSession
 from fauna.router.commands import RouterCommands
 from fauna.router.http_session import CAPABILITIES, RouterHttpSession
 from fauna.router.metadata.accounts import GroupAccounts
-from fauna.router.metadata.connection import Control
+from fauna.router.metadata.connection import ControlConnection
 from fauna.router.metadata.global_variables import GroupSettings
 from fauna.router.metadata.kills import Kills
 from fauna.router.metadata.poller import Watch
@@ -30,8 +30,8 @@ from fauna.router.metadata.registration import Registration
 from fauna.router.metadata.schema_log import SchemaLog
 from fauna.router.rewrite.row_views import RowViews
 from fauna.router.route_cache import Routes
-from fauna.router.session import ClientStatements, Shared
-from fauna.server.standalone import Backend, first_start, prepare_process, start_web, told_ports
+from fauna.router.session import RouterSession, Shared
+from fauna.server.standalone import Backend, describe_ports, first_start, prepare_process, start_web
 from fauna.serving.ports import Ports
 from fauna.session.client_info import ClientInfo
 from fauna.session.instance.instance import Instance
@@ -87,7 +87,7 @@ async def _serve(
     primary = Primary(coordinator)
     await primary.start()
     pool = Pool(primary, name, tls, SHARED_MAX, WAIT_S)
-    control = Control(pool)
+    control = ControlConnection(pool)
     accounts = GroupAccounts(control, instance.accounts)
     await accounts.start()
     globals_ = GroupSettings(control, instance.variables)
@@ -102,12 +102,12 @@ async def _serve(
     shared = Shared(Routes(), definitions, globals_, kills, replicas, RowViews(control), status)
 
     def commands_of(connection: Connection, session: Session, capabilities: int) -> RouterCommands:
-        there = ServerSession(pool, capabilities & _TAKEN_ON | CLIENT_MULTI_STATEMENTS)
-        return RouterCommands(connection, session, capabilities, ClientStatements(session, there, shared))
+        there = BackendSession(pool, capabilities & _TAKEN_ON | CLIENT_MULTI_STATEMENTS)
+        return RouterCommands(connection, session, capabilities, RouterSession(session, there, shared))
 
     def open_session(client: ClientInfo) -> RouterHttpSession:
         session = backend.open_session(client)
-        return RouterHttpSession(session, ClientStatements(session, ServerSession(pool, CAPABILITIES), shared))
+        return RouterHttpSession(session, RouterSession(session, BackendSession(pool, CAPABILITIES), shared))
 
     backend = _Backend(instance)
     server = WireServer(backend, settings, commands_of, kills.ids)
@@ -119,9 +119,9 @@ async def _serve(
         asyncio.get_running_loop().add_signal_handler(number, stopping.set)
     watch = Watch(control, pool, accounts, globals_, definitions, kills)
     presence = Registration(coordinator, name, f"{settings.host}:{server.port}")
-    works = (presence.run(), pool.leave_former(), pool.leave_idle(), watch.run())
+    works = (presence.run(), pool.close_former_primary(), pool.reclaim_idle(), watch.run())
     going_on = [asyncio.create_task(work) for work in works]
-    where = told_ports(settings.host, server, web)
+    where = describe_ports(settings.host, server, web)
     print(f"faunadb {SERVER_VERSION}: ready for connections on {where}, query node {name}", flush=True)
     await stopping.wait()
     await asyncio.gather(server.shutdown(), *([web.shutdown()] if web is not None else []))

@@ -29,7 +29,7 @@ from fauna.execute.engine import open_directory
 from fauna.link.address import Address
 from fauna.operating_system import raise_open_files_limit
 from fauna.printable import start_logging
-from fauna.serving.memory import allow_deep_calls, give_back_large_blocks
+from fauna.serving.memory import allow_deep_calls, pin_mmap_threshold
 from fauna.serving.ports import Port, Ports
 from fauna.session.client_info import ClientInfo
 from fauna.session.events.scheduler import EventScheduler
@@ -42,7 +42,7 @@ from fauna.session.status.global_counters import Counters
 from fauna.session.variables import SERVER_VERSION
 from fauna.settings import Settings
 from fauna.shard.data_directory import LOCK_FILE
-from fauna.shard.full_disk import room_to_start
+from fauna.shard.full_disk import report_full_disk
 
 if TYPE_CHECKING:
     from fauna.web.query import Session as WebSession
@@ -147,7 +147,7 @@ def serve(settings: Settings) -> int:
     """Serve the MySQL protocol and HTTPS until SIGTERM or SIGINT; return 0 after a clean shutdown."""
     prepare_process(settings)
     # Bind the ports first: otherwise a start that fails on a port would already have generated and shown the root password.
-    with room_to_start(settings.data), contextlib.closing(Ports.take(settings)) as ports:
+    with report_full_disk(settings.data), contextlib.closing(Ports.take(settings)) as ports:
         instance = Instance.open(settings.data, settings)
         try:
             first_start(instance, settings)
@@ -166,7 +166,7 @@ def follow(settings: Settings, address: Address) -> int:
     from fauna.follow.start import begin
 
     prepare_process(settings)
-    with room_to_start(settings.data), contextlib.closing(Ports.take(settings)) as ports:
+    with report_full_disk(settings.data), contextlib.closing(Ports.take(settings)) as ports:
         made = not settings.data.exists()
         directory = open_directory(settings.data, settings.key)
         try:
@@ -185,7 +185,7 @@ def prepare_process(settings: Settings) -> None:
     """Set up logging and resource limits for a server process."""
     start_logging(settings.log_level.upper(), "%(asctime)s %(levelname)s %(name)s: %(message)s")
     raise_open_files_limit()
-    give_back_large_blocks()
+    pin_mmap_threshold()
     allow_deep_calls()
     # A busy Python thread must not keep the GIL from the event loop for the default 5 ms.
     sys.setswitchinterval(0.0005)
@@ -227,7 +227,7 @@ async def _serve(instance: Instance, settings: Settings, ports: Ports, failed: l
     await server.start(ports.mysql)
     instance.read_certificate = server.keys.tls.renew
     web = await start_web(backend, settings, server, ports.https, backend.open_session) if ports.https is not None else None
-    where = told_ports(settings.host, server, web)
+    where = describe_ports(settings.host, server, web)
     stopping = asyncio.Event()
     loop = asyncio.get_running_loop()
     for number in (signal.SIGTERM, signal.SIGINT):
@@ -266,7 +266,7 @@ async def start_web(
     return web
 
 
-def told_ports(host: str, server: WireServer, web: WebServer | None) -> str:
+def describe_ports(host: str, server: WireServer, web: WebServer | None) -> str:
     """Describe the addresses on which the server listens."""
     return f"{host}:{server.port}" + (f" and {_url(host, web.port)}" if web is not None else "")
 

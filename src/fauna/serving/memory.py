@@ -18,7 +18,7 @@ STACK_BYTES: Final = 64 * 1024 * 1024
 _M_MMAP_THRESHOLD: Final = -3  # from glibc's malloc.h
 
 
-def give_back_large_blocks() -> None:
+def pin_mmap_threshold() -> None:
     """Make malloc return blocks of a megabyte or more to the system when they are freed.
 
     glibc does so at first, but raises its threshold with every such block that is freed, up to 32 MB. The memory of large

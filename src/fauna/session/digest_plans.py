@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 WRONG_VALUE_COUNT: Final = 1136
 
 
-class TogetherOnly(Exception):
+class MustPlanRowsTogether(Exception):
     """A signal that the rows of an INSERT must be planned together."""
 
 
@@ -93,7 +93,8 @@ def _bound(session: State, normalized: Normalized, parsed: Parsed | None = None)
 
 
 def insert_plans(session: State, normalized: Normalized) -> list[tuple[InsertPlan, list[tuple[Any, ...]]]]:
-    """Return plans and arguments; rows with one digest share a plan.  Raise TogetherOnly if rows cannot be planned separately."""
+    """Return plans and arguments; rows with one digest share a plan.  Raise MustPlanRowsTogether if rows cannot be planned
+    separately."""
     segments = [normalized, *normalized.more]
     found: list[tuple[InsertPlan, list[tuple[Any, ...]]]] = []
     statement, plans, key = session.statement, session.instance.plans, session.scope.key
@@ -106,14 +107,14 @@ def insert_plans(session: State, normalized: Normalized) -> list[tuple[InsertPla
             plan = plan or _bound(session, segment)
         except SqlError as problem:
             if problem.errno == WRONG_VALUE_COUNT and len(segments) > 1 or problem.in_row and found:
-                raise TogetherOnly from None  # the error needs the right row number
+                raise MustPlanRowsTogether from None  # the error needs the right row number
             raise
         if not isinstance(plan, InsertPlan):
             raise error("UNKNOWN_ERROR", "an INSERT was expected")
         if statement.times or plan.locks:
-            raise TogetherOnly  # times and row locks apply to the whole statement
+            raise MustPlanRowsTogether  # times and row locks apply to the whole statement
         if not plans.serves(segment, key, plan, rows[1:]):
-            raise TogetherOnly
+            raise MustPlanRowsTogether
         found.append((plan, rows))
     return found
 

@@ -76,7 +76,7 @@ class EmbeddedShards:
         values = args if params.as_given == len(args) else params.build(args, session.supply)
         self._pass_gate(transaction, inline=True)
         if transaction is None:
-            session.transactions.stood_alone()
+            session.transactions.end_autocommit_read()
             packets = session.storage.shards[step.shard].packets(statement.sql, values, form, session.watch)
         else:
             reads = plan.reads(args, session.supply)
@@ -94,7 +94,7 @@ class EmbeddedShards:
         sql, values = plan.statement.sql, plan.statement.params.build(args, session.supply)
         self._pass_gate(transaction, inline=False)
         if transaction is None:
-            session.transactions.stood_alone()
+            session.transactions.end_autocommit_read()
             source = session.storage.shards[step.shard].packet_source(sql, values, form, session.watch)
         else:
             source = transaction.reader(step.shard).packet_source(sql, values, plan.reads(args, session.supply), form)

@@ -59,7 +59,7 @@ def failed(
     if means_full(problem):
         problem = _disk_full(problem, ended=explicit and not session.transactions.explicit)
     if isinstance(problem, SqlError):
-        problem = discreet(session, session.statement.text, problem)
+        problem = without_secrets_in_error(session, session.statement.text, problem)
     session.statement.wide = session.statement.constants_by_row = False
     if isinstance(problem, SqlError):
         if problem.tables and session.security.granted_privileges is not None:
@@ -86,7 +86,7 @@ def failed(
     return problem
 
 
-def discreet(session: State, text: str, problem: SqlError) -> SqlError:
+def without_secrets_in_error(session: State, text: str, problem: SqlError) -> SqlError:
     """Remove secrets from a syntax error, which quotes the statement and may end up in application logs."""
     own = session.temporaries.by_name.values()
     names = secret_names(session.storage.catalog, own) if problem.errno == PARSE_ERROR else frozenset[str]()

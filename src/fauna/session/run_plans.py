@@ -33,7 +33,7 @@ from fauna.session.function_calls import begin_calls, must_not_be_used
 from fauna.session.privileges.check import must_hold_all
 from fauna.session.privileges.masked_values import check_query
 from fauna.session.status.session_counters import change_of
-from fauna.session.triggers import Firing, done_once
+from fauna.session.triggers import Firing, atomic_with_triggers
 from fauna.shard.engine_errors import EngineError, NoSuchObject, Overflow, UniqueViolation
 from fauna.shard.shard import Isolation, Rows, Transaction
 from fauna.sql.bind.expression_text import with_arguments
@@ -106,7 +106,7 @@ def query(session: State, plan: QueryPlan, args: Args, forms: PacketForms | None
         context.warnings_count = count
     if transaction is None:
         if plan.tables:
-            session.transactions.stood_alone()
+            session.transactions.end_autocommit_read()
             rows = session.executor.read(None, step, statement, args, (), inline=inline)
         else:
             params = statement.params.build(args, session.supply)
@@ -148,7 +148,7 @@ def _past_query(session: State, plan: QueryPlan, statement: ShardStatement, args
     """Run a historical query, whose result is the same in every transaction."""
     session.transactions.must_open_tables()
     if not session.transactions.explicit:
-        session.transactions.stood_alone()
+        session.transactions.end_autocommit_read()
     executor, shards = session.executor, session.scope.slots.shards
     step = to_read(plan.distribution, args, session.supply, shards)
     rows = executor.read_past(step, statement, args, inline=session.statement.inline)
@@ -385,7 +385,7 @@ def written(session: State, plan: Plan, run: Run, write: Callable[[Run], Counts]
     if not triggered:
         return write(run)
     begin_calls(session, plan)
-    with done_once(session):
+    with atomic_with_triggers(session):
         return write(replace(run, fire=Firing(session)))
 
 

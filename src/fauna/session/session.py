@@ -16,7 +16,7 @@ from fauna.execute.executor import RowsMoved
 from fauna.execute.run import Counts
 from fauna.metrics.engine_counters import StatementStats
 from fauna.parser import Parsed, ast, parse
-from fauna.parser.long_literals import Charset, LongText, take_out
+from fauna.parser.long_literals import Charset, LongText, extract_long_literals
 from fauna.parser.multi_statements import split_statements
 from fauna.parser.normalize import Normalized, normalize
 from fauna.parser.privilege_words import DECRYPT
@@ -36,9 +36,9 @@ from fauna.session.binding import bind, bind_context, planned
 from fauna.session.call import change_streams
 from fauna.session.client_info import ClientInfo
 from fauna.session.ddl import lost_temporary_tables, run_ddl
-from fauna.session.digest_plans import TogetherOnly, insert_plans, literals_at, plan_key, plan_of
+from fauna.session.digest_plans import MustPlanRowsTogether, insert_plans, literals_at, plan_key, plan_of
 from fauna.session.embedded_shards import EmbeddedShards
-from fauna.session.failures import discreet, failed
+from fauna.session.failures import failed, without_secrets_in_error
 from fauna.session.fastpath.bulk_insert import CHARACTERS_MIN, plain_rows
 from fauna.session.fastpath.offload import count_offloaded, offload_socket, text_read
 from fauna.session.fastpath.point_write import fastpath_write, write
@@ -107,7 +107,7 @@ class Session(State):
 
     def read(self, data: bytes, start: int, charset: Charset) -> str:
         """Decode a long statement from `data[start:]`, for `split` and `execute`."""
-        return take_out(data, start, self.current_scope().flags, charset)
+        return extract_long_literals(data, start, self.current_scope().flags, charset)
 
     def split(self, text: str) -> list[str]:
         """Split a multi-statement text into its statements."""
@@ -210,7 +210,7 @@ class Session(State):
             raise MustMove
         try:
             return self.guarded(lambda: run_plans.insert(self, insert_plans(self, normalized)))
-        except TogetherOnly:
+        except MustPlanRowsTogether:
             return self._run_unlifted()
 
     def _run_listed(self, first: Normalized, rows: BulkRows) -> Result:
@@ -338,7 +338,7 @@ class Session(State):
             with preparing(self, text):
                 return self.prepared.add(text)
         except SqlError as problem:
-            raise discreet(self, text, problem) from None
+            raise without_secrets_in_error(self, text, problem) from None
 
     def execute_prepared(self, statement_id: int, params: Params, *, inline: bool) -> Result | LocalInfile:
         return self.run_prepared(self.prepared.must_get(statement_id, "mysqld_stmt_execute"), params, inline=inline)

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Any
 from fauna.ir.expressions import OF_DEFINER
 from fauna.plan.context import ROW_VALUE
 from fauna.plan.query import TAKEN
-from fauna.session.privileges.definers import in_the_name_of
+from fauna.session.privileges.definers import as_definer
 from fauna.session.status import information
 from fauna.session.variables import SERVER_VERSION
 from fauna.sql.user_variables import kept
@@ -41,7 +41,7 @@ def supplied(session: State, name: str) -> Any:
 
 def _as_definer(session: State, asked: str) -> Any:
     name, _, definer = asked.partition(" ")
-    with in_the_name_of(session, definer):
+    with as_definer(session, definer):
         return supplied(session, name)
 
 

@@ -30,7 +30,7 @@ class Opened(NamedTuple):
 _numbers: Final = itertools.count(1)
 
 
-class Besides:
+class CommitAttachments:
     """Extra statements that are written just before a transaction commits.
 
     lines   SQL and its parameters
@@ -125,7 +125,7 @@ class Transactions:
         self.savepoints: list[str] = []
         self.next = NextTransaction(variables)
         self._two_phase = False
-        self.besides: Besides = Besides()
+        self.besides: CommitAttachments = CommitAttachments()
         self._ended = ended  # called after every commit or rollback
         self.status_elsewhere = -1
         self.within = 0
@@ -203,11 +203,11 @@ class Transactions:
             return self.current if self.within else None
         return self._begun()
 
-    def stood_alone(self) -> None:
+    def end_autocommit_read(self) -> None:
         """Clear the SET TRANSACTION settings, which an autocommit query has consumed."""
         self.next.isolation = self.next.read_only = None
 
-    def stood_alone_writing(self) -> None:
+    def end_autocommit_write(self) -> None:
         """Report the commit of an autocommit write that opened no transaction here."""
         self._ended(committed=True)
 

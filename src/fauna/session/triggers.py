@@ -19,7 +19,7 @@ from fauna.parser.ast.triggers import RowEvent, Time
 from fauna.session.ddl.table_expressions import compile_generated
 from fauna.session.privileges.definers import must_exist
 from fauna.session.routines.frame import Frame, Value
-from fauna.session.routines.linked import Linked, Surroundings
+from fauna.session.routines.linked import Linked, RoutineEnvironment
 from fauna.session.routines.nested_calls import run_within
 from fauna.sql.bind.forms import column_form
 from fauna.sql.bind.stored_functions import variable_type
@@ -92,7 +92,7 @@ def _linked(session: State, table: Table, trigger: Trigger) -> tuple[Body, Linke
         connection = trigger.collation_connection
         settings = (trigger.sql_mode, trigger.character_set_client, charset_of(connection).name, connection)
         collation = trigger.database_collation or session.storage.catalog.databases[table.schema].collation
-        return Linked(body.code, Surroundings(table.schema, settings, trigger.definer, collation), trigger.name)
+        return Linked(body.code, RoutineEnvironment(table.schema, settings, trigger.definer, collation), trigger.name)
 
     return body, session.bodies.of(trigger, link)
 
@@ -114,7 +114,7 @@ def _definer_must_hold(session: State, table: Table, trigger: Trigger, body: Bod
 
 
 @contextmanager
-def done_once(session: State) -> Iterator[None]:
+def atomic_with_triggers(session: State) -> Iterator[None]:
     """Make a statement and its triggers' writes one atomic unit.  If it restarts, user variables are restored."""
     variables, transactions = session.variables, session.transactions
     before, part = variables.save_user_defined(), transactions.part

@@ -33,7 +33,7 @@ def means_full(problem: BaseException | None) -> bool:
 
 
 @contextmanager
-def room_to_start(path: str | Path) -> Iterator[None]:
+def report_full_disk(path: str | Path) -> Iterator[None]:
     """Turn a full-disk error while opening the database in `path` into a StartError with advice."""
     try:
         yield

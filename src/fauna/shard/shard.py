@@ -123,7 +123,7 @@ class RowOwnership(Protocol):
         ...
 
 
-class Terms(NamedTuple):
+class TransactionOptions(NamedTuple):
     """The options of a transaction. This is a tuple because one is created for each transaction.
 
     lock_wait_timeout_s   the timeout of its first wait
@@ -667,7 +667,7 @@ class Shard(Protocol):
         """Return the owner's wait on this shard, if any."""
         ...
 
-    def begin(self, terms: Terms, siblings: Siblings | None = None) -> Branch:
+    def begin(self, terms: TransactionOptions, siblings: Siblings | None = None) -> Branch:
         """Begin a branch. `siblings` is its cross-shard transaction, whose branches share their locks."""
         ...
 
@@ -718,11 +718,11 @@ def lock_now(branch: Branch) -> None:
 class Begins(Protocol):
     """The part of the shard interface that begins transactions."""
 
-    def begin(self, terms: Terms) -> Branch: ...
+    def begin(self, terms: TransactionOptions) -> Branch: ...
 
 
 def locked(shard: Begins) -> Branch:
     """Begin a transaction and block until it holds the shard's write lock."""
-    branch = shard.begin(Terms(Isolation.READ_COMMITTED, alone=True))
+    branch = shard.begin(TransactionOptions(Isolation.READ_COMMITTED, alone=True))
     lock_now(branch)
     return branch

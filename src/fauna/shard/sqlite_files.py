@@ -75,8 +75,8 @@ def connect_to_scratch() -> apsw.Connection:
 
 
 def spill_to_files(connection: apsw.Connection) -> None:
-    """Make large sorts spill to files, encrypted if `keyring.is_sealing`. The connection must accept URIs."""
-    if keyring.is_sealing():
+    """Make large sorts spill to files, encrypted if `keyring.encrypts_temporary_files`. The connection must accept URIs."""
+    if keyring.encrypts_temporary_files():
         # SQLite encrypts temporary files if any database of the connection is encrypted, so attach an empty one. It is
         # immutable, so that no transaction has to lock it.
         connection.execute(f"PRAGMA cipher = {_CIPHER}")

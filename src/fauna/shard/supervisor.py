@@ -22,7 +22,7 @@ from typing import Any, Final, ParamSpec, TypeVar
 from fauna.errors import SqlError
 from fauna.shard.interrupt import Watch
 from fauna.shard.process_memory import give_back, used_bytes
-from fauna.shard.work_meter import SLICE_BYTES, SMALL_BYTES, pace_of
+from fauna.shard.work_meter import SLICE_BYTES, SMALL_BYTES, work_meter_of
 from fauna.sqltypes import MustMove
 
 Arguments = ParamSpec("Arguments")
@@ -194,7 +194,7 @@ def shielded(function: Callable[Arguments, Result]) -> Callable[Arguments, Resul
 
 def paced(connection: object, function: Callable[..., Any], cost: int = 1) -> Callable[..., Any]:
     """Wrap a pure callback whose first argument may be a large string.  cost: its work for each byte, relative to the usual."""
-    pace = pace_of(connection)
+    pace = work_meter_of(connection)
 
     def run(value: Any, *others: Any) -> Any:
         work = length_hint(value) * cost

@@ -46,6 +46,6 @@ class WorkMeter:
 _PACES: Final[weakref.WeakKeyDictionary[object, WorkMeter]] = weakref.WeakKeyDictionary()
 
 
-def pace_of(connection: object) -> WorkMeter:
+def work_meter_of(connection: object) -> WorkMeter:
     """Return the work meter that a connection's guard and its callbacks share."""
     return _PACES.setdefault(connection, WorkMeter())

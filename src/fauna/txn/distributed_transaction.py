@@ -21,7 +21,7 @@ from fauna.catalog.slot_map import ONE_SHARD, SlotMap
 from fauna.clock import HybridClock
 from fauna.errors import FaunaError, error
 from fauna.shard.deadlocks import Owner
-from fauna.shard.shard import Branch, Isolation, Shard, Statements, Terms
+from fauna.shard.shard import Branch, Isolation, Shard, Statements, TransactionOptions
 from fauna.shard.write_lock import COMMIT_WAIT_S
 from fauna.sqltypes import Ticket
 from fauna.ticket import done_ticket
@@ -50,7 +50,7 @@ class DistributedTransaction:
 
     spans_shards = True
 
-    def __init__(self, parts: SharedParts, terms: Terms) -> None:
+    def __init__(self, parts: SharedParts, terms: TransactionOptions) -> None:
         self._parts: Final = parts
         self._shards: Final = parts.shards
         self._gate: Final = parts.gate

@@ -13,7 +13,7 @@ from fauna.sqltypes import Row
 KeyQuery = tuple[str, Callable[[Row], int]]
 
 
-class CatalogHomes:
+class CatalogRowOwnership:
     """The implementation of `shard.RowOwnership` for the current catalog."""
 
     def __init__(self, catalog: Callable[[], Catalog]) -> None:

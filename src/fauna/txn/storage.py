@@ -19,12 +19,12 @@ from fauna.shard.chained import ChainedShard
 from fauna.shard.data_directory import DataDirectory
 from fauna.shard.identity import decide_chain, identify, name_database
 from fauna.shard.interrupt import Watch
-from fauna.shard.shard import Isolation, Terms, Transaction, locked
+from fauna.shard.shard import Isolation, Transaction, TransactionOptions, locked
 from fauna.txn.commit_gate import CommitGate
 from fauna.txn.commit_notifier import CommitNotifier
 from fauna.txn.committer import Committer
 from fauna.txn.distributed_transaction import DistributedTransaction, SharedParts
-from fauna.txn.row_ownership import CatalogHomes
+from fauna.txn.row_ownership import CatalogRowOwnership
 
 
 class Storage:
@@ -54,7 +54,7 @@ class Storage:
         self.committer: Committer | None = None
         self._coordinator: LocalCoordinator | None = None
         self._parts: SharedParts | None = None  # shared by distributed transactions
-        self._homes = CatalogHomes(lambda: self.catalog)
+        self._homes = CatalogRowOwnership(lambda: self.catalog)
         self._open = open_shard
         self.shards: list[ChainedShard] = [open_shard(0)]
         self.starts: Final = self.shards[0].starts
@@ -144,9 +144,9 @@ class Storage:
         self, isolation: Isolation, *, read_only: bool, lock_wait_timeout_s: float, watch: Watch | None, alone: bool = False,
         two_phase: bool = False, user: str = "", gated: bool = False, overwrites: Callable[[], bool] | None = None,
     ) -> Transaction:  # fmt: skip
-        """Begin a transaction; see `Terms`."""
+        """Begin a transaction; see `TransactionOptions`."""
         read_only = read_only or self.read_only
-        terms = Terms(isolation, read_only, lock_wait_timeout_s, watch, two_phase, alone, user, gated, overwrites)
+        terms = TransactionOptions(isolation, read_only, lock_wait_timeout_s, watch, two_phase, alone, user, gated, overwrites)
         return self.shards[0].begin(terms) if self._parts is None else DistributedTransaction(self._parts, terms)
 
     def coordinator(self) -> LocalCoordinator:

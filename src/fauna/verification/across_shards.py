@@ -20,11 +20,11 @@ from fauna.shard.sqlite.two_phase.prepared_records import is_part
 from fauna.verification.decisions import CoordinatorFile, Shards, contradictions
 from fauna.verification.fold import BUCKETS
 from fauna.verification.scope import Scope
-from fauna.verification.shard_findings import ShardFound
+from fauna.verification.shard_findings import ShardResults
 from fauna.verification.work import Engine
 
 
-def check_across(scope: Scope, shards: Mapping[int, ShardFound]) -> None:
+def check_across(scope: Scope, shards: Mapping[int, ShardResults]) -> None:
     """Check that the shards belong to one database, have its definitions and show the same transactions."""
     databases = {s.engine.meta.get("database") for s in shards.values() if s.engine is not None}
     if len(databases) > 1:
@@ -44,7 +44,7 @@ def check_across(scope: Scope, shards: Mapping[int, ShardFound]) -> None:
                 _apart(scope, shard, other, differ)
 
 
-def _apart(scope: Scope, shard: ShardFound, other: int, differ: set[int]) -> None:
+def _apart(scope: Scope, shard: ShardResults, other: int, differ: set[int]) -> None:
     """Check that each transaction in these buckets is on the other shard too, or is about to be."""
     decisions = _coordinator_file(scope).decisions()
     here = scope.fresh(shard.number)
@@ -116,7 +116,7 @@ def _coordinator_file(scope: Scope) -> CoordinatorFile:
     return CoordinatorFile(scope.directory / COORDINATOR_FILE, scope.setup.configure, at_rest=scope.setup.at_rest)
 
 
-def check_decisions(scope: Scope, shards: Mapping[int, ShardFound]) -> None:
+def check_decisions(scope: Scope, shards: Mapping[int, ShardResults]) -> None:
     """Check the coordinator file, and that its decisions agree with the shards."""
     if scope.only is not None:
         return

@@ -23,7 +23,7 @@ from fauna.encryption import keyring
 from fauna.shard.sqlite.connection import Configure
 from fauna.shard.sqlite_files import connect
 from fauna.sqltypes import Stored
-from fauna.verification.files import kept_at_rest, open_to_read, register, shard_files
+from fauna.verification.files import hold_offline, open_to_read, register, shard_files
 from fauna.verification.findings import CannotVerify
 from fauna.verification.names import read_catalog
 
@@ -50,7 +50,7 @@ def find_broken_keys(directory: Path, configure: Configure, progress: Callable[[
     While a server writes, the shards are read at slightly different moments.  A table then counts as broken only if it is so
     in several attempts."""
     found: list[BrokenKey] = []
-    with kept_at_rest(directory) as at_rest, keyring.scratch_directory("faunadb-doctor-") as scratch, ExitStack() as opened:
+    with hold_offline(directory) as at_rest, keyring.scratch_directory("faunadb-doctor-") as scratch, ExitStack() as opened:
         try:
             files = sorted(shard_files(directory).items())
             shards = [opened.enter_context(closing(open_to_read(path, configure, at_rest=at_rest))) for _, path in files]

@@ -27,7 +27,7 @@ from fauna.shard.sqlite.chain.blocks import HEADERS_OF
 from fauna.shard.sqlite.connection import Configure
 from fauna.shard.sqlite.two_phase.prepared_records import SELECT as SELECT_PREPARED
 from fauna.shard.sqlite.two_phase.prepared_records import PreparedRecord
-from fauna.verification import log
+from fauna.verification import wal_check
 from fauna.verification.files import log_of, open_to_read
 
 _OBJECTS: Final = "SELECT name, sql FROM sqlite_schema WHERE name NOT GLOB 'sqlite_*'"
@@ -52,7 +52,7 @@ class CoordinatorFile:
         """Return the problems of the file itself, regardless of the shards."""
         if not self._path.exists():
             return []  # the file is created with the second shard
-        found = log.problems(log_of(self._path)) if self._at_rest else []
+        found = wal_check.problems(log_of(self._path)) if self._at_rest else []
         try:
             with closing(self._open()) as connection:
                 for what in _problems(connection):

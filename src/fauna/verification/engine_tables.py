@@ -12,13 +12,13 @@ from fauna.shard.sqlite.two_phase.prepared_records import PreparedRecord
 from fauna.verification import schema_objects
 from fauna.verification.findings import CannotVerify, Stopped
 from fauna.verification.scope import Scope
-from fauna.verification.shard_findings import ShardFound
+from fauna.verification.shard_findings import ShardResults
 
 _META: Final = frozenset({"format", "database", "shard", "chain"})
 """The keys of `fauna_meta`."""
 
 
-def check_engine(scope: Scope, shard: ShardFound) -> None:
+def check_engine(scope: Scope, shard: ShardResults) -> None:
     engine, number = shard.engine, shard.number
     if engine is None:
         return
@@ -48,7 +48,7 @@ def check_engine(scope: Scope, shard: ShardFound) -> None:
             scope.find(number, f"the prepared transaction {gtrid!r} cannot be read", table="fauna_prepared")
 
 
-def _named(scope: Scope, shard: ShardFound) -> None:
+def _named(scope: Scope, shard: ShardResults) -> None:
     """Report the entries of `fauna_transactions` that do not match their blocks."""
     connection, _ = scope.own.connections(shard.number)
     told = 0
@@ -75,7 +75,7 @@ def _named(scope: Scope, shard: ShardFound) -> None:
         scope.find(shard.number, "the names of transactions do not match the blocks", table="fauna_transactions")
 
 
-def check_objects(scope: Scope, shard: ShardFound) -> None:
+def check_objects(scope: Scope, shard: ShardResults) -> None:
     """Check that tables, indexes and triggers are those that the chain's DDL statements create."""
     found = scope.own.read_objects(shard.number)
     height = scope.own.heights[shard.number]

@@ -42,7 +42,7 @@ def shard_files(directory: Path) -> dict[int, Path]:
 
 
 @contextmanager
-def kept_at_rest(directory: Path) -> Iterator[bool]:
+def hold_offline(directory: Path) -> Iterator[bool]:
     """Yield whether no process has the directory open. If so, none can open it until the block ends."""
     try:
         descriptor = os.open(directory / LOCK_FILE, os.O_RDONLY | os.O_CLOEXEC)

@@ -58,7 +58,7 @@ class _Suspect:
     spans: dict[bytes, list[list[int]]] = field(default_factory=dict)
 
 
-class Narrowing:
+class RowLocator:
     """The search for differing rows or row versions in the tables of one shard."""
 
     def __init__(self, blocks: apsw.Connection, hashes: Hashes, tables: Iterable[str], height: int) -> None:

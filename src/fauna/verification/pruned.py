@@ -17,7 +17,7 @@ _SLACK_US: Final = 60_000_000
 """The time after its commit for which a DDL statement may still be unknown to a running prune."""
 
 
-class Terms:
+class RetentionHistory:
     """The retention history of all tables, built from `Fold.retentions` of the first shard in chain order."""
 
     def __init__(self, changes: Iterable[tuple[int, int, str | None]]) -> None:
@@ -46,7 +46,7 @@ def number_of(table: str) -> int:
     return int(table[1:]) if table[:1] == "t" and table[1:].isdecimal() else 0
 
 
-def disallowed(table: str, sums: TableSums, terms: Terms, now_us: int) -> str:
+def disallowed(table: str, sums: TableSums, terms: RetentionHistory, now_us: int) -> str:
     """Return why the table's changes should not have been pruned, or "" if pruning was allowed."""
     limit = terms.limit_us(number_of(table), now_us)
     if sums.pruned_us <= limit:

@@ -8,13 +8,13 @@ from typing import Any
 from fauna.clock import SystemClock
 from fauna.verification import pruned
 from fauna.verification.scope import Scope
-from fauna.verification.shard_findings import NOTHING, ShardFound
+from fauna.verification.shard_findings import NOTHING, ShardResults
 from fauna.verification.sums import TableSums
 
 
-def check_retention(scope: Scope, shards: Mapping[int, ShardFound], now_us: int | None) -> None:
+def check_retention(scope: Scope, shards: Mapping[int, ShardResults], now_us: int | None) -> None:
     """Check the pruned changes against the retention at `now_us` (None: the system time)."""
-    terms = pruned.Terms(shards[0].chain.retentions) if 0 in shards else None
+    terms = pruned.RetentionHistory(shards[0].chain.retentions) if 0 in shards else None
     latest_us = max([shard.chain.states[shard.height].time_us for shard in shards.values()], default=0)
     # Use the current time, not the start time: a server may have pruned meanwhile.
     now_us = max(SystemClock().utc_us() if now_us is None else now_us, latest_us)
@@ -33,7 +33,7 @@ def check_retention(scope: Scope, shards: Mapping[int, ShardFound], now_us: int 
             scope.find(shard.number, f"fauna_pruned: {what}", block=height, table=scope.names.table(table))
 
 
-def _note_pruned(scope: Scope, shard: ShardFound, table: str, sums: TableSums) -> None:
+def _note_pruned(scope: Scope, shard: ShardResults, table: str, sums: TableSums) -> None:
     rest = ""
     if sums.pruned and table in shard.rows:
         others = "its row versions" if table in shard.by_versions else "nothing"
@@ -42,7 +42,7 @@ def _note_pruned(scope: Scope, shard: ShardFound, table: str, sums: TableSums) -
     scope.report.notes.append(f"shard {shard.number}, pruned: {sums.pruned_all} changes of table {label}{rest}")
 
 
-def _noted(scope: Scope, shard: ShardFound) -> list[tuple[str, int, str]]:
+def _noted(scope: Scope, shard: ShardResults) -> list[tuple[str, int, str]]:
     """Return (table, block, description) for each difference between the record of pruning and the chain."""
     if shard.engine is None:
         return []

@@ -11,16 +11,16 @@ from fauna.catalog.sqlite.row_versions import CURRENT
 from fauna.errors import FaunaError
 from fauna.verification import schema_objects
 from fauna.verification.findings import Stopped
-from fauna.verification.locate import Narrowing
+from fauna.verification.locate import RowLocator
 from fauna.verification.names import keys_of
-from fauna.verification.rows import tell_row
+from fauna.verification.rows import report_row
 from fauna.verification.scope import Scope
-from fauna.verification.shard_findings import NOTHING, ShardFound
+from fauna.verification.shard_findings import NOTHING, ShardResults
 from fauna.verification.sums import P, TableSums
 from fauna.verification.work import rows_as_stored, version_tables
 
 
-def check_row_versions(scope: Scope, shard: ShardFound) -> None:
+def check_row_versions(scope: Scope, shard: ShardResults) -> None:
     number = shard.number
     for opened in shard.seen:
         assert opened.versions is not None
@@ -51,7 +51,7 @@ def check_row_versions(scope: Scope, shard: ShardFound) -> None:
     _check_pruned(scope, shard)
 
 
-def _check_schema(scope: Scope, shard: ShardFound) -> None:
+def _check_schema(scope: Scope, shard: ShardResults) -> None:
     answer = shard.versions_objects
     if answer is None or isinstance(answer, str):
         scope.find(shard.number, f"the definitions of the row versions cannot be read: {answer}")
@@ -66,7 +66,7 @@ def _check_schema(scope: Scope, shard: ShardFound) -> None:
         scope.find(shard.number, f"row versions: {what}")
 
 
-def _schema_differences(scope: Scope, shard: ShardFound, height: int, answer: Any) -> list[str]:
+def _schema_differences(scope: Scope, shard: ShardResults, height: int, answer: Any) -> list[str]:
     objects, layouts, statements, _ = answer
     try:
         known = [(statement, time_us) for at, time_us, statement in shard.chain.schema if at <= height]
@@ -84,7 +84,7 @@ def _schema_differences(scope: Scope, shard: ShardFound, height: int, answer: An
     return problems
 
 
-def _check_pruned(scope: Scope, shard: ShardFound) -> None:
+def _check_pruned(scope: Scope, shard: ShardResults) -> None:
     """Check tables with pruned changes: their later row versions against the chain, and their rows against the versions."""
     seen = shard.seen[0].versions
     assert seen is not None
@@ -107,7 +107,7 @@ def _check_pruned(scope: Scope, shard: ShardFound) -> None:
             _rows_by_versions(scope, shard, table, now, sums)
 
 
-def _lost(scope: Scope, shard: ShardFound) -> set[str]:
+def _lost(scope: Scope, shard: ShardResults) -> set[str]:
     """Return the tables whose row versions could not be rebuilt, because they were dropped after being partly pruned."""
     if shard.versions_objects is None or isinstance(shard.versions_objects, str):
         return set()
@@ -120,7 +120,7 @@ def _lost(scope: Scope, shard: ShardFound) -> set[str]:
     return {str(name) for name, _ in shard.versions_objects[3]}
 
 
-def _rows_by_versions(scope: Scope, shard: ShardFound, table: str, now: int, known: TableSums) -> None:
+def _rows_by_versions(scope: Scope, shard: ShardResults, table: str, now: int, known: TableSums) -> None:
     """Compare a table's rows with `now`, the sum of its current row versions. `known` is the chain's sums at their height."""
     answer = shard.rows.get(table)
     if answer is None or isinstance(answer, str):
@@ -133,7 +133,7 @@ def _rows_by_versions(scope: Scope, shard: ShardFound, table: str, now: int, kno
         _tell_rows_by_versions(scope, shard, table)
 
 
-def _tell_rows_by_versions(scope: Scope, shard: ShardFound, table: str) -> None:
+def _tell_rows_by_versions(scope: Scope, shard: ShardResults, table: str) -> None:
     connection, versions = scope.own.connections(shard.number)
     seen = shard.seen[0].versions
     assert versions is not None and seen is not None
@@ -145,11 +145,11 @@ def _tell_rows_by_versions(scope: Scope, shard: ShardFound, table: str) -> None:
 
     if seen[0] == scope.own.heights[shard.number]:
         columns, keys = keys_of(connection, table)
-        narrowing = Narrowing(connection, scope.own.hashes, [table], seen[0])
+        narrowing = RowLocator(connection, scope.own.hashes, [table], seen[0])
         stored = narrowing.rows_beside(known, lambda name: rows_as_stored(connection, name), lambda _: keys)
         try:
             for _, difference in stored:
-                tell_row(scope, shard, table, columns, keys, difference, "")
+                report_row(scope, shard, table, columns, keys, difference, "")
                 told = True
         except (apsw.Error, FaunaError, TypeError, ValueError) as problem:
             scope.find(shard.number, f"cannot determine which rows differ: {problem}")
@@ -157,7 +157,7 @@ def _tell_rows_by_versions(scope: Scope, shard: ShardFound, table: str) -> None:
         scope.find(shard.number, "the rows are not what their versions say", table=scope.names.table(table))
 
 
-def _tell_versions(scope: Scope, shard: ShardFound, tables: list[str]) -> None:
+def _tell_versions(scope: Scope, shard: ShardResults, tables: list[str]) -> None:
     connection, versions = scope.own.connections(shard.number)
     seen = shard.seen[0].versions
     assert versions is not None and seen is not None
@@ -169,14 +169,14 @@ def _tell_versions(scope: Scope, shard: ShardFound, tables: list[str]) -> None:
             yield from rows_as_stored(versions, each)
 
     told: set[str] = set()
-    narrowing = Narrowing(connection, scope.own.hashes, tables, height)
+    narrowing = RowLocator(connection, scope.own.hashes, tables, height)
     try:
         for table, difference in narrowing.versions(stored):
             columns, keys = keys_of(connection, table)
             row = difference.sealed or difference.stored or ()
             if len(columns) != len(row) - 2:  # the table was dropped, or has other columns now
                 columns, keys = [f"c{i}" for i in range(len(row) - 2)], [0]
-            tell_row(scope, shard, table, [*columns, "row_start", "row_end"], [*keys, len(columns)], difference, "row version")
+            report_row(scope, shard, table, [*columns, "row_start", "row_end"], [*keys, len(columns)], difference, "row version")
             told.add(table)
     except (apsw.Error, FaunaError, TypeError, ValueError) as problem:
         scope.find(shard.number, f"cannot determine which row versions differ: {problem}")

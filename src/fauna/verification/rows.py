@@ -5,14 +5,14 @@ from __future__ import annotations
 import apsw
 
 from fauna.errors import FaunaError
-from fauna.verification.locate import Difference, Narrowing
+from fauna.verification.locate import Difference, RowLocator
 from fauna.verification.names import keys_of
 from fauna.verification.scope import Scope
-from fauna.verification.shard_findings import NOTHING, ShardFound
+from fauna.verification.shard_findings import NOTHING, ShardResults
 from fauna.verification.work import rows_as_stored
 
 
-def check_rows(scope: Scope, shard: ShardFound) -> None:
+def check_rows(scope: Scope, shard: ShardResults) -> None:
     differ: list[str] = []
     for table, answer in shard.rows.items():
         if isinstance(answer, str):
@@ -30,7 +30,7 @@ def check_rows(scope: Scope, shard: ShardFound) -> None:
         _tell_rows(scope, shard, differ)
 
 
-def _missing(scope: Scope, shard: ShardFound) -> list[str]:
+def _missing(scope: Scope, shard: ShardResults) -> list[str]:
     state = shard.chain.states[shard.height]
     return [
         name for name, sums in state.tables.items()
@@ -38,17 +38,17 @@ def _missing(scope: Scope, shard: ShardFound) -> list[str]:
     ]  # fmt: skip
 
 
-def _tell_rows(scope: Scope, shard: ShardFound, tables: list[str]) -> None:
+def _tell_rows(scope: Scope, shard: ShardResults, tables: list[str]) -> None:
     connection, _ = scope.own.connections(shard.number)
     height = scope.own.heights[shard.number]
-    narrowing = Narrowing(connection, scope.own.hashes, tables, height)
+    narrowing = RowLocator(connection, scope.own.hashes, tables, height)
     told: set[str] = set()
     try:
         for table, difference in narrowing.rows(
             lambda name: rows_as_stored(connection, name), lambda name: keys_of(connection, name)[1]
         ):
             columns, keys = keys_of(connection, table)
-            tell_row(scope, shard, table, columns, keys, difference, "")
+            report_row(scope, shard, table, columns, keys, difference, "")
             told.add(table)
     except (apsw.Error, FaunaError, TypeError, ValueError) as problem:
         scope.find(shard.number, f"cannot determine which rows differ: {problem}")
@@ -59,8 +59,8 @@ def _tell_rows(scope: Scope, shard: ShardFound, tables: list[str]) -> None:
             scope.find(shard.number, "more rows of the table differ than are listed here", table=scope.names.table(table))
 
 
-def tell_row(
-    scope: Scope, shard: ShardFound, table: str, columns: list[str], keys: list[int], difference: Difference, of_past: str
+def report_row(
+    scope: Scope, shard: ShardResults, table: str, columns: list[str], keys: list[int], difference: Difference, of_past: str
 ) -> None:
     """Report a row that differs. `keys` are the positions of its key columns; `of_past` is the noun for a historical row."""
     names, (block, transaction) = scope.names, difference.place

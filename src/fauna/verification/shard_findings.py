@@ -9,13 +9,13 @@ from fauna.verification.findings import ShardReport
 from fauna.verification.joined_chain import JoinedChain
 from fauna.verification.scope import Scope
 from fauna.verification.sums import TableSums
-from fauna.verification.work import Engine, Opened
+from fauna.verification.work import Engine, ShardView
 from fauna.verification.worker_pool import Task
 
 NOTHING: Final = TableSums()
 
 
-class ShardFound:
+class ShardResults:
     """The task results for one shard.
 
     seen              each worker's view of the shard
@@ -27,7 +27,7 @@ class ShardFound:
     by_versions       tables with pruned changes whose rows are compared with their row versions
     """
 
-    def __init__(self, number: int, seen: list[Opened], roots_at: Iterable[int]) -> None:
+    def __init__(self, number: int, seen: list[ShardView], roots_at: Iterable[int]) -> None:
         """Start with the workers' views. `roots_at` are additional heights at which the Merkle root is wanted."""
         self.number = number
         self.seen = seen
@@ -44,7 +44,7 @@ class ShardFound:
         self.by_versions: set[str] = set()
 
 
-def take(scope: Scope, shard: ShardFound, task: Task, answer: Any) -> None:
+def take(scope: Scope, shard: ShardResults, task: Task, answer: Any) -> None:
     """Record the result of a task."""
     name, arguments = task
     number = shard.number

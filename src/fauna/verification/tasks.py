@@ -8,7 +8,7 @@ from typing import Final
 from fauna.shard.sqlite.full_text import is_index
 from fauna.shard.sqlite.settings import EngineSettings
 from fauna.verification import schema_objects
-from fauna.verification.shard_findings import ShardFound
+from fauna.verification.shard_findings import ShardResults
 from fauna.verification.work import version_tables
 from fauna.verification.worker_pool import Task
 
@@ -17,7 +17,7 @@ _RANGE_MIN: Final = 64
 _UNSEALED: Final = EngineSettings().unsealed
 
 
-def tasks(shard: ShardFound, only: str | None, processes: int) -> Iterator[Task]:
+def tasks(shard: ShardResults, only: str | None, processes: int) -> Iterator[Task]:
     """Yield the tasks for `processes` workers. `only` is the only table to check, or None for all."""
     number = shard.number
     yield "read_engine", (number,)
@@ -55,7 +55,7 @@ def _is_sealed(table: str) -> bool:
     return not (table in _UNSEALED or schema_objects.is_temporary(table))
 
 
-def _ranges(shard: ShardFound, processes: int) -> Iterator[tuple[int, int]]:
+def _ranges(shard: ShardResults, processes: int) -> Iterator[tuple[int, int]]:
     height = shard.height
     wanted = height // (8 * max(processes, 1)) + 1
     size = min(max(1 << wanted.bit_length(), _RANGE_MIN), _RANGE_MAX)

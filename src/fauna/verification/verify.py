@@ -15,20 +15,20 @@ from fauna.catalog.slot_map import ONE_SHARD
 from fauna.chain.merkle import EMPTY_ROOT
 from fauna.shard.sqlite.connection import Configure
 from fauna.shard.sqlite.history.versions_file import versions_file
-from fauna.verification import log
+from fauna.verification import wal_check
 from fauna.verification.across_shards import check_across, check_decisions
 from fauna.verification.engine_tables import check_engine, check_objects
-from fauna.verification.files import kept_at_rest, log_of, shard_files
+from fauna.verification.files import hold_offline, log_of, shard_files
 from fauna.verification.findings import CannotVerify, Finding, Report, Stop, Stopped, Told, never
 from fauna.verification.names import Names, read_catalog
 from fauna.verification.retention import check_retention
 from fauna.verification.row_versions import check_row_versions
 from fauna.verification.rows import check_rows
 from fauna.verification.scope import Scope
-from fauna.verification.shard_findings import ShardFound, take
+from fauna.verification.shard_findings import ShardResults, take
 from fauna.verification.tasks import tasks, weight
-from fauna.verification.work import Opened, Setup, Worker
-from fauna.verification.worker_pool import InProcessPool, Processes, WorkerPool
+from fauna.verification.work import Setup, ShardView, Worker
+from fauna.verification.worker_pool import InProcessPool, SubprocessPool, WorkerPool
 
 _BYTES_HERE_MAX: Final = 8 << 20
 
@@ -72,7 +72,7 @@ def verify(
     if at_rest is not None:
         report = _Verification(directory, configure, request, at_rest, processes, stop, told).run()
     else:
-        with kept_at_rest(directory) as alone:
+        with hold_offline(directory) as alone:
             report = _Verification(directory, configure, request, alone, processes, stop, told).run()
     report.seconds = time.monotonic() - started
     return report
@@ -102,12 +102,12 @@ class _Verification:
             own = self._own.open()
             scope = self._scope(own)
             pool: WorkerPool = (
-                InProcessPool(self._own) if not self._processes else Processes(self._setup, self._processes, self._stop)
+                InProcessPool(self._own) if not self._processes else SubprocessPool(self._setup, self._processes, self._stop)
             )
             with closing(pool):
                 seen = [own, *pool.open()]
                 roots_at = self._request.roots_at
-                shards = [ShardFound(n, [each[n] for each in seen], roots_at.get(n, ())) for n in sorted(self._files)]
+                shards = [ShardResults(n, [each[n] for each in seen], roots_at.get(n, ())) for n in sorted(self._files)]
                 usable = {shard.number: shard for shard in shards if self._is_usable(scope, shard)}
                 self._logs(scope)
                 self._read(scope, usable, pool)
@@ -127,7 +127,7 @@ class _Verification:
 
     # -- discovery
 
-    def _scope(self, own: Mapping[int, Opened]) -> Scope:
+    def _scope(self, own: Mapping[int, ShardView]) -> Scope:
         """Build the scope from the catalog, if it is readable, and drop the files that are not shards."""
         catalog = None
         if 0 not in own:
@@ -153,7 +153,7 @@ class _Verification:
         has_one_shard = catalog is not None and slots.shards == 1
         return Scope(self._directory, self._setup, self._own, names, only, has_one_shard, self._report, self._stop)
 
-    def _is_usable(self, scope: Scope, shard: ShardFound) -> bool:
+    def _is_usable(self, scope: Scope, shard: ShardResults) -> bool:
         for opened in shard.seen:
             if opened.problem:
                 if "unable to open" in opened.problem or "readonly" in opened.problem:
@@ -169,14 +169,14 @@ class _Verification:
         if not self._setup.at_rest:
             return  # a server reads its log through an in-memory index, and so does verification
         for number, path in self._files.items():
-            for problem in log.problems(log_of(path)):
+            for problem in wal_check.problems(log_of(path)):
                 scope.find(number, problem)
-            for problem in log.problems(log_of(versions_file(path))):
+            for problem in wal_check.problems(log_of(versions_file(path))):
                 scope.find(number, f"row versions: {problem}")
 
     # -- reading and comparing
 
-    def _read(self, scope: Scope, shards: Mapping[int, ShardFound], pool: WorkerPool) -> None:
+    def _read(self, scope: Scope, shards: Mapping[int, ShardResults], pool: WorkerPool) -> None:
         todo = [task for shard in shards.values() for task in tasks(shard, scope.only, self._processes)]
         whole = sum(weight(task) for task in todo) or 1.0
         done = 0.0
@@ -185,7 +185,7 @@ class _Verification:
             done += weight(task)
             self._told(0.95 * done / whole, "reading")
 
-    def _conclude(self, scope: Scope, shard: ShardFound) -> None:
+    def _conclude(self, scope: Scope, shard: ShardResults) -> None:
         chain, report = shard.chain, shard.report
         self._report.roots.update({(shard.number, height): root for height, root in chain.roots.items()})
         report.changes, report.hash = chain.changes, chain.states[shard.height].hash.hex()

@@ -49,7 +49,7 @@ class Setup:
 
 
 @dataclass(slots=True)
-class Opened:
+class ShardView:
     """A worker's view of a shard.
 
     problem           why the shard cannot be read at all, or ""
@@ -122,12 +122,12 @@ class Worker:
 
     # -- opening
 
-    def open(self) -> dict[int, Opened]:
+    def open(self) -> dict[int, ShardView]:
         """Begin to read all shards."""
         return {number: self._open(number) for number in self._setup.files}
 
-    def _open(self, number: int) -> Opened:
-        opened = Opened()
+    def _open(self, number: int) -> ShardView:
+        opened = ShardView()
         path = self._setup.files[number]
         self._open_versions(number, opened, versions_file(path))  # first, so that it is never ahead of the chain that is seen
         try:
@@ -142,7 +142,7 @@ class Worker:
         self.heights[number] = opened.height
         return opened
 
-    def _open_versions(self, number: int, opened: Opened, path: Path) -> None:
+    def _open_versions(self, number: int, opened: ShardView, path: Path) -> None:
         if not path.exists():
             return
         try:

@@ -15,7 +15,7 @@ from typing import Any, Final, Protocol
 from fauna.encryption import keyring
 from fauna.operating_system import readable
 from fauna.verification.findings import CannotVerify, Stop, Stopped, never
-from fauna.verification.work import Opened, Setup, Worker
+from fauna.verification.work import Setup, ShardView, Worker
 
 Task = tuple[str, tuple[Any, ...]]
 _END_S: Final = 10.0
@@ -26,7 +26,7 @@ _SECRETS: Final = frozenset({  # which no worker needs
 
 
 class WorkerPool(Protocol):
-    def open(self) -> list[dict[int, Opened]]:
+    def open(self) -> list[dict[int, ShardView]]:
         """Return each worker's view of the shards."""
         ...
 
@@ -43,7 +43,7 @@ class InProcessPool:
     def __init__(self, worker: Worker) -> None:
         self.worker = worker
 
-    def open(self) -> list[dict[int, Opened]]:
+    def open(self) -> list[dict[int, ShardView]]:
         return []
 
     def run(self, tasks: Sequence[Task]) -> Iterator[tuple[Task, Any]]:
@@ -54,7 +54,7 @@ class InProcessPool:
         pass  # the caller owns the worker
 
 
-class Processes:
+class SubprocessPool:
     def __init__(self, setup: Setup, count: int, stop: Stop = never) -> None:
         """Start `count` workers. `open` and `run` raise Stopped once `stop` returns true; the pool must then be closed."""
         self._stop = stop
@@ -72,7 +72,7 @@ class Processes:
             self._send(process, keyring.hand_over())
             self._send(process, setup)
 
-    def open(self) -> list[dict[int, Opened]]:
+    def open(self) -> list[dict[int, ShardView]]:
         for process in self._processes:
             self._send(process, ("open", ()))
         return [self._receive(process) for process in self._processes if self._has_answered(process)]

@@ -53,19 +53,19 @@ class App:
 
     async def _query(self, request: Request, channel: Channel) -> None:
         assert self._queries is not None
-        must_not_be_of_another_site(request)
+        refuse_cross_site(request)
         await self._queries.serve(await self._logins.user(request), request, channel)
 
     async def admit(self, request: Request) -> bool:
         """Return whether a long body may follow: only for POST /query, after authentication. Raise HttpError as `answer` does."""
         if request.path != "/query" or self._queries is None:
             return False
-        must_not_be_of_another_site(request)
+        refuse_cross_site(request)
         await self._logins.user(request)
         return True
 
 
-def must_not_be_of_another_site(request: Request) -> None:
+def refuse_cross_site(request: Request) -> None:
     """Raise HttpError 403 for a cross-site request (CSRF protection).
 
     A browser attaches stored credentials to requests from any page, but also reports when the page belongs to another site.

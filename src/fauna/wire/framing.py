@@ -13,7 +13,7 @@ import zlib
 from struct import Struct
 from typing import Final
 
-from fauna.chain.unpacking import CannotUnpack, TooLarge, unpack_zlib
+from fauna.chain.unpacking import DecompressionError, TooLarge, unpack_zlib
 from fauna.errors import SqlError, error
 from fauna.wire.protocol import PACKET_BYTES_MAX
 
@@ -319,7 +319,7 @@ def _inflate(body: bytes, plain_size: int) -> bytes:
         plain = unpack_zlib(body, plain_size)
     except TooLarge:
         plain = b""
-    except CannotUnpack:
+    except DecompressionError:
         raise malformed("a compressed packet is damaged") from None
     if len(plain) != plain_size:
         raise malformed("a compressed packet has another length than it says")

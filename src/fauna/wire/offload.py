@@ -56,7 +56,7 @@ class SocketOffloader:
         self._streak = 0
         self._streak_end = 0  # the number of the streak's last command
 
-    def is_earned(self) -> bool:
+    def streak_reached(self) -> bool:
         """Count a command that a worker thread could have served; return whether the streak is long enough to offload."""
         command = self._incoming.commands
         self._streak = self._streak + 1 if command == self._streak_end + 1 else 1

@@ -58,7 +58,7 @@ class ReadOffloader:
 
     def _offload_if_earned(self) -> None:
         offloader, session = self._reply.connection.offloader, self._session
-        if offloader.is_earned():
+        if offloader.streak_reached():
             found = [self._of_prepared(statement) for statement in self._prepared.values()]
             found += [self._of_text(text, columns) for text, columns in self._texts.values()]
             offloader.offload_socket(partial(session.offload_socket, [each for each in found if each is not None]), self._count)

@@ -8,7 +8,7 @@ from typing import TypeVar
 import pytest
 
 from fauna.errors import SqlError
-from fauna.shard.shard import Branch, Isolation, MatchCheck, TableAccess, Terms
+from fauna.shard.shard import Branch, Isolation, MatchCheck, TableAccess, TransactionOptions
 from fauna.shard.sqlite.shard import SqliteShard
 from fauna.sqltypes import MustWait
 
@@ -16,7 +16,7 @@ T = TypeVar("T")
 
 
 def make_tables(shard: SqliteShard) -> None:
-    branch = shard.begin(Terms(Isolation.READ_COMMITTED))
+    branch = shard.begin(TransactionOptions(Isolation.READ_COMMITTED))
     for table in ("t1", "t2"):
         branch.statements.execute_ddl([(f"CREATE TABLE {table} (c0 INTEGER PRIMARY KEY, c1 INTEGER NOT NULL) STRICT", ())])
     branch.statements.write("INSERT INTO t1 VALUES (1, 10), (2, 20)", ())
@@ -32,7 +32,7 @@ class Actor:
     def __init__(self, shard: SqliteShard, isolation: Isolation, *, by_rowid: bool = False, **options: object) -> None:
         self.shard = shard
         self.by_rowid = by_rowid
-        self.branch: Branch = shard.begin(Terms(isolation, **options))  # type: ignore[arg-type]
+        self.branch: Branch = shard.begin(TransactionOptions(isolation, **options))  # type: ignore[arg-type]
 
     def get(self, row: int, table: str = "t1") -> int | None:
         sql = f"SELECT c1 FROM {table} WHERE c0 = ?"

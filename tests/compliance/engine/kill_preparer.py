@@ -13,7 +13,7 @@ import random
 import sys
 
 from fauna.shard.data_directory import DataDirectory
-from fauna.shard.shard import Isolation, Terms
+from fauna.shard.shard import Isolation, TransactionOptions
 from fauna.shard.sqlite.settings import EngineSettings
 from fauna.shard.sqlite.shard import SqliteShard
 
@@ -24,7 +24,7 @@ def say(*words: object) -> None:
 
 def main() -> None:
     shard = SqliteShard(DataDirectory(sys.argv[1]), settings=EngineSettings(checkpoint_pages=20))
-    branch = shard.begin(Terms(Isolation.READ_COMMITTED))
+    branch = shard.begin(TransactionOptions(Isolation.READ_COMMITTED))
     for table in ("t1", "t2"):
         branch.statements.execute_ddl(
             [(f"CREATE TABLE IF NOT EXISTS {table} (c0 INTEGER PRIMARY KEY, c1 INTEGER NOT NULL) STRICT", ())]
@@ -33,7 +33,7 @@ def main() -> None:
     chance = random.Random(sys.argv[2])
     say("ready")
     for number in itertools.count(int(sys.argv[2])):
-        branch = shard.begin(Terms(Isolation.REPEATABLE_READ, two_phase=True))
+        branch = shard.begin(TransactionOptions(Isolation.REPEATABLE_READ, two_phase=True))
         for table in ("t1", "t2"):
             branch.statements.write(f"INSERT INTO {table} VALUES (?, ?)", (number, number))
         branch.prepare(f"g{number}").ticket.wait()

@@ -15,7 +15,7 @@ import sys
 import threading
 
 from fauna.shard.data_directory import DataDirectory
-from fauna.shard.shard import Isolation, Terms
+from fauna.shard.shard import Isolation, TransactionOptions
 from fauna.shard.sqlite.settings import EngineSettings
 from fauna.shard.sqlite.shard import SqliteShard
 from fauna.sqltypes import MustWait
@@ -25,7 +25,7 @@ ROWS_PER_NUMBER = 100
 
 
 def write(shard: SqliteShard, number: int, rows: int) -> None:
-    branch = shard.begin(Terms(Isolation.REPEATABLE_READ))
+    branch = shard.begin(TransactionOptions(Isolation.REPEATABLE_READ))
     while True:
         try:
             branch.lock()
@@ -48,7 +48,7 @@ def main() -> None:
     # Small limits, so that checkpoints and restarts of the log happen all the time.
     settings = EngineSettings(checkpoint_pages=50, truncate_pages=300)
     shard = SqliteShard(DataDirectory(sys.argv[1]), settings=settings)
-    branch = shard.begin(Terms(Isolation.READ_COMMITTED))
+    branch = shard.begin(TransactionOptions(Isolation.READ_COMMITTED))
     for table in ("t1", "t2"):
         branch.statements.execute_ddl(
             [(f"CREATE TABLE IF NOT EXISTS {table} (c0 INTEGER PRIMARY KEY, c1 INTEGER NOT NULL) STRICT", ())]

@@ -22,7 +22,7 @@ from fauna.chain.encoding import (
 )
 from fauna.chain.merkle import leaf_hash, root_of
 from fauna.shard.data_directory import DataDirectory
-from fauna.shard.shard import Branch, Isolation, Terms, lock_now
+from fauna.shard.shard import Branch, Isolation, TransactionOptions, lock_now
 from fauna.shard.sqlite.chain.blocks import Block, BlockReader
 from fauna.shard.sqlite.chain.replay import Replay
 from fauna.shard.sqlite.settings import EngineSettings
@@ -48,7 +48,7 @@ class Database:
         self.reader = BlockReader(self._connection)
 
     def run(self, *statements: str, ddl: bool = False) -> None:
-        branch = self.shard.begin(Terms(RC))
+        branch = self.shard.begin(TransactionOptions(RC))
         lock_now(branch)
         if ddl:
             branch.statements.execute_ddl([(sql, ()) for sql in statements])

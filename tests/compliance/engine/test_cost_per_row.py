@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from fauna.chain.encoding import decode_header
-from fauna.shard.shard import Branch, Isolation, Terms
+from fauna.shard.shard import Branch, Isolation, TransactionOptions
 from fauna.shard.sqlite.settings import EngineSettings
 from fauna.shard.sqlite.shard import SqliteShard
 from tests.compliance.engine.actors import make_tables
@@ -66,7 +66,7 @@ def after_savepoint(branch: Branch, row: int) -> None:
 
 def test_a_savepoint_that_is_set_anew_takes_the_place_of_the_old_one(shard: SqliteShard) -> None:
     """Each that is open costs SQLite time with every page that it writes."""
-    branch = shard.begin(Terms(RC))
+    branch = shard.begin(TransactionOptions(RC))
     branch.savepoint("first")
     for row in range(100, 150):
         branch.savepoint("again")
@@ -86,12 +86,12 @@ def test_a_savepoint_that_is_set_anew_takes_the_place_of_the_old_one(shard: Sqli
 def test_a_row_costs_the_same_after_many(
     shard: SqliteShard, level: Isolation | None, others: bool, write: Callable[[Branch, int], None]
 ) -> None:
-    other = shard.begin(Terms(RC))
+    other = shard.begin(TransactionOptions(RC))
     if others:
         other.statements.write("UPDATE t1 SET c1 = 5 WHERE c0 = 1", ())
         other.statements.write("INSERT INTO t2 VALUES (?, 0), (2, 0), (3, 0)", (1,))
         other.pause()
-    branch = shard.begin(Terms(level or RC, alone=level is None))
+    branch = shard.begin(TransactionOptions(level or RC, alone=level is None))
     if level is RR:
         list(branch.statements.query("SELECT count(*) FROM t2", (), [], inline=False))
     branch.statements.write_many(INSERT, [(row,) for row in range(100, 120)])
@@ -105,13 +105,13 @@ def test_a_row_costs_the_same_after_many(
 
 def test_a_large_prepared_transaction_with_a_few_rows_of_other_tables(open_shard: OpenShard) -> None:
     shard = open_shard(EngineSettings(tracked_rows_max=20, sealer_rows_max=50))
-    setup = shard.begin(Terms(RC))
+    setup = shard.begin(TransactionOptions(RC))
     setup.statements.execute_ddl(
         [(f"CREATE TABLE {name} (a INTEGER PRIMARY KEY, b INTEGER UNIQUE) STRICT", ()) for name in ("many", "few")]
     )
     setup.statements.write("INSERT INTO few VALUES (1, 1), (2, 2), (3, 3)", ())
     setup.commit().wait()
-    branch = shard.begin(Terms(RC, two_phase=True))
+    branch = shard.begin(TransactionOptions(RC, two_phase=True))
     branch.statements.write_many("INSERT INTO many VALUES (?, ?)", [(row, row) for row in range(1_000)])
     branch.statements.write("UPDATE few SET b = 9 WHERE a = 1", ())
     branch.statements.write("UPDATE few SET b = 1 WHERE a = 2", ())
@@ -131,11 +131,11 @@ def test_each_row_of_a_large_prepared_transaction_is_sealed_once(open_shard: Ope
     """Beyond some thousand rows nothing nets them: what is done in two steps would be twice as much to keep."""
     shard = open_shard(EngineSettings(tracked_rows_max=20, sealer_rows_max=50))
     make_tables(shard)
-    setup = shard.begin(Terms(RC))
+    setup = shard.begin(TransactionOptions(RC))
     setup.statements.execute_ddl([(f"CREATE TABLE k ({definition}) STRICT", ())])
     setup.statements.write_many("INSERT INTO k (a, b) VALUES (?, 0)", [(row,) for row in range(1_000)])
     setup.commit().wait()
-    branch = shard.begin(Terms(RC, two_phase=True))
+    branch = shard.begin(TransactionOptions(RC, two_phase=True))
     branch.statements.write("UPDATE k SET b = b + 1", ())
     assert not shard.row_locks  # nobody else comes to its rows: none is locked by itself
     branch.prepare("g1").ticket.wait()

@@ -19,7 +19,7 @@ import pytest
 
 from fauna.errors import SqlError
 from fauna.shard.data_directory import DataDirectory
-from fauna.shard.shard import Isolation, Terms
+from fauna.shard.shard import Isolation, TransactionOptions
 from fauna.shard.sqlite.settings import EngineSettings
 from fauna.shard.sqlite.shard import SqliteShard
 from tests.compliance.engine.actors import Actor, latest, make_tables, refused, waiting
@@ -201,7 +201,7 @@ class TestSync:
 
         shard = open_shard(sync=sync)
         broken = True
-        branch = shard.begin(Terms(RC))
+        branch = shard.begin(TransactionOptions(RC))
         branch.statements.execute_ddl([("CREATE TABLE t1 (c0 INTEGER PRIMARY KEY, c1 INTEGER) STRICT", ())])
         ticket = branch.commit()
         second = Actor(shard, RC)

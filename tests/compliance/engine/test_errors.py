@@ -17,7 +17,7 @@ from fauna.shard.engine_errors import (
     TypeViolation,
     UniqueViolation,
 )
-from fauna.shard.shard import Isolation, Terms
+from fauna.shard.shard import Isolation, TransactionOptions
 from fauna.shard.sqlite.shard import Callbacks, SqliteShard
 from fauna.sqltypes import MustMove
 from tests.compliance.engine.conftest import OpenShard
@@ -45,7 +45,7 @@ def configure(connection: apsw.Connection) -> None:
 @pytest.fixture
 def shard(open_shard: OpenShard) -> SqliteShard:
     shard = open_shard(callbacks=Callbacks(configure))
-    branch = shard.begin(Terms(Isolation.READ_COMMITTED))
+    branch = shard.begin(TransactionOptions(Isolation.READ_COMMITTED))
     branch.statements.execute_ddl([(sql, ()) for sql in TABLES])
     branch.statements.write("INSERT INTO t1 (c0, c1, c2, c3) VALUES (1, 1, 'a', 1)", ())
     branch.commit().wait()
@@ -53,7 +53,7 @@ def shard(open_shard: OpenShard) -> SqliteShard:
 
 
 def fails(shard: SqliteShard, sql: str) -> EngineError:
-    branch = shard.begin(Terms(Isolation.READ_COMMITTED))
+    branch = shard.begin(TransactionOptions(Isolation.READ_COMMITTED))
     with pytest.raises(EngineError) as raised:
         branch.statements.write(sql, ())
     assert branch.is_open
@@ -94,7 +94,7 @@ def test_check(shard: SqliteShard) -> None:
 
 
 def test_check_with_function(shard: SqliteShard) -> None:
-    branch = shard.begin(Terms(Isolation.READ_COMMITTED))
+    branch = shard.begin(TransactionOptions(Isolation.READ_COMMITTED))
     branch.statements.write("INSERT INTO t1 (c0, c1) VALUES (7, 1)", ())
     branch.commit().wait()
     assert isinstance(fails(shard, "INSERT INTO t2 VALUES (1, 7)"), CheckViolation)
@@ -134,7 +134,7 @@ def test_queries(shard: SqliteShard, sql: str, kind: type[EngineError], inline: 
 
 
 def test_errors_of_functions_come_through_unchanged(shard: SqliteShard) -> None:
-    branch = shard.begin(Terms(Isolation.READ_COMMITTED))
+    branch = shard.begin(TransactionOptions(Isolation.READ_COMMITTED))
     branch.statements.write("UPDATE t1 SET c3 = 5", ())
     for call in (
         lambda: branch.statements.write("UPDATE t1 SET c1 = 13", ()),

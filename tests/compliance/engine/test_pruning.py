@@ -13,7 +13,7 @@ from fauna.chain.encoding import PRUNED, decode_change, genesis
 from fauna.chain.merkle import leaf_hash, root_of
 from fauna.errors import SqlError
 from fauna.shard.reading_blocks import DoesNotFit
-from fauna.shard.shard import Isolation, Terms, lock_now
+from fauna.shard.shard import Isolation, TransactionOptions, lock_now
 from fauna.shard.sqlite.chain import pruning
 from fauna.shard.sqlite.history.versions import Versions
 from tests.compliance.engine.sealed import Database, Rows, make_three_tables, write_at_random
@@ -165,7 +165,7 @@ def test_the_kept_past_is_found_again_from_the_rows_that_are_there(tmp_path: Pat
     tables = make_three_tables(database)
     states: list[tuple[int, Rows]] = []
     for step in range(70):
-        branch = database.shard.begin(Terms(RC))
+        branch = database.shard.begin(TransactionOptions(RC))
         for _ in range(dice.randint(1, 5)):
             write_at_random(branch, dice)
         branch.commit().wait()
@@ -225,12 +225,12 @@ def test_a_busy_shard_refuses_with_1205(tmp_path: Path, monkeypatch: pytest.Monk
     monkeypatch.setattr(pruning, "LOCK_WAIT_S", 0.05)
     directory = DataDirectory(tmp_path / "busy")
     shard = SqliteShard(directory)
-    branch = shard.begin(Terms(RC, alone=True))
+    branch = shard.begin(TransactionOptions(RC, alone=True))
     lock_now(branch)
     branch.statements.execute_ddl([("CREATE TABLE t1 (c0 INTEGER PRIMARY KEY) STRICT", ())])
     branch.statements.write("INSERT INTO t1 VALUES (1)", ())
     branch.commit().wait()
-    holder = shard.begin(Terms(RC, alone=True))
+    holder = shard.begin(TransactionOptions(RC, alone=True))
     lock_now(holder)
     holder.statements.write("INSERT INTO t1 VALUES (2)", ())
     with pytest.raises(SqlError) as refused:

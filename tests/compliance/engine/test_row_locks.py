@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from fauna.shard.engine_errors import UniqueViolation
-from fauna.shard.shard import Isolation, Terms
+from fauna.shard.shard import Isolation, TransactionOptions
 from fauna.shard.sqlite.shard import SqliteShard
 from tests.compliance.engine.actors import Actor, latest, refused, waits
 
@@ -104,7 +104,7 @@ def test_key_that_is_being_removed_is_waited_for(shard: SqliteShard) -> None:
 
 
 def test_unique_value_that_is_being_inserted_is_waited_for(shard: SqliteShard) -> None:
-    made = shard.begin(Terms(RC))
+    made = shard.begin(TransactionOptions(RC))
     made.statements.execute_ddl(
         [("CREATE TABLE u (_rowid INTEGER PRIMARY KEY, k INTEGER) STRICT", ()), ("CREATE UNIQUE INDEX uk ON u (k)", ())]
     )
@@ -167,11 +167,11 @@ def test_a_value_in_a_unique_key_waits_for_who_has_put_it_there(
     shard: SqliteShard, level: Isolation | None, prepared: bool
 ) -> None:
     """However the one who waits locks its rows; what is prepared must fit, since nobody can refuse it any more."""
-    setup = shard.begin(Terms(RC))
+    setup = shard.begin(TransactionOptions(RC))
     setup.statements.execute_ddl([("CREATE TABLE k (a INTEGER PRIMARY KEY, b TEXT UNIQUE) STRICT", ())])
     setup.statements.write("INSERT INTO k VALUES (1, 'one'), (2, 'two')", ())
     setup.commit().wait()
-    first = shard.begin(Terms(RC, two_phase=prepared))
+    first = shard.begin(TransactionOptions(RC, two_phase=prepared))
     first.statements.write("INSERT INTO k VALUES (3, 'x')", ())
     first.statements.write("UPDATE k SET b = 'y' WHERE a = 1", ())
     end = first.commit
@@ -180,15 +180,15 @@ def test_a_value_in_a_unique_key_waits_for_who_has_put_it_there(
     else:
         first.pause()
     for sql in ("INSERT INTO k VALUES (4, 'x')", "UPDATE k SET b = 'y' WHERE a = 2"):
-        other = shard.begin(Terms(level or RC, alone=level is None))
+        other = shard.begin(TransactionOptions(level or RC, alone=level is None))
         waiting = waits(lambda other=other, sql=sql: other.statements.write(sql, ()))
         assert not waiting.ticket.done()
         other.rollback()
-    free = shard.begin(Terms(RC, alone=True))
+    free = shard.begin(TransactionOptions(RC, alone=True))
     free.statements.write("INSERT INTO k VALUES (4, 'z')", ())
     free.commit().wait()
     end().wait()
-    last = shard.begin(Terms(RC, alone=True))
+    last = shard.begin(TransactionOptions(RC, alone=True))
     with pytest.raises(UniqueViolation):
         last.statements.write("INSERT INTO k VALUES (5, 'x')", ())
     last.rollback()

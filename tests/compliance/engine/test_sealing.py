@@ -14,7 +14,7 @@ from fauna.chain.encoding import (
     decode_header,
 )
 from fauna.shard.reading_blocks import DoesNotFit
-from fauna.shard.shard import Terms
+from fauna.shard.shard import TransactionOptions
 from fauna.shard.sqlite.chain.blocks import Block
 from fauna.shard.sqlite.chain.replay import Replay
 from tests.compliance.engine.sealed import RC, Database, Rows, make_three_tables, write_at_random
@@ -53,14 +53,14 @@ def test_what_changes_nothing_in_the_end_is_no_block(database: Database) -> None
     height = database.shard.height
     database.run("UPDATE t1 SET c1 = 'a'")
     database.run("INSERT INTO t1 VALUES (2, 'b', 0, NULL)", "DELETE FROM t1 WHERE c0 = 2")
-    branch = database.shard.begin(Terms(RC))
+    branch = database.shard.begin(TransactionOptions(RC))
     branch.statements.write("DELETE FROM t1", ())
     branch.rollback()
     assert database.shard.height == height
 
 
 def test_savepoints_and_failed_statements_leave_no_trace(database: Database) -> None:
-    branch = database.shard.begin(Terms(RC))
+    branch = database.shard.begin(TransactionOptions(RC))
     branch.statements.write("INSERT INTO t1 VALUES (1, 'a', 0, NULL)", ())
     branch.savepoint("s")
     branch.statements.write("INSERT INTO t1 VALUES (2, 'b', 0, NULL)", ())
@@ -73,7 +73,7 @@ def test_savepoints_and_failed_statements_leave_no_trace(database: Database) -> 
 
 def test_between_statements_others_may_write(database: Database) -> None:
     database.run("INSERT INTO t1 VALUES (1, 'a', 0, NULL), (2, 'b', 0, NULL)")
-    first = database.shard.begin(Terms(RC))
+    first = database.shard.begin(TransactionOptions(RC))
     first.statements.write("UPDATE t1 SET c2 = 1 WHERE c0 = 1", ())
     first.pause()
     database.run("UPDATE t1 SET c2 = 2 WHERE c0 = 2")
@@ -144,7 +144,7 @@ def test_a_transaction_of_several_shards_is_a_block_on_each(tmp_path: Path) -> N
     database = Database(tmp_path / "data")
     database.run("CREATE TABLE t1 (c0 INTEGER PRIMARY KEY, c1 TEXT) STRICT", ddl=True)
     database.run("INSERT INTO t1 VALUES (1, 'a')")
-    branch = database.shard.begin(Terms(RC, two_phase=True))
+    branch = database.shard.begin(TransactionOptions(RC, two_phase=True))
     branch.statements.write("UPDATE t1 SET c1 = 'a' WHERE c0 = 1", ())
     branch.prepare("gx", (0, 1)).commit(77 + (1 << 60)).wait()
     header = decode_header(database.reader.header(3) or b"")
@@ -157,7 +157,7 @@ def test_a_prepared_transaction_is_sealed_when_it_commits(tmp_path: Path) -> Non
     database = Database(tmp_path / "data")
     database.run("CREATE TABLE t1 (c0 INTEGER PRIMARY KEY, c1 TEXT) STRICT", ddl=True)
     database.run("INSERT INTO t1 VALUES (1, 'a'), (2, 'b')")
-    branch = database.shard.begin(Terms(RC, two_phase=True, user="ann@%"))
+    branch = database.shard.begin(TransactionOptions(RC, two_phase=True, user="ann@%"))
     branch.statements.write("UPDATE t1 SET c1 = 'z' WHERE c0 = 1", ())
     branch.statements.write("DELETE FROM t1 WHERE c0 = 2", ())
     branch.prepare("gx", (0, 1)).ticket.wait()
@@ -181,7 +181,7 @@ def test_replaying_the_chain_gives_the_rows(tmp_path: Path, seed: int) -> None:
     make_three_tables(database)
     states: list[tuple[int, Rows]] = []
     for _ in range(60):
-        branch = database.shard.begin(Terms(RC, two_phase=dice.random() < 0.3))
+        branch = database.shard.begin(TransactionOptions(RC, two_phase=dice.random() < 0.3))
         points = 0
         for _ in range(dice.randint(1, 6)):
             write_at_random(branch, dice)

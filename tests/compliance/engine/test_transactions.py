@@ -10,7 +10,7 @@ import pytest
 from fauna import native
 from fauna.shard.engine_errors import UniqueViolation
 from fauna.shard.interrupt import Watch
-from fauna.shard.shard import Isolation, TableAccess, Terms
+from fauna.shard.shard import Isolation, TableAccess, TransactionOptions
 from fauna.shard.sqlite.settings import EngineSettings
 from fauna.shard.sqlite.shard import SqliteShard
 from fauna.sqltypes import MustMove, MustWait
@@ -310,7 +310,7 @@ class TestEnd:
 
 
 def big_table(shard: SqliteShard, rows: int = 30_000) -> None:
-    t1 = shard.begin(Terms(RC))
+    t1 = shard.begin(TransactionOptions(RC))
     sql = "WITH RECURSIVE n (i) AS (SELECT 100 UNION ALL SELECT i + 1 FROM n WHERE i < ?) INSERT INTO t1 SELECT i, i FROM n"
     t1.statements.write(sql, (rows + 99,))
     t1.commit().wait()

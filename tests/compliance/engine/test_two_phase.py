@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 
 from fauna.shard.data_directory import DataDirectory
-from fauna.shard.shard import Isolation, TableAccess, Terms
+from fauna.shard.shard import Isolation, TableAccess, TransactionOptions
 from fauna.shard.sqlite.settings import EngineSettings
 from fauna.shard.sqlite.shard import SqliteShard
 from tests.compliance.engine.actors import Actor, latest, make_tables, refused, waits
@@ -277,13 +277,13 @@ def test_more_rows_than_are_noted_one_by_one(open_shard: OpenShard, restart: boo
     settings = EngineSettings(tracked_rows_max=20)
     shard = open_shard(settings)
     make_tables(shard)
-    setup = shard.begin(Terms(RC))
+    setup = shard.begin(TransactionOptions(RC))
     setup.statements.execute_ddl([("CREATE TABLE k (a INTEGER PRIMARY KEY, b TEXT UNIQUE) STRICT", ())])
     setup.statements.write_many("INSERT INTO k VALUES (?, ?)", [(row, f"k{row}") for row in range(2_000)])
     setup.commit().wait()
     before = dict(shard.autocommit_query("SELECT a, b FROM k", (), inline=False))
 
-    branch = shard.begin(Terms(RC, two_phase=True))
+    branch = shard.begin(TransactionOptions(RC, two_phase=True))
     branch.statements.write("UPDATE k SET b = 'x' || a", ())
     branch.statements.write("UPDATE k SET b = 'k' || (1999 - a) WHERE a < 1500", ())
     branch.statements.write("DELETE FROM k WHERE a >= 1900", ())
@@ -300,7 +300,7 @@ def test_more_rows_than_are_noted_one_by_one(open_shard: OpenShard, restart: boo
         shard = open_shard(settings)
     assert shard.prepared.gtrids() == ["g1"]
     assert dict(shard.autocommit_query("SELECT a, b FROM k", (), inline=False)) == before
-    reader = shard.begin(Terms(RC))
+    reader = shard.begin(TransactionOptions(RC))
     found = reader.statements.read_row("k", 1700, "SELECT b FROM k WHERE a = 1700", (), inline=False)
     assert found is None  # the row is not to be had, whoever asks without the write lock
     reader.rollback()
@@ -317,7 +317,7 @@ def test_more_rows_than_are_noted_one_by_one(open_shard: OpenShard, restart: boo
 def test_more_rows_than_can_be_prepared(open_shard: OpenShard) -> None:
     shard = open_shard(EngineSettings(tracked_rows_max=20, prepared_rows_max=100))
     make_tables(shard)
-    branch = shard.begin(Terms(RC, two_phase=True))
+    branch = shard.begin(TransactionOptions(RC, two_phase=True))
     branch.statements.write_many("INSERT INTO t1 VALUES (?, 0)", [(row,) for row in range(100, 300)])
     assert refused(lambda: branch.prepare("g1")) == 1197
     assert latest(shard) == BEFORE

@@ -13,7 +13,7 @@ import apsw
 import pytest
 
 from fauna import native
-from fauna.shard.shard import Isolation, Terms
+from fauna.shard.shard import Isolation, TransactionOptions
 from fauna.shard.sqlite.settings import EngineSettings
 from tests.compliance.engine.actors import refused, waiting
 from tests.compliance.engine.conftest import OpenShard
@@ -160,7 +160,7 @@ def test_a_file_that_is_not_synced_ends_writing(
     shard = open_shard(EngineSettings(checkpoint_pages=10, restart_pages=20))
 
     def write() -> None:
-        branch = shard.begin(Terms(Isolation.READ_COMMITTED))
+        branch = shard.begin(TransactionOptions(Isolation.READ_COMMITTED))
         waiting(lambda: branch.statements.execute_ddl([("CREATE TABLE t1 (c0); DROP TABLE t1", ())]))
         branch.commit().wait()
 
@@ -193,7 +193,7 @@ def test_another_process_reads_meanwhile(open_shard: OpenShard, tmp_path: Path) 
     shard = open_shard(EngineSettings(checkpoint_pages=30, restart_pages=60, truncate_pages=200))
 
     def write(sql: str, *parameters: int | str, ddl: bool = False) -> None:
-        branch = shard.begin(Terms(Isolation.READ_COMMITTED))
+        branch = shard.begin(TransactionOptions(Isolation.READ_COMMITTED))
         if ddl:
             branch.statements.execute_ddl([(sql, ())])
         else:

@@ -12,7 +12,7 @@ import apsw
 import pytest
 
 from fauna.chain.encoding import decode_header
-from fauna.shard.shard import Branch, PreparedBranch, Terms
+from fauna.shard.shard import Branch, PreparedBranch, TransactionOptions
 from fauna.shard.sqlite.branch import SqliteBranch
 from tests.compliance.engine.sealed import RC, Database
 
@@ -28,7 +28,7 @@ def database(tmp_path: Path) -> Iterator[Database]:
 
 
 def written_ahead(database: Database, gtrid: str = "") -> Branch | PreparedBranch:
-    begun = database.shard.begin(Terms(RC, two_phase=bool(gtrid)))
+    begun = database.shard.begin(TransactionOptions(RC, two_phase=bool(gtrid)))
     begun.statements.write(INSERT, (1, LARGE))
     branch = begun.prepare(gtrid, (0, 1)) if gtrid else begun
     branch.lock()
@@ -51,7 +51,7 @@ def test_what_is_undone_leaves_nothing_to_the_next(database: Database) -> None:
     undone = written_ahead(database)
     assert isinstance(undone, SqliteBranch)
     undone.rollback()
-    branch = database.shard.begin(Terms(RC))
+    branch = database.shard.begin(TransactionOptions(RC))
     branch.statements.write(INSERT, (2, b"small"))
     branch.commit().wait()
     written_ahead(database).commit().wait()
@@ -94,7 +94,7 @@ def test_who_asks_for_the_past_waits_for_the_header_alone(database: Database) ->
     def look(event: dict[str, Any]) -> None:
         waits[event["sql"]] = database.shard.writer.showing.locked()
 
-    branch = database.shard.begin(Terms(RC))
+    branch = database.shard.begin(TransactionOptions(RC))
     branch.statements.write(INSERT, (1, LARGE))
     database.shard.writer.handle.connection.trace_v2(apsw.SQLITE_TRACE_STMT, look)
     branch.commit().wait()
@@ -107,7 +107,7 @@ def test_who_asks_for_the_past_waits_for_the_header_alone(database: Database) ->
 def test_others_run_between_the_copies_of_a_large_change(database: Database, monkeypatch: pytest.MonkeyPatch) -> None:
     """Compiled code lets nobody run by itself: what the past is made of is copied four times, and each takes milliseconds."""
     value = random.Random(1).randbytes(2_000_000)  # it cannot be packed, so that it is copied as often as can be
-    branch = database.shard.begin(Terms(RC))
+    branch = database.shard.begin(TransactionOptions(RC))
     branch.statements.write(INSERT, (1, value))
     branch.commit().wait()
     rests: list[float] = []

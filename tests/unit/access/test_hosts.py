@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from fauna.access.acl import AclSnapshot, Name, StoredAccount
-from fauna.access.hosts import fits, names_somebody
+from fauna.access.hosts import fits, needs_host_name
 
 
 @pytest.mark.parametrize(
@@ -50,6 +50,6 @@ def test_the_account_whose_host_says_most_is_taken() -> None:
 
 
 def test_names_are_asked_for_only_where_an_account_has_one() -> None:
-    assert [host for host in ("%", "localhost", "10.%", "::1", "fd00::/8", "10.0.0.0/8", "db.example.com", "%.ch") if names_somebody(host)] == [
+    assert [host for host in ("%", "localhost", "10.%", "::1", "fd00::/8", "10.0.0.0/8", "db.example.com", "%.ch") if needs_host_name(host)] == [
         "db.example.com", "%.ch",
     ]  # fmt: skip

@@ -6,7 +6,7 @@ import json
 
 import pytest
 
-from fauna.catalog.placement import co_located, keeps_places, placement_of
+from fauna.catalog.placement import co_located, keeps_rows_on_shards, placement_of
 from fauna.catalog.slot_map import ONE_SHARD, SlotMap
 from fauna.catalog.sqlite import store
 from fauna.errors import SqlError
@@ -142,7 +142,7 @@ def test_what_an_alter_does_to_places(server: Server, change: str, stays: bool) 
     )
     before = server.table("t")
     server.ddl(f"alter table t {change}")
-    assert keeps_places(before, server.table("t")) is stays
+    assert keeps_rows_on_shards(before, server.table("t")) is stays
 
 
 @pytest.mark.parametrize("change", ["drop primary key", "drop primary key, add primary key (b)", "modify id bigint unsigned"])
@@ -150,7 +150,7 @@ def test_changes_of_the_primary_key_move_rows(server: Server, change: str) -> No
     server.ddl("create table t (id int primary key, b int)")
     before = server.table("t")
     server.ddl(f"alter table t {change}")
-    assert not keeps_places(before, server.table("t"))
+    assert not keeps_rows_on_shards(before, server.table("t"))
 
 
 def test_an_alter_may_send_rows_to_other_shards(server: Server) -> None:

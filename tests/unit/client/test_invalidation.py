@@ -2,7 +2,7 @@
 
 import pytest
 
-from fauna.link.invalidation import keeps_meanings
+from fauna.link.invalidation import keeps_prepared_valid
 
 
 @pytest.mark.parametrize(
@@ -11,7 +11,7 @@ from fauna.link.invalidation import keeps_meanings
      "SET autocommit = 0", "SET TRANSACTION ISOLATION LEVEL SERIALIZABLE", "SET @a = 1", "SET STATEMENT max_statement_time = 1 FOR SELECT 1", "CALL p(?)"],
 )  # fmt: skip
 def test_keeps(sql: str) -> None:
-    assert keeps_meanings(sql)
+    assert keeps_prepared_valid(sql)
 
 
 @pytest.mark.parametrize(
@@ -20,4 +20,4 @@ def test_keeps(sql: str) -> None:
      "/*M!100100 USE a */", "/*!SELECT 1*/", "DROP DATABASE a", "CREATE TABLE t (a INT)", "EXECUTE s", "SELECTED", "", "/* never ended"],
 )  # fmt: skip
 def test_may_change(sql: str) -> None:
-    assert not keeps_meanings(sql)
+    assert not keeps_prepared_valid(sql)

@@ -10,7 +10,7 @@ import pytest
 
 from fauna.parser import lexer, long_literals, parse
 from fauna.parser.lexer import ANSI_QUOTES, NO_BACKSLASH_ESCAPES, tokenize
-from fauna.parser.long_literals import LongText, take_out
+from fauna.parser.long_literals import LongText, extract_long_literals
 from fauna.parser.multi_statements import split_statements
 from fauna.parser.normalize import normalize
 from fauna.session.charset import CHARSETS
@@ -46,7 +46,7 @@ def test_reads_the_same_literals(flags: int) -> None:
     taken = 0
     for _ in range(3000):
         text = "".join(rng.choice(_FRAGMENTS) + rng.choice((" ", "\n")) for _ in range(rng.randint(1, 9)))
-        found = take_out(b"#" + text.encode(), 1, flags, UTF8)
+        found = extract_long_literals(b"#" + text.encode(), 1, flags, UTF8)
         assert values(found, flags) == values(text, flags), text
         taken += isinstance(found, LongText)
     assert taken > 1500
@@ -57,21 +57,21 @@ def test_normalized_literals_are_the_long_ones() -> None:
     blob = bytes(range(256))
     escaped = blob.replace(b"\\", b"\\\\").replace(b"'", b"\\'").replace(b"\0", b"\\0")
     text = b"insert into t values (1, _binary'" + escaped + b"', 'x'), (2, x'" + blob.hex().encode() + b"', 'y')"
-    found = normalize(take_out(text, 0, 0, UTF8))
+    found = normalize(extract_long_literals(text, 0, 0, UTF8))
     assert found is not None
     assert [value for part in (found, *found.more) for value in part.literals] == [1, blob, "x", 2, blob, "y"]
 
 
 @pytest.mark.usefixtures("short_pieces")
 def test_bytes_that_are_no_text_are_a_byte_string() -> None:
-    found = normalize(take_out(b"select '" + b"\xff\xfe" * 40 + b"' as x", 0, 0, UTF8))
+    found = normalize(extract_long_literals(b"select '" + b"\xff\xfe" * 40 + b"' as x", 0, 0, UTF8))
     assert found is not None and found.literals == (b"\xff\xfe" * 40,)
 
 
 @pytest.mark.usefixtures("short_pieces")
 def test_a_definition_keeps_its_text() -> None:
     text = "create view v as select 'it''s " + "long " * 20 + "' as a, x'" + "41" * 40 + "' as b"
-    found = take_out(text.encode(), 0, 0, UTF8)
+    found = extract_long_literals(text.encode(), 0, 0, UTF8)
     assert isinstance(found, LongText) and len(found) < len(text) + 300
     assert found.for_definitions(0) == text
 
@@ -79,7 +79,7 @@ def test_a_definition_keeps_its_text() -> None:
 @pytest.mark.usefixtures("short_pieces")
 def test_statements_are_split_with_their_literals() -> None:
     text = "select ';" + "a;" * 40 + "'; select 2"
-    first, second = split_statements(take_out(text.encode(), 0, 0, UTF8))
+    first, second = split_statements(extract_long_literals(text.encode(), 0, 0, UTF8))
     assert isinstance(first, LongText)
     assert parse(first) == parse("select ';" + "a;" * 40 + "'")
     assert second == "select 2"
@@ -91,7 +91,9 @@ _ESCAPED = "some text, " + r"it\'s \n"
 @pytest.mark.parametrize("written", ["x'{}'", "0x{}", "_binary'{}'", "'{}'", '"{}"'])
 def test_memory_is_a_few_times_the_value(written: str) -> None:
     data = written.format("41" * 2_000_000 if "x" in written else _ESCAPED * 200_000).encode()
-    assert peak_bytes(lambda: normalize(take_out(b"insert into t values (1, " + data + b")", 0, 0, UTF8))) < 4 * len(data)
+    assert peak_bytes(lambda: normalize(extract_long_literals(b"insert into t values (1, " + data + b")", 0, 0, UTF8))) < 4 * len(
+        data
+    )
 
 
 @pytest.mark.parametrize("written", ["'{}'", "x'{}'", '"{}"'])

@@ -18,7 +18,7 @@ from fauna.session.client_info import ClientInfo
 from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from fauna.settings import Settings
-from fauna.shard.shard import Isolation, Terms
+from fauna.shard.shard import Isolation, TransactionOptions
 from fauna.shard.sqlite.two_phase.prepared_records import DELETE
 from fauna.txn.xid import read_name
 from tests.unit.session.running import run_on
@@ -220,7 +220,7 @@ def test_what_a_crash_left_of_others_waits_for_one_that_has_the_shard(node: Inst
     """A decided transaction is finished when the SERIALIZABLE one that was prepared meanwhile is, and nobody sees half of it."""
     table = node.storage.catalog.relation("d", "t")
     for number, shard in enumerate(node.storage.shards):
-        branch = shard.begin(Terms(Isolation.READ_COMMITTED, two_phase=True))
+        branch = shard.begin(TransactionOptions(Isolation.READ_COMMITTED, two_phase=True))
         branch.statements.write(f"INSERT INTO {table.physical} VALUES ({1000 + number}, 5)", ())  # type: ignore[union-attr]
         branch.prepare("fauna-test-1").ticket.wait()
     session = connect(node)

@@ -16,11 +16,11 @@ def test_sqlite_writes_them() -> None:
     o = operations
     assert expression(o.Comparison("<=>", "utf8mb4_bin"), ["a", "b"]) == "(a IS b COLLATE utf8mb4_bin)"
     assert expression(o.Arithmetic("+", "INTEGER", "it's"), ["a", "b"]) == "(ck(a + b, 'it''s'))"
-    assert expression(o.Ours("tsl", ("UTC", 3)), ["a"]) == "tsl(a, 'UTC', 3)"
+    assert expression(o.CallbackFunction("tsl", ("UTC", 3)), ["a"]) == "tsl(a, 'UTC', 3)"
     assert over_rows(o.Average("NARROW", o.Quotient(2, 0, 9, wide=False)), ["a"], "", "") == "dn_div(sum(a), count(a), 7)"
     assert subquery(o.AmongRows(o.Among(("", ""), negated=True)), ["a", "b"], "SELECT 1, 2") == "((a, b) NOT IN (SELECT 1, 2))"
 
 
 def test_what_converts_says_so() -> None:
     assert operations.Converted("…").converts
-    assert not operations.Ours("cv").converts
+    assert not operations.CallbackFunction("cv").converts

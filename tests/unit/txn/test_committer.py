@@ -20,7 +20,7 @@ from fauna.shard import atomic_ddl
 from fauna.shard.data_directory import DataDirectory
 from fauna.shard.deadlocks import WaitGraph
 from fauna.shard.interrupt import Watch
-from fauna.shard.shard import Isolation, MatchCheck, TableAccess, Terms
+from fauna.shard.shard import Isolation, MatchCheck, TableAccess, TransactionOptions
 from fauna.shard.sqlite.shard import Callbacks, InstanceParts, SqliteShard
 from fauna.sqltypes import MustWait, Ticket
 from fauna.txn.commit_gate import CommitGate
@@ -82,7 +82,7 @@ class Database:
 
     def begin(self, isolation: Isolation = RC, watch: Watch | None = None) -> DistributedTransaction:
         parts = SharedParts(lambda: self.shards, self.gate, self.committer, self.clock, lambda: SLOTS)
-        return DistributedTransaction(parts, Terms(isolation, watch=watch))
+        return DistributedTransaction(parts, TransactionOptions(isolation, watch=watch))
 
     def prepare(self, transaction: DistributedTransaction) -> Ticket:
         """It commits, and is decided; the next thing to be done makes it visible."""

@@ -7,7 +7,7 @@ from contextlib import contextmanager
 from typing import Any, cast
 
 from fauna.clock import HybridClock
-from fauna.shard.shard import Isolation, Shard, Terms
+from fauna.shard.shard import Isolation, Shard, TransactionOptions
 from fauna.txn.commit_gate import CommitGate
 from fauna.txn.committer import Committer
 from fauna.txn.distributed_transaction import DistributedTransaction, SharedParts
@@ -64,7 +64,7 @@ class Gate(CommitGate):
 def _begun(shards: list[OneShard], gate: CommitGate) -> DistributedTransaction:
     clock = HybridClock()
     parts = SharedParts(lambda: cast(list[Shard], shards), gate, Committer(None, gate, clock, threads=False), clock)
-    transaction = DistributedTransaction(parts, Terms(Isolation.REPEATABLE_READ))
+    transaction = DistributedTransaction(parts, TransactionOptions(Isolation.REPEATABLE_READ))
     transaction.reader(0)
     return transaction
 

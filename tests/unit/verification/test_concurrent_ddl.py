@@ -7,7 +7,7 @@ import pytest
 from fauna.execute.engine import configure
 from fauna.verification.verify import verify
 from fauna.verification.work import Worker
-from fauna.verification.worker_pool import Processes
+from fauna.verification.worker_pool import SubprocessPool
 from tests.unit.session.shards.test_shards import ask, connect, opened
 
 CHANGES = {
@@ -23,13 +23,13 @@ CHANGES = {
 
 @pytest.mark.parametrize("change", CHANGES)
 def test_ddl_between_the_snapshots_of_two_workers_is_no_finding(tmp_path, monkeypatch, change):
-    setups, start_workers, open_workers = [], Processes.__init__, Processes.open
+    setups, start_workers, open_workers = [], SubprocessPool.__init__, SubprocessPool.open
 
     def start(workers, setup, *arguments):
         setups.append(setup)
         start_workers(workers, setup, *arguments)
 
-    monkeypatch.setattr(Processes, "__init__", start)
+    monkeypatch.setattr(SubprocessPool, "__init__", start)
     with closing(opened(tmp_path / "data", 1)) as node:
         session = connect(node)
         for sql in (
@@ -51,5 +51,5 @@ def test_ddl_between_the_snapshots_of_two_workers_is_no_finding(tmp_path, monkey
             with closing(Worker(setups[0])) as late:
                 return [*early, late.open()]
 
-        monkeypatch.setattr(Processes, "open", open_around_the_change)
+        monkeypatch.setattr(SubprocessPool, "open", open_around_the_change)
         assert verify(tmp_path / "data", configure, at_rest=False, processes=1).findings == []

@@ -7,7 +7,7 @@ import struct
 
 import pytest
 
-from fauna.verification.log import checksum
+from fauna.verification.wal_check import checksum
 
 
 def by_the_book(data: bytes, running: tuple[int, int], order: str) -> tuple[int, int]:

@@ -29,7 +29,7 @@ from fauna.access.secrets.value_ciphers import (
     RANDOMISED,
     Cipher,
     ColumnCipher,
-    NotOurs,
+    InvalidCiphertext,
     number_of_key,
     place,
     unpacked,
@@ -76,7 +76,7 @@ class ColumnSecrets:
         self._looked_s = time.monotonic()
         self._master = find_master()
         if self._master is not None:
-            keyring.have_secrets(directory)
+            keyring.register_encrypted_columns(directory)
         self._former: MasterKey | None = None  # set during key rotation
         self._rotating = threading.Lock()
         self._adding = threading.Lock()
@@ -307,7 +307,7 @@ class ColumnSecrets:
             packed = unpacked(stored)
             cipher = self._cipher_of(packed)
             return cipher.decrypt(packed, place(column.partition(" ")[0], row)) if cipher is not None else None
-        except (NotOurs, TypeError):
+        except (InvalidCiphertext, TypeError):
             raise error("ENCRYPTED_VALUE_DAMAGED", f"a value of column {column}") from None
 
     # -- shredding
@@ -404,6 +404,6 @@ class ColumnSecrets:
 
     def close(self) -> None:
         """Close the key file.  Repeated calls are harmless."""
-        keyring.have_no_secrets(self._path.parent)
+        keyring.unregister_encrypted_columns(self._path.parent)
         if self.keys is not None:
             self.keys.close()

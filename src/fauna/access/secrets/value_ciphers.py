@@ -36,7 +36,7 @@ _NONCE_BYTES: Final = 12
 _REAL: Final = struct.Struct(">d")
 
 
-class NotOurs(Exception):
+class InvalidCiphertext(Exception):
     """The error for a value that is not a ciphertext for this location and key."""
 
 
@@ -81,11 +81,11 @@ class RowCipher:
         return self._head + nonce + self._cipher.encrypt(nonce, encode(value), bound)
 
     def decrypt(self, stored: bytes, bound: bytes) -> int | float | str | bytes:
-        """Decrypt a value; raise NotOurs if it was not encrypted for this location with this key."""
+        """Decrypt a value; raise InvalidCiphertext if it was not encrypted for this location with this key."""
         try:
             return decode(self._cipher.decrypt(stored[_HEAD : _HEAD + _NONCE_BYTES], stored[_HEAD + _NONCE_BYTES :], bound))
         except (InvalidTag, ValueError):
-            raise NotOurs from None
+            raise InvalidCiphertext from None
 
 
 class ColumnCipher:
@@ -112,14 +112,14 @@ class ColumnCipher:
         try:
             return decode(self._cipher.decrypt(stored[_EQUAL if stored[0] == _FOLDED else _HEAD :], [bound]))
         except (InvalidTag, ValueError):
-            raise NotOurs from None
+            raise InvalidCiphertext from None
 
     def has_made(self, stored: object, bound: bytes) -> bool:
         """Return whether this cipher encrypted the value for this location."""
         try:
             packed = unpacked(stored)
             return number_of_key(packed) == self._number and self.decrypt(packed, bound) is not None
-        except NotOurs:
+        except InvalidCiphertext:
             return False
 
 
@@ -130,14 +130,14 @@ CIPHERS: Final[dict[int, type[RowCipher] | type[ColumnCipher]]] = {
 
 
 def unpacked(stored: object) -> bytes:
-    """Return a stored ciphertext as bytes; raise NotOurs if it is not a ciphertext."""
+    """Return a stored ciphertext as bytes; raise InvalidCiphertext if it is not a ciphertext."""
     if isinstance(stored, str) and len(stored) > _EQUAL_CHARACTERS:
         try:
             return base64.b64decode(stored, validate=True)
         except (binascii.Error, ValueError):
-            raise NotOurs from None
+            raise InvalidCiphertext from None
     if not isinstance(stored, bytes):
-        raise NotOurs
+        raise InvalidCiphertext
     return stored
 
 
@@ -147,7 +147,7 @@ def equal_part(stored: str) -> str:
 
 
 def number_of_key(stored: bytes) -> bytes:
-    """Return the key number in a ciphertext; raise NotOurs if it is not a ciphertext."""
+    """Return the key number in a ciphertext; raise InvalidCiphertext if it is not a ciphertext."""
     if len(stored) <= _HEAD or stored[0] not in CIPHERS:
-        raise NotOurs
+        raise InvalidCiphertext
     return stored[1:_HEAD]

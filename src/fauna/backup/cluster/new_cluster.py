@@ -30,7 +30,7 @@ def fill(cluster: LocalCluster, source: Path, secret: Secret | None, watcher: Wa
         raise
 
 
-def let_others_join(cluster: LocalCluster, nodes: int) -> LocalCluster:
+def start_and_add_nodes(cluster: LocalCluster, nodes: int) -> LocalCluster:
     """Start the cluster and add data nodes until it has `nodes`."""
     start_supervisor(cluster.directory, "")
     ends_s = time.monotonic() + _MADE_S_MAX

@@ -52,7 +52,7 @@ class FenceState:
     def open(self) -> bool:
         return boottime_s() < self.open_until_s
 
-    def must_let_in(self, epoch: int, catalog: int) -> None:
+    def check_admission(self, epoch: int, catalog: int) -> None:
         """Raise SqlError if the node is not serving clients, or the query node's epoch or catalog is outdated."""
         if not self.open or self.draining:
             raise SqlError(

@@ -108,7 +108,7 @@ class Observer:
         group = self.group
         return View(
             self._node.name, group, server, self._watcher.holder, epoch,
-            self.fenced[1] if self.fenced[0] == epoch else {}, self.attached, self.began, self._stands_from_s(),
+            self.fenced[1] if self.fenced[0] == epoch else {}, self.attached, self.began, self._may_acquire_from_s(),
             self._down_since_s, self._watcher.free_since_s, self._alone_since_s, self._others_live(),
             group is not None and self.placed(group) != group, self._node.member.reader,
         )  # fmt: skip
@@ -122,7 +122,7 @@ class Observer:
         except FaunaError:
             return False
 
-    def _stands_from_s(self) -> float:
+    def _may_acquire_from_s(self) -> float:
         """Return the earliest time at which this node may request the lease.
 
         A restarted agent may have confirmed a primary just before it ended, so only the last primary may request the lease at

@@ -8,7 +8,7 @@ from typing import Final
 
 from fauna.cluster.local.local_cluster import LocalCluster
 from fauna.cluster.local.ports import is_free
-from fauna.cluster.local.processes import Process, read_processes, server_below
+from fauna.cluster.local.processes import Process, read_processes, server_of_agent
 from fauna.errors import FaunaError
 
 _BACK_S_MAX: Final = 120.0
@@ -51,7 +51,7 @@ def processes_of(cluster: LocalCluster, name: str, *, machine: bool) -> list[Pro
         return []
     if program.kind != "data":
         return [process]
-    server = server_below(process)
+    server = server_of_agent(process)
     return [each for each in (process if machine else None, server) if each is not None]
 
 

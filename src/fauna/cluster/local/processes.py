@@ -66,12 +66,12 @@ def _started(pid: int) -> int:
     return 0 if fields[0] in "ZX" else int(fields[19])
 
 
-def server_below(agent: Process) -> Process | None:
+def server_of_agent(agent: Process) -> Process | None:
     """Return the MariaDB server that a data node's agent has started."""
     for pid in _children(agent.pid):
         if _name(pid) == "mariadbd":
             return Process.of(pid)
-        below = server_below(Process.of(pid))
+        below = server_of_agent(Process.of(pid))
         if below is not None:
             return below
     return None

@@ -6,7 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 
 from fauna.cluster.local.local_cluster import LocalCluster
-from fauna.cluster.local.processes import Process, read_processes, server_below
+from fauna.cluster.local.processes import Process, read_processes, server_of_agent
 from fauna.cluster.local.programs import Program
 from fauna.cluster.peer_client import Peers
 from fauna.cluster.status import NodeStatus, asked
@@ -31,7 +31,7 @@ def _status(program: Program, process: Process | None, peers: Peers) -> NodeStat
     if program.kind != "data":
         state = "up" if process is not None else "down"
         return NodeStatus(program.name, program.kind, None, None, pid, program.port, None, None, state, host=program.host)
-    server = server_below(process) if process is not None else None
+    server = server_of_agent(process) if process is not None else None
     if server is None:
         return NodeStatus(program.name, "data", None, 0, None, program.port + 1, None, None, "down", host=program.host)
     return replace(asked(program.name, f"{program.host}:{program.port}", peers), pid=server.pid)

@@ -28,7 +28,7 @@ _BEHIND_S_MAX: Final = 20.0
 _GTID: Final = re.compile(r"GTID of the last change '([^']*)'")
 
 
-class NotHere(FaunaError):
+class BackupUnavailable(FaunaError):
     """An error meaning that this member cannot supply the backup, though another one may."""
 
 
@@ -39,10 +39,10 @@ def send(server: Server, since: str, has: str) -> Iterator[bytes]:
     has    the primary's position at the time of the request, which this member reaches before it starts
     """
     if not server.process.running:
-        raise NotHere("its server is not running")
+        raise BackupUnavailable("its server is not running")
     if not server.sql.wait_for(position_of(has), _BEHIND_S_MAX):
-        raise NotHere("it is too far behind")
-    sent = _with_hands_free(server, _changes(server, since) if since else _copy(server))
+        raise BackupUnavailable("it is too far behind")
+    sent = _with_copy_lock(server, _changes(server, since) if since else _copy(server))
     return _begun(next(sent), sent)  # fail now, while the error can still be sent as a reply
 
 
@@ -51,10 +51,10 @@ def _begun(first: bytes, rest: Iterator[bytes]) -> Iterator[bytes]:
     yield from rest
 
 
-def _with_hands_free(server: Server, sent: Iterator[bytes]) -> Iterator[bytes]:
+def _with_copy_lock(server: Server, sent: Iterator[bytes]) -> Iterator[bytes]:
     """Hold the copy lock while yielding `sent`. MariaDB allows one copy at a time, so a joining node waits."""
     if not server.process.copying.acquire(blocking=False):
-        raise NotHere("it is already sending another copy")
+        raise BackupUnavailable("it is already sending another copy")
     try:
         yield from sent
     finally:
@@ -95,7 +95,7 @@ def _changes(server: Server, since: str) -> Iterator[bytes]:
     begins[0] = begins[0] or _began(data)
     wanted = [number for number, gtid in enumerate(begins[:-1]) if position_of(gtid) <= position_of(since)]
     if not wanted:
-        raise NotHere(f"{BEGINS_LATER} {since}")
+        raise BackupUnavailable(f"{BEGINS_LATER} {since}")
     files = names[wanted[-1] : -1]
     yield _head(server, files)
     for name in files:

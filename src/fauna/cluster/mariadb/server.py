@@ -14,7 +14,7 @@ from fauna.cluster.mariadb.process import START_S_MAX, Place, ServerProcess
 from fauna.cluster.mariadb.relay_logs import apply_relay_logs
 from fauna.cluster.mariadb.settings import differences
 from fauna.cluster.mariadb.sql import ServerFailed, ServerSql
-from fauna.cluster.mariadb.versions import bring_up_to_date, must_not_go_back
+from fauna.cluster.mariadb.versions import refuse_downgrade, upgrade_system_tables
 from fauna.cluster.prerequisites import explained
 from fauna.cluster.topology import host_and_port
 from fauna.errors import FaunaError, StartError
@@ -47,7 +47,7 @@ class Server:
         """Start the server. On return it responds, is read-only and has applied its relay logs."""
         with self.hands:
             self.writable = False
-            must_not_go_back(self.process)
+            refuse_downgrade(self.process)
             self.process.start(is_primary=is_primary)
             try:
                 self._wait_until_it_is_whole()
@@ -65,7 +65,7 @@ class Server:
                 raise explained(failed, self.process.run_as.place)
             time.sleep(0.02)
         self.process.started()
-        bring_up_to_date(self.process, self.sql)
+        upgrade_system_tables(self.process, self.sql)
         wrong = differences({row["Variable_name"]: row["Value"] for row in self.sql.run("SHOW GLOBAL VARIABLES")})
         if wrong:
             raise StartError(f"the server runs with settings that endanger data: {', '.join(wrong)}")

@@ -21,7 +21,7 @@ _COPIED_FROM: Final = re.compile(r"^server_version = (.*)$", re.MULTILINE)
 Release = tuple[int, int]
 
 
-def must_not_go_back(process: ServerProcess) -> None:
+def refuse_downgrade(process: ServerProcess) -> None:
     """Raise StartError if the installed MariaDB is older than the one that wrote the files."""
     known = _known(process.place.data)
     if known is None:
@@ -35,7 +35,7 @@ def must_not_go_back(process: ServerProcess) -> None:
         )
 
 
-def bring_up_to_date(process: ServerProcess, sql: ServerSql) -> None:
+def upgrade_system_tables(process: ServerProcess, sql: ServerSql) -> None:
     """Run mariadb-upgrade on the running server if needed. Each member does so itself, so the changes skip the binlog."""
     version = str(sql.run("SELECT VERSION() AS version")[0]["version"])
     known, now = _known(process.place.data), release_of(version)

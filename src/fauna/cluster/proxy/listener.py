@@ -186,14 +186,14 @@ class ProxyConnection(asyncio.Protocol):
 
     async def _let_in(self, hello: Reply) -> Reply:
         loop, fence_state = asyncio.get_running_loop(), self._fence_state
-        fence_state.must_let_in(int(hello["epoch"]), int(hello["catalog"]))
+        fence_state.check_admission(int(hello["epoch"]), int(hello["catalog"]))
         login = await loop.run_in_executor(
             self._proxy.threads, log_in, self._proxy.server_socket(), int(hello.get("capabilities", 0))
         )
         _, inner = await loop.create_unix_connection(lambda: Inner(self), sock=login.socket)
         if self.transport.is_closing() or not fence_state.open:
             inner.transport.abort()
-            fence_state.must_let_in(int(hello["epoch"]), int(hello["catalog"]))
+            fence_state.check_admission(int(hello["epoch"]), int(hello["catalog"]))
         self.inner = inner
         self.connection = login.connection
         self._proxy.sessions.add(self)

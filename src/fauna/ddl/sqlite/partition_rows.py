@@ -20,7 +20,7 @@ from fauna.parser import ast
 _SHARD = "(SELECT CAST(value AS INTEGER) FROM fauna_meta WHERE key = 'shard')"
 
 
-def must_be_alike(work: DdlWork, table: Table, name: ast.TableName) -> Table:
+def must_get_exchangeable_table(work: DdlWork, table: Table, name: ast.TableName) -> Table:
     """Return the named table after checking that its rows could be those of a partition."""
     other = work.must_get_table(name)
     if other.temporary:

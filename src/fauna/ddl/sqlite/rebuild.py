@@ -14,7 +14,7 @@ from typing import Final
 
 from fauna.access.secrets.hashed_text import Cost, hash_of
 from fauna.catalog.expressions import names_in, rename_columns
-from fauna.catalog.foreign_keys import at_query_node, is_self_reference
+from fauna.catalog.foreign_keys import is_enforced_by_query_node, is_self_reference
 from fauna.catalog.literals import quote_name, sqlite_literal
 from fauna.catalog.schema import Check, Column, ForeignKey, ScriptLine, Table
 from fauna.catalog.sqlite import columns as sqlite_schema
@@ -434,7 +434,7 @@ def check_new_foreign_keys(work: DdlWork, old: Table, new: Table) -> None:
 
 def _orphan_check(work: DdlWork, table: Table, key: ForeignKey) -> list[ScriptLine]:
     parent = table if is_self_reference(table, key) else work.catalog.relation(key.ref_schema, key.ref_table)
-    if not isinstance(parent, Table) or at_query_node(work.catalog, table, key):
+    if not isinstance(parent, Table) or is_enforced_by_query_node(work.catalog, table, key):
         return []
     pairs = [
         (child, target)

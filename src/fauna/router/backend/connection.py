@@ -160,7 +160,7 @@ class BackendConnection(asyncio.Protocol):
 
     # --- relay thread offload ---
 
-    def quiet_line(self) -> tuple[int, TlsRecords | None] | None:
+    def idle_socket(self) -> tuple[int, TlsRecords | None] | None:
         """Return the socket and its TLS state if a relay thread can take them and no output is pending."""
         line: Any = self.transport
         socket = beneath(line)

@@ -19,7 +19,7 @@ from fauna.cluster.topology import Group
 from fauna.errors import SqlError, error
 from fauna.router.backend.connection import BackendClosed, BackendConnection, BackendRefused
 from fauna.router.backend.response_parser import PREPARED
-from fauna.router.backend.session import ServerSession
+from fauna.router.backend.session import BackendSession
 from fauna.router.relay_threads import RelayThreads
 
 log = logging.getLogger("fauna")
@@ -65,7 +65,7 @@ class Pool:
         self._node = node
         self._tls = tls
         self._loop = asyncio.get_running_loop()
-        self._backends: dict[BackendConnection, ServerSession | None] = {}
+        self._backends: dict[BackendConnection, BackendSession | None] = {}
         self._made: set[BackendConnection] = set()  # including those outside the pool
         self._cleaning: set[BackendConnection] = set()  # returned, but not yet reset
         self._opening = 0
@@ -74,7 +74,7 @@ class Pool:
 
     # --- for sessions --------------------------------------------------------------------------------------------------
 
-    def have(self, session: ServerSession) -> None:
+    def have(self, session: BackendSession) -> None:
         self._start(self._find(session))
 
     @property
@@ -82,7 +82,7 @@ class Pool:
         group = self._primary.group
         return group is not None and group.alone
 
-    def has_spare(self, besides: ServerSession) -> bool:
+    def has_spare(self, besides: BackendSession) -> bool:
         owners = self._backends.values()
         return self._has_room() or any(owner is None or owner is not besides and owner.can_share for owner in owners)
 
@@ -114,7 +114,7 @@ class Pool:
             self._cleaning.discard(backend)
         self.wake()
 
-    async def _find(self, session: ServerSession) -> None:
+    async def _find(self, session: BackendSession) -> None:
         try:
             backend = await self._backend_for(session)
         except Exception as problem:  # noqa: BLE001 (the client is told)
@@ -122,7 +122,7 @@ class Pool:
         else:
             session.go_on(backend)
 
-    async def _backend_for(self, session: ServerSession) -> BackendConnection:
+    async def _backend_for(self, session: BackendSession) -> BackendConnection:
         deadline = self._loop.time() + self.wait_s
         reason = "there is none yet"
         while True:
@@ -172,7 +172,7 @@ class Pool:
         self.current = True
         self._again_current.set()
 
-    def _free(self, session: ServerSession) -> BackendConnection | None:
+    def _free(self, session: BackendSession) -> BackendConnection | None:
         """Return an idle connection or, if the pool is full, one that its session can spare.  An unsuitable one is closed."""
         free = [backend for backend, owner in self._backends.items() if owner is None and backend not in self._cleaning]
         fitting = next((backend for backend in free if _fits(backend, session)), None)
@@ -211,12 +211,12 @@ class Pool:
         )
         return shared + len(self._made) - len(self._backends)
 
-    def _given(self, backend: BackendConnection, session: ServerSession) -> BackendConnection:
+    def _given(self, backend: BackendConnection, session: BackendSession) -> BackendConnection:
         self._backends.pop(backend, None)
         self._backends[backend] = session
         return backend
 
-    async def _opened(self, session: ServerSession, left_s: float) -> BackendConnection | None:
+    async def _opened(self, session: BackendSession, left_s: float) -> BackendConnection | None:
         """Open a new connection; if the pool is full, wait for another session's command to end and return None."""
         if not self._has_room():
             free = self._loop.create_future()
@@ -258,7 +258,7 @@ class Pool:
         finally:
             attempt.cancel()
 
-    async def leave_former(self) -> None:
+    async def close_former_primary(self) -> None:
         """Close connections to a former primary, which may be frozen and never close them; waiting sessions are notified."""
         while True:
             await self._primary.changed(_LOOK_S)
@@ -267,7 +267,7 @@ class Pool:
             for backend in [each for each in self._made if address not in (None, each.address)]:
                 backend.transport.abort()
 
-    async def leave_idle(self) -> None:
+    async def reclaim_idle(self) -> None:
         """Reclaim dedicated connections that are idle for 10 to 20 seconds when there are too many.
 
         The session's state is restored on its next connection.
@@ -288,7 +288,7 @@ class Pool:
 
     # --- restoring session state ---
 
-    async def _prepare(self, backend: BackendConnection, session: ServerSession) -> None:
+    async def _prepare(self, backend: BackendConnection, session: BackendSession) -> None:
         """Restore the session's state on the connection."""
         remembered = session.remembered
         if backend.used:
@@ -363,6 +363,6 @@ async def _enter(backend: BackendConnection, database: str | None) -> bool:
     return True
 
 
-def _fits(backend: BackendConnection, session: ServerSession) -> bool:
+def _fits(backend: BackendConnection, session: BackendSession) -> bool:
     """Return whether the connection suits the session.  A default database can be changed but not unset."""
     return backend.wanted == session.capabilities and (backend.database is None or session.remembered.database is not None)

@@ -8,7 +8,7 @@ from typing import Final
 
 from fauna.errors import FaunaError
 from fauna.router.backend.connection import BackendClosed
-from fauna.router.metadata.connection import Control
+from fauna.router.metadata.connection import ControlConnection
 from fauna.session.status.global_counters import OF_ENGINE, Counters
 
 _WAIT_S: Final = 2.0
@@ -17,7 +17,7 @@ _WAIT_S: Final = 2.0
 class PrimaryStatus:
     """The primary's counters, shared by all clients of a query node and used on its event loop."""
 
-    def __init__(self, control: Control, counters: Counters) -> None:
+    def __init__(self, control: ControlConnection, counters: Counters) -> None:
         self._control = control
         self._counters = counters
         self._asking: asyncio.Task[None] | None = None

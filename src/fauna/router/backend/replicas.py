@@ -17,10 +17,10 @@ from fauna.parser.deparse import quote_string
 from fauna.router.backend.connection import BackendClosed
 from fauna.router.backend.discovery import Primary
 from fauna.router.backend.pool import Pool
-from fauna.router.backend.session import READ, ServerSession
-from fauna.router.backend.session_state import Remembered
+from fauna.router.backend.session import READ, BackendSession
+from fauna.router.backend.session_state import BackendSessionState
 from fauna.router.backend.text_rows import rows_of
-from fauna.router.metadata.connection import Control
+from fauna.router.metadata.connection import ControlConnection
 
 WAIT_S: Final = 1.0
 
@@ -49,21 +49,21 @@ class AnyReplica:
 class Replicas:
     """The replica reads of a query node.  `position` is the primary's position that a replica must have applied."""
 
-    def __init__(self, primary: Primary, pool: Pool, control: Control, node: str, tls: ssl.SSLContext | None) -> None:
+    def __init__(self, primary: Primary, pool: Pool, control: ControlConnection, node: str, tls: ssl.SSLContext | None) -> None:
         self._pool = pool
         self._control = control
         self._there = Pool(AnyReplica(primary), node, tls, pool.shared_max, WAIT_S)
         self._position = ""
         self._written = -1
 
-    def session(self, of: ServerSession) -> ServerSession:
+    def session(self, of: BackendSession) -> BackendSession:
         """Return a replica session with the current state of `of`."""
-        found = ServerSession(self._there, of.capabilities)
+        found = BackendSession(self._there, of.capabilities)
         mine = of.remembered
-        found.remembered = Remembered(mine.database, dict(mine.settings), dict(mine.variables))
+        found.remembered = BackendSessionState(mine.database, dict(mine.settings), dict(mine.variables))
         return found
 
-    async def ready(self, session: ServerSession) -> bool:
+    async def ready(self, session: BackendSession) -> bool:
         """Return whether the replica responds and has all writes that this node's clients know of."""
         try:
             async with asyncio.timeout(2 * WAIT_S):

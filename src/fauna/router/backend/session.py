@@ -12,7 +12,7 @@ from fauna.errors import error
 from fauna.result.offload import OffloadedSocket
 from fauna.router.backend.connection import BackendConnection
 from fauna.router.backend.response_parser import DONE, FILE_WANTED, FIRST
-from fauna.router.backend.session_state import Prepared, Remembered
+from fauna.router.backend.session_state import BackendSessionState, Prepared
 from fauna.router.relay_threads import Left, Relayed, RelayThreads
 from fauna.router.rewrite.key_errors import OF_KEYS, with_last
 from fauna.wire.protocol import MARIADB_CLIENT_EXTENDED_METADATA
@@ -75,7 +75,7 @@ class BackendSource(Protocol):
     written: int
     threads: RelayThreads
 
-    def have(self, session: ServerSession) -> None:
+    def have(self, session: BackendSession) -> None:
         """Obtain a connection with the session's state restored, then call its `go_on` or `refused`."""
         ...
 
@@ -96,7 +96,7 @@ class BackendSource(Protocol):
         """Return the sessions that are waiting for a connection."""
         ...
 
-    def has_spare(self, besides: ServerSession) -> bool:
+    def has_spare(self, besides: BackendSession) -> bool:
         """Return whether another session could get a connection now without taking this one's."""
         ...
 
@@ -105,7 +105,7 @@ class BackendSource(Protocol):
         ...
 
 
-class ServerSession:
+class BackendSession:
     """A client's session on a data node.
 
     remembered  the state that it has set
@@ -118,7 +118,7 @@ class ServerSession:
     """
 
     def __init__(self, backends: BackendSource, capabilities: int) -> None:
-        self.remembered = Remembered()
+        self.remembered = BackendSessionState()
         self.capabilities = capabilities
         self.backend: BackendConnection | None = None
         self.recent = False

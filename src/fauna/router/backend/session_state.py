@@ -75,7 +75,7 @@ class Prepared:
 
 
 @dataclass(slots=True)
-class Remembered:
+class BackendSessionState:
     """The restorable state of a session.
 
     settings   the assignment of each system variable, by name

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from typing import Final
 
 from fauna.parser.deparse import quote_name
-from fauna.router.backend.session import READ, ServerSession
+from fauna.router.backend.session import READ, BackendSession
 from fauna.router.backend.text_rows import rows_of
 
 _ASKED: Final = (
@@ -16,7 +16,7 @@ _ASKED: Final = (
 )
 
 
-async def values_there(server: ServerSession, names: Iterable[str]) -> dict[str, str]:
+async def backend_user_variables(server: BackendSession, names: Iterable[str]) -> dict[str, str]:
     """Return the assignment that restores each variable, by name."""
     literals = {name: f"_utf8mb4 X'{name.encode('utf-8', 'replace').hex()}'" for name in names}
     collations = " ".join([f"WHEN {literal} THEN COLLATION(@{quote_name(name)})" for name, literal in literals.items()])

@@ -12,7 +12,7 @@ from fauna.access.acl import AclSnapshot
 from fauna.access.acl_json import acl_from_json, acl_to_json
 from fauna.parser.deparse import quote_string
 from fauna.router.backend.connection import BackendClosed
-from fauna.router.metadata.connection import Control
+from fauna.router.metadata.connection import ControlConnection
 from fauna.router.metadata.schema_tracker import SHARED
 
 ACCOUNTS: Final = f"{SHARED}.accounts"
@@ -25,7 +25,7 @@ _MADE: Final = (
 class GroupAccounts:
     """The cluster's accounts on this node.  `number` is the version of the cached document; each change increases it."""
 
-    def __init__(self, control: Control, accounts: Accounts) -> None:
+    def __init__(self, control: ControlConnection, accounts: Accounts) -> None:
         self.number = -1
         self._newest: tuple[int, AclSnapshot] = (-1, AclSnapshot({}, {}))
         self._learning = threading.Lock()

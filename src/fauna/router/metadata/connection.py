@@ -14,7 +14,7 @@ from fauna.router.backend.text_rows import Row
 _AGAIN_S: Final = 0.1
 
 
-class Control:
+class ControlConnection:
     """The control connection.  It runs one statement at a time on the event loop; other threads use `ask_from_thread`."""
 
     def __init__(self, pool: Pool) -> None:

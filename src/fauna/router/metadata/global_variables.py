@@ -7,7 +7,7 @@ from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
 from fauna.parser.deparse import quote_string
-from fauna.router.metadata.connection import Control
+from fauna.router.metadata.connection import ControlConnection
 from fauna.router.metadata.schema_tracker import SHARED
 from fauna.session.variables import VARIABLES, GlobalVariables
 
@@ -25,7 +25,7 @@ class GroupSettings:
     of_sessions  the changed variables that have a session value, which backend sessions must also get
     """
 
-    def __init__(self, control: Control, variables: GlobalVariables) -> None:
+    def __init__(self, control: ControlConnection, variables: GlobalVariables) -> None:
         self.number = 0
         self.of_sessions: tuple[str, ...] = ()
         self._control = control

@@ -17,8 +17,8 @@ from fauna.access.acl import Name
 from fauna.errors import FaunaError, SqlError, error
 from fauna.parser.deparse import quote_string
 from fauna.router.backend.connection import BackendClosed
-from fauna.router.backend.session import ServerSession
-from fauna.router.metadata.connection import Control
+from fauna.router.backend.session import BackendSession
+from fauna.router.metadata.connection import ControlConnection
 from fauna.router.metadata.schema_tracker import SHARED
 from fauna.session.instance.process_list import Sessions
 
@@ -42,7 +42,7 @@ _DENIED: Final = "denied"
 class Kills:
     """The KILL handling of a query node.  `ids` is the range of its clients' connection ids."""
 
-    def __init__(self, control: Control, sessions: Sessions) -> None:
+    def __init__(self, control: ControlConnection, sessions: Sessions) -> None:
         self.ids = range(1, IDS_PER_NODE)
         self._control = control
         self._sessions = sessions
@@ -105,7 +105,7 @@ class Kills:
 
     # --- on the data node ---
 
-    async def stop(self, session: ServerSession) -> None:
+    async def stop(self, session: BackendSession) -> None:
         """Stop the session's statement on the data node."""
         session.recall()
         backend = session.backend

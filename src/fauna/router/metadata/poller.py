@@ -14,7 +14,7 @@ from fauna.errors import FaunaError
 from fauna.router.backend.connection import BackendClosed
 from fauna.router.backend.pool import Pool
 from fauna.router.metadata.accounts import ACCOUNTS, GroupAccounts
-from fauna.router.metadata.connection import Control
+from fauna.router.metadata.connection import ControlConnection
 from fauna.router.metadata.global_variables import SETTINGS, GroupSettings
 from fauna.router.metadata.kills import KILLS, Kills
 from fauna.router.metadata.schema_log import LOG, POLICY_CHANGES, SchemaLog
@@ -26,7 +26,7 @@ _ASK_S: Final = 0.25
 
 class Watch:
     def __init__(
-        self, control: Control, pool: Pool, accounts: GroupAccounts, settings: GroupSettings, definitions: SchemaLog,
+        self, control: ControlConnection, pool: Pool, accounts: GroupAccounts, settings: GroupSettings, definitions: SchemaLog,
         kills: Kills,
     ) -> None:  # fmt: skip
         self._control = control

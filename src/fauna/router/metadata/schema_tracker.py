@@ -16,7 +16,7 @@ from fauna.errors import SqlError
 from fauna.parser.deparse import quote_name, quote_string
 from fauna.parser.lexer import tokenize
 from fauna.router.backend.text_rows import Row
-from fauna.router.rewrite.hashed_columns import known_again
+from fauna.router.rewrite.hashed_columns import with_hashed_attribute
 from fauna.session.client_info import ClientInfo
 from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
@@ -190,7 +190,7 @@ class SchemaTracker:
             if text.endswith(" SEQUENCE=1"):
                 text = self._ask(f"SHOW CREATE SEQUENCE {each}")[0][1] or ""
             if each.name and not each.kind:
-                text = _with_options(known_again(text), self._options.get((each.database, each.name), ""))
+                text = _with_options(with_hashed_attribute(text), self._options.get((each.database, each.name), ""))
         except SqlError:
             self._shown.pop(each, None)
             return None

@@ -41,7 +41,7 @@ def check_of(column: str) -> str:
     return f"CHECK ({_CHECK.format(quote_name(column))})"
 
 
-def known_again(definition: str) -> str:
+def with_hashed_attribute(definition: str) -> str:
     """Replace that CHECK with HASHED in the data node's SHOW CREATE TABLE."""
     return _CHECKED.sub(" HASHED", definition)
 

@@ -13,7 +13,7 @@ from fauna.errors import error, unsupported
 from fauna.parser import parse_flags_of
 from fauna.parser.deparse import quote_name, quote_string
 from fauna.parser.lexer import tokenize
-from fauna.router.metadata.connection import Control
+from fauna.router.metadata.connection import ControlConnection
 from fauna.router.metadata.schema_tracker import SHARED
 from fauna.router.rewrite.key_errors import with_last
 
@@ -56,7 +56,7 @@ class RowView(NamedTuple):
 class RowViews:
     """The row views, shared by all clients of a query node."""
 
-    def __init__(self, control: Control) -> None:
+    def __init__(self, control: ControlConnection) -> None:
         self._control = control
         self._made: dict[str, str] = {}
         self._harmless: set[tuple[str, str, frozenset[str]]] = set()  # tables whose triggers leave these columns alone

@@ -24,11 +24,11 @@ from fauna.parser.lexer import WORD, tokenize
 from fauna.parser.trees import walk
 from fauna.router import restrictions
 from fauna.router.classify import innermost
-from fauna.router.privileges import Permission
+from fauna.router.privileges import PrivilegeChecker
 from fauna.router.set_statement import is_stored_call
 from fauna.session.accounts.names import lacks
 from fauna.session.privileges.check import must_hold
-from fauna.session.privileges.definers import definer_of, in_the_name_of, with_kept_clauses
+from fauna.session.privileges.definers import as_definer, definer_of, with_kept_clauses
 from fauna.session.statements.dispatch import KINDS
 from fauna.session.system_tables import SYSTEM_SCHEMAS
 from fauna.sqltypes import NULL_TYPE
@@ -44,7 +44,7 @@ _CHECKED_BY_NAME: Final = (
 )  # fmt: skip
 
 
-class StoredDefinitions(Permission):
+class StoredDefinitions(PrivilegeChecker):
     """The check of a definition for one session.  Unlike a statement that runs, a body may name what does not exist yet."""
 
     def stored(self, text: str) -> str:
@@ -100,7 +100,7 @@ class StoredDefinitions(Permission):
         view = self._session.catalog.relation(schema, name)
         if not isinstance(view, View) or view.algorithm == "TEMPTABLE" or not view.updatable:
             return True
-        with in_the_name_of(self._session, "" if view.security == "INVOKER" else view.definer):
+        with as_definer(self._session, "" if view.security == "INVOKER" else view.definer):
             return self._may_write(_query_of(view), view.schema)
 
     def _must_move_harmless_views(self, statement: ast.RenameTable | ast.AlterTable) -> None:

@@ -55,7 +55,7 @@ def _is_known(session: State, table: ast.TableName) -> bool:
     return known and (table.schema or session.database) == mysql_tables.SCHEMA
 
 
-def passed_over(session: State, statement: ast.Statement) -> Result:
+def skip_dump_ddl(session: State, statement: ast.Statement) -> Result:
     """Skip the DDL, but remember a table's columns for its rows: they differ between MySQL and MariaDB versions."""
     session.new_context(storing=False)
     if isinstance(statement, ast.CreateTable):

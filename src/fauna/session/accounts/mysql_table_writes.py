@@ -12,7 +12,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Final
 
 from fauna.access.acl import ROOT, AclSnapshot, Name
-from fauna.access.passwords import NOBODY_S, PLUGINS
+from fauna.access.passwords import NO_PASSWORD_MATCHES, PLUGINS
 from fauna.errors import SqlError, error, unsupported
 from fauna.parser import ast
 from fauna.result import Result
@@ -106,7 +106,7 @@ def _until_flush(before: AclSnapshot, after: AclSnapshot, name: Name) -> AclSnap
         return after
     old, new = before.accounts[name], after.accounts[name]
     stored = old.authentication_string
-    if stored in ("", NOBODY_S, new.authentication_string) or new.document.retained:
+    if stored in ("", NO_PASSWORD_MATCHES, new.authentication_string) or new.document.retained:
         return after
     return after.with_account(new.with_retained(stored, until_flush=True))
 
@@ -119,11 +119,11 @@ def _must_open(before: Values, after: Values) -> None:
         document = None
     if not isinstance(document, dict):
         raise error("CONSTRAINT_FAILED", "global_priv.Priv", mysql_tables.SCHEMA, "global_priv")
-    if was.get("authentication_string") == NOBODY_S:
+    if was.get("authentication_string") == NO_PASSWORD_MATCHES:
         return
     ways = [document, *[way for way in document.get("auth_or", ()) if isinstance(way, dict)]]
     missing = [str(way["plugin"]) for way in ways if way.get("plugin", PLUGINS[0]) not in PLUGINS]
-    if missing and document.get("authentication_string", NOBODY_S) in ("", NOBODY_S):
+    if missing and document.get("authentication_string", NO_PASSWORD_MATCHES) in ("", NO_PASSWORD_MATCHES):
         raise error("PLUGIN_IS_NOT_LOADED", missing[0])
 
 

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING, Final
 
 from fauna.access.accounts import stored_form
 from fauna.access.acl import Name, StoredAccount
-from fauna.access.passwords import MYSQL_NATIVE_PASSWORD, NOBODY_S, PLUGINS, stored_password, verify_password
+from fauna.access.passwords import MYSQL_NATIVE_PASSWORD, NO_PASSWORD_MATCHES, PLUGINS, stored_password, verify_password
 from fauna.errors import error
 from fauna.parser.ast.accounts import Authentication
 from fauna.session.privileges.account_rules import DAY_S
@@ -37,7 +37,7 @@ class NewPasswords:
         changes.
         """
         after, before = self._given(account, how), account.authentication_string
-        if how.retains and before in ("", NOBODY_S):
+        if how.retains and before in ("", NO_PASSWORD_MATCHES):
             raise error("SECOND_PASSWORD_EMPTY", *account.name)
         if how.retains and after.plugin != account.plugin:
             raise error("PASSWORD_NOT_RETAINED", *account.name)
@@ -53,7 +53,7 @@ class NewPasswords:
         if how.text is None:
             return _changed(account, plugin, "")
         if how.stored:
-            if how.text in ("", NOBODY_S):
+            if how.text in ("", NO_PASSWORD_MATCHES):
                 return _changed(account, plugin, how.text)
             if how.plugin == MYSQL_NATIVE_PASSWORD and not how.text.startswith(("*", "$")):
                 raise error("PASSWD_LENGTH", 41)

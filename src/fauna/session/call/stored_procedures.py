@@ -17,7 +17,7 @@ from fauna.session.evaluation import argument_value
 from fauna.session.failures import failed
 from fauna.session.routines.frame import Frame
 from fauna.session.routines.interpreter import Running
-from fauna.session.routines.linked import Linked, Surroundings
+from fauna.session.routines.linked import Linked, RoutineEnvironment
 from fauna.session.routines.procedures import Called, called
 from fauna.session.routines.rows import packed
 from fauna.session.routines.values import give_back
@@ -63,7 +63,7 @@ def run_compound(session: State, statement: Compound) -> Result:
         if not any(isinstance(each, Diagnose) for each in code.instructions):
             session.new_context(storing=False)
         collation = str(session.variables.values["collation_database"])
-        linked = Linked(code, Surroundings(session.database, collation=collation), "")
+        linked = Linked(code, RoutineEnvironment(session.database, collation=collation), "")
         pending = ProcedureCall(session, Running(session, Frame(linked, [])), params)
     return pending.step(inline=False)
 
@@ -150,7 +150,7 @@ class ProcedureCall:
         running = self._running
         done = self._session.done(affected=running.affected)
         done.durable = running.durable
-        if running.is_leakproof_condition:
+        if running.suppresses_warnings:
             done.warnings = 0
         return done
 

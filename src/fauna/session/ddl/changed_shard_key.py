@@ -10,7 +10,7 @@ from collections.abc import Mapping
 from typing import Final
 
 from fauna.catalog import difference
-from fauna.catalog.placement import keeps_places
+from fauna.catalog.placement import keeps_rows_on_shards
 from fauna.catalog.schema import Catalog, ScriptLine, Table
 from fauna.errors import unsupported
 from fauna.execute.engine import COMPILER
@@ -37,7 +37,7 @@ def moves(
         old = before.relation(new.schema, new.name)
         if spread_of(after, new) != "HASH":
             continue
-        if new.id != gathered and (not isinstance(old, Table) or keeps_places(old, new)):
+        if new.id != gathered and (not isinstance(old, Table) or keeps_rows_on_shards(old, new)):
             continue
         move = row_move(COMPILER, after, new, ())
         select = COMPILER.row_statement(ReadTable(new, ("_rowid_", *written_names(new))))

@@ -7,14 +7,14 @@ from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
 from fauna.catalog import difference
-from fauna.catalog.foreign_keys import at_query_node, is_self_reference
+from fauna.catalog.foreign_keys import is_enforced_by_query_node, is_self_reference
 from fauna.catalog.schema import Catalog, Column, ForeignKey, Index, Table
 from fauna.catalog.sqlite.columns import column_class, column_collation
 from fauna.catalog.sqlite.encrypted_columns import referred
 from fauna.catalog.sqlite.violations import Violation, duplicate_queries
 from fauna.errors import unsupported
 from fauna.execute.engine import COMPILER
-from fauna.plan.placement import SpreadKey
+from fauna.plan.placement import CrossShardKey
 from fauna.session.ddl.changed_shard_key import has_rows
 from fauna.shard.scratch import Scratch
 from fauna.shard.shard import Transaction
@@ -53,7 +53,7 @@ def find_duplicates(session: State, transaction: Transaction, after: Catalog) ->
                 find_duplicate(session, transaction, after, table, key)
 
 
-def index_of(table: Table, key: SpreadKey) -> Index:
+def index_of(table: Table, key: CrossShardKey) -> Index:
     return next(index for index in table.indexes if index.physical == key.index)
 
 
@@ -74,7 +74,7 @@ def find_orphans(session: State, transaction: Transaction, after: Catalog) -> No
         known = {key.number for key in old.foreign_keys} if old is not None else set()
         for key in table.foreign_keys if old is not None else ():
             parent = table if is_self_reference(table, key) else after.relation(key.ref_schema, key.ref_table)
-            if key.number not in known and isinstance(parent, Table) and at_query_node(after, table, key):
+            if key.number not in known and isinstance(parent, Table) and is_enforced_by_query_node(after, table, key):
                 find_orphan(session, transaction, table, key, parent)
 
 
@@ -94,7 +94,7 @@ def find_orphan(session: State, transaction: Transaction, table: Table, key: For
             raise Violation("child", table, foreign_key=key).to_error(altering=True)
 
 
-def find_duplicate(session: State, transaction: Transaction, catalog: Catalog, table: Table, key: SpreadKey) -> None:
+def find_duplicate(session: State, transaction: Transaction, catalog: Catalog, table: Table, key: CrossShardKey) -> None:
     if not has_rows(transaction, table, len(session.storage.shards)):
         return
     index = index_of(table, key)

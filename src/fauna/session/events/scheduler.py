@@ -25,7 +25,7 @@ from fauna.session.client_info import ClientInfo
 from fauna.session.instance.instance import Instance
 from fauna.session.routines.frame import Frame
 from fauna.session.routines.interpreter import Running
-from fauna.session.routines.linked import Linked, Surroundings
+from fauna.session.routines.linked import Linked, RoutineEnvironment
 from fauna.session.session import Session
 from fauna.session.statement import Statement
 from fauna.sql.event_times import next_time
@@ -183,7 +183,9 @@ class EventScheduler:
     def _log_failure(self, event: Event, problem: SqlError) -> None:
         """Log the error.  The log is not encrypted, so a database with secrets logs no message that may quote a value."""
         message = problem.message
-        if problem.errno not in _QUOTES_NO_VALUE and (keyring.is_sealing() or secret_names(self._instance.storage.catalog)):
+        if problem.errno not in _QUOTES_NO_VALUE and (
+            keyring.encrypts_temporary_files() or secret_names(self._instance.storage.catalog)
+        ):
             message = f"error {problem.errno} ({problem.sqlstate}); the message is withheld because it may quote a secret value"
         _LOG.warning("event %s failed: %s", printable(f"{event.schema}.{event.name}"), printable(message))
 
@@ -220,4 +222,4 @@ def _linked(instance: Instance, event: Event) -> Linked:
     connection = event.collation_connection
     settings = (event.sql_mode, event.character_set_client, charset_of(connection).name, connection)
     collation = event.database_collation or instance.storage.catalog.databases[event.schema].collation
-    return Linked(code, Surroundings(event.schema, settings, event.definer, collation), event.name)
+    return Linked(code, RoutineEnvironment(event.schema, settings, event.definer, collation), event.name)

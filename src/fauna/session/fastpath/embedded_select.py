@@ -68,7 +68,7 @@ def select_again(session: State, kept: CachedSelect, values: Sequence[Any]) -> l
         statement.retried = True
         return None
     else:
-        transactions.stood_alone()
+        transactions.end_autocommit_read()
         selected(session, context, len(rows))
         return rows
     finally:

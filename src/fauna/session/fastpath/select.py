@@ -95,7 +95,7 @@ def answer(session: State, read: FastPathSelect, packet: bytes) -> Packets | Non
     context = session.new_context(storing=False)
     try:
         if transaction is None:
-            transactions.stood_alone()
+            transactions.end_autocommit_read()
             packets = session.storage.shards[SINGLE_SHARD].answer(read.query, packet, session.watch)
         else:
             packets = transaction.reader(SINGLE_SHARD).answer(read.query, packet)

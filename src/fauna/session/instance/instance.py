@@ -49,7 +49,7 @@ from fauna.session.variables import GlobalVariables
 from fauna.settings import Settings
 from fauna.settings import variables as settings_variables
 from fauna.shard.data_directory import DataDirectory
-from fauna.shard.full_disk import room_to_start
+from fauna.shard.full_disk import report_full_disk
 from fauna.sql.runtime.collation import casefold_key
 from fauna.txn.commit_notifier import CommitNotifier
 from fauna.txn.history import Past
@@ -152,7 +152,7 @@ class Instance:
     def open(cls, path: str | Path, settings: Settings | None = None) -> Instance:
         """Open or create the database in directory `path`; raise StartError on failure."""
         settings = settings or Settings(data=Path(path))
-        with room_to_start(path):
+        with report_full_disk(path):
             directory = open_directory(path, settings.key)
             try:
                 instance = cls(directory, settings)

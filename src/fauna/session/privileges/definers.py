@@ -60,7 +60,7 @@ def note_missing(session: State, definer: str) -> None:
 
 
 @contextmanager
-def in_the_name_of(session: State, definer: str) -> Iterator[None]:
+def as_definer(session: State, definer: str) -> Iterator[None]:
     """Act with the definer's privileges inside; "" keeps the current ones."""
     if definer:
         must_exist(session.instance.accounts.acl, definer)

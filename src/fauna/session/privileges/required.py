@@ -37,7 +37,7 @@ def nothing(session: State, statement: ast.Statement) -> tuple[RequiredPrivilege
     return ()
 
 
-def asks_itself(session: State, statement: ast.Statement) -> tuple[RequiredPrivilege, ...]:
+def checked_when_run(session: State, statement: ast.Statement) -> tuple[RequiredPrivilege, ...]:
     """Require nothing up front: the statement checks as it runs, depending on existing objects or on its expressions."""
     return ()
 

@@ -7,7 +7,7 @@ from contextlib import contextmanager
 from dataclasses import replace
 from typing import TYPE_CHECKING, NamedTuple
 
-from fauna.access.history_privileges import need_of_past
+from fauna.access.history_privileges import required_for_history
 from fauna.access.privileges import GrantedPrivileges
 from fauna.access.subjects import Subject
 from fauna.catalog.schema import Table
@@ -118,19 +118,21 @@ class RowVisibility:
         hidden.update(() if may_decrypt(now.schema, now.name, "") else now.dropped_secrets)
         masked = frozenset([each.name for each in table.columns if each.number in hidden and not each.secret])
         plan = visibility_plan(bind_context(session, SlotTypes()), table, now)
-        return _Visible(table, not granted_privileges.lacks(need_of_past(fate)), plan, masked)
+        return _Visible(table, not granted_privileges.lacks(required_for_history(fate)), plan, masked)
 
 
 def must_read_past(session: State, then: Table) -> Table:
     """Raise error 1142 unless the session may read all columns of a table's past.  Return its latest definition."""
     fate = fate_of(session, then, session.storage.catalog)
-    must_hold(session, (need_of_past(fate),))
+    must_hold(session, (required_for_history(fate),))
     return fate.table
 
 
 def is_held(subject: Subject, table: Table) -> bool:
     """Tell whether the table's row policies apply to the reader."""
-    return table.row_security.enabled and not subject.passes_by(table.schema, table.name, forced=table.row_security.forced)
+    return table.row_security.enabled and not subject.bypasses_policies(
+        table.schema, table.name, forced=table.row_security.forced
+    )
 
 
 def must_see_all(session: State, tables: Iterable[Table], what: str) -> None:

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from fauna.session.privileges.definers import act_as, must_exist
 from fauna.session.privileges.security_context import Principal
-from fauna.session.routines.linked import Surroundings
+from fauna.session.routines.linked import RoutineEnvironment
 
 if TYPE_CHECKING:
     from fauna.access.privileges import GrantedPrivileges
@@ -19,7 +19,7 @@ OWN: Final = ("sql_mode", "character_set_client", "character_set_connection", "c
 _ALL_ROWS: Final = (1 << 64) - 1  # a client's sql_select_limit does not apply in a body
 
 
-class Inside(NamedTuple):
+class ExecutionContext(NamedTuple):
     """An execution context: the database, the values of OWN, and the principal."""
 
     database: str | None
@@ -27,14 +27,16 @@ class Inside(NamedTuple):
     principal: Principal
 
 
-def inside(session: State, surroundings: Surroundings, invoker: str = "") -> Inside:
+def inside(session: State, surroundings: RoutineEnvironment, invoker: str = "") -> ExecutionContext:
     """Return the execution context of a body that starts now."""
     values = session.variables.values
     settings = surroundings.settings or tuple([values[name] for name in OWN[:-1]])
-    return Inside(surroundings.database, (*settings, _ALL_ROWS), session.security.principal_of(surroundings.definer or invoker))
+    return ExecutionContext(
+        surroundings.database, (*settings, _ALL_ROWS), session.security.principal_of(surroundings.definer or invoker)
+    )
 
 
-class Hop(NamedTuple):
+class ScopeSwitch(NamedTuple):
     """A cached switch between scopes, valid while the origin scope and the ACL snapshot are unchanged."""
 
     origin: PlanScope
@@ -44,10 +46,10 @@ class Hop(NamedTuple):
     audited: bool
 
 
-def exchange(session: State, other: Inside) -> Inside:
+def exchange(session: State, other: ExecutionContext) -> ExecutionContext:
     """Switch the session to `other` and return its previous context."""
     values, security = session.variables.values, session.security
-    present = Inside(session.database, tuple([values[name] for name in OWN]), security.principal)
+    present = ExecutionContext(session.database, tuple([values[name] for name in OWN]), security.principal)
     switches = other.principal.definer != security.definer
     if not switches and other.principal.role != security.role:  # SET ROLE outlasts a body that runs as its caller
         other = other._replace(principal=present.principal)
@@ -56,7 +58,7 @@ def exchange(session: State, other: Inside) -> Inside:
     origin, hops, acl = session.scope, session.bodies.hops, session.instance.accounts.acl
     is_current = not session.scope_is_old and origin.catalog is session.storage.catalog
     known = hops.get(other) if is_current else None
-    if isinstance(known, Hop) and known.origin is origin and known.acl is acl:
+    if isinstance(known, ScopeSwitch) and known.origin is origin and known.acl is acl:
         session.database = other.database
         values.update(zip(OWN, other.settings, strict=True))
         security.switch(other.principal, known.granted_privileges, acl)
@@ -72,6 +74,6 @@ def exchange(session: State, other: Inside) -> Inside:
     session.scope_changed()
     if is_current:
         scope = session.current_scope()
-        hops.put(other, Hop(origin, acl, scope, security.granted_privileges, security.audited))
-        hops.put(present, Hop(scope, acl, origin, granted_privileges, audited))
+        hops.put(other, ScopeSwitch(origin, acl, scope, security.granted_privileges, security.audited))
+        hops.put(present, ScopeSwitch(scope, acl, origin, granted_privileges, audited))
     return present

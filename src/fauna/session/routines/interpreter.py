@@ -16,7 +16,7 @@ from fauna.session.routines import rows, signals
 from fauna.session.routines.anchors import column_type
 from fauna.session.routines.conditions import Caught, handler_for, of_error, of_warning
 from fauna.session.routines.cursors import OpenCursor
-from fauna.session.routines.execution_context import Inside, exchange, inside
+from fauna.session.routines.execution_context import ExecutionContext, exchange, inside
 from fauna.session.routines.expression_warnings import ExpressionWarnings
 from fauna.session.routines.frame import Frame, Handling, Value
 from fauna.session.routines.values import FITS, SLOWLY, arguments, assign, begin_statement, evaluated, is_true, quickly
@@ -43,7 +43,7 @@ class Running:
     affected  the number of changed rows
     returned  a function's return value
     last      the outermost frame, once it has ended
-    is_leakproof_condition  warnings are not reported to the client, because the last instruction only reads them
+    suppresses_warnings  warnings are not reported to the client, because the last instruction only reads them
     answered  the context whose conditions have been handled
     durable   if not None, a ticket that is done when the body's commits are durable
     """
@@ -55,11 +55,11 @@ class Running:
         self.affected = 0
         self.returned: Value | None = None
         self.last: Frame | None = None
-        self.is_leakproof_condition = False
+        self.suppresses_warnings = False
         self.durable: Ticket | None = None
         self._frames: list[Frame] = []
-        self._outside: list[Inside] = []  # the caller's context for each frame
-        self._paused: Inside | None = None  # the body's context while a result is sent or a wait lasts
+        self._outside: list[ExecutionContext] = []  # the caller's context for each frame
+        self._paused: ExecutionContext | None = None  # the body's context while a result is sent or a wait lasts
         self.answered: StatementContext | None = None
         self._looks = 0
         self._first = first
@@ -141,7 +141,7 @@ class Running:
                         frame.at += 1
                     continue
                 instruction = instructions[frame.at]
-                self.is_leakproof_condition = False
+                self.suppresses_warnings = False
                 done = _ACTIONS[type(instruction)](self, frame, instruction)
             except (MustWait, MustMove, Postponed):
                 raise
@@ -511,7 +511,7 @@ def _diagnose(run: Running, frame: Frame, it: code.Diagnose) -> None:
     except SqlError as problem:  # not a failure: the next GET DIAGNOSTICS reports it
         session.diagnostics.context.warn_error(problem, "Error")
         return
-    run.is_leakproof_condition = True
+    run.suppresses_warnings = True
 
 
 _ACTIONS: Final[dict[type[code.Instruction], Callable[[Running, Frame, Any], int | Result | None]]] = {

@@ -30,7 +30,7 @@ _AS_IT_IS: Final = BYTES | CHARS
 Convert = Callable[[Any], Any] | None
 
 
-class Surroundings(NamedTuple):
+class RoutineEnvironment(NamedTuple):
     """The environment that a body runs in, regardless of its caller.
 
     definer    the `user@host` whose privileges apply; "" means the caller's
@@ -49,7 +49,7 @@ class Linked:
 
     __slots__ = ("_conversions", "_prepared", "_types", "code", "name", "quick", "returns", "surroundings")
 
-    def __init__(self, code: Code, surroundings: Surroundings, name: str, returns: SqlType | None = None) -> None:
+    def __init__(self, code: Code, surroundings: RoutineEnvironment, name: str, returns: SqlType | None = None) -> None:
         self.code = code
         self.surroundings = surroundings
         self.name = name

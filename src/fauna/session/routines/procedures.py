@@ -12,11 +12,11 @@ from fauna.catalog.schema import Parameter, Procedure
 from fauna.errors import error
 from fauna.parser import ast
 from fauna.session.privileges.check import must_hold
-from fauna.session.privileges.definers import in_the_name_of
+from fauna.session.privileges.definers import as_definer
 from fauna.session.routines import rows
 from fauna.session.routines.anchors import column_type
 from fauna.session.routines.frame import Frame, Value
-from fauna.session.routines.linked import Linked, Surroundings
+from fauna.session.routines.linked import Linked, RoutineEnvironment
 from fauna.sql.bind.stored_functions import variable_type
 from fauna.sql.information_schema import routines
 from fauna.sql.routines import code
@@ -64,7 +64,7 @@ def _expressions(parts: Iterable[object]) -> Iterator[code.Expression]:
             yield from _expressions(part)
 
 
-def surroundings_of(session: State, routine: Procedure) -> Surroundings:
+def surroundings_of(session: State, routine: Procedure) -> RoutineEnvironment:
     """Return the routine's environment, with the caller's settings if none were stored."""
     connection = routine.collation_connection
     settings = None
@@ -72,7 +72,7 @@ def surroundings_of(session: State, routine: Procedure) -> Surroundings:
         settings = (routines.sql_mode_of(routine), routine.character_set_client, charset_of(connection).name, connection)
     definer = routine.definer if routine.security == "DEFINER" else ""
     collation = routine.database_collation or session.storage.catalog.databases[routine.schema].collation
-    return Surroundings(routine.schema, settings, definer, collation)
+    return RoutineEnvironment(routine.schema, settings, definer, collation)
 
 
 class Called(NamedTuple):
@@ -133,7 +133,7 @@ def parameter_value(session: State, found: Linked, parameter: Parameter, value: 
     if parameter.is_row:
         raise error("OPERAND_COLUMNS", 1)
     if parameter.type_of:
-        with in_the_name_of(session, found.surroundings.definer):
+        with as_definer(session, found.surroundings.definer):
             sql_type = column_type(session, found.surroundings.database or "", parameter.type_of)
     else:
         sql_type = variable_type(parameter.sql_type, parameter.text)

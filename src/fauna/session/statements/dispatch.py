@@ -32,7 +32,7 @@ from fauna.session.explain import table
 from fauna.session.privileges import required, required_show
 from fauna.session.privileges.check import must_hold
 from fauna.session.privileges.clauses import with_clauses
-from fauna.session.privileges.required import RequiredPrivileges, asks_itself, nothing, on_server
+from fauna.session.privileges.required import RequiredPrivileges, checked_when_run, nothing, on_server
 from fauna.session.state import State
 from fauna.session.statements import flashback, load_data, lock_tables, prepare, show, table_maintenance, transaction, xa
 from fauna.session.statements import set as set_statement
@@ -148,7 +148,7 @@ def _define(session: State, statement: ast.Statement) -> Result:
     if session.variables.values["sql_if_exists"] and hasattr(statement, "if_exists"):
         statement = replace(statement, if_exists=True)  # type: ignore[call-arg]
     if dumped_system_tables.defines(session, statement):
-        return dumped_system_tables.passed_over(session, statement)
+        return dumped_system_tables.skip_dump_ddl(session, statement)
     result = session.guarded(lambda: run_ddl.run(session, statement))  # it may run a SELECT
     if isinstance(statement, ast.CreateDatabase) and session.dump.procedures:
         dumped_procedures.database_made(session, statement.name)
@@ -219,45 +219,45 @@ KINDS: Final[dict[type[ast.Statement], Kind]] = {
     ast.XaRollback: Kind(xa.rollback, nothing, long=True),
     ast.XaRecover: Kind(xa.recover, nothing),
     # the session
-    ast.SetStatement: Kind(set_statement.set_variables, asks_itself),
-    ast.SetForStatement: Kind(set_statement.set_for, asks_itself),
-    ast.Use: Kind(_use, asks_itself),
-    ast.Do: Kind(_do, asks_itself, long=True),
-    ast.PrepareStatement: Kind(prepare.prepare, asks_itself, again=False),
-    ast.ExecuteStatement: Kind(prepare.execute, asks_itself, again=False),
-    ast.ExecuteImmediate: Kind(prepare.execute, asks_itself, again=False),
+    ast.SetStatement: Kind(set_statement.set_variables, checked_when_run),
+    ast.SetForStatement: Kind(set_statement.set_for, checked_when_run),
+    ast.Use: Kind(_use, checked_when_run),
+    ast.Do: Kind(_do, checked_when_run, long=True),
+    ast.PrepareStatement: Kind(prepare.prepare, checked_when_run, again=False),
+    ast.ExecuteStatement: Kind(prepare.execute, checked_when_run, again=False),
+    ast.ExecuteImmediate: Kind(prepare.execute, checked_when_run, again=False),
     ast.DeallocateStatement: Kind(prepare.deallocate, nothing, again=False),
-    ast.CallProcedure: Kind(stored_procedures.call, asks_itself, again=False),
-    routine_ast.Compound: Kind(stored_procedures.run_compound, asks_itself, again=False),
+    ast.CallProcedure: Kind(stored_procedures.call, checked_when_run, again=False),
+    routine_ast.Compound: Kind(stored_procedures.run_compound, checked_when_run, again=False),
     # metadata
     ast.Show: Kind(show.show, required_show.show, again=False),
     ast.Describe: Kind(show.show, required_show.describe, again=False),
-    ast.Explain: Kind(table.explain, asks_itself, long=True),
+    ast.Explain: Kind(table.explain, checked_when_run, long=True),
     # rows
     ast.LoadData: Kind(load_data.start, required.load_data, writes=True),
     ast.FlashbackTable: Kind(flashback.table, required.flashback_table, writes=True, ends=True, long=True),
-    ast.FlashbackTransaction: Kind(flashback.transaction, asks_itself, writes=True, ends=True, long=True),
+    ast.FlashbackTransaction: Kind(flashback.transaction, checked_when_run, writes=True, ends=True, long=True),
     # the server
     ast.AdminTables: Kind(table_maintenance.admin_tables, required.admin_tables, ends=True, long=True),
     ast.Flush: Kind(table_maintenance.flush, on_server("RELOAD"), ends=True, long=True),
-    ast.Kill: Kind(_kill, asks_itself),
+    ast.Kill: Kind(_kill, checked_when_run),
     # accounts
-    ast.SetPassword: Kind(_set_password, asks_itself, writes=True, ends=True, long=True),
+    ast.SetPassword: Kind(_set_password, checked_when_run, writes=True, ends=True, long=True),
     account_ast.CreateUser: _of_accounts(users.create_user),
-    account_ast.AlterUser: _of_accounts(users.alter_user, asks_itself),
+    account_ast.AlterUser: _of_accounts(users.alter_user, checked_when_run),
     account_ast.DropUser: _of_accounts(users.drop_user),
     account_ast.RenameUser: _of_accounts(users.rename_user),
     account_ast.CreateRole: _of_accounts(roles.create_role),
     account_ast.DropRole: _of_accounts(roles.drop_role),
-    account_ast.Grant: _of_accounts(grants.grant, asks_itself),
-    account_ast.GrantProxy: _of_accounts(grants.grant_proxy, asks_itself),
-    account_ast.RevokeProxy: _of_accounts(grants.revoke_proxy, asks_itself),
-    account_ast.Revoke: _of_accounts(grants.revoke, asks_itself),
+    account_ast.Grant: _of_accounts(grants.grant, checked_when_run),
+    account_ast.GrantProxy: _of_accounts(grants.grant_proxy, checked_when_run),
+    account_ast.RevokeProxy: _of_accounts(grants.revoke_proxy, checked_when_run),
+    account_ast.Revoke: _of_accounts(grants.revoke, checked_when_run),
     account_ast.RevokeAll: _of_accounts(grants.revoke_all, required.revoke_all),
-    account_ast.GrantRole: _of_accounts(roles.grant_role, asks_itself),
-    account_ast.RevokeRole: _of_accounts(roles.revoke_role, asks_itself),
-    account_ast.SetDefaultRole: _of_accounts(roles.set_default_role, asks_itself),
-    account_ast.SetRole: Kind(roles.set_role, asks_itself),
+    account_ast.GrantRole: _of_accounts(roles.grant_role, checked_when_run),
+    account_ast.RevokeRole: _of_accounts(roles.revoke_role, checked_when_run),
+    account_ast.SetDefaultRole: _of_accounts(roles.set_default_role, checked_when_run),
+    account_ast.SetRole: Kind(roles.set_role, checked_when_run),
     ast.Unsupported: Kind(_unsupported, nothing),
 }
 """The statement kinds, by the class of the syntax tree."""

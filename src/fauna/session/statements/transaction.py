@@ -46,7 +46,7 @@ def _complete(session: State, statement: ast.Commit | ast.Rollback, ended: tuple
 
     ended  the level and the access mode of the transaction that has ended"""
     transactions = session.transactions
-    transactions.stood_alone()
+    transactions.end_autocommit_read()
     default = session.variables.values["completion_type"]
     if statement.chain or statement.chain is None and default == "CHAIN":
         transactions.next.isolation, read_only = ended

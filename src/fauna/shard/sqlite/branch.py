@@ -3,7 +3,7 @@
     READ COMMITTED    each statement reads the latest state, overlaid with the transaction's own writes
     REPEATABLE READ   a read connection holds the snapshot of the first read, and writes go to the latest state. Writing a row
     that others have changed moves the snapshot if nothing that was read has changed, and is otherwise error 1213: first
-    committer wins, unless `Terms.overwrites` is set
+    committer wins, unless `TransactionOptions.overwrites` is set
     SERIALIZABLE      like REPEATABLE READ, but the first write keeps the write lock to the end, and `shard.conflict` checks
                       that nothing that was read has changed (otherwise error 1213)
 
@@ -35,13 +35,13 @@ from fauna.errors import SqlError, error
 from fauna.shard.deadlocks import Owner
 from fauna.shard.postponed import Postponed
 from fauna.shard.row_locks import Key, RowTicket
-from fauna.shard.shard import Isolation, Siblings, Statements, TableAccess, Terms
+from fauna.shard.shard import Isolation, Siblings, Statements, TableAccess, TransactionOptions
 from fauna.shard.sqlite.chain.block_sealer import BY_ITSELF, Stamp
 from fauna.shard.sqlite.errors import has_ended
 from fauna.shard.sqlite.mvcc.lock_waits import Waiting
-from fauna.shard.sqlite.mvcc.pending_writes import Work
+from fauna.shard.sqlite.mvcc.pending_writes import PendingWrites
 from fauna.shard.sqlite.mvcc.row_locks import TransactionRowLocks
-from fauna.shard.sqlite.mvcc.row_ownership import are_at_home
+from fauna.shard.sqlite.mvcc.row_ownership import rows_belong_here
 from fauna.shard.sqlite.mvcc.snapshot import Snapshot
 from fauna.shard.sqlite.open_results import OpenResults
 from fauna.shard.sqlite.two_phase.prepared_branches import PreparedBranch, RecordedBranch
@@ -74,7 +74,7 @@ class SqliteBranch:
     slots: SlotMap | None = None
 
     def __init__(
-        self, shard: ShardParts, terms: Terms, siblings: Siblings | None,
+        self, shard: ShardParts, terms: TransactionOptions, siblings: Siblings | None,
         statements: Callable[[ShardParts, SqliteBranch], Statements],
     ) -> None:  # fmt: skip
         """Begin the transaction. `statements` is the factory of its statement executor."""
@@ -95,7 +95,7 @@ class SqliteBranch:
         self.results = OpenResults(shard.settings, terms.watch)
         self.waiting = Waiting(terms.watch)
         self.snapshot = Snapshot(shard, self.results, siblings, self.abort, shard.starts if terms.gated else None, terms)
-        self.work = Work(shard.writer, shard.queue, shard.settings, pausable=pausable, two_phase=terms.two_phase)
+        self.work = PendingWrites(shard.writer, shard.queue, shard.settings, pausable=pausable, two_phase=terms.two_phase)
         owner = siblings if siblings is not None else self.waiting
         self.rows = TransactionRowLocks(shard.row_locks, owner, shard.writer, self.give_way, pausable=pausable, alone=terms.alone)
 
@@ -433,7 +433,7 @@ class SqliteBranch:
             writer.change_capture.changes, 0, writer.change_capture.whole
         ):
             self.deadlock()
-        if shard.homes is not None and not are_at_home(shard, shard.homes, self.placed, self.results):
+        if shard.homes is not None and not rows_belong_here(shard, shard.homes, self.placed, self.results):
             self.deadlock()
         self.results.detach()
         keeps_lock = self.keeps_lock or bool(writer.change_capture.many)
@@ -476,7 +476,7 @@ class SqliteBranch:
         if not work.locked and not work.take_back() and work.changes:
             self.lock()
         homes = self._shard.homes
-        if work.locked and homes is not None and not are_at_home(self._shard, homes, self.placed, self.results):
+        if work.locked and homes is not None and not rows_belong_here(self._shard, homes, self.placed, self.results):
             self.deadlock()
         if self.results.streams:
             self.results.detach()

@@ -80,7 +80,7 @@ class BulkInserter:
         self._insert.close()
 
 
-def many_inserts(branch: SqliteBranch, sql: str, into: Into) -> BulkInserter | None:
+def bulk_inserter(branch: SqliteBranch, sql: str, into: Into) -> BulkInserter | None:
     """Return a bulk inserter for `sql`, or None if the rows must be written one by one."""
     writer, rows, table = branch.work.writer, branch.rows, into.table
     library = native.library(writer.handle.connection)

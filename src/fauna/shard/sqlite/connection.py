@@ -22,7 +22,7 @@ from fauna.shard.sqlite.page_caches import PageCache
 from fauna.shard.sqlite.settings import EngineSettings
 from fauna.shard.sqlite.statement_stats import report_all_stats
 from fauna.shard.sqlite_files import connect, spill_to_files
-from fauna.shard.work_meter import WorkMeter, pace_of
+from fauna.shard.work_meter import WorkMeter, work_meter_of
 from fauna.sqltypes import MustMove
 
 if TYPE_CHECKING:
@@ -78,7 +78,7 @@ class Guard:
         """Create the guard. `connection` is None if nothing runs on the event loop."""
         self._limit = connection.limit if connection is not None else None
         self._value_bytes = connection.limit(apsw.SQLITE_LIMIT_LENGTH) if connection is not None else 0
-        self.pace = pace_of(connection) if connection is not None else WorkMeter()
+        self.pace = work_meter_of(connection) if connection is not None else WorkMeter()
         self.inline = False
         self.watch: Watch | None = None
         self.looks_left = 0

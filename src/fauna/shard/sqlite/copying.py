@@ -110,7 +110,7 @@ def received(path: Path, configure: Configure) -> Iterator[IO[bytes]]:
         remove_image(image)
 
 
-def leave_behind(copy: Path) -> int:
+def drop_transient_state(copy: Path) -> int:
     """Remove the copied state of open transactions and sessions, and return the number of prepared transactions."""
     connection = connect(copy)
     try:

@@ -25,7 +25,7 @@ from fauna.shard.deadlocks import Owner, WaitGraph
 from fauna.shard.interrupt import Watch
 from fauna.shard.lock_report import LockWait
 from fauna.shard.row_locks import RowLocks
-from fauna.shard.shard import Counted, Params, RowChange, RowOwnership, Siblings, Terms, locked
+from fauna.shard.shard import Counted, Params, RowChange, RowOwnership, Siblings, TransactionOptions, locked
 from fauna.shard.sqlite.branch import SqliteBranch
 from fauna.shard.sqlite.chain.block_sealer import Sealer, Stamp
 from fauna.shard.sqlite.chain.pruning import Pruning
@@ -34,7 +34,7 @@ from fauna.shard.sqlite.connection import Configure, Handle, open_connection, op
 from fauna.shard.sqlite.errors import translate
 from fauna.shard.sqlite.fastpath_stream import PacketStream, packet_stream
 from fauna.shard.sqlite.file_format import check_format
-from fauna.shard.sqlite.history.shard_history import ShardPast
+from fauna.shard.sqlite.history.shard_history import ShardHistory
 from fauna.shard.sqlite.history.versions import Versions
 from fauna.shard.sqlite.history.versions_file import versions_file
 from fauna.shard.sqlite.mvcc.recent_commits import CommitWatch, RecentCommits
@@ -49,7 +49,7 @@ from fauna.shard.sqlite.statements import SqliteStatements
 from fauna.shard.sqlite.statistics import SqliteStatistics
 from fauna.shard.sqlite.two_phase.prepared_branches import PreparedBranches
 from fauna.shard.sqlite.wal.checkpoint import WalCheckpointer
-from fauna.shard.sqlite.wal.group_commit import Foundation, GroupCommit
+from fauna.shard.sqlite.wal.group_commit import CommitDependency, GroupCommit
 from fauna.shard.sqlite.wal.preallocate import WalPreallocator
 from fauna.shard.sqlite.writer import Writer
 from fauna.shard.start_gate import StartGate
@@ -89,7 +89,7 @@ class InstanceParts:
     waits: WaitGraph
     clock: HybridClock
     grown: Callable[[], None] | None = None
-    foundation: Foundation | None = None
+    foundation: CommitDependency | None = None
     starts: StartGate = field(default_factory=StartGate)
 
 
@@ -140,7 +140,9 @@ class SqliteShard(ShardParts):
             writer, self.recent_commits, self._group, self._checkpointer, self.settings, callbacks.equal_key, self._sealer
         )
         self.writer.grown = node.grown
-        self.past = ShardPast(self.writer, lambda: self.height, self._open_versions, is_there=versions_file(self.path).exists())
+        self.past = ShardHistory(
+            self.writer, lambda: self.height, self._open_versions, is_there=versions_file(self.path).exists()
+        )
         self.pool = ReaderPool(self._open_reader, self.settings)
         self._inline_reader = self._open_reader(busy=True)
         self._reader_threads = ReaderThreads(
@@ -267,7 +269,7 @@ class SqliteShard(ShardParts):
     def wait_of(self, owner: Owner) -> LockWait | None:
         return self.row_locks.wait_of(owner) or self.queue.wait_of(owner)
 
-    def begin(self, terms: Terms, siblings: Siblings | None = None) -> SqliteBranch:
+    def begin(self, terms: TransactionOptions, siblings: Siblings | None = None) -> SqliteBranch:
         return SqliteBranch(self, terms, siblings, SqliteStatements)
 
     # -- writing

@@ -11,9 +11,9 @@ import apsw
 from fauna.result.packets import PacketForm, PacketQuery, Packets
 from fauna.shard.interrupt import Watch
 from fauna.shard.row_locks import RowLocks
-from fauna.shard.shard import Branch, Params, RowOwnership, Terms
+from fauna.shard.shard import Branch, Params, RowOwnership, TransactionOptions
 from fauna.shard.sqlite.fastpath_stream import PacketStream
-from fauna.shard.sqlite.history.shard_history import ShardPast
+from fauna.shard.sqlite.history.shard_history import ShardHistory
 from fauna.shard.sqlite.mvcc.recent_commits import RecentCommits
 from fauna.shard.sqlite.reader_pool import AnyRows, ReaderPool
 from fauna.shard.sqlite.settings import EngineSettings
@@ -37,7 +37,7 @@ class ShardParts:
     row_locks: RowLocks
     writer: Writer
     pool: ReaderPool
-    past: ShardPast
+    past: ShardHistory
     prepared: PreparedBranches
 
     @property
@@ -50,7 +50,7 @@ class ShardParts:
     def reading(self) -> AbstractContextManager[apsw.Connection]:
         raise NotImplementedError
 
-    def begin(self, terms: Terms) -> Branch:
+    def begin(self, terms: TransactionOptions) -> Branch:
         raise NotImplementedError
 
     def autocommit_query(self, sql: str, params: Params, *, inline: bool, watch: Watch | None = None) -> AnyRows:

@@ -26,7 +26,7 @@ from fauna.shard.memory_rows import MemoryRows
 from fauna.shard.row_locks import Key, RowTicket
 from fauna.shard.shard import Into, Isolation, MatchCheck, Params, TableAccess, Written
 from fauna.shard.sqlite.branch import SqliteBranch
-from fauna.shard.sqlite.bulk_insert import MORE, BulkInserter, many_inserts
+from fauna.shard.sqlite.bulk_insert import MORE, BulkInserter, bulk_inserter
 from fauna.shard.sqlite.compile.conditions import free
 from fauna.shard.sqlite.connection import Mode
 from fauna.shard.sqlite.errors import has_ended
@@ -429,7 +429,7 @@ class SqliteStatements:
         try:
             while True:
                 if into is not None and done >= few:
-                    many, into = many_inserts(branch, sql, into), None
+                    many, into = bulk_inserter(branch, sql, into), None
                 if many is not None:
                     self._stop_between_rows()
                     count, params = many.write(given)

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 import apsw
 
-from fauna.shard.shard import Isolation, Terms, lock_now
+from fauna.shard.shard import Isolation, TransactionOptions, lock_now
 from fauna.shard.sqlite.errors import translate
 from fauna.shard.sqlite.mvcc.change_capture import Statement
 from fauna.shard.statistics import DominantValue, IndexStatistics, TableStatistics
@@ -89,7 +89,7 @@ class SqliteStatistics:
 
     def publish(self, tables: Mapping[str, TableStatistics], lock_wait_s: float) -> None:
         writer = self._shard.writer
-        branch = self._shard.begin(Terms(Isolation.READ_COMMITTED, lock_wait_timeout_s=lock_wait_s, alone=True))
+        branch = self._shard.begin(TransactionOptions(Isolation.READ_COMMITTED, lock_wait_timeout_s=lock_wait_s, alone=True))
         try:
             lock_now(branch)
             writer.keep_house(_replacing(writer.handle.connection, tables))

@@ -20,10 +20,10 @@ from fauna.shard.sqlite.connection import LARGE_BYTES, Handle, Mode
 from fauna.shard.sqlite.errors import translate
 from fauna.shard.sqlite.full_text import silence_triggers
 from fauna.shard.sqlite.mvcc.change_capture import CapturedChanges, Statement
-from fauna.shard.sqlite.mvcc.matched_rows import RowsMet
+from fauna.shard.sqlite.mvcc.matched_rows import MatchedRows
 from fauna.shard.sqlite.mvcc.recent_commits import RecentCommits
 from fauna.shard.sqlite.mvcc.skip_locked import FreeRows
-from fauna.shard.sqlite.mvcc.write_set import STATEMENT, Change, EqualKey, Shapes
+from fauna.shard.sqlite.mvcc.write_set import STATEMENT, Change, EqualKey, TableMetadataCache
 from fauna.shard.sqlite.reader_pool import run_inline
 from fauna.shard.sqlite.settings import EngineSettings
 from fauna.shard.sqlite.statement_journals import journaled
@@ -75,10 +75,10 @@ class Writer:
         self._rows: Any = library.RowWriter(handle.connection, group.syncs) if library is not None else None
         if sealer is not None:
             sealer.rows = self._rows
-        self.shapes = Shapes(handle, settings.hidden_rowid, equal_key)
+        self.shapes = TableMetadataCache(handle, settings.hidden_rowid, equal_key)
         self.change_capture = CapturedChanges(self.shapes, sealer.captured if sealer is not None else None, settings)
-        self.relied_on = RowsMet(answer=1)
-        self.left_alone = RowsMet(answer=0)
+        self.relied_on = MatchedRows(answer=1)
+        self.left_alone = MatchedRows(answer=0)
         self.free = FreeRows(handle.connection)
         self._change_capture: Any = None
         if library is not None and sealer is not None:

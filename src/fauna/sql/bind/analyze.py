@@ -22,7 +22,7 @@ from fauna.ir.expressions import (
     TableSource,
     Typed,
 )
-from fauna.ir.operations import Ours
+from fauna.ir.operations import CallbackFunction
 from fauna.plan.context import LEFT, READ
 from fauna.sql.bind.operators import all_of
 from fauna.sql.bind.target_rows import rowid_of
@@ -46,7 +46,7 @@ def measured(query: BoundQuery) -> BoundQuery:
 
 def _counting(what: str, alias: str, columns: list[ColumnRef] | tuple[()]) -> Typed:
     args = (Const(varchar(64), False, alias), rowid_of(alias), *columns)
-    return Op(BOOL_TYPE, False, "COUNTED", args, Ours(what), deterministic=False)
+    return Op(BOOL_TYPE, False, "COUNTED", args, CallbackFunction(what), deterministic=False)
 
 
 def _tables(source: Source) -> Iterator[TableSource]:

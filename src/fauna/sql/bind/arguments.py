@@ -8,7 +8,7 @@ from typing import Any, Final
 
 from fauna.errors import error
 from fauna.ir.expressions import Const, Op, Typed, runtime_scale
-from fauna.ir.operations import Ours
+from fauna.ir.operations import CallbackFunction
 from fauna.parser import ast
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.coerce import (
@@ -98,7 +98,7 @@ def argument(context: BindContext, node: Typed, form: Arg, collation: str, bytes
     if form is Arg.STRING:
         text = to_text(node, collation if collation != "binary" else context.scope.collation)
         if text.type.kind in BYTES and not bytes_too:
-            return mapped(text, varchar(text.type.length), _latin1, "TEXT", Ours("b2t"))
+            return mapped(text, varchar(text.type.length), _latin1, "TEXT", CallbackFunction("b2t"))
         return text
     if form is Arg.BYTES:
         return to_bytes(node)
@@ -149,4 +149,4 @@ def _decimal_argument(node: Typed) -> Typed:
     if node.type.kind in INTEGERS or node.type.kind in (Kind.BIT, Kind.YEAR):
         return node
     scale = runtime_scale(node)
-    return Op(node.type, node.nullable, "DECIMAL", (node,), Ours("d_arg", (scale,)))
+    return Op(node.type, node.nullable, "DECIMAL", (node,), CallbackFunction("d_arg", (scale,)))

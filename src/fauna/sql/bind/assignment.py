@@ -10,7 +10,7 @@ from fauna.catalog.schema import Column, Table
 from fauna.catalog.values import has_own_text, implicit_default
 from fauna.errors import SqlError, error
 from fauna.ir.expressions import Const, Op, QueryOp, SessionValue, Slot, Typed, Unchanged
-from fauna.ir.operations import SAME, Converted, Native, NeverNull, Ours
+from fauna.ir.operations import SAME, CallbackFunction, Converted, Native, NeverNull
 from fauna.plan.context import current
 from fauna.sql.bind.coerce import hex_to_store, is_hex, mapped, retyped, to_text, unrounded
 from fauna.sql.bind.context import BindContext
@@ -57,10 +57,10 @@ def stored(context: BindContext, node: Typed, table: Table, column: Column, *, i
                 target,
                 lambda v: None if v is None else store_timestamp(str(v), zone, label),
                 "UTC",
-                Ours("ts_utc", (zone, label.schema, label.table, label.column)),
+                CallbackFunction("ts_utc", (zone, label.schema, label.table, label.column)),
             )
     if column.declared:
-        check = Ours("declared", (column.declared, label.schema, label.table, label.column))
+        check = CallbackFunction("declared", (column.declared, label.schema, label.table, label.column))
         node = mapped(node, target, checked(column.declared, label), "DECLARED", check)
     if not column.nullable and target.kind is Kind.TIMESTAMP:
         node = _now_for_null(context, node, column)

@@ -18,16 +18,16 @@ from fauna.errors import SqlError
 from fauna.ir.expressions import Const, Convert, Op, QueryOp, RawText, SessionValue, Slot, Typed, extra_scale, runtime_scale
 from fauna.ir.operations import (
     SAME,
+    CallbackFunction,
     Cast,
     Converted,
     Followed,
+    FullTextRelevance,
     NotZero,
     Operation,
-    Ours,
     Real,
     Rescaled,
     RescaledUnsigned,
-    Searched,
 )
 from fauna.parser.raw_text import raw
 from fauna.plan.context import DateModes, SessionCalls, StatementContext, current, using
@@ -133,7 +133,7 @@ def converted(node: Typed, target: SqlType, mode: Mode = Mode.IMPLICIT) -> Typed
     elif target.kind in TEMPORAL and is_json_typed(node):
         node = unquoted(node)
     elif _is_temporal_text(node) and target.kind in NUMERIC:
-        node = Op(node.type, node.nullable, "DIGITS", (node,), Ours("temporal_digits"))
+        node = Op(node.type, node.nullable, "DIGITS", (node,), CallbackFunction("temporal_digits"))
     elif target.kind in FLOATS:
         node = with_all_decimals(node)
     source = node.type
@@ -370,7 +370,7 @@ def to_bytes(node: Typed) -> Typed:
     text = to_text(node, node.type.collation if node.type.kind in STRINGS else "utf8mb4_bin")
     codec = string_codec(text.type.collation)
     target = SqlType(Kind.VARBINARY, text.type.length * charset_of(text.type.collation).maxlen, collation="binary")
-    operation = Cast("BLOB") if codec == "utf-8" else Ours("encode_", (codec,))
+    operation = Cast("BLOB") if codec == "utf-8" else CallbackFunction("encode_", (codec,))
     return mapped(text, target, lambda value: raw(value, codec) if isinstance(value, str) else value, "BYTES", operation)
 
 
@@ -400,7 +400,7 @@ def read_as(node: Typed, collation: str) -> Typed:
     if isinstance(node, Constant):
         return mapped(node, target, partial(read_text, charset=charset), "CONVERT", SAME)
     # A function result is not refused either: REPLACE(name, CHAR(160), ' ') looks for that byte.
-    return Op(target, node.nullable, MAYBE_TEXT, (node,), Ours("read_", (charset.codec,)))
+    return Op(target, node.nullable, MAYBE_TEXT, (node,), CallbackFunction("read_", (charset.codec,)))
 
 
 MAYBE_TEXT = "MAYBE TEXT"  # an Op whose value is text, or bytes that are not valid text
@@ -458,7 +458,7 @@ def to_boolean(node: Typed) -> Typed:
     """Convert to a truth value that SQLite's WHERE, AND, OR and NOT treat as MySQL would."""
     if is_hex(node):
         node = hex_number(node)
-    if isinstance(node, Op) and isinstance(node.operation, Searched):
+    if isinstance(node, Op) and isinstance(node.operation, FullTextRelevance):
         return replace(node, type=BOOL_TYPE, operation=replace(node.operation, tests=True))
     kind = node.type.kind
     if (
@@ -479,7 +479,7 @@ def to_boolean(node: Typed) -> Typed:
     if kind in DATETIMES:
         return to_boolean(exact_number(node))
     if kind in STRINGS and _is_assignment(node):  # MariaDB reads the variable's number without a warning
-        return Op(BIGINT_TYPE, node.nullable, "TRUTH", (node,), Ours("uv_true"))
+        return Op(BIGINT_TYPE, node.nullable, "TRUTH", (node,), CallbackFunction("uv_true"))
     return to_real(node)
 
 

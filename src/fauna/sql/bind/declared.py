@@ -7,7 +7,7 @@ from dataclasses import replace
 
 from fauna.errors import error
 from fauna.ir.expressions import Const, Op, Slot, Typed
-from fauna.ir.operations import SAME, Ours
+from fauna.ir.operations import SAME, CallbackFunction
 from fauna.sql.bind.coerce import mapped, retyped
 from fauna.sql.bind.forms import form_of, is_column
 from fauna.sql.runtime.declared import BYTES_IN, DECLARED, TEXTUAL, compared
@@ -55,7 +55,7 @@ def as_declared(node: Typed, word: str, *, quiet: bool = False) -> Typed:
         return Const(target, True, None)
     if form_of(node) == word:
         return retyped(node, target)
-    form = Ours("declared_form", (word, int(quiet)))
+    form = CallbackFunction("declared_form", (word, int(quiet)))
     return replace(mapped(node, target, compared(word, quiet=quiet), "DECLARED", form), nullable=True)
 
 
@@ -65,7 +65,7 @@ def in_bytes(node: Typed) -> Typed:
     if word not in TEXTUAL:
         return node
     target = SqlType(Kind.BINARY, BYTES_IN[word], collation="binary")
-    return Op(target, node.nullable, "BYTES", (node,), Ours("declared_bytes", (word,)))
+    return Op(target, node.nullable, "BYTES", (node,), CallbackFunction("declared_bytes", (word,)))
 
 
 def declared_word(node: Typed) -> str:
@@ -82,6 +82,6 @@ def _formed(node: Typed, word: str, *, quiet: bool) -> Typed:
     own = DECLARED[word.upper()]  # in another collation the comparison could not use the column's index
     target = node.type.with_(collation=own.collation) if node.type.kind in CHARS else own
     # A constant is converted once per execution, as a parameter is, so both warn equally often.
-    operation = SAME if isinstance(node, Const) else Ours("declared_form", (word, int(quiet)))
+    operation = SAME if isinstance(node, Const) else CallbackFunction("declared_form", (word, int(quiet)))
     formed = mapped(node, target, compared(word, quiet=quiet), "DECLARED", operation)
     return replace(formed, nullable=True) if isinstance(formed, Op) else formed

@@ -11,7 +11,7 @@ from fauna.sql.bind.terms import conjuncts
 from fauna.sqltypes import BOOL_TYPE
 
 
-def asked_last(context: BindContext, where: Typed | None, source: Source | None) -> Typed | None:
+def defer_hash_comparisons(context: BindContext, where: Typed | None, source: Source | None) -> Typed | None:
     """Move the hash comparisons of WHERE after all cheaper terms, even in a join, where the engine would evaluate them as
     soon as it has their row.
     """

@@ -13,7 +13,7 @@ from fauna.plan.query import accesses
 from fauna.plan.writing import DeletePlan, RowwiseDeletePlan, TargetDelete
 from fauna.sql.bind.access import access_rules
 from fauna.sql.bind.context import BindContext
-from fauna.sql.bind.deferred_predicates import asked_last
+from fauna.sql.bind.deferred_predicates import defer_hash_comparisons
 from fauna.sql.bind.inner_locks import locks_found_alone, reads_others
 from fauna.sql.bind.point import point_delete
 from fauna.sql.bind.query import QueryBinder
@@ -24,7 +24,7 @@ from fauna.sql.bind.secret_values import check_conditions
 from fauna.sql.bind.security_barrier import fenced, is_leakproof_over
 from fauna.sql.bind.stored_functions import calls_have_effects
 from fauna.sql.bind.target_rows import condition, differs_by_copy, place_of_rows, reads_rows, route_to, rowid_of, turns
-from fauna.sql.bind.target_table import must_be_a_users, must_be_made, table_sources
+from fauna.sql.bind.target_table import reject_system_table, reject_virtual_table, table_sources
 from fauna.sql.bind.triggers import matching_alone, meets_triggers
 from fauna.sql.bind.view_writes import ViewMerger, WrittenTable, among_writable, derived_sources
 from fauna.sql.distribute.place import spread_of
@@ -38,8 +38,8 @@ def bind_delete(context: BindContext, statement: ast.Delete) -> Plan:
     statement = with_rownum_as_limit(context, statement)
     queries, ctes = QueryBinder(context).bind_ctes(statement.with_ or ast.With(()), None)
     if isinstance(statement.source, ast.NamedTable):
-        must_be_a_users(context, statement.source.table, "DELETE")
-        must_be_made(context, statement.source.table)
+        reject_system_table(context, statement.source.table, "DELETE")
+        reject_virtual_table(context, statement.source.table)
     scope = Scope(commands=("SELECT",) if statement.targets else ("DELETE", "SELECT") if reads_rows(statement) else ("DELETE",))
     source = queries.source(statement.source, scope, "SELECT" if statement.targets else "DELETE")
     views = ViewMerger(context)
@@ -47,7 +47,9 @@ def bind_delete(context: BindContext, statement: ast.Delete) -> Plan:
     targets = [each.source for each in chosen]
     where = condition(queries, scope, statement)
     source, where = views.applied(source, where)
-    where = asked_last(context, among_writable(chosen, source, where, "DELETE", joined=bool(statement.targets)), source)
+    where = defer_hash_comparisons(
+        context, among_writable(chosen, source, where, "DELETE", joined=bool(statement.targets)), source
+    )
     check_conditions(context, BoundSelect((), source, where, ctes=ctes))
     returning: tuple[ResultColumn, ...] | None = None
     returned: tuple[Typed, ...] = ()

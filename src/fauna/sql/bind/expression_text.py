@@ -30,7 +30,7 @@ _MARKER: Final = "marker"
 _OUT_OF_RANGE: Final = 1690
 
 
-def told_apart(bound: Typed, node: ast.Expr, scope: Scope, slots: SlotTypes) -> Typed:
+def with_overflow_text(bound: Typed, node: ast.Expr, scope: Scope, slots: SlotTypes) -> Typed:
     """Attach the text of `node` to `bound`, if it may raise error 1690 and has no text yet.
 
     ROUND of an integer, for example, is that integer and keeps its text.  Expressions in a table's definition get none,

@@ -15,7 +15,7 @@ from fauna.sql.bind import functions as core
 from fauna.sql.bind.assignment import stored
 from fauna.sql.bind.binder import Binder, BindQuery
 from fauna.sql.bind.context import BindContext
-from fauna.sql.bind.expression_text import told_apart
+from fauna.sql.bind.expression_text import with_overflow_text
 from fauna.sql.bind.fulltext import match
 from fauna.sql.bind.functional_indexes import SEARCHING_CLAUSES, indexed_expression
 from fauna.sql.bind.grouping import grouping
@@ -161,7 +161,7 @@ def _call(binder: Binder, node: ast.Call) -> Typed:
     if node.schema is None and node.name in _OF_QUERY and not _is_stored_function(binder.context, node.name):
         return _OF_QUERY[node.name](binder, node)
     bound = check_call(node.name, core.bind_call(binder, node))
-    return told_apart(bound, node, binder.scope, binder.context.slots)
+    return with_overflow_text(bound, node, binder.scope, binder.context.slots)
 
 
 def _refused(binder: Binder, node: ast.Expr) -> Typed:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from fauna.ir.expressions import BoundSelect, ColumnRef, Op, OutputColumn, Typed
-from fauna.ir.operations import SAME, Ours
+from fauna.ir.operations import SAME, CallbackFunction
 from fauna.sql.bind.forms import EXTRACTED, JSON_TYPED, exact_form, output_form
 from fauna.sql.convert import Mode
 from fauna.sqltypes import BIGINT_TYPE, CHARS, DOUBLE_TYPE, FLOATS, INTEGERS, SqlType
@@ -41,7 +41,7 @@ def merged_form(output: OutputColumn, query: object) -> str:
 
 
 def unquoted(node: Typed) -> Typed:
-    return Op(node.type, node.nullable, "JSON_UNQUOTE", (node,), Ours("f_json_unquote"))
+    return Op(node.type, node.nullable, "JSON_UNQUOTE", (node,), CallbackFunction("f_json_unquote"))
 
 
 def read_as_number(node: Typed, target: SqlType, mode: Mode) -> Typed:
@@ -49,10 +49,10 @@ def read_as_number(node: Typed, target: SqlType, mode: Mode) -> Typed:
     if mode is Mode.CAST and target.kind in INTEGERS and not is_json_typed(node):
         return node
     if target.kind in FLOATS:
-        return Op(DOUBLE_TYPE, node.nullable, "JSON_NUMBER", (node,), Ours("json_real"))
+        return Op(DOUBLE_TYPE, node.nullable, "JSON_NUMBER", (node,), CallbackFunction("json_real"))
     if target.kind in INTEGERS and mode is Mode.IMPLICIT:
-        return Op(BIGINT_TYPE, node.nullable, "JSON_NUMBER", (node,), Ours("json_integer"))
-    return Op(node.type, node.nullable, "JSON_NUMBER", (node,), Ours("json_number"))
+        return Op(BIGINT_TYPE, node.nullable, "JSON_NUMBER", (node,), CallbackFunction("json_integer"))
+    return Op(node.type, node.nullable, "JSON_NUMBER", (node,), CallbackFunction("json_number"))
 
 
 def beside(left: Typed, right: Typed, *, both_json: bool) -> tuple[Typed, Typed]:

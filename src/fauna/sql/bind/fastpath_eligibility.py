@@ -26,7 +26,7 @@ from fauna.ir.expressions import (
     TableSource,
     Typed,
 )
-from fauna.ir.operations import Near, Searched
+from fauna.ir.operations import FullTextRelevance, Near
 from fauna.sql.bind.context import BindContext
 
 
@@ -72,7 +72,7 @@ def _is_known_node(node: Typed) -> bool:
     if isinstance(node, (Const, Slot, SessionValue, ColumnRef)):
         return True
     if isinstance(node, Op):
-        return node.deterministic and not isinstance(node.operation, (Near, Searched)) and _are_known(node.args)
+        return node.deterministic and not isinstance(node.operation, (Near, FullTextRelevance)) and _are_known(node.args)
     if isinstance(node, AggregateOp):
         return _are_known(node.args) and _are_known(_of_keys(node.order_by))
     return isinstance(node, QueryOp) and _are_known(node.args) and _is_known(node.query)

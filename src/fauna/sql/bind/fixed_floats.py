@@ -6,7 +6,7 @@ from functools import partial
 from typing import Final
 
 from fauna.ir.expressions import ColumnRef, Typed, is_constant
-from fauna.ir.operations import Ours
+from fauna.ir.operations import CallbackFunction
 from fauna.sql.bind.coerce import mapped, shown, to_real
 from fauna.sql.bind.merge import NOT_FIXED, decimals_of
 from fauna.sql.runtime.value_callbacks import snapped
@@ -50,5 +50,5 @@ def _is_stored(node: Typed) -> bool:
 def _snapped(node: Typed, like: SqlType, scale: int) -> Typed:
     single = int(like.kind is Kind.FLOAT)
     convert = partial(snapped, stored_scale=like.scale, scale=scale, is_single=single)
-    operation = Ours("snapped", (like.scale, scale, single))
+    operation = CallbackFunction("snapped", (like.scale, scale, single))
     return mapped(to_real(node), SqlType(Kind.DOUBLE, 23, NOT_FIXED), convert, "CONVERT", operation)

@@ -10,7 +10,7 @@ from fauna.catalog.schema import Column, Table
 from fauna.ir.expressions import AggregateOp, ColumnRef, Op, OutputColumn, QueryOp, Typed, WindowOp
 from fauna.ir.operations import SAME
 from fauna.sql.functions.results import JSON_RESULTS
-from fauna.sql.functions.shapes import GEOMETRIES
+from fauna.sql.functions.spatial_relations import GEOMETRIES
 from fauna.sql.runtime import declared
 from fauna.sql.runtime.declared import TEXTUAL
 from fauna.sqltypes import CHARS, Kind, SqlType

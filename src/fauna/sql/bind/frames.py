@@ -12,7 +12,7 @@ from typing import Final, NamedTuple
 
 from fauna.errors import error, unsupported
 from fauna.ir.expressions import Const, Op, OrderKey, Typed, runtime_scale
-from fauna.ir.operations import PLAIN, Ours
+from fauna.ir.operations import PLAIN, CallbackFunction
 from fauna.parser import ast
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.coerce import to_real
@@ -139,13 +139,13 @@ def _intervals(
             bounds.append([Choice((), f"{min(microseconds, _DISTANCE_MAX)} {bound.kind}")])
         else:
             bounds.append(_months(key, min(months, 120_000), bound.kind, _is_upwards(bound, descending)))
-    number = key if is_time else Op(BIGINT_TYPE, True, "FRAME KEY", (key,), Ours("frame_key_", (int(by_month),)))
+    number = key if is_time else Op(BIGINT_TYPE, True, "FRAME KEY", (key,), CallbackFunction("frame_key_", (int(by_month),)))
     return number, bounds[0], bounds[1]
 
 
 def _months(key: Typed, months: int, kind: str, upwards: bool) -> list[Choice]:
     """Return the bound for each number of days by which the month that it falls in is too short for the current row's day."""
-    cut = Op(BIGINT_TYPE, True, "DAYS CUT", (key,), Ours("days_cut_", (months if upwards else -months,)))
+    cut = Op(BIGINT_TYPE, True, "DAYS CUT", (key,), CallbackFunction("days_cut_", (months if upwards else -months,)))
     choices = []
     for days in range(_DAYS_CUT_MAX, -1, -1):
         test = Op(BOOL_TYPE, True, "=", (cut, Const(BIGINT_TYPE, False, days)), PLAIN["="])

@@ -19,7 +19,7 @@ from fauna.ir.expressions import (
     QueryOp,
     Typed,
 )
-from fauna.ir.operations import LibraryAggregate, OneValue, Searched
+from fauna.ir.operations import FullTextRelevance, LibraryAggregate, OneValue
 from fauna.parser import ast
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.coerce import to_text
@@ -53,7 +53,7 @@ def match(binder: Binder, node: ast.Match) -> Typed:
     rowid = ColumnRef(BIGINT_TYPE, True, columns[0].source, number, number, outer=columns[0].outer)
     by_name = {origin.name.lower(): column for origin, column in zip(origins, columns, strict=True)}
     texts = [by_name[part.column.lower()] for part in index.parts]
-    return Op(DOUBLE_TYPE, False, "MATCH", (against, rowid, *texts), Searched(index.physical, index.words, mode, alone))
+    return Op(DOUBLE_TYPE, False, "MATCH", (against, rowid, *texts), FullTextRelevance(index.physical, index.words, mode, alone))
 
 
 def _columns(binder: Binder, node: ast.Match) -> list[ColumnRef]:
@@ -93,7 +93,7 @@ def _without_key(binder: Binder, node: ast.Match, columns: list[ColumnRef], orig
     must_not_have("MATCH", columns)
     rules = Rules(columns[0].type.collation, columns=len(columns))
     operands = (_against(binder, node, rules), Const(BIGINT_TYPE, True, None), *columns)
-    return Op(DOUBLE_TYPE, False, "MATCH", operands, Searched("", rules.dump(), "BOOLEAN", alone=True))
+    return Op(DOUBLE_TYPE, False, "MATCH", operands, FullTextRelevance("", rules.dump(), "BOOLEAN", alone=True))
 
 
 def _expanded(binder: Binder, node: ast.Match, table: Table, index: Index, against: Typed) -> Typed:
@@ -123,7 +123,7 @@ def most_relevant_first(select: BoundSelect) -> BoundSelect:
     if select.where is None or select.order_by or select.aggregate or select.distinct:
         return select
     for term in conjuncts(select.where):
-        if isinstance(term, Op) and isinstance(term.operation, Searched) and term.operation.tests:
+        if isinstance(term, Op) and isinstance(term.operation, FullTextRelevance) and term.operation.tests:
             relevance = replace(term, type=DOUBLE_TYPE, operation=replace(term.operation, tests=False))
             return replace(select, order_by=(OrderKey(relevance, descending=True),))
     return select

@@ -7,7 +7,7 @@ from typing import Final
 
 from fauna.catalog.expressions import names_in, rename_columns, with_bare_columns
 from fauna.ir.expressions import ColumnRef, Op, Typed, extra_scale
-from fauna.ir.operations import Collated, Ours
+from fauna.ir.operations import CallbackFunction, Collated
 from fauna.parser import ast
 from fauna.parser.deparse import deparse
 from fauna.parser.trees import walk
@@ -87,4 +87,4 @@ def _has_same_value(binder: Binder, bound: Typed, source: ScopeSource, column: C
 
 def _depends_on_setting(node: Typed) -> bool:
     """Tell whether a function is called with a non-default session setting.  An index is computed with the defaults."""
-    return isinstance(node, Op) and isinstance(node.operation, Ours) and node.operation.name == "with_setting"
+    return isinstance(node, Op) and isinstance(node.operation, CallbackFunction) and node.operation.name == "with_setting"

@@ -20,14 +20,14 @@ from fauna.ir.expressions import ColumnRef, Const, Op, SessionValue, Slot, Typed
 from fauna.ir.operations import (
     SAME,
     Arithmetic,
+    CallbackFunction,
     Collated,
+    GreatestOrLeast,
     Is,
     Joined,
     Native,
     NotZero,
     Operation,
-    Ours,
-    Outermost,
     Position,
     Rounded,
     Window,
@@ -219,7 +219,7 @@ def _json_value(binder: Binder, node: ast.Call) -> Typed:
         target = target.with_(collation="utf8mb4_bin")
     defaults = [cast(context, binder.scalar(each), to) for each in (if_empty, if_error)]
     kind = "JSON" if to.name == "JSON" else "NUMBER" if target.kind in NUMERIC else "TEXT"
-    operation = Ours("json_value_as", (spec(long_text.type, target, Mode.STORE), kind, on_empty.name, on_error.name))
+    operation = CallbackFunction("json_value_as", (spec(long_text.type, target, Mode.STORE), kind, on_empty.name, on_error.name))
     result = Op(target, True, "JSON_VALUE", (*texts, *defaults), operation)
     return json_typed(result) if kind == "JSON" else result
 
@@ -335,7 +335,9 @@ def _interval_amount(value: Typed, unit: Typed | None) -> Typed:
 
 def _json_text(node: Typed) -> Typed:
     """Decode a byte string as UTF-8, as JSON functions do."""
-    return Op(varchar(node.type.length, "utf8mb4_bin"), node.nullable, "CONVERT", (node,), Ours("decode_", ("utf8mb4",)))
+    return Op(
+        varchar(node.type.length, "utf8mb4_bin"), node.nullable, "CONVERT", (node,), CallbackFunction("decode_", ("utf8mb4",))
+    )
 
 
 def _strings_as_text(args: list[Typed], forms: list[Arg]) -> list[Typed]:
@@ -393,10 +395,10 @@ def _library_op(
     if entry.name == "STR_TO_DATE" and result.kind is Kind.DATETIME:
         constants.append(1)
     binary = result.kind in BYTES or any(a.type.kind in BYTES for a in bound)
-    operation: Operation = Ours(f"f_{entry.name.lower()}", tuple(constants))
+    operation: Operation = CallbackFunction(f"f_{entry.name.lower()}", tuple(constants))
     setting = getattr(context.scope.functions, entry.setting, None)
     if setting is not None and setting != getattr(DEFAULT_SETTINGS, entry.setting):
-        operation = Ours("with_setting", tuple(constants), (entry.name, setting))
+        operation = CallbackFunction("with_setting", tuple(constants), (entry.name, setting))
         if entry.name in ("MONTHNAME", "DAYNAME", "TO_CHAR"):
             result = result.with_(length=result.length * _LOCAL_NAME_FACTOR)
     native_max = min(_NATIVE_CONCAT_MAX, context.scope.max_allowed_packet // 4)
@@ -460,14 +462,14 @@ def _nvl2(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
 def _last_value(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
     """Bind LAST_VALUE(a, …, z), which evaluates all its arguments and returns the last one."""
     value = args[-1]
-    return Op(value.type, value.nullable, "LAST ARGUMENT", tuple(args), Ours("last_argument"), extra_scale(value))
+    return Op(value.type, value.nullable, "LAST ARGUMENT", tuple(args), CallbackFunction("last_argument"), extra_scale(value))
 
 
 def _greatest(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
     greatest = node.name == "GREATEST"
     if word := compared_word(args):
         values, sql_type = unified(binder.context, args, node.name)
-        chosen = Op(sql_type, True, node.name, tuple(values), Ours("declared_outermost", first=(word, int(greatest))))
+        chosen = Op(sql_type, True, node.name, tuple(values), CallbackFunction("declared_outermost", first=(word, int(greatest))))
         return Op(sql_type, True, word.upper(), (chosen,), SAME)
     instants = all_instants(binder.context, args)
     if instants is not None and all(each.type.kind is Kind.TIMESTAMP for each in instants):
@@ -488,7 +490,7 @@ def _greatest(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
     values, sql_type, extra = unified_unrounded(binder.context, operands, node.name)
     if any(v.type.kind is Kind.NULL for v in values):
         return Const(sql_type, True, None)
-    outermost = Outermost(greatest, collation, sql_type.kind is Kind.DATE)
+    outermost = GreatestOrLeast(greatest, collation, sql_type.kind is Kind.DATE)
     result = Op(sql_type, any(v.nullable for v in values), node.name, tuple(values), outermost, extra)
     is_date = kinds & TEMPORAL == {Kind.DATE}  # a text's time of day is compared, but not returned
     return without_zero_dates(binder.context, converted(result, DATE_TYPE) if is_date else result, args)
@@ -556,16 +558,16 @@ def _round(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
     if value.type.kind in FLOATS:
         scale = min(max(digits, 0), NOT_FIXED) if digits is not None else value.type.scale
         length = 17 + scale if scale < NOT_FIXED else 23
-        return Op(SqlType(Kind.DOUBLE, length, scale), nullable, node.name, (value, places), Ours(f"r_{name}"))
+        return Op(SqlType(Kind.DOUBLE, length, scale), nullable, node.name, (value, places), CallbackFunction(f"r_{name}"))
     if value.type.kind is Kind.DECIMAL:
         return _round_decimal(binder, value, args, digits, name, node)
     whole = _whole_type(value)
     if isinstance(digits, int) and digits >= 0:
         return Op(whole, value.nullable, node.name, (value,), SAME)
     if truncate:
-        return Op(whole, nullable, node.name, (value, places), Ours("i_truncate"))
+        return Op(whole, nullable, node.name, (value, places), CallbackFunction("i_truncate"))
     if precision_of(whole) < 19:
-        return Op(integer_of(whole.length + 1, whole.unsigned), nullable, node.name, (value, places), Ours("i_round"))
+        return Op(integer_of(whole.length + 1, whole.unsigned), nullable, node.name, (value, places), CallbackFunction("i_round"))
     # Rounding up may leave 64 bits.
     result = decimal_type(max(whole.length, 20) + whole.unsigned, 0, unsigned=whole.unsigned, wide=True)
     return Op(result, nullable, node.name, (rescaled(value, 0, result), places), Rounded(0, 0, None, False, True))
@@ -584,7 +586,7 @@ def _round_temporal(value: Typed, places: Typed, scale: int | None, how: str) ->
     is_time = value.type.kind is Kind.TIME
     nullable = value.nullable or places.nullable or not is_time
     result = time_type(scale) if is_time else datetime_type(scale)
-    return Op(result, nullable, how, (value, places), Ours("round_temporal", (how, scale)))
+    return Op(result, nullable, how, (value, places), CallbackFunction("round_temporal", (how, scale)))
 
 
 def _round_decimal(binder: Binder, value: Typed, args: list[Typed], digits: int | None, name: str, node: ast.Call) -> Typed:
@@ -623,11 +625,11 @@ def _ceil(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
     digits = max(value.type.length - value.type.scale + carry, 1)
     if digits > NARROW_DIGITS and (value.type.wide or binder.context.again.wide):
         target = decimal_type(digits, 0, unsigned=unsigned, wide=True)
-        return Op(target, value.nullable, node.name, (value,), Ours("dec_cf", (at, int(up))))
+        return Op(target, value.nullable, node.name, (value,), CallbackFunction("dec_cf", (at, int(up))))
     result = SqlType(Kind.INT if digits < 10 else Kind.BIGINT, digits + (not unsigned), unsigned=unsigned)
     if digits > NARROW_DIGITS:
         result = decimal_type(digits, 0, unsigned=unsigned, wide=False)
-    return Op(result, value.nullable, node.name, (value,), Ours("dn_cf", (at, int(up))))
+    return Op(result, value.nullable, node.name, (value,), CallbackFunction("dn_cf", (at, int(up))))
 
 
 def _interval(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
@@ -646,11 +648,11 @@ def _last_insert_id(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
         binder.context.volatile = True
         before = SessionValue(UBIGINT_TYPE, False, "last_insert_id")
         if binder.context.sets_insert_id and binder.scope.clause in ("SET", "VALUES"):  # assignments run from left to right
-            return Op(UBIGINT_TYPE, False, "INSERT ID", (before,), Ours("get_insert_id"), deterministic=False)
+            return Op(UBIGINT_TYPE, False, "INSERT ID", (before,), CallbackFunction("get_insert_id"), deterministic=False)
         return before
     value = to_integer(args[0])
     binder.context.volatile = binder.context.sets_insert_id = True
-    return Op(UBIGINT_TYPE, value.nullable, "LAST_INSERT_ID", (value,), Ours("set_insert_id"), deterministic=False)
+    return Op(UBIGINT_TYPE, value.nullable, "LAST_INSERT_ID", (value,), CallbackFunction("set_insert_id"), deterministic=False)
 
 
 def _ord(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
@@ -659,7 +661,7 @@ def _ord(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
     if value.type.kind not in CHARACTERS or is_utf8(value.type):
         return call(binder.context, "ORD", args, list(node.args), binder)
     text, codec = to_text(value, value.type.collation), string_codec(value.type.collation)
-    return Op(SqlType(Kind.INT, 7), value.nullable, "ORD", (text,), Ours("ord_", (codec,)))
+    return Op(SqlType(Kind.INT, 7), value.nullable, "ORD", (text,), CallbackFunction("ord_", (codec,)))
 
 
 def _charset(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
@@ -781,7 +783,7 @@ def _cast_to_json(context: BindContext, operand: Typed, target: SqlType) -> Type
     value = _json_text(operand) if operand.type.kind in BYTES else json_operand(operand)
     letter = "T" if operand.type.kind is Kind.TIME else letters_of([value])
     given = argument(context, value, Arg.ANY, "utf8mb4_bin", False)
-    return json_typed(Op(target, operand.nullable, "CAST", (given,), Ours("json_cast", (letter,))))
+    return json_typed(Op(target, operand.nullable, "CAST", (given,), CallbackFunction("json_cast", (letter,))))
 
 
 def cast(context: BindContext, operand: Typed, to: ast.TypeName) -> Typed:
@@ -834,7 +836,7 @@ def _in_charset(context: BindContext, operand: Typed, charset: str) -> Typed:
     text = to_text(shown(operand), context.scope.collation)
     if text.type.kind in BYTES:
         result = SqlType(Kind.VARCHAR, text.type.length, collation=target.default_collation)
-        return Op(result, True, "CONVERT", (text,), Ours("decode_", (target.name,)))
+        return Op(result, True, "CONVERT", (text,), CallbackFunction("decode_", (target.name,)))
     kind = text.type.kind if text.type.kind in TEXTS else Kind.VARCHAR
     result = SqlType(kind, text.type.length, collation=target.default_collation)
     if target.codec == "utf-8":
@@ -844,7 +846,7 @@ def _in_charset(context: BindContext, operand: Typed, charset: str) -> Typed:
 
 def _recoded(text: Typed, result: SqlType) -> Typed:
     source, target = charset_of(text.type.collation).name, charset_of(result.collation).name
-    return Op(result, True, "CONVERT", (text,), Ours("recode_", (source, target)))
+    return Op(result, True, "CONVERT", (text,), CallbackFunction("recode_", (source, target)))
 
 
 def collate(context: BindContext, operand: Typed, collation: str) -> Typed:
@@ -902,4 +904,4 @@ def without_zero_dates(context: BindContext, result: Typed, sources: Sequence[Ty
     flags = int("NO_ZERO_DATE" in modes), int("NO_ZERO_IN_DATE" in modes)
     if not any(flags) or result.type.kind not in DATETIMES or all(node.type.kind in TEMPORAL for node in sources):
         return result
-    return Op(result.type, True, "ALLOWED DATE", (result,), Ours("allowed_date", flags))
+    return Op(result.type, True, "ALLOWED DATE", (result,), CallbackFunction("allowed_date", flags))

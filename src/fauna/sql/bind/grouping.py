@@ -6,7 +6,7 @@ from dataclasses import replace
 
 from fauna.errors import error
 from fauna.ir.expressions import BoundSelect, Op, QueryOp, Typed, has_window, same_value
-from fauna.ir.operations import Ours
+from fauna.ir.operations import CallbackFunction
 from fauna.parser import ast
 from fauna.parser.trees import walk
 from fauna.sql.bind.binder import Binder
@@ -57,7 +57,7 @@ def grouping(binder: Binder, node: ast.Call) -> Typed:
         args = tuple([binder.scalar(arg) for arg in node.args])
     finally:
         binder.scope.narrowed = narrowed
-    return Op(SqlType(Kind.BIGINT, 21), False, "GROUPING", args, Ours("grouping"))
+    return Op(SqlType(Kind.BIGINT, 21), False, "GROUPING", args, CallbackFunction("grouping"))
 
 
 def check_grouping(select: BoundSelect) -> None:

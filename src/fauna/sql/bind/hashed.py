@@ -19,7 +19,7 @@ from fauna.catalog.literals import quote_name
 from fauna.catalog.schema import Column, Table
 from fauna.errors import SqlError, unsupported
 from fauna.ir.expressions import AggregateOp, BoundQuery, BoundSelect, ColumnRef, Const, Op, SessionValue, Slot, Typed, WindowOp
-from fauna.ir.operations import NOT, Ours
+from fauna.ir.operations import NOT, CallbackFunction
 from fauna.sql.bind.coerce import shown, to_text
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.forms import HASH, HASHED, IN_FORM, form_of
@@ -31,7 +31,7 @@ _COMPARED: Final = "IS HASH OF"
 _EQUALITIES: Final = frozenset({"=", "<>", "<=>", "IN"})
 _MAY_CHOOSE: Final = frozenset({"IF", "IFNULL", "NVL", "COALESCE", "ISNULL"})
 """Functions that return an argument unchanged, or only test for NULL."""
-_NEW: Final = Ours("masked_hash")
+_NEW: Final = CallbackFunction("masked_hash")
 _MAY_HAVE: Final = frozenset({
     "IS NULL", "ISNULL", "COUNT", ":=", "SAVE", "FIRST_VALUE", "LAST_VALUE", "NTH_VALUE", "LAG", "LEAD", "ANY_VALUE",
 })  # fmt: skip
@@ -48,7 +48,7 @@ def carried(value: Typed, column: Typed) -> Typed:
     place = ("", "", "")  # a derived column's origin is unknown here, so only accounts that may see all hashes see it
     if isinstance(column, ColumnRef) and column.table is not None:
         place = (column.table.schema, column.table.name, column.name)
-    return Op(value.type, value.nullable, _SHOWN, (value,), Ours("shown_hash", place))
+    return Op(value.type, value.nullable, _SHOWN, (value,), CallbackFunction("shown_hash", place))
 
 
 def as_hash(node: Typed) -> Typed:
@@ -69,7 +69,7 @@ def _given(node: Typed) -> Typed | None:
 
 
 def _calls(node: Op, function: str) -> bool:
-    return isinstance(node.operation, Ours) and node.operation.name == function
+    return isinstance(node.operation, CallbackFunction) and node.operation.name == function
 
 
 def kept(query: BoundQuery) -> BoundQuery:
@@ -165,10 +165,12 @@ def compared(context: BindContext, op: str, left: Typed, right: Typed) -> Typed 
     context.needed.hashes.compared += 1
     safe, column = op == "<=>", hidden(operand)
     if column is None:
-        same = Op(BOOL_TYPE, not safe, _COMPARED, (_with_hashes(operand), plain(text)), Ours("is_choice_of", (int(safe),)))
+        same = Op(
+            BOOL_TYPE, not safe, _COMPARED, (_with_hashes(operand), plain(text)), CallbackFunction("is_choice_of", (int(safe),))
+        )
         return same if op != "<>" else Op(BOOL_TYPE, True, "NOT", (same,), NOT)
     told = (quote_name(column.name), _advice(column)) if isinstance(column, ColumnRef) else ("the source", "select fewer rows")
-    test = Ours("is_no_hash_of", told) if op == "<>" else Ours("is_hash_of", (int(safe), *told))
+    test = CallbackFunction("is_no_hash_of", told) if op == "<>" else CallbackFunction("is_hash_of", (int(safe), *told))
     return Op(BOOL_TYPE, not safe, _COMPARED, (column, plain(text)), test)
 
 
@@ -212,7 +214,9 @@ def stored_hash(context: BindContext, node: Typed, table: Table, column: Column,
         text = SessionValue(text.type, text.nullable, "null", (partial(_as_said, text.value),))
     if isinstance(text, (Slot, SessionValue)) and not each_row:
         return replace(text, type=column.sql_type, convert=(*text.convert, partial(_hashed, name, loads)))
-    return Op(column.sql_type, text.nullable, "HASH", (text,), Ours("hash_of", (name, int(loads))), deterministic=False)
+    return Op(
+        column.sql_type, text.nullable, "HASH", (text,), CallbackFunction("hash_of", (name, int(loads))), deterministic=False
+    )
 
 
 def _as_said(value: Stored, nothing: Stored) -> Stored:
@@ -228,11 +232,13 @@ def _with_hashes(node: Typed) -> Typed:
     """Return an expression that chooses among hashes and texts with those hashes unmasked, and marked as hashes."""
     if (stored := hidden(node)) is not None:
         # A row version from before the column became HASHED holds plaintext, which is hashed like any other text.
-        return Op(node.type, node.nullable, "HASH", (stored,), Ours("marked_if_hash"))
+        return Op(node.type, node.nullable, "HASH", (stored,), CallbackFunction("marked_if_hash"))
     if (given := _given(node)) is not None:
         steps = given.convert if isinstance(given, (Slot, SessionValue)) else ()
         is_made = any(isinstance(each, partial) and each.func is _hashed for each in steps)
-        return Op(node.type, node.nullable, "HASH", (plain(given),), Ours("marked_hash" if is_made else "marked_if_hash"))
+        return Op(
+            node.type, node.nullable, "HASH", (plain(given),), CallbackFunction("marked_hash" if is_made else "marked_if_hash")
+        )
     if isinstance(node, Op):
         first = _first_result(node)
         return replace(node, args=(*node.args[:first], *[_with_hashes(each) for each in node.args[first:]]))

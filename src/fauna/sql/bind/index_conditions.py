@@ -19,18 +19,18 @@ from fauna.ir.expressions import BoundSelect, ColumnRef, Const, Op, QueryOp, Ses
 from fauna.ir.operations import (
     SAME,
     Among,
-    AmongRows,
     Between,
+    CallbackFunction,
     Cast,
     Collated,
     Comparison,
     Converted,
     Followed,
+    GreatestOrLeast,
+    InSubquery,
     Is,
     Like,
     Native,
-    Ours,
-    Outermost,
     Real,
     Rescaled,
     RescaledUnsigned,
@@ -124,7 +124,7 @@ class _Inverse:
             value = Op(self.column.type, value.nullable, "BOUND", (value, ending), Native("WITHOUT ENDING"))
         if not self.function:
             return value
-        return Op(self.column.type, value.nullable, "BOUND", (value,), Ours(self.function, (*self.constants, side)))
+        return Op(self.column.type, value.nullable, "BOUND", (value,), CallbackFunction(self.function, (*self.constants, side)))
 
     def listed_bounds(self, values: ValueList, side: int) -> Typed:
         """Return `bound` for each constant of a long list."""
@@ -282,7 +282,7 @@ def _equal_prefixes(column: ColumnRef, value: Typed) -> list[Typed]:
         return []
 
     def cut(node: Typed, length: int) -> Typed:
-        return Op(column.type, True, "PREFIX", (node,), Ours("substr", (1, length)))
+        return Op(column.type, True, "PREFIX", (node,), CallbackFunction("substr", (1, length)))
 
     # An empty BLOB's substr() is NULL, on both sides.
     return [_compared(cut(column, length), "<=>", cut(value, length)) for length in sorted(lengths)]
@@ -313,7 +313,7 @@ def _compared_more_strictly(side: Typed, collation: str) -> ColumnRef | None:
 
 def _as_text(value: Typed, column: ColumnRef) -> Typed:
     if value.type.kind in BYTES:
-        return Op(column.type, value.nullable, "BOUND", (value,), Ours("read_", ("utf-8",)))
+        return Op(column.type, value.nullable, "BOUND", (value,), CallbackFunction("read_", ("utf-8",)))
     while isinstance(value, Op) and isinstance(value.operation, Collated):
         value = value.args[0]
     return Op(column.type, value.nullable, "COLLATE", (value,), Collated(column.type.collation))
@@ -354,7 +354,7 @@ def _among(context: BindContext, test: Op, collation: str) -> Typed:
 def _among_rows(test: QueryOp) -> Typed:
     """Let `unsigned_column IN (SELECT integer …)` search the column's index."""
     query, operation = test.query, test.operation
-    if not isinstance(operation, AmongRows) or operation.alias or len(test.args) != 1 or not isinstance(query, BoundSelect):
+    if not isinstance(operation, InSubquery) or operation.alias or len(test.args) != 1 or not isinstance(query, BoundSelect):
         return test
     (column,), (output,) = test.args, query.outputs
     if not isinstance(column, ColumnRef) or not column.type.is_big_unsigned or output.expr.type.is_big_unsigned:
@@ -431,7 +431,7 @@ def _outermost(column: ColumnRef, values: Sequence[Typed], *, greatest: bool) ->
     """Return the least or greatest of the values that are not NULL."""
     known = [Op(column.type, True, "COALESCE", (value, *values), Native("COALESCE")) for value in values]
     collation = column.type.collation if column.type.kind in CHARS else ""
-    return Op(column.type, True, "BOUND", tuple(known), Outermost(greatest, collation))
+    return Op(column.type, True, "BOUND", tuple(known), GreatestOrLeast(greatest, collation))
 
 
 # ── LIKE ─────────────────────────────────────────────────────────────────────────────────────────────────────────
@@ -450,7 +450,7 @@ def _like(context: BindContext, test: Op, operation: Like) -> Typed:
     if checked is None:
         return test
     args = (checked, given[0] if given else Const(varchar(1), False, "\\" if operation.escaped else ""))
-    bounds = [Ours("like_bound", (collation, column.type.length, side)) for side in (LOW, HIGH)]
+    bounds = [CallbackFunction("like_bound", (collation, column.type.length, side)) for side in (LOW, HIGH)]
     low, high = (Op(column.type, True, "BOUND", args, bound) for bound in bounds)
     return all_of([_compared(column, ">=", low), _compared(column, "<=", high), test])
 

@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from fauna.ir.expressions import ColumnRef, InfoSource, JoinSource, Op, Source, Typed, is_constant
-from fauna.ir.operations import Ours
+from fauna.ir.operations import CallbackFunction
 from fauna.sql import fauna_schema
 from fauna.sql.bind.operators import all_of
 from fauna.sql.bind.terms import conjuncts
@@ -49,7 +49,7 @@ def _lookup(term: Typed, tables: Mapping[str, str]) -> Op | None:
     if not isinstance(column, ColumnRef) or column.source not in tables or not is_constant(other):
         return None
     if term.name in ("=", "IN") and column.name in NAMED.get(tables[column.source], ()):
-        return Op(BOOL_TYPE, False, "NAMED", (column, other), Ours("is_named"))
+        return Op(BOOL_TYPE, False, "NAMED", (column, other), CallbackFunction("is_named"))
     if term.name == "LIKE" and column.name in COLUMNS:
-        return Op(BOOL_TYPE, False, "NAMED", (column, other), Ours("is_like"))
+        return Op(BOOL_TYPE, False, "NAMED", (column, other), CallbackFunction("is_like"))
     return None

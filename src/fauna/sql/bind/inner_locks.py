@@ -21,8 +21,8 @@ from fauna.plan.query import SKIP_LOCKED, InnerLock, QueryPlan, accesses
 from fauna.sql.bind.access import access_rules
 from fauna.sql.bind.bound_trees import everything
 from fauna.sql.bind.context import BindContext
-from fauna.sql.bind.locked_rows import check_names, locked_rows, passing_over, row_numbers
-from fauna.sql.bind.locked_tables import has_untold_rows, locked_tables
+from fauna.sql.bind.locked_rows import check_names, locked_rows, row_numbers, without_locked_rows
+from fauna.sql.bind.locked_tables import has_untraceable_rows, locked_tables
 from fauna.sql.bind.operators import all_of
 from fauna.sql.bind.terms import conjuncts
 from fauna.sql.distribute.pushdown import distribute, mentions_of
@@ -37,9 +37,9 @@ def inner_locks(context: BindContext) -> tuple[InnerLock, ...]:
 
 
 def _lock(context: BindContext, select: BoundSelect, locking: ast.Locking) -> InnerLock:
-    tables = [] if has_untold_rows(select, locking.of) else locked_tables(select, locking.of)
+    tables = [] if has_untraceable_rows(select, locking.of) else locked_tables(select, locking.of)
     skips = locking.wait == SKIP_LOCKED
-    free = passing_over(select, locking.of) if skips else select
+    free = without_locked_rows(select, locking.of) if skips else select
     numbers = row_numbers(free, tables) if tables else free
     rules = access_rules(numbers)
     match, match_distribution = locked_rows(context, free, locking.of)

@@ -25,13 +25,13 @@ from fauna.ir.expressions import (
     has_query,
     is_volatile_call,
 )
-from fauna.ir.operations import Ours
+from fauna.ir.operations import CallbackFunction
 from fauna.ir.row_statements import DeleteDuplicates, Insert, ReadKey, ReadReturned, UpdateRow
 from fauna.parser import ast
 from fauna.parser.ast.triggers import RowEvent
 from fauna.parser.trees import walk
 from fauna.plan.parameters import ShardStatement, parameters
-from fauna.plan.placement import SpreadKey
+from fauna.plan.placement import CrossShardKey
 from fauna.plan.query import accesses
 from fauna.plan.writing import InsertPlan, Replacement, RowProgram, RowQuery, SelectedRows, TargetUpdate, Upsert, UpsertByRow
 from fauna.sql.bind.access import access_rules
@@ -332,7 +332,7 @@ class InsertBinder:
             self._extras.append((parts, self._as_extra(extra, output)))
             self._extra_columns[extra.name] = nodes[-1]
         outputs = (
-            OutputColumn("", "k0", Op(NULL_TYPE, True, "TICK", (), Ours("tick"), deterministic=False)),
+            OutputColumn("", "k0", Op(NULL_TYPE, True, "TICK", (), CallbackFunction("tick"), deterministic=False)),
             *[OutputColumn("", f"k{i + 1}", node) for i, node in enumerate(nodes)],
         )
         outer = self._checked(written, BoundSelect(outputs, DerivedSource(query, alias)), 1)
@@ -590,5 +590,5 @@ def _is_keyed(table: Table, column: Column) -> bool:
     return any(part.column.lower() == column.name.lower() for index in _unique_keys(table) for part in index.parts)
 
 
-def _is_computed(table: Table, key: SpreadKey) -> bool:
+def _is_computed(table: Table, key: CrossShardKey) -> bool:
     return any(table.by_name[name].generated for name in key.columns)

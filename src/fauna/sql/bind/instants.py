@@ -30,7 +30,7 @@ from fauna.ir.expressions import (
     WindowOp,
     has_window,
 )
-from fauna.ir.operations import Ours
+from fauna.ir.operations import CallbackFunction
 from fauna.sql.bind.bound_trees import rewritten, with_outer
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.forms import output_form
@@ -50,7 +50,7 @@ def in_session_zone(context: BindContext, node: Typed) -> Typed:
         return node
     if isinstance(node, Slot) and node.declared and not node.convert:  # it stays a constant, by which a row or a shard is found
         return replace(node, convert=(partial(shown_timestamp, zone, node.type.scale),))
-    return Op(node.type, node.nullable, "TIMESTAMP", (node,), Ours(_TO_LOCAL, (zone, node.type.scale)))
+    return Op(node.type, node.nullable, "TIMESTAMP", (node,), CallbackFunction(_TO_LOCAL, (zone, node.type.scale)))
 
 
 def column_in_session_zone(context: BindContext, node: Typed) -> Typed:
@@ -61,7 +61,7 @@ def column_in_session_zone(context: BindContext, node: Typed) -> Typed:
 
 def converted_instant(node: Typed) -> Typed | None:
     """Return the operand of `in_session_zone`, if `node` is its result."""
-    if isinstance(node, Op) and isinstance(node.operation, Ours) and node.operation.name == _TO_LOCAL:
+    if isinstance(node, Op) and isinstance(node.operation, CallbackFunction) and node.operation.name == _TO_LOCAL:
         return node.args[0]
     return None
 
@@ -113,7 +113,7 @@ def as_instant(context: BindContext, node: Typed, column: str) -> Typed:
     """Return the UTC value of a TIMESTAMP for a column of the form INSTANT; a local time is converted as when it is stored."""
     if node.type.kind is Kind.NULL:
         return node
-    to_utc = Ours("ts_utc", (context.scope.time_zone, "", "", column))
+    to_utc = CallbackFunction("ts_utc", (context.scope.time_zone, "", "", column))
     return instant_of(context, node) or Op(node.type, node.nullable, "UTC", (node,), to_utc)
 
 

@@ -9,7 +9,7 @@ from dataclasses import replace
 from typing import Final
 
 from fauna.ir.expressions import BoundSelect, Op, OrderKey, Typed, has_window
-from fauna.ir.operations import SAME, Ours
+from fauna.ir.operations import SAME, CallbackFunction
 from fauna.sql.bind.coerce import retyped, to_text
 from fauna.sql.bind.extracted import is_json_typed, without_json_type
 from fauna.sql.bind.forms import JSON_TYPED, form_of
@@ -41,10 +41,10 @@ def _json_text(scalar: Typed, typed: Typed) -> Typed:
     if letter == "n":
         return scalar
     if letter == "b":
-        return Op(typed.type, scalar.nullable, "CAST", (scalar,), Ours("json_cast", (letter,)))
+        return Op(typed.type, scalar.nullable, "CAST", (scalar,), CallbackFunction("json_cast", (letter,)))
     text = to_text(retyped(scalar, scalar.type.with_(zerofill=False)) if scalar.type.zerofill else scalar, "utf8mb4_bin")
     # With the letter of bytes, json_cast quotes a text instead of parsing it.
-    return Op(typed.type, scalar.nullable, "CAST", (text,), Ours("json_cast", ("x",))) if letter == "s" else text
+    return Op(typed.type, scalar.nullable, "CAST", (text,), CallbackFunction("json_cast", ("x",))) if letter == "s" else text
 
 
 def distinct_value(node: Typed) -> Typed:

@@ -8,7 +8,7 @@ from typing import Final
 
 from fauna.errors import error, unsupported
 from fauna.ir.expressions import Op, OutputColumn, Typed
-from fauna.ir.operations import Named, Ours
+from fauna.ir.operations import CallbackFunction, Named
 from fauna.parser import ast
 from fauna.sql.bind.arguments import argument
 from fauna.sql.bind.binder import Binder
@@ -35,7 +35,7 @@ def bind_json_table(binder: Binder, ref: ast.JsonTable) -> tuple[Typed, tuple[Ou
     text = argument(context, document, Arg.JSON, _TEXT.collation, False)
     outputs: list[OutputColumn] = []
     definition = json.dumps([ref.alias, _level(context, ref.path, ref.columns, outputs)])
-    return Op(PACKED_TYPE, True, "JSON_TABLE", (text,), Ours("json_table_", (definition,))), tuple(outputs)
+    return Op(PACKED_TYPE, True, "JSON_TABLE", (text,), CallbackFunction("json_table_", (definition,))), tuple(outputs)
 
 
 def _level(context: BindContext, path: str, columns: tuple[ast.JsonColumn, ...], outputs: list[OutputColumn]) -> list[object]:

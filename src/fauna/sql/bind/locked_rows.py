@@ -7,14 +7,14 @@ from dataclasses import replace
 
 from fauna.errors import error
 from fauna.ir.expressions import BoundSelect, Op, OutputColumn, TableSource, Typed
-from fauna.ir.operations import Free, RowsOfAll
+from fauna.ir.operations import Free, LimitPlusOffset
 from fauna.ir.statements import Matching
 from fauna.plan.distribution import Distribution
 from fauna.plan.query import LockedRows
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.locked_tables import (
     Names,
-    has_untold_rows,
+    has_untraceable_rows,
     is_row_by_row,
     locked_tables,
     sources_of,
@@ -27,7 +27,7 @@ from fauna.sql.distribute.pushdown import distribute
 from fauna.sqltypes import BIGINT_TYPE
 
 
-def passing_over(select: BoundSelect, of: Names) -> BoundSelect:
+def without_locked_rows(select: BoundSelect, of: Names) -> BoundSelect:
     """Exclude the rows that other transactions have locked, for SKIP LOCKED."""
     return with_rows_tested(select, of, _free)
 
@@ -41,7 +41,7 @@ def locked_rows(context: BindContext, select: BoundSelect, of: Names) -> tuple[t
     shards one statement finds those of all tables, and the second value is its distribution.
     """
     tables = locked_tables(select, of)
-    if has_untold_rows(select, of) or not tables:
+    if has_untraceable_rows(select, of) or not tables:
         return (), None
     if isinstance(select.source, TableSource) and not _lets_some_through(select) and not select.ctes:
         whole = context.compiler.statement(Matching(select.source, select.where))
@@ -75,7 +75,7 @@ def row_numbers(select: BoundSelect, tables: Sequence[TableSource]) -> BoundSele
         return BoundSelect(tuple(numbers), source, select.where, ctes=select.ctes)
     limit = select.limit
     if select.offset is not None:
-        limit = Op(BIGINT_TYPE, False, "+", (limit, select.offset), RowsOfAll())
+        limit = Op(BIGINT_TYPE, False, "+", (limit, select.offset), LimitPlusOffset())
     order = tuple([replace(key, expr=key.expr or select.outputs[key.position - 1].expr, position=0) for key in select.order_by])
     return BoundSelect(tuple(numbers), source, select.where, order_by=order, limit=limit, ctes=select.ctes)
 

@@ -43,10 +43,10 @@ def locked_tables(select: BoundSelect, of: Names) -> list[TableSource]:
     return found
 
 
-def has_untold_rows(select: BoundSelect, of: Names) -> bool:
+def has_untraceable_rows(select: BoundSelect, of: Names) -> bool:
     """Return whether the SELECT reads a view whose rows cannot be traced to base table rows."""
     views = [_plain_view(source, of) for source in sources_of(select.source) if _is_view(source, of)]
-    return any(view is None or has_untold_rows(view, ()) for view in views)
+    return any(view is None or has_untraceable_rows(view, ()) for view in views)
 
 
 def is_row_by_row(select: BoundSelect) -> bool:

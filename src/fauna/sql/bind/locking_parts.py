@@ -11,7 +11,7 @@ from fauna.ir.expressions import BoundCte, BoundSelect, ColumnRef, Op, SessionVa
 from fauna.ir.operations import AMONG
 from fauna.parser import ast
 from fauna.plan.query import SKIP_LOCKED, TAKEN
-from fauna.sql.bind.locked_tables import has_untold_rows, locked_tables, with_rows_tested
+from fauna.sql.bind.locked_tables import has_untraceable_rows, locked_tables, with_rows_tested
 from fauna.sqltypes import BIGINT_TYPE, BOOL_TYPE, NULL_TYPE
 
 
@@ -39,7 +39,7 @@ class LockingParts:
             if not ties and not assigns:
                 return select
             self.outermost = None  # another SELECT will be put around it
-        untold = has_untold_rows(select, locking.of)
+        untold = has_untraceable_rows(select, locking.of)
         if not self.collects or not untold and not locked_tables(select, locking.of):
             return select
         self.selects.append((replace(select, limit=None, offset=None) if ties else select, locking))

@@ -13,7 +13,7 @@ from fauna.catalog.charsets import charset_of
 from fauna.catalog.collation_revisions import is_outdated, public_name
 from fauna.errors import SqlError, error
 from fauna.ir.expressions import AggregateOp, ColumnRef, Const, Op, OutputColumn, QueryOp, SessionValue, Slot, Typed, WindowOp
-from fauna.ir.operations import Named, Ours
+from fauna.ir.operations import CallbackFunction, Named
 from fauna.sql.bind.forms import is_column
 from fauna.sqltypes import (
     BLOBS,
@@ -96,7 +96,7 @@ def _is_declared(node: Typed) -> bool:
         return node.name == "SUBQUERY" and _is_declared(node.query.outputs[0].expr)
     if not isinstance(node, (Op, AggregateOp)):
         return False
-    if isinstance(node.operation, Ours) and node.operation.name in ("routine_", "variable_"):
+    if isinstance(node.operation, CallbackFunction) and node.operation.name in ("routine_", "variable_"):
         return True
     return node.name in _SAME_TYPE and any(arg.type == node.type and _is_declared(arg) for arg in node.args)
 
@@ -275,7 +275,9 @@ def coercibility(node: Typed, *, lenient: bool = False) -> int:
             return EXPLICIT
         if node.name in OWN_LETTERS or node.name in ("JSON_QUOTE", "JSON_UNQUOTE"):
             return LITERAL
-        if isinstance(node.operation, Ours) and node.operation.name == "routine_":  # its return type decides, not its arguments
+        if (
+            isinstance(node.operation, CallbackFunction) and node.operation.name == "routine_"
+        ):  # its return type decides, not its arguments
             return LITERAL
         if node.name == AS_BINARY:
             return IMPLICIT

@@ -27,7 +27,7 @@ from fauna.ir.expressions import (
     Typed,
     has_query,
 )
-from fauna.ir.operations import Case, Exists, Ours
+from fauna.ir.operations import CallbackFunction, Case, Exists
 from fauna.ir.row_statements import is_on_update
 from fauna.parser.trees import walk
 from fauna.sql.bind.context import BindContext, DeferredCheck
@@ -52,7 +52,9 @@ Given = Sequence[tuple[Column, Typed]]
 
 def refusing(asked: Typed, value: Typed, table: Table, what: str = ROW) -> Typed:
     """Return an expression for `value` that raises error 1369 unless `asked` holds."""
-    refused = Op(value.type, True, "REFUSE", (), Ours("refuse_row", (table.schema, table.name, what)), deterministic=False)
+    refused = Op(
+        value.type, True, "REFUSE", (), CallbackFunction("refuse_row", (table.schema, table.name, what)), deterministic=False
+    )
     return Op(value.type, value.nullable, "CASE", (asked, value, refused), Case())
 
 
@@ -71,7 +73,7 @@ def columns_of(context: BindContext, table: Table, given: Given) -> list[tuple[s
     return nodes
 
 
-def asked_of_new(context: BindContext, table: Table, given: Given, command: Command, *, seen: bool) -> Typed | None:
+def new_row_condition(context: BindContext, table: Table, given: Given, command: Command, *, seen: bool) -> Typed | None:
     """Return the policy condition for a new row.  seen: the row is returned or was found by its values, so it must be visible."""
     if not table.row_security.enabled:
         return None
@@ -106,8 +108,11 @@ def with_row_check(
     for column, output, made in zip(written, outputs[first:], row.outputs[first:], strict=False):
         given.append((column, as_column(output.expr, table, column)))
         if column.auto_increment and isinstance(made.expr, Const) and not made.expr.value:
-            given[-1] = column, Op(column.sql_type, True, _NEW_NUMBER, (), Ours("refuse_auto", (table.schema, table.name)))
-    asked = asked_of_new(context, table, given, "INSERT", seen=seen)
+            given[-1] = (
+                column,
+                Op(column.sql_type, True, _NEW_NUMBER, (), CallbackFunction("refuse_auto", (table.schema, table.name))),
+            )
+    asked = new_row_condition(context, table, given, "INSERT", seen=seen)
     if asked is None:
         return row
     value = refusing(asked, outputs[first].expr, table)
@@ -204,7 +209,7 @@ def checked_sets(
         context.deferred_checks.append(DeferredCheck(table.id, "UPDATE", context.needed, context.policies, seen))
         return sets
     given = [(column, _repeated(context, column, value)) for column, value in with_new_values(source, sets)]
-    asked = asked_of_new(context, table, given, "UPDATE", seen=seen)
+    asked = new_row_condition(context, table, given, "UPDATE", seen=seen)
     if asked is None:
         return sets
     column, value = sets[0]

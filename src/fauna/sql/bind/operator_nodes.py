@@ -11,7 +11,7 @@ from fauna.sql.bind import functions as core
 from fauna.sql.bind.arguments import must_not_be_rows
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.coerce import shown, to_boolean, to_bytes
-from fauna.sql.bind.expression_text import told_apart
+from fauna.sql.bind.expression_text import with_overflow_text
 from fauna.sql.bind.extracted import without_json_type
 from fauna.sql.bind.forms import form_of
 from fauna.sql.bind.hashed import hidden, must_not_have
@@ -53,7 +53,7 @@ def unary(binder: Binder, node: ast.Unary) -> Typed:
             if operand_.value > INT64_MAX + 1:  # past BIGINT a negative integer literal is a DECIMAL
                 digits = len(str(operand_.value))
                 return Const(decimal_type(digits, 0, wide=True), False, to_wide(-operand_.value))
-        return told_apart(negated(binder.context, binder.scalar(node.operand)), node, binder.scope, binder.context.slots)
+        return with_overflow_text(negated(binder.context, binder.scalar(node.operand)), node, binder.scope, binder.context.slots)
     if node.op == "+":
         return binder.scalar(node.operand)
     if node.op == "~":
@@ -81,7 +81,7 @@ def binary(binder: Binder, node: ast.Binary) -> Typed:
     left, right = binder.scalar(node.left), binder.scalar(node.right)
     must_not_have(op, [left, right])
     if op in _ARITHMETIC:
-        return told_apart(arithmetic(binder.context, op, left, right), node, binder.scope, binder.context.slots)
+        return with_overflow_text(arithmetic(binder.context, op, left, right), node, binder.scope, binder.context.slots)
     if op in _LOGIC:
         return logic(op, left, right)
     if op in _BITWISE:

@@ -10,7 +10,7 @@ from functools import partial
 from typing import Final
 
 from fauna.ir.expressions import Op, OrderKey, QueryOp, Typed, WindowOp
-from fauna.ir.operations import Ours
+from fauna.ir.operations import CallbackFunction
 from fauna.sql.bind.coerce import mapped, to_text
 from fauna.sql.bind.declared import declared_word
 from fauna.sql.bind.extracted import is_json_typed
@@ -49,8 +49,10 @@ def compared_by(operands: list[Typed], word: str, operation: str) -> list[Typed]
 
 def declared_key(node: Typed, word: str) -> Typed:
     """Return the sort key of a value of a declared type."""
-    return mapped(node, varbinary(BYTES_IN[word]), partial(order_key, word=word), "SORT KEY", Ours("declared_key", (word,)))
+    return mapped(
+        node, varbinary(BYTES_IN[word]), partial(order_key, word=word), "SORT KEY", CallbackFunction("declared_key", (word,))
+    )
 
 
 def _json_key(node: Typed) -> Typed:
-    return Op(varbinary(node.type.length), node.nullable, "SORT KEY", (node,), Ours("json_key"))
+    return Op(varbinary(node.type.length), node.nullable, "SORT KEY", (node,), CallbackFunction("json_key"))

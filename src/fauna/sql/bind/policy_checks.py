@@ -10,7 +10,7 @@ from fauna.ir.expressions import BoundSelect, Const, OutputColumn, TableSource
 from fauna.plan.plan import Plan
 from fauna.plan.writing import InsertPlan, RowQuery, RowwiseUpdatePlan, TargetUpdate
 from fauna.sql.bind.context import BindContext, DeferredCheck
-from fauna.sql.bind.new_rows import asked_of_new, refusing, with_new_values, with_row_check
+from fauna.sql.bind.new_rows import new_row_condition, refusing, with_new_values, with_row_check
 from fauna.sql.bind.row_queries import row_query, row_value
 from fauna.sql.distribute.pushdown import distribute
 from fauna.sqltypes import BIGINT_TYPE
@@ -46,7 +46,7 @@ def _checked_update(context: BindContext, target: TargetUpdate) -> TargetUpdate:
     for check in _deferred(context, target.table, "UPDATE"):
         writer = replace(context, needed=check.needed, policies=check.policies)
         row = TableSource(target.table, writer.new_alias(), target.table.name)
-        asked = asked_of_new(writer, target.table, with_new_values(row, ()), "UPDATE", seen=check.seen)
+        asked = new_row_condition(writer, target.table, with_new_values(row, ()), "UPDATE", seen=check.seen)
         context.alias_count, context.volatile = writer.alias_count, writer.volatile
         if asked is not None:
             queries.append(row_query(context, row, [refusing(asked, Const(BIGINT_TYPE, False, 1), target.table)]))

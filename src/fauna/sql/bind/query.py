@@ -41,7 +41,7 @@ from fauna.sql.bind.bound_trees import sources_read
 from fauna.sql.bind.coerce import coercible_as_text, shown, to_boolean, to_integer
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.declared import as_declared, common_word
-from fauna.sql.bind.deferred_predicates import asked_last
+from fauna.sql.bind.deferred_predicates import defer_hash_comparisons
 from fauna.sql.bind.expressions import ExpressionBinder
 from fauna.sql.bind.extracted import merged_form
 from fauna.sql.bind.forms import JSON_TYPED, common_form, output_form
@@ -64,7 +64,7 @@ from fauna.sql.bind.outer_references import selected_column, with_anchor
 from fauna.sql.bind.partitions import in_partitions
 from fauna.sql.bind.quotients import as_stored_item, before_rounding, item_quotient, keeps_digits, read_column, with_hidden_digits
 from fauna.sql.bind.recursion import bind_recursive, in_binding_order, is_recursive
-from fauna.sql.bind.row_policies import CHANGES, allowed, as_now, has_hidden_rows, must_pass_by_all
+from fauna.sql.bind.row_policies import CHANGES, allowed, as_now, has_hidden_rows, reject_if_policies_apply
 from fauna.sql.bind.scope import Allowed, Scope, ScopeSource, SelectState
 from fauna.sql.bind.secrets.conditions import view_on_authority
 from fauna.sql.bind.security import in_view, past_of_table, past_of_view
@@ -199,7 +199,7 @@ class QueryBinder:
             if source is not None and self.context.guards > guards and not is_leakproof_over(where, source):
                 source = fenced(source)
         where = among_allowed(scope, where)
-        where = asked_last(self.context, where and with_index_conditions(self.context, where), source)
+        where = defer_hash_comparisons(self.context, where and with_index_conditions(self.context, where), source)
         where_requirements, needed.columns = needed.columns, before  # the columns of the SELECT are refused first
         if select.rollup:
             _make_nullable(scope.sources)
@@ -541,7 +541,7 @@ class QueryBinder:
             if ref.system_time is not None:
                 raise error("VERS_NOT_VERSIONED", name.lower())
             if (schema.lower(), name.lower()) == CHANGES:
-                must_pass_by_all(self.context)
+                reject_if_policies_apply(self.context)
             outputs = tuple(
                 OutputColumn(c.name, f'"{c.name}"', Op(c.sql_type, c.nullable, "INFO", (), Named(c.name))) for c in info
             )

@@ -26,8 +26,8 @@ from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.fastpath_eligibility import may_run_in_c
 from fauna.sql.bind.inner_locks import inner_locks
 from fauna.sql.bind.instants import INSTANT, with_instants
-from fauna.sql.bind.locked_rows import check_names, locked_rows, passing_over
-from fauna.sql.bind.locked_tables import has_untold_rows, locked_tables
+from fauna.sql.bind.locked_rows import check_names, locked_rows, without_locked_rows
+from fauna.sql.bind.locked_tables import has_untraceable_rows, locked_tables
 from fauna.sql.bind.metadata import result_columns
 from fauna.sql.bind.query import QueryBinder
 from fauna.sql.bind.secret_values import check_result
@@ -72,7 +72,7 @@ def bind_query_plan(context: BindContext, query: ast.Query, into: tuple[str, ...
     match: tuple[LockedRows, ...] = ()
     match_distribution = None
     if locking is not None and isinstance(bound, BoundSelect):
-        bound = passing_over(bound, locking.of) if locking.wait == SKIP_LOCKED else bound
+        bound = without_locked_rows(bound, locking.of) if locking.wait == SKIP_LOCKED else bound
         match, match_distribution = locked_rows(context, bound, locking.of)
     statement = context.compiler.statement(bound)
     rules = access_rules(bound)
@@ -138,4 +138,4 @@ def _own_locking(context: BindContext, bound: BoundQuery) -> ast.Locking | None:
     if locking is None or not isinstance(bound, BoundSelect):
         return None
     check_names(bound, locking.of)
-    return locking if locked_tables(bound, locking.of) or has_untold_rows(bound, locking.of) else None
+    return locking if locked_tables(bound, locking.of) or has_untraceable_rows(bound, locking.of) else None

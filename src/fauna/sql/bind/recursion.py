@@ -31,7 +31,7 @@ from fauna.ir.expressions import (
     Typed,
     has_window,
 )
-from fauna.ir.operations import OR, PLAIN, Arithmetic, Cast, Converted, Named, Ours
+from fauna.ir.operations import OR, PLAIN, Arithmetic, CallbackFunction, Cast, Converted, Named
 from fauna.parser import ast
 from fauna.parser.trees import walk
 from fauna.sql.bind.bound_trees import rewritten
@@ -133,7 +133,7 @@ def _beside_cycle(cte: ast.Cte, outputs: tuple[OutputColumn, ...]) -> set[int]:
 
 
 def _unboxed(column: ColumnRef) -> Typed:
-    return Op(column.type, True, "UNBOXED", (column,), Ours("unboxed_"))
+    return Op(column.type, True, "UNBOXED", (column,), CallbackFunction("unboxed_"))
 
 
 def _with_boxes(member: BoundSelect, boxed: set[int], sql_name: str, outputs: tuple[OutputColumn, ...]) -> BoundSelect:
@@ -146,7 +146,7 @@ def _with_boxes(member: BoundSelect, boxed: set[int], sql_name: str, outputs: tu
         member, lambda node: _unboxed(node) if isinstance(node, ColumnRef) and (node.source, node.physical) in columns else None
     )
     given = [
-        replace(each, expr=Op(_DEPTH_TYPE, False, "BOXED", (each.expr,), Ours("boxed_"))) if place in boxed else each
+        replace(each, expr=Op(_DEPTH_TYPE, False, "BOXED", (each.expr,), CallbackFunction("boxed_"))) if place in boxed else each
         for place, each in enumerate(member.outputs)
     ]
     return replace(member, outputs=tuple(given))
@@ -175,7 +175,9 @@ def _one_deeper(step: BoundSelect, sql_name: str) -> BoundSelect:
     next_depth = Op(BIGINT_TYPE, False, "+", (depth, Const(BIGINT_TYPE, False, 1)), Arithmetic("+", "FITTING"))
     most = SessionValue(BIGINT_TYPE, False, "max_recursive_iterations")
     allowed = Op(BOOL_TYPE, False, "<=", (next_depth, most), PLAIN["<="])
-    goes_on = Op(BOOL_TYPE, False, "OR", (allowed, Op(BOOL_TYPE, False, "ENDED", (most,), Ours("recursion_ended"))), OR)
+    goes_on = Op(
+        BOOL_TYPE, False, "OR", (allowed, Op(BOOL_TYPE, False, "ENDED", (most,), CallbackFunction("recursion_ended"))), OR
+    )
     where = goes_on if step.where is None else all_of([goes_on, step.where])
     value = Op(_DEPTH_TYPE, False, "CAST", (next_depth,), Cast("TEXT"))
     return replace(step, outputs=(*step.outputs, _depth(value)), where=where)
@@ -261,4 +263,4 @@ def _in_range(node: Typed, name: str) -> Typed:
     if node.type.kind not in INTEGERS or node.type.is_big_unsigned or isinstance(node, (ColumnRef, Const)):
         return node
     low, high = integer_range(node.type)
-    return Op(node.type, node.nullable, "RANGE", (node,), Ours("in_range", (low, high, name)))
+    return Op(node.type, node.nullable, "RANGE", (node,), CallbackFunction("in_range", (low, high, name)))

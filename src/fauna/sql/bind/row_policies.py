@@ -89,7 +89,7 @@ def policies_for(subject: Subject, table: Table, command: Command) -> list[Polic
     """Return the policies that apply to the subject; None if access is unrestricted."""
     if not table.row_security.enabled or table.temporary:
         return None
-    if subject.passes_by(table.schema, table.name, forced=table.row_security.forced):
+    if subject.bypasses_policies(table.schema, table.name, forced=table.row_security.forced):
         return None
     return [
         policy for policy in table.row_security.policies
@@ -154,11 +154,11 @@ def has_hidden_rows(context: BindContext) -> bool:
     return subject is not None and any(policies_for(subject, table, "SELECT") is not None for table, _ in context.tables.values())
 
 
-def must_pass_by_all(context: BindContext) -> None:
+def reject_if_policies_apply(context: BindContext) -> None:
     """Raise error 1142 if policies restrict the subject on any table, for sources that expose the rows of all tables."""
     subject = context.policies.subject
     for table in context.catalog.secured_tables():
-        if subject is not None and not subject.passes_by(table.schema, table.name, forced=table.row_security.forced):
+        if subject is not None and not subject.bypasses_policies(table.schema, table.name, forced=table.row_security.forced):
             raise error("POLICY_HOLDS", "fauna.changes", table.schema, table.name)
 
 

@@ -12,7 +12,7 @@ from typing import Any, Final, TypeVar
 
 from fauna.errors import error, unsupported
 from fauna.ir.expressions import BoundSelect, ColumnRef, Const, DerivedSource, Op, Slot, Typed, WindowOp, is_volatile_call
-from fauna.ir.operations import Between, Comparison, Outermost, Window
+from fauna.ir.operations import Between, Comparison, GreatestOrLeast, Window
 from fauna.parser import ast
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.bound_trees import contains, rewritten
@@ -131,4 +131,4 @@ def _row_limit(term: Typed) -> Typed | None:
         return None
     if bound.type.kind not in INTEGERS or bound.type.is_big_unsigned:
         return None
-    return Op(_TYPE, False, "GREATEST", (bound, Const(_TYPE, False, 0)), Outermost(greatest=True))
+    return Op(_TYPE, False, "GREATEST", (bound, Const(_TYPE, False, 0)), GreatestOrLeast(greatest=True))

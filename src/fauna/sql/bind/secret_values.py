@@ -28,7 +28,7 @@ from fauna.ir.expressions import (
     Typed,
     WindowOp,
 )
-from fauna.ir.operations import Among, Between, Comparison, Count, Is, Like, Logic, NotZero, OneValue, OnlyValue, Ours
+from fauna.ir.operations import Among, Between, CallbackFunction, Comparison, Count, Is, Like, Logic, NotZero, OneValue, OnlyValue
 from fauna.parser.privilege_words import DECRYPT
 from fauna.sql.bind.bound_trees import everything
 from fauna.sql.bind.context import BindContext
@@ -193,7 +193,7 @@ def _of(node: Typed, rows: _Rows) -> Found:
         if rows.tested is not None:
             _test(_masked_operands(node), rows)
         return _NOTHING
-    if isinstance(node.operation, Ours) and node.operation.name == "shown_":
+    if isinstance(node.operation, CallbackFunction) and node.operation.name == "shown_":
         return _encrypted_later(node, rows)
     found = _all([_of(each, rows) for each in node.args])
     if node.name == ":=":

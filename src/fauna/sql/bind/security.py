@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from fauna.access.history_privileges import need_of_past
+from fauna.access.history_privileges import required_for_history
 from fauna.access.privileges import RequiredPrivilege
 from fauna.catalog.collation_revisions import current_revision
 from fauna.catalog.schema import Table, View
@@ -54,9 +54,9 @@ def past_of_table(context: BindContext, then: Table, alias: str, period: Period)
     assert context.times.past is not None
     fate = context.times.past.fate(then)
     now, needed = fate.table, context.needed
-    needed.tables[need_of_past(fate, ())] = None
+    needed.tables[required_for_history(fate, ())] = None
     if fate.level:  # a view does not pass on an earlier table that had the name of its own
-        period.asker.tables[need_of_past(fate)] = None
+        period.asker.tables[required_for_history(fate)] = None
     needed.past[alias] = {column.number: column.name for column in now.columns}
     hidden = {column.number for column in (*then.columns, *now.columns) if column.secret}
     needed.secrets.update([(now.schema, now.name, column.name) for column in now.columns if column.number in hidden])

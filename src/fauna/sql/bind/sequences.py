@@ -6,7 +6,7 @@ from fauna.catalog.schema import Sequence
 from fauna.catalog.sequence_columns import SEQUENCE_COLUMNS
 from fauna.errors import error
 from fauna.ir.expressions import BoundQuery, BoundSelect, Const, Op, OutputColumn, Typed
-from fauna.ir.operations import Ours
+from fauna.ir.operations import CallbackFunction
 from fauna.parser import ast
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.coerce import converted
@@ -16,14 +16,14 @@ from fauna.sqltypes import BIGINT_TYPE
 def next_value(binder: Binder, node: ast.NextValue) -> Typed:
     number = _sequence(binder, node.sequence, *(("SELECT",) if node.previous else ("SELECT", "INSERT")))
     function = "seq_last" if node.previous else "seq_next"
-    return Op(BIGINT_TYPE, True, "NEXTVAL", (), Ours(function, (number,)), deterministic=False)
+    return Op(BIGINT_TYPE, True, "NEXTVAL", (), CallbackFunction(function, (number,)), deterministic=False)
 
 
 def set_value(binder: Binder, node: ast.SetValue) -> Typed:
     number = _sequence(binder, node.sequence, "INSERT")
     value = converted(binder.scalar(node.value), BIGINT_TYPE)
     used = converted(binder.scalar(node.used), BIGINT_TYPE) if node.used is not None else Const(BIGINT_TYPE, False, 1)
-    return Op(BIGINT_TYPE, True, "SETVAL", (value, used), Ours("seq_set", first=(number,)), deterministic=False)
+    return Op(BIGINT_TYPE, True, "SETVAL", (value, used), CallbackFunction("seq_set", first=(number,)), deterministic=False)
 
 
 def _sequence(binder: Binder, name: ast.TableName, *privileges: str) -> int:
@@ -52,6 +52,13 @@ def sequence_row(sequence: Sequence) -> BoundQuery:
         if 0 < at <= len(fixed):
             expr: Typed = Const(column.sql_type, False, fixed[at - 1])
         else:
-            expr = Op(column.sql_type, False, "SEQUENCE", (), Ours("seq_read", (sequence.id, int(at > 0))), deterministic=False)
+            expr = Op(
+                column.sql_type,
+                False,
+                "SEQUENCE",
+                (),
+                CallbackFunction("seq_read", (sequence.id, int(at > 0))),
+                deterministic=False,
+            )
         outputs.append(OutputColumn(column.name, f"k{at + 1}", expr))
     return BoundSelect(tuple(outputs))

@@ -28,7 +28,7 @@ from fauna.ir.expressions import (
     is_random_call,
     same_value,
 )
-from fauna.ir.operations import SAME, Near, Searched
+from fauna.ir.operations import SAME, FullTextRelevance, Near
 from fauna.sql.bind.bound_trees import contains, rewritten, with_outer, with_parts
 from fauna.sql.bind.forms import exact_form, output_form
 from fauna.sql.bind.hashed import hidden
@@ -170,7 +170,7 @@ def _with_forms(select: BoundSelect) -> BoundSelect:
 
 
 def _needs_index(node: Any, own: Container[str]) -> bool:
-    if not isinstance(node, Op) or not isinstance(node.operation, (Searched, Near)):
+    if not isinstance(node, Op) or not isinstance(node.operation, (FullTextRelevance, Near)):
         return False
     return any(isinstance(arg, ColumnRef) and arg.source in own for arg in node.args)
 

@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 from fauna.catalog.schema import Parameter, Procedure
 from fauna.errors import error
 from fauna.ir.expressions import AggregateOp, Op, Typed
-from fauna.ir.operations import LibraryAggregate, Ours
+from fauna.ir.operations import CallbackFunction, LibraryAggregate
 from fauna.parser import ast
 from fauna.plan.program_functions import ProgramFunction
 from fauna.sql.bind.binder import Binder
@@ -67,7 +67,7 @@ def has_call_with_effects(context: BindContext, tree: Op) -> bool:
     """Tell whether an expression, subqueries aside, calls a stored function that has effects and is not DETERMINISTIC."""
     if not context.needed.functions:
         return False
-    if isinstance(tree.operation, Ours) and tree.operation.name == "routine_":
+    if isinstance(tree.operation, CallbackFunction) and tree.operation.name == "routine_":
         function = context.catalog.routine("FUNCTION", str(tree.operation.first[0]), str(tree.operation.first[1]))
         if function is not None and not function.deterministic and has_effects(context.catalog, function):
             return True
@@ -139,7 +139,7 @@ def _called(
     """Build the call.  schema: "" for a function of the embedding program."""
     in_policy = bool(binder.context.policies.applying)
     signature = json.dumps([[type_key(each) for each in args.types], targets, binder.context.needed.view, in_policy])
-    operation = Ours("routine_", first=(schema, name, call_text(node, binder.context.slots), signature))
+    operation = CallbackFunction("routine_", first=(schema, name, call_text(node, binder.context.slots), signature))
     return Op(returns, True, name, args.operands, operation, deterministic=False)
 
 

@@ -22,7 +22,7 @@ from fauna.ir.expressions import (
     is_random_call,
     is_volatile_call,
 )
-from fauna.ir.operations import Among, AmongRows, AnyRow, Case, Comparison, Exists, Extreme, OneValue, OnlyValue
+from fauna.ir.operations import Among, AnyRow, Case, Comparison, Exists, Extreme, InSubquery, OneValue, OnlyValue
 from fauna.parser import ast
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.bound_trees import contains, everything
@@ -150,7 +150,7 @@ def in_query(binder: Binder, node: ast.InQuery) -> Typed:
         right.append(test.args[1])
         plain = plain and test.args[1] is column
     word = "NOT IN" if node.negated else "IN"
-    among = AmongRows(Among(tuple(collations), node.negated), "" if plain else alias)
+    among = InSubquery(Among(tuple(collations), node.negated), "" if plain else alias)
     return QueryOp(BOOL_TYPE, True, word, tuple(left if plain else left + right), among, query)
 
 

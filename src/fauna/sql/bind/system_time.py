@@ -14,7 +14,7 @@ from fauna.catalog.sqlite.row_versions import ROW_END, ROW_START, Layout
 from fauna.catalog.values import implicit_default, keeps_values
 from fauna.errors import SqlError, error, unsupported
 from fauna.ir.expressions import ColumnRef, Const, Op, PastRows, PastVersions, SessionValue, Slot, Typed, has_query
-from fauna.ir.operations import Generated, Ours, TimeOf
+from fauna.ir.operations import CallbackFunction, Generated, TimeOf
 from fauna.ir.statements import Computed
 from fauna.parser import ast
 from fauna.plan.parameters import value_of
@@ -256,7 +256,7 @@ def _values(context: BindContext, table: Table, known: Table, now: Table, layout
             node = in_later_type(ref, column)
             if column.number in secret and not was.is_encrypted:  # it was plain then
                 place = (int(column.sql_type.kind in CHARS), now.schema, now.name, name)
-                node = Op(column.sql_type, True, _SHOWN, (node,), Ours("shown_", place))
+                node = Op(column.sql_type, True, _SHOWN, (node,), CallbackFunction("shown_", place))
         values.append((column, node))
         nodes.append((column.name, node))
     return values
@@ -292,7 +292,9 @@ def generated_value(context: BindContext, table: Table, column: Column, scope: S
     rule = "" if fits else spec(node.type, column.sql_type, Mode.STORE, label)
     value = Op(column.sql_type, True, "GENERATED", (node,), Generated(rule))
     if is_timestamp and node.type.kind is not Kind.TIMESTAMP:
-        return Op(column.sql_type, True, "UTC", (value,), Ours("instant_", (context.scope.time_zone, "", "", column.name)))
+        return Op(
+            column.sql_type, True, "UTC", (value,), CallbackFunction("instant_", (context.scope.time_zone, "", "", column.name))
+        )
     return value
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from fauna.catalog.number_table import is_fixed, numbers_of
+from fauna.catalog.number_table import number_table_error, numbers_of
 from fauna.catalog.schema import Sequence, Table, View
 from fauna.errors import SqlError, error
 from fauna.ir.expressions import JoinSource, Source, TableSource
@@ -20,7 +20,7 @@ class SystemTableWritten(SqlError):
         self.name = name
 
 
-def must_be_a_users(context: BindContext, table: ast.TableName, verb: str) -> None:
+def reject_system_table(context: BindContext, table: ast.TableName, verb: str) -> None:
     """Raise SystemTableWritten for a table of `mysql`."""
     schema, name = (table.schema or context.scope.database or "").lower(), table.name.lower()
     if schema == "mysql" and (schema, name) in context.info_tables:
@@ -40,21 +40,21 @@ def target_relation(context: BindContext, name: ast.TableName, verb: str, *privi
     if (schema.lower(), name.name.lower()) in context.info_tables:
         refused = error("DBACCESS_DENIED", "root", "localhost", schema)
         raise SystemTableWritten(refused, schema.lower(), name.name.lower())
-    must_be_made(context, name)
+    reject_virtual_table(context, name)
     relation = find_relation(context.catalog, schema, name.name)
     if not isinstance(relation, (Table, View)):
         raise error("NON_INSERTABLE_TABLE", name.name, verb)
     return relation
 
 
-def must_be_made(context: BindContext, table: ast.TableName) -> None:
+def reject_virtual_table(context: BindContext, table: ast.TableName) -> None:
     """Raise error 1031 for a virtual number table or a sequence."""
     schema, name = table.schema or context.scope.database, table.name
     if schema is None:
         return
     relation = context.catalog.relation(schema, name)
     if isinstance(relation, Sequence) or (relation is None and numbers_of(schema, name) is not None):
-        raise is_fixed(schema, name)
+        raise number_table_error(schema, name)
 
 
 def table_sources(source: Source) -> list[TableSource]:

@@ -20,7 +20,7 @@ from fauna.ir.expressions import (
     Typed,
     WindowOp,
 )
-from fauna.ir.operations import Tied, Window
+from fauna.ir.operations import Window, WithTiesTest
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.forms import HASH
 from fauna.sql.bind.hashed import refused
@@ -45,7 +45,7 @@ def with_ties(context: BindContext, query: BoundQuery) -> BoundQuery:
     outer = context.new_alias()
     rank, number = (_column(outer, place) for place in places)
     first = query.offset if query.offset is not None else Const(_NUMBER, False, 0)
-    stays = Op(BOOL_TYPE, False, "TIES", (query.limit, first, rank, number), Tied())
+    stays = Op(BOOL_TYPE, False, "TIES", (query.limit, first, rank, number), WithTiesTest())
     shown = tuple(replace(o, expr=_column(outer, o)) for o in query.outputs)
     return BoundSelect(shown, DerivedSource(ranked, outer), stays, order_by=(OrderKey(number),))
 

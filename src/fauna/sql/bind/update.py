@@ -34,7 +34,7 @@ from fauna.plan.writing import RowwiseUpdatePlan, TargetUpdate, UpdatePlan
 from fauna.sql.bind.access import access_rules
 from fauna.sql.bind.assignment import assigned, with_on_update
 from fauna.sql.bind.context import BindContext
-from fauna.sql.bind.deferred_predicates import asked_last
+from fauna.sql.bind.deferred_predicates import defer_hash_comparisons
 from fauna.sql.bind.expressions import ExpressionBinder
 from fauna.sql.bind.hashed import as_hash
 from fauna.sql.bind.inner_locks import locks_found_alone, reads_others
@@ -51,7 +51,7 @@ from fauna.sql.bind.security_barrier import fenced, is_leakproof, is_leakproof_o
 from fauna.sql.bind.sorted_first import sorted_first
 from fauna.sql.bind.stored_functions import calls_have_effects, calls_read_tables
 from fauna.sql.bind.target_rows import condition, differs_by_copy, place_of_rows, reads_rows, route_to, rowid_of, turns
-from fauna.sql.bind.target_table import must_be_a_users, must_be_made, table_sources
+from fauna.sql.bind.target_table import reject_system_table, reject_virtual_table, table_sources
 from fauna.sql.bind.triggers import as_given, matching_alone, meets_triggers, with_assigned
 from fauna.sql.bind.view_writes import ViewMerger, WrittenTable, among_writable, derived_sources
 from fauna.sql.bind.volatile import AssignedValues, any_volatile
@@ -67,8 +67,8 @@ def bind_update(context: BindContext, statement: ast.Update) -> Plan:
     statement = with_rownum_as_limit(context, statement)
     queries, ctes = QueryBinder(context).bind_ctes(statement.with_ or ast.With(()), None)
     if isinstance(statement.source, ast.NamedTable):
-        must_be_a_users(context, statement.source.table, "UPDATE")
-        must_be_made(context, statement.source.table)
+        reject_system_table(context, statement.source.table, "UPDATE")
+        reject_virtual_table(context, statement.source.table)
     several, reads = not isinstance(statement.source, ast.NamedTable), reads_rows(statement)
     scope = Scope(clause="SET", commands=("SELECT",) if several else ("UPDATE", "SELECT") if reads else ("UPDATE",))
     source = queries.source(statement.source, scope, *(("SELECT", "UPDATE") if several else ("UPDATE",)))
@@ -88,7 +88,7 @@ def bind_update(context: BindContext, statement: ast.Update) -> Plan:
         context.needed.columns.update(named)
     set_requirements, context.needed.columns = context.needed.columns, {}
     source, where = views.applied(source, condition(queries, scope, statement))
-    where = asked_last(context, among_writable([*written.values()], source, where, "UPDATE", joined=several), source)
+    where = defer_hash_comparisons(context, among_writable([*written.values()], source, where, "UPDATE", joined=several), source)
     sets = {alias: [(column, views.substituted(value)) for column, value in s] for alias, s in sets.items()}
     context.needed.columns.update(set_requirements)  # the columns of WHERE are refused first
     for alias, each in sets.items():

@@ -7,7 +7,7 @@ from typing import Final
 
 from fauna.errors import SqlError
 from fauna.ir.expressions import ColumnRef, Const, Op, SessionValue, Typed
-from fauna.ir.operations import Ours
+from fauna.ir.operations import CallbackFunction
 from fauna.parser import ast
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.bound_trees import contains
@@ -35,7 +35,9 @@ def user_variable(binder: Binder, node: ast.UserVariable) -> Typed:
     if name not in users.are_set_by(context.statement) and "@" + name not in users.given_back and not users.may_change:
         return with_implicit_collation(SessionValue(users.type_now(name), True, "@" + name))
     sql_type = _type_to_read(binder, name)
-    read = with_implicit_collation(Op(sql_type, True, "@", (), Ours("uv_get", (name, type_key(sql_type))), deterministic=False))
+    read = with_implicit_collation(
+        Op(sql_type, True, "@", (), CallbackFunction("uv_get", (name, type_key(sql_type))), deterministic=False)
+    )
     if binder.scope.clause != "WHERE":
         return read
     # Naming a column of `(SELECT @n := 0)` keeps the engine from testing the condition before that table has set the variable.
@@ -43,7 +45,9 @@ def user_variable(binder: Binder, node: ast.UserVariable) -> Typed:
     starters = [column for column in columns if column.source in users.starters]
     if not starters:
         return read
-    return with_implicit_collation(Op(sql_type, True, "@", (*starters, read), Ours("last_argument"), deterministic=False))
+    return with_implicit_collation(
+        Op(sql_type, True, "@", (*starters, read), CallbackFunction("last_argument"), deterministic=False)
+    )
 
 
 def _type_to_read(binder: Binder, name: str) -> SqlType:
@@ -69,7 +73,7 @@ def body_variable(binder: Binder, node: ast.Variable) -> Typed:
         return given
     if isinstance(node.target, str):
         return user_variable(binder, ast.UserVariable(node.target[1:]))
-    read = Op(given.type, True, "VARIABLE", (), Ours("variable_", (node.target,)), deterministic=False)
+    read = Op(given.type, True, "VARIABLE", (), CallbackFunction("variable_", (node.target,)), deterministic=False)
     return in_session_zone(binder.context, read)
 
 
@@ -93,7 +97,7 @@ def assign_variable(binder: Binder, node: ast.AssignVariable) -> Typed:
     context.volatile = True
     context.users.assigned[name] = type_in_variable(value.type)
     context.users.assignments += 1
-    setting = Ours("uv_set", (type_key(value.type),), (name,))
+    setting = CallbackFunction("uv_set", (type_key(value.type),), (name,))
     return with_implicit_collation(Op(assignment_type(value.type), value.nullable, ":=", (value,), setting, deterministic=False))
 
 
@@ -104,7 +108,12 @@ def _has_more_digits(new: SqlType, old: SqlType) -> bool:
 
 
 def _reads(node: object, name: str) -> bool:
-    return isinstance(node, Op) and node.name == "@" and isinstance(node.operation, Ours) and node.operation.last[:1] == (name,)
+    return (
+        isinstance(node, Op)
+        and node.name == "@"
+        and isinstance(node.operation, CallbackFunction)
+        and node.operation.last[:1] == (name,)
+    )
 
 
 def system_variable(binder: Binder, node: ast.SystemVariable) -> Typed:

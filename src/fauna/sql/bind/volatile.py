@@ -15,7 +15,7 @@ from fauna.ir.expressions import (
     is_random_call,
     is_volatile_call,
 )
-from fauna.ir.operations import Case, Ours
+from fauna.ir.operations import CallbackFunction, Case
 from fauna.sql.bind.bound_trees import contains, everything
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.forms import HASH, HASHED, IN_FORM, form_of, read_as_column
@@ -44,8 +44,10 @@ def _variable(context: BindContext, operand: Typed) -> tuple[Op, Op]:
     name = form_of(operand).upper() or "RECALL"  # `forms` knows a UUID by the name of the call that makes it
     if form_of(operand) in (HASH, HASHED):
         name = IN_FORM + HASH
-    save = Op(BOOL_TYPE, False, "SAVE", (operand,), Ours("save_", first=key), deterministic=False)
-    return save, Op(operand.type, operand.nullable, name, (), Ours("recall_", key), extra_scale(operand), deterministic=False)
+    save = Op(BOOL_TYPE, False, "SAVE", (operand,), CallbackFunction("save_", first=key), deterministic=False)
+    return save, Op(
+        operand.type, operand.nullable, name, (), CallbackFunction("recall_", key), extra_scale(operand), deterministic=False
+    )
 
 
 def _after(save: Op, body: Typed) -> Typed:

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from fauna.ir.expressions import Op, Typed, is_constant
-from fauna.ir.operations import SAME, Ours
+from fauna.ir.operations import SAME, CallbackFunction
 from fauna.sql.bind.coerce import mapped
 from fauna.sql.bind.forms import is_column
 from fauna.sql.runtime.value_callbacks import full_year, year_of_date
@@ -26,7 +26,9 @@ def as_plain_number(node: Typed) -> Typed:
 
 def _as_year(node: Typed) -> Typed:
     if node.type.kind in DATETIMES:
-        return mapped(node, BIGINT_TYPE, year_of_date, "YEAR", Ours("year_of_date"))
+        return mapped(node, BIGINT_TYPE, year_of_date, "YEAR", CallbackFunction("year_of_date"))
     if node.type.kind in CHARS | INTEGERS and not node.type.is_big_unsigned:
-        return mapped(node, node.type if node.type.kind in CHARS else BIGINT_TYPE, full_year, "YEAR", Ours("full_year"))
+        return mapped(
+            node, node.type if node.type.kind in CHARS else BIGINT_TYPE, full_year, "YEAR", CallbackFunction("full_year")
+        )
     return node

@@ -5,7 +5,7 @@ from __future__ import annotations
 from fauna.catalog.placement import placement_of
 from fauna.catalog.schema import Column, Table
 from fauna.ir.expressions import Typed
-from fauna.plan.placement import SpreadKey
+from fauna.plan.placement import CrossShardKey
 from fauna.plan.references import ChildAction, ParentCheck
 from fauna.sql.bind.context import BindContext
 from fauna.sql.distribute.place import is_spread, spread_keys
@@ -36,7 +36,7 @@ def sets_shard_key(context: BindContext, table: Table, sets: list[tuple[Column, 
     return is_spread(context.catalog, table) and any(column in placement_of(table).columns for column, _ in sets)
 
 
-def set_keys(context: BindContext, table: Table, sets: list[tuple[Column, Typed]]) -> tuple[SpreadKey, ...]:
+def set_keys(context: BindContext, table: Table, sets: list[tuple[Column, Typed]]) -> tuple[CrossShardKey, ...]:
     """Return the cross-shard unique keys whose columns are set."""
     names = {column.name.lower() for column, _ in sets}
     # A generated column may change with any other.

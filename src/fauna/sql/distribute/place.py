@@ -11,7 +11,7 @@ from fauna.catalog.sqlite.columns import ROWID as HIDDEN_ROWID
 from fauna.catalog.sqlite.columns import column_collation
 from fauna.ir.row_statements import AddRow, DeleteRow, DeleteRows, ReadKey, ReadRow, ReadRows, ReadTable
 from fauna.plan.compiler import Compiler
-from fauna.plan.placement import RowMove, RowPlace, RowsMove, Spread, SpreadKey
+from fauna.plan.placement import CrossShardKey, RowMove, RowPlace, RowsMove, Spread
 from fauna.sql.runtime.collation import casefold_key
 from fauna.sqltypes import Stored
 
@@ -38,7 +38,7 @@ def spread_tables(catalog: Catalog) -> list[Table]:
     return [table for table in catalog.tables() if spread_of(catalog, table) == "HASH"]
 
 
-def spread_keys(compiler: Compiler, catalog: Catalog, table: Table) -> tuple[SpreadKey, ...]:
+def spread_keys(compiler: Compiler, catalog: Catalog, table: Table) -> tuple[CrossShardKey, ...]:
     """Return the unique keys that no single shard can enforce, because they do not contain the shard key."""
     if spread_of(catalog, table) != "HASH":
         return ()
@@ -47,7 +47,7 @@ def spread_keys(compiler: Compiler, catalog: Catalog, table: Table) -> tuple[Spr
     return tuple([_spread_key(compiler, table, index) for index in unique])
 
 
-def keys_in_order(compiler: Compiler, catalog: Catalog, table: Table) -> tuple[SpreadKey, ...]:
+def keys_in_order(compiler: Compiler, catalog: Catalog, table: Table) -> tuple[CrossShardKey, ...]:
     """Return all unique keys in the order of ON DUPLICATE KEY UPDATE, if conflicts may be on several shards."""
     if not spread_keys(compiler, catalog, table):
         return ()
@@ -60,9 +60,9 @@ def _fixes_shard(index: Index, shard_key: Sequence[str]) -> bool:
     return bool(shard_key) and whole.issuperset(shard_key)
 
 
-def _spread_key(compiler: Compiler, table: Table, index: Index) -> SpreadKey:
+def _spread_key(compiler: Compiler, table: Table, index: Index) -> CrossShardKey:
     columns = [table.by_name[part.column.lower()] for part in index.parts]
-    return SpreadKey(
+    return CrossShardKey(
         index.physical,
         tuple([column.name.lower() for column in columns]),
         tuple([column_collation(column).removeprefix(" COLLATE ") for column in columns]),

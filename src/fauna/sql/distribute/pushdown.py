@@ -38,7 +38,7 @@ from fauna.ir.expressions import (
     has_aggregate,
     has_window,
 )
-from fauna.ir.operations import AND, EQUAL, Average, Count, Extreme, Near, RowsOfAll, Searched, Sum, SumOfCounts
+from fauna.ir.operations import AND, EQUAL, Average, Count, Extreme, FullTextRelevance, LimitPlusOffset, Near, Sum, SumOfCounts
 from fauna.plan.compiler import Compiler
 from fauna.plan.distribution import Distribution, Gather, Route
 from fauna.plan.parameters import ShardStatement
@@ -437,7 +437,7 @@ class _Distributor:
         def change(tree: Any) -> Any:
             if isinstance(tree, TableSource):
                 return self._fetched(tree, needed.get(tree.alias, {}), filters.get(tree.alias, []), routes.get(tree.alias, []))
-            if isinstance(tree, Op) and isinstance(tree.operation, Searched):
+            if isinstance(tree, Op) and isinstance(tree.operation, FullTextRelevance):
                 tree = replace(tree, operation=replace(tree.operation, index="", alone=True))
             elif isinstance(tree, Op) and isinstance(tree.operation, Near):
                 return Const(tree.type, False, 1)  # already evaluated on the shards
@@ -530,7 +530,7 @@ def _first_rows(select: BoundSelect) -> Typed | None:
     """Return how many rows of each shard LIMIT and OFFSET may need."""
     if select.limit is None or select.offset is None:
         return select.limit
-    return Op(BIGINT_TYPE, False, "+", (select.limit, select.offset), RowsOfAll())
+    return Op(BIGINT_TYPE, False, "+", (select.limit, select.offset), LimitPlusOffset())
 
 
 def _untested(condition: Typed, tested: set[int]) -> Typed | None:

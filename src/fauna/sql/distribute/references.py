@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 
 from fauna.catalog.cascaded_values import fit_of
-from fauna.catalog.foreign_keys import at_query_node, in_checking_order, is_self_reference
+from fauna.catalog.foreign_keys import in_checking_order, is_enforced_by_query_node, is_self_reference
 from fauna.catalog.placement import placement_of
 from fauna.catalog.schema import Catalog, Column, ForeignKey, Table
 from fauna.catalog.shard_slots import slot_function
@@ -20,7 +20,7 @@ from fauna.sqltypes import Stored
 
 def parents_of(compiler: Compiler, catalog: Catalog, table: Table) -> tuple[ParentCheck, ...]:
     """Return the parent checks for a row of the table."""
-    kept = [key for key in table.foreign_keys if at_query_node(catalog, table, key)]
+    kept = [key for key in table.foreign_keys if is_enforced_by_query_node(catalog, table, key)]
     return tuple([_parent_check(compiler, catalog, table, key) for key in kept])
 
 
@@ -43,7 +43,7 @@ def children_of(compiler: Compiler, catalog: Catalog, table: Table) -> tuple[Chi
         [
             _child_action(compiler, catalog, table, child, key)
             for child, key in in_checking_order(catalog, table.schema, table.name)
-            if at_query_node(catalog, child, key)
+            if is_enforced_by_query_node(catalog, child, key)
         ]
     )
 
@@ -71,7 +71,7 @@ def _child_action(compiler: Compiler, catalog: Catalog, parent: Table, child: Ta
         tuple([each for each in spread_keys(compiler, catalog, child) if not changing.isdisjoint(each.columns)]),
         tuple([
             _parent_check(compiler, catalog, child, other) for other in child.foreign_keys
-            if other is not key and at_query_node(catalog, child, other)
+            if other is not key and is_enforced_by_query_node(catalog, child, other)
             and not changing.isdisjoint(map(str.lower, other.columns))
         ]),
         parent.id == child.id,

@@ -11,7 +11,7 @@ from typing import Any, Final
 
 from cryptography.hazmat.primitives.ciphers import Cipher, algorithms, modes
 
-from fauna.chain.unpacking import CannotUnpack, TooLarge, unpack_zlib
+from fauna.chain.unpacking import DecompressionError, TooLarge, unpack_zlib
 from fauna.plan.context import current
 from fauna.sql.convert.modes import report
 from fauna.sql.functions.numeric import Random
@@ -216,7 +216,7 @@ def _uncompress(data: bytes) -> bytes | None:
         return unpack_zlib(data[4:], size)
     except TooLarge:
         report("ZLIB_BUFFER")
-    except CannotUnpack:
+    except DecompressionError:
         report("ZLIB_DATA")
     return None
 

@@ -11,7 +11,7 @@ from fauna.plan.context import current
 from fauna.sql.functions.figures import COLLECTION, DEPTH_MAX, LINE, POINT, POLYGON, Figure, Line, Point, figure_of, stored
 from fauna.sql.functions.measures import GEOMETRY
 from fauna.sql.functions.registry import Arg, Function
-from fauna.sql.functions.registry import register_of_shapes as register
+from fauna.sql.functions.registry import register_geometry_function as register
 from fauna.sql.functions.results import BLOB_WIDTH, text_of
 
 _TYPES: Final = ("", "Point", "LineString", "Polygon", "MultiPoint", "MultiLineString", "MultiPolygon", "GeometryCollection")

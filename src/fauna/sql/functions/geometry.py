@@ -15,7 +15,7 @@ from fauna.errors import error
 from fauna.sql.functions.figures import DEPTH_MAX, POINT, figure_of
 from fauna.sql.functions.measures import box_of
 from fauna.sql.functions.registry import Arg, Function
-from fauna.sql.functions.registry import register_of_shapes as register
+from fauna.sql.functions.registry import register_geometry_function as register
 from fauna.sql.functions.results import BLOB_WIDTH, fixed, text_of
 from fauna.sqltypes import BYTES_MAX, Kind, SqlType
 

@@ -14,7 +14,7 @@ from typing import Any, Final, NamedTuple
 
 from fauna.long_strings import PIECE, by_pieces, pieces_of, run_end
 from fauna.sql.convert.modes import report
-from fauna.sql.functions.json_shape import is_plainly_json, nests_below
+from fauna.sql.functions.json_validity import is_plainly_json, nests_below
 from fauna.sql.functions.limits import fits
 
 DEPTH_MAX: Final = 32

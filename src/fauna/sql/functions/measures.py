@@ -32,7 +32,7 @@ from fauna.sql.functions.figures import (
     stored,
 )
 from fauna.sql.functions.registry import Arg, Function
-from fauna.sql.functions.registry import register_of_shapes as register
+from fauna.sql.functions.registry import register_geometry_function as register
 from fauna.sql.functions.results import fixed, int_type
 from fauna.sqltypes import BYTES_MAX, Kind, SqlType
 

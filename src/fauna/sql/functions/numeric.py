@@ -10,7 +10,7 @@ from decimal import Decimal
 from typing import Any, Final
 
 from fauna.errors import error
-from fauna.ir.operations import Native, Operation, Ours
+from fauna.ir.operations import CallbackFunction, Native, Operation
 from fauna.plan.context import current
 from fauna.sql.convert.modes import report
 from fauna.sql.functions.registry import Arg, Function, register
@@ -214,7 +214,7 @@ def _rand_native(types: Sequence[SqlType]) -> Operation | None:
     """Give each RAND(n) of a statement a number, because each has its own sequence."""
     if not types or types[0].kind not in INTEGERS:
         return None
-    return Ours("f_rand_sequence", (next(_sites),))
+    return CallbackFunction("f_rand_sequence", (next(_sites),))
 
 
 _RANDOM: Final[dict[str, Any]] = {"null_aware": True, "nullable": False, "deterministic": False}

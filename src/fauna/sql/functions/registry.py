@@ -138,7 +138,7 @@ def register(function: Function, *synonyms: str) -> None:
         FUNCTIONS[name] = function
 
 
-def register_of_shapes(function: Function, *synonyms: str) -> None:
+def register_geometry_function(function: Function, *synonyms: str) -> None:
     """Register a function whose binary string arguments are geometries."""
     register(replace(function, of_shapes=True, cost=8), *synonyms)
 

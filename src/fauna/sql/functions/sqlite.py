@@ -22,7 +22,7 @@ import apsw
 
 from fauna.catalog.values import format_scaled
 from fauna.shard.supervisor import supervised
-from fauna.shard.work_meter import SLICE_BYTES, SMALL_BYTES, WorkMeter, pace_of
+from fauna.shard.work_meter import SLICE_BYTES, SMALL_BYTES, WorkMeter, work_meter_of
 from fauna.sql.functions.limits import Deferred
 from fauna.sql.functions.registry import AGGREGATES, FUNCTIONS, Aggregate, Arg, Function
 from fauna.sqltypes import INT64_MAX, scaled_of
@@ -256,7 +256,7 @@ def _unsigned_argument(*values: Any) -> Any:
 
 def register_all(connection: apsw.Connection) -> None:
     """Register the whole library with a connection: a few milliseconds."""
-    pace = pace_of(connection)
+    pace = work_meter_of(connection)
     for name, call, deterministic in _scalars():
         connection.create_scalar_function(name, MethodType(call, pace), deterministic=deterministic)
     for name, aggregate in AGGREGATES.items():

@@ -10,7 +10,7 @@ from fauna.catalog.schema import Catalog, Procedure, View
 UNKNOWN: Final = ("utf8mb4", "utf8mb4_general_ci")
 
 
-def made_under(made: Procedure | View) -> tuple[str, str]:
+def creation_settings(made: Procedure | View) -> tuple[str, str]:
     """Return CHARACTER_SET_CLIENT and COLLATION_CONNECTION."""
     return (made.character_set_client, made.collation_connection) if made.collation_connection else UNKNOWN
 

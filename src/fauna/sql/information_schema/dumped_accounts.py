@@ -13,7 +13,7 @@ from typing import Any, Final
 
 from fauna.access.acl import AclSnapshot, Document, Name, Option, StoredAccount
 from fauna.access.granting import SERVER, Level, granted, held, revoked
-from fauna.access.passwords import NOBODY_S, PLUGINS, is_stored_password
+from fauna.access.passwords import NO_PASSWORD_MATCHES, PLUGINS, is_stored_password
 from fauna.access.privileges import GRANT_OPTION
 from fauna.sql.information_schema.mysql_tables import (
     BITS,
@@ -44,7 +44,7 @@ def _with(acl: AclSnapshot, name: Name) -> tuple[AclSnapshot, Document]:
     if not name.host:
         return acl, acl.roles.get(name.user) or Document()
     if name not in acl.accounts:
-        acl = acl.with_account(StoredAccount(*name, PLUGINS[-1], NOBODY_S))
+        acl = acl.with_account(StoredAccount(*name, PLUGINS[-1], NO_PASSWORD_MATCHES))
     return acl, acl.accounts[name].document
 
 
@@ -109,7 +109,7 @@ def _account(
 ) -> AclSnapshot:
     """Apply an account row.  `ways` lists the authentication methods; the last password-based one is used."""
     found = [(way["plugin"], way.get("authentication_string", "")) for way in ways if way.get("plugin") in PLUGINS]
-    plugin, stored = next((way for way in reversed(found) if is_stored_password(*way)), (PLUGINS[-1], NOBODY_S))
+    plugin, stored = next((way for way in reversed(found) if is_stored_password(*way)), (PLUGINS[-1], NO_PASSWORD_MATCHES))
     acl, document = _with(acl, name)
     account = acl.accounts[name]
     document = replace(account.document, options=dict(options), default_role=default_role)

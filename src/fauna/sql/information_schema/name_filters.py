@@ -27,7 +27,7 @@ COLUMNS: Final[Mapping[str, What]] = {
 }  # fmt: skip
 
 
-def said_by(table: str, column: str) -> What | None:
+def name_kind_of(table: str, column: str) -> What | None:
     """Return the kind of name that an information_schema column holds; None if it is of no use for filtering."""
     if table == "REFERENTIAL_CONSTRAINTS" and column == "CONSTRAINT_NAME":
         return "foreign_key"

@@ -16,7 +16,7 @@ from fauna.catalog.sequence_columns import SEQUENCE_COLUMNS
 from fauna.catalog.values import column_type_text
 from fauna.sql import fauna_schema
 from fauna.sql.information_schema import mysql_tables
-from fauna.sql.information_schema.creation_context import made_under
+from fauna.sql.information_schema.creation_context import creation_settings
 from fauna.sql.information_schema.definitions import COLLATION, SCHEMA
 from fauna.sql.information_schema.info_context import ALL_ON_COLUMN, InfoContext, TableStatistics
 from fauna.sql.information_schema.name_filters import users_databases
@@ -398,7 +398,7 @@ def views(context: InfoContext) -> Iterator[Row]:
                 "YES" if relation.updatable else "NO",
                 relation.definer,
                 relation.security,
-                *made_under(relation),
+                *creation_settings(relation),
                 relation.algorithm,
             )
 

@@ -9,7 +9,7 @@ from fauna.catalog.literals import quote_name
 from fauna.catalog.schema import Column, Parameter, Procedure
 from fauna.parser import parse_flags_of, parse_row_type
 from fauna.parser.ast import TableName
-from fauna.sql.information_schema.creation_context import database_collation, made_under
+from fauna.sql.information_schema.creation_context import creation_settings, database_collation
 from fauna.sql.information_schema.info_context import InfoContext
 from fauna.sql.information_schema.objects import CATALOG, column_row, databases
 from fauna.sql.routines.stored import is_aggregate
@@ -51,7 +51,7 @@ def routines(context: InfoContext) -> Iterator[Row]:
             sql_mode_of(routine),
             routine.comment,
             routine.definer,
-            *made_under(routine),
+            *creation_settings(routine),
             database_collation(routine, context.catalog),
         )
 
@@ -92,7 +92,7 @@ def proc(context: InfoContext) -> Iterator[Row]:
     for routine in _all(context):
         if not context.sees_body(routine):
             continue
-        client, connection = made_under(routine)
+        client, connection = creation_settings(routine)
         returns = returns_text(routine.returns).encode() if routine.returns is not None else b""
         body = routine.body.encode()
         yield (

@@ -14,7 +14,7 @@ import apsw
 from fauna.sql.information_schema import MYSQL_TABLES, TABLES, InfoTable
 from fauna.sql.information_schema.definitions import COLLATION
 from fauna.sql.information_schema.info_context import COUNTED, NUMBERED, InfoContext
-from fauna.sql.information_schema.name_filters import Condition, How, said_by
+from fauna.sql.information_schema.name_filters import Condition, How, name_kind_of
 from fauna.sqltypes import Row
 
 _EQUAL: Final = apsw.SQLITE_INDEX_CONSTRAINT_EQ
@@ -87,7 +87,7 @@ class _Table:
     def _condition(self, column: int, op: int, collation: str) -> str:
         if not 0 <= column < len(self._names) or op not in _HOW:
             return ""
-        what = said_by(self._info.name, self._names[column])
+        what = name_kind_of(self._info.name, self._names[column])
         # By another collation more names may be equal.
         known = op != _EQUAL or collation == COLLATION or collation.endswith("_bin")
         return f"{what} {_HOW[op]}" if what is not None and known else ""

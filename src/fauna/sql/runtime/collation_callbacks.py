@@ -16,7 +16,7 @@ import apsw
 from fauna import native
 from fauna.errors import error
 from fauna.shard.supervisor import supervised
-from fauna.shard.work_meter import SLICE_BYTES, WorkMeter, pace_of
+from fauna.shard.work_meter import SLICE_BYTES, WorkMeter, work_meter_of
 from fauna.sql.runtime.collation import LIKE_CACHED_MAX, compare, ilike, like, sort_key
 from fauna.sql.runtime.collation_in_c import collation_in_c, folding_in_c
 
@@ -41,7 +41,7 @@ def register_collations(connection: apsw.Connection) -> None:
     library = native.library(connection)
     functions: tuple[tuple[str, Callable[..., Any], int, Callable[[str], Any]], ...] = (
         ("sk", _sk, 2, collation_in_c),
-        ("lk", partial(_lk, pace_of(connection)), -1, folding_in_c),
+        ("lk", partial(_lk, work_meter_of(connection)), -1, folding_in_c),
     )
     for name, function, arguments, collation_of in functions:
         if library is None:

@@ -16,7 +16,7 @@ import apsw
 
 from fauna.catalog.charsets import charset_of
 from fauna.plan.context import current
-from fauna.shard.work_meter import SMALL_BYTES, WorkMeter, pace_of
+from fauna.shard.work_meter import SMALL_BYTES, WorkMeter, work_meter_of
 from fauna.sql.convert.modes import report
 
 _KEPT_BYTES: Final = 64  # that a kept value takes besides its characters
@@ -167,7 +167,7 @@ class _WindowConcatIn(_WindowConcat):
 
 def register_group_concat(connection: apsw.Connection) -> None:
     """Make all forms known to `connection`."""
-    pace = pace_of(connection)
+    pace = work_meter_of(connection)
     forms: tuple[tuple[str, Callable[..., Any], Callable[..., Any], int], ...] = (
         ("", _GroupConcat, _WindowConcat, 5),
         ("in_", _GroupConcatIn, _WindowConcatIn, 6),

@@ -33,7 +33,7 @@ from fauna.sql.information_schema import (
     objects,
     routines,
 )
-from fauna.sql.information_schema.creation_context import database_collation, made_under
+from fauna.sql.information_schema.creation_context import creation_settings, database_collation
 from fauna.sql.information_schema.definitions import COLLATION, type_of
 from fauna.sql.information_schema.info_context import ALL_ON_COLUMN
 from fauna.sql.information_schema.innodb import monitor
@@ -538,7 +538,7 @@ def _create_view(statement: ast.Show, context: ShowContext) -> ShowResult:
     if not isinstance(relation, View):
         raise error("WRONG_OBJECT", schema, statement.table.name, "VIEW")
     text = create.show_create_view(relation, context.info.catalog, context.info.database)
-    row = (relation.name, text, *made_under(relation))
+    row = (relation.name, text, *creation_settings(relation))
     return ShowResult(_created("View", "character_set_client", "collation_connection"), [row])
 
 
@@ -574,7 +574,7 @@ def _create_stored(statement: ast.Show, context: ShowContext) -> ShowResult:
     seen = context.info.sees_body(procedure)
     text = show_routines.show_create_routine(procedure, name) if seen else None
     collation = database_collation(procedure, context.info.catalog)
-    row = (name, routines.sql_mode_of(procedure), text, *made_under(procedure), collation)
+    row = (name, routines.sql_mode_of(procedure), text, *creation_settings(procedure), collation)
     word = kind.capitalize()
     heads = (word, "sql_mode", f"Create {word}", "character_set_client", "collation_connection", "Database Collation")
     return ShowResult(_heads(*((head, "varchar(1024)" if head.startswith("Create") else "varchar(64)") for head in heads)), [row])

@@ -22,7 +22,7 @@ from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
 from fauna.session.transactions import Transactions
 from fauna.settings import Settings
-from fauna.shard.shard import Isolation, Terms
+from fauna.shard.shard import Isolation, TransactionOptions
 from fauna.sqltypes import Ticket
 from tests.unit.session.running import run_on
 
@@ -483,7 +483,7 @@ def test_what_was_prepared_is_finished_by_the_decision(node: Instance, tmp_path:
     """The process ends after every shard has prepared: with the record of the decision the rows are there, without it none is."""
     table = node.storage.catalog.relation("shop", "country")
     for number, shard in enumerate(node.storage.shards):
-        branch = shard.begin(Terms(Isolation.READ_COMMITTED, two_phase=True))
+        branch = shard.begin(TransactionOptions(Isolation.READ_COMMITTED, two_phase=True))
         branch.statements.write(f"INSERT INTO {table.physical} VALUES (1, 'XX', 'shard {number}')", ())  # type: ignore[union-attr]
         branch.prepare("fauna-test-1").ticket.wait()
     if decided:

@@ -7,7 +7,7 @@ import random
 
 import pytest
 
-from fauna.sql.functions import json_shape
+from fauna.sql.functions import json_validity
 from fauna.sql.functions.json_text import DEPTH_MAX, JsonError, is_json, parse_carefully
 
 
@@ -31,7 +31,7 @@ def is_json_by_the_parser(text: str) -> bool:
 
 
 def test_judges_as_the_parser_does(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(json_shape, "PIECE_BYTES", 5)
+    monkeypatch.setattr(json_validity, "PIECE_BYTES", 5)
     monkeypatch.setattr("fauna.sql.functions.json_text._LONG", 0)
     rng = random.Random(7)
     for _ in range(1500):

@@ -29,7 +29,7 @@ import apsw
 from fauna.chain.encoding import DELETE, INSERT, REWRITE, UPDATE, encode_pruned, read_bytes, split_payload, text, varint
 from fauna.chain.packing import IN_PARTS, Packer
 from fauna.shard.interrupt import Watch
-from fauna.shard.shard import Isolation, Terms, lock_now
+from fauna.shard.shard import Isolation, TransactionOptions, lock_now
 from fauna.shard.sqlite.chain.blocks import BlockReader
 from fauna.sqltypes import Stored
 
@@ -219,7 +219,9 @@ class Pruning:
         puts: list[tuple[str, Sequence[Stored]]] = [
             (_PUT, (name, known.until_us, known.height, known.looked, known.changes)) for name, known in change_capture.items()
         ]
-        branch = self._shard.begin(Terms(Isolation.READ_COMMITTED, lock_wait_timeout_s=LOCK_WAIT_S, watch=watch, alone=True))
+        branch = self._shard.begin(
+            TransactionOptions(Isolation.READ_COMMITTED, lock_wait_timeout_s=LOCK_WAIT_S, watch=watch, alone=True)
+        )
         try:
             lock_now(branch)
             self._shard.writer.keep_house([*batch.script, *puts])

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from fauna.catalog.literals import sqlite_literal
-from fauna.ir.operations import Arithmetic, NumberAfter, Quotient, Rounded, RowsOfAll, WideProduct
+from fauna.ir.operations import Arithmetic, LimitPlusOffset, NumberAfter, Quotient, Rounded, WideProduct
 from fauna.sqltypes import to_wide
 
 # {shown} is the expression as error 1690 prints it; any template with that placeholder may raise the error.
@@ -85,6 +85,6 @@ def number_after(operation: NumberAfter, operands: Sequence[str]) -> str:
     return f"{'u_add' if operation.up else 'u_sub'}({first}, {steps} * {operation.step}, '')"
 
 
-def rows_of_all(operation: RowsOfAll, operands: Sequence[str]) -> str:
+def rows_of_all(operation: LimitPlusOffset, operands: Sequence[str]) -> str:
     limit, offset = operands
     return f"iif({limit} < 0 OR {limit} > 9223372036854775807 - {offset}, -1, {limit} + {offset})"

@@ -8,7 +8,7 @@ from typing import Final
 
 from fauna.catalog.literals import sqlite_literal
 from fauna.ir.expressions import ColumnRef, Typed
-from fauna.ir.operations import Among, Between, Comparison, Free, Is, Like, Logic, NotZero, Operation, Tied
+from fauna.ir.operations import Among, Between, Comparison, Free, Is, Like, Logic, NotZero, Operation, WithTiesTest
 from fauna.shard.sqlite.compile.text import chained, collated
 from fauna.sqltypes import CHARS, to_wide
 
@@ -91,6 +91,6 @@ def free(operation: Free, operands: Sequence[str]) -> str:
     return f"({are_free} IS NOT NULL AND ({operands[0]} IN ({listed})) = {are_free})"
 
 
-def tied(operation: Tied, operands: Sequence[str]) -> str:
+def tied(operation: WithTiesTest, operands: Sequence[str]) -> str:
     limit, offset, rank, number = operands
     return f"({limit} > 0 AND {number} > {offset} AND {rank} <= {limit} + {offset})"

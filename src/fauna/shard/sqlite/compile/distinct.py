@@ -10,7 +10,7 @@ from fauna.ir.operations import Count
 from fauna.sqltypes import CHARS
 
 
-def few_doubles(rows: str, names: Sequence[str]) -> str:
+def prefilter_duplicates(rows: str, names: Sequence[str]) -> str:
     """Wrap a query that runs once, so that most duplicate rows are dropped before the sorter removes the rest.
 
     The LIMIT makes the engine compute the rows, with all their conditions, before it calls `is_new`. The plan is the same

@@ -5,10 +5,10 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from fauna.catalog.literals import sqlite_literal
-from fauna.ir.operations import Near, Searched
+from fauna.ir.operations import FullTextRelevance, Near
 
 
-def searched(operation: Searched, operands: Sequence[str]) -> str:
+def searched(operation: FullTextRelevance, operands: Sequence[str]) -> str:
     """Write MATCH … AGAINST. The operands are the search text, the rowid and the row's texts."""
     text, rowid, *texts = operands
     index, rules = operation.index, sqlite_literal(operation.words)

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from fauna.catalog.literals import sqlite_literal
-from fauna.ir.operations import Case, Named, Native, Ours, Outermost, Position, Window
+from fauna.ir.operations import CallbackFunction, Case, GreatestOrLeast, Named, Native, Position, Window
 from fauna.shard.sqlite.compile.text import called, collated
 
 # Each text is a call, a CASE or in parentheses: it becomes an operand of any operator as it is.
@@ -59,7 +59,7 @@ def native(operation: Native, operands: Sequence[str]) -> str:
     return (OF_TIME if operation.of_time else NATIVE)[operation.name].format(*operands)
 
 
-def ours(operation: Ours, operands: Sequence[str]) -> str:
+def ours(operation: CallbackFunction, operands: Sequence[str]) -> str:
     if not operation.first and not operation.last:
         return f"{operation.name}({', '.join(operands)})"
     parts = [*map(sqlite_literal, operation.first), *operands, *map(sqlite_literal, operation.last)]
@@ -79,7 +79,7 @@ def position(operation: Position, operands: Sequence[str]) -> str:
     return f"CASE WHEN {value} IS NULL THEN -1{whens} ELSE {len(tests)} END"
 
 
-def outermost(operation: Outermost, operands: Sequence[str]) -> str:
+def outermost(operation: GreatestOrLeast, operands: Sequence[str]) -> str:
     """Write GREATEST or LEAST. SQLite's max() takes the first of equal values, and its min() the last."""
     first, *others = operands if operation.greatest else operands[::-1]
     text = called("max" if operation.greatest else "min", [collated(first, operation.collation), *others])

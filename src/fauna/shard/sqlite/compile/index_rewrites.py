@@ -23,7 +23,7 @@ from fauna.ir.expressions import (
     ValueList,
     has_window,
 )
-from fauna.ir.operations import AND, Among, AmongRows, Between, Comparison, Extreme, Native, OneValue
+from fauna.ir.operations import AND, Among, Between, Comparison, Extreme, InSubquery, Native, OneValue
 from fauna.sqltypes import BOOL_TYPE, CHARS
 
 _CONSTANTS = (Const, Slot, SessionValue, ValueList)
@@ -170,7 +170,7 @@ def _narrowed(derived: DerivedSource, others: Source, terms: list[Typed], where:
         if all(group.expr != key for group in query.group_by) or not any(_follows_in_index(c, set()) for _, c in searches):
             continue
         keys = BoundSelect((OutputColumn("", "k1", other),), table, _all([term for term, _ in searches]))
-        test = QueryOp(BOOL_TYPE, True, "IN", (key,), AmongRows(Among()), keys)
+        test = QueryOp(BOOL_TYPE, True, "IN", (key,), InSubquery(Among()), keys)
         return replace(derived, query=replace(query, where=_all([*_terms(query.where), test])))
     return derived
 

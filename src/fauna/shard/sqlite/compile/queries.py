@@ -50,15 +50,15 @@ from fauna.ir.expressions import (
     of_definer,
     place_of,
 )
-from fauna.ir.operations import SAME, Arithmetic, Count, InTurn, Is, Named, Native, OnlyValue, Operation, Ours
+from fauna.ir.operations import SAME, Arithmetic, CallbackFunction, Count, Is, Named, Native, OnlyValue, Operation, ShortCircuit
 from fauna.shard.sqlite.compile.conditions import with_column_collation
-from fauna.shard.sqlite.compile.deciding import as_value
-from fauna.shard.sqlite.compile.distinct import counts_texts, few_doubles
+from fauna.shard.sqlite.compile.distinct import counts_texts, prefilter_duplicates
 from fauna.shard.sqlite.compile.index_rewrites import for_indexes
 from fauna.shard.sqlite.compile.past_rows import past_rows
 from fauna.shard.sqlite.compile.rollup import at_level
 from fauna.shard.sqlite.compile.secrets import by_column, known, referring
-from fauna.shard.sqlite.compile.set_operations import COMPOUND_MAX, compared, in_turn, united, without_doubles
+from fauna.shard.sqlite.compile.set_operations import COMPOUND_MAX, compared, in_turn, united, without_duplicates
+from fauna.shard.sqlite.compile.short_circuit import as_value
 from fauna.shard.sqlite.compile.table import EXPRESSIONS, over_rows, subquery
 from fauna.shard.sqlite.compile.text import sql_literal
 from fauna.sqltypes import CHARS, Kind, SqlType
@@ -135,8 +135,8 @@ class Emitter:
                 operation = with_column_collation(operation, node.args[0], args)
             if over:
                 return over_rows(operation, args, over, "")
-            # InTurn repeats an operand's text, but evaluates it at most once, and only if it is needed.
-            if self._volatile == before or isinstance(operation, InTurn):
+            # ShortCircuit repeats an operand's text, but evaluates it at most once, and only if it is needed.
+            if self._volatile == before or isinstance(operation, ShortCircuit):
                 text = EXPRESSIONS[type(operation)](operation, args)
             else:
                 text = self._once(node, operation, args)
@@ -348,13 +348,13 @@ class Emitter:
         assert isinstance(count, AggregateOp) and isinstance(count.operation, Count)
         column = OutputColumn("", "d", count.args[0])
         rows = self._select(replace(select, outputs=(column,), aggregate=False, limit=None, offset=None))
-        groups = f"SELECT d FROM ({few_doubles(rows, ['d'])}) GROUP BY sk('{count.operation.collations[0]}', d)"
+        groups = f"SELECT d FROM ({prefilter_duplicates(rows, ['d'])}) GROUP BY sk('{count.operation.collations[0]}', d)"
         return f"SELECT count(d) AS {select.outputs[0].alias} FROM ({groups}){self._tail(select)}"
 
     def _distinct_texts(self, select: BoundSelect) -> str:
         """Write DISTINCT without ORDER BY."""
         rows, names, shown = self._before_distinct(select)
-        return without_doubles(rows, names, [self._sort_key(column) for column in shown]) + self._tail(select)
+        return without_duplicates(rows, names, [self._sort_key(column) for column in shown]) + self._tail(select)
 
     def _sorted_distinct_texts(self, select: BoundSelect, places: list[int | None]) -> str:
         """Write DISTINCT, sorted by these result columns."""
@@ -369,7 +369,7 @@ class Emitter:
         rows = self._select(replace(select, distinct=False, order_by=(), limit=None, offset=None))
         names = [o.alias for o in select.outputs]
         if select is self.whole:
-            rows = few_doubles(rows, names)
+            rows = prefilter_duplicates(rows, names)
         return rows, names, [Op(o.expr.type, o.expr.nullable, "DISTINCT", (), Named(o.alias)) for o in select.outputs]
 
     def _made_aggregate(self, select: BoundSelect) -> str:
@@ -390,7 +390,7 @@ class Emitter:
         if not keys or not any(has_extreme(o.expr) for o in select.outputs):
             return select.outputs
         return tuple(
-            replace(o, expr=Op(o.expr.type, o.expr.nullable, "FIRST", (o.expr,), Ours("first_")))
+            replace(o, expr=Op(o.expr.type, o.expr.nullable, "FIRST", (o.expr,), CallbackFunction("first_")))
             if o.expr in keys and o.expr.type.kind in CHARS
             else o
             for o in select.outputs
@@ -447,8 +447,8 @@ class Emitter:
         if query.op == "UNION":
             rows = in_turn([self._member(member) for member in united(query, ("UNION", "UNION ALL"))])
             if query is self.whole and names != keys:
-                rows = few_doubles(rows, names)
-            text = without_doubles(rows, names, keys)
+                rows = prefilter_duplicates(rows, names)
+            text = without_duplicates(rows, names, keys)
         else:
             text = compared(query.op, self.query(query.left), self.query(query.right), names, keys)
         return f"SELECT * FROM ({text}){self._tail(query)}" if query.order_by or query.limit is not None else text

@@ -14,7 +14,7 @@ from fauna.ir.expressions import BoundQuery, BoundSetOperation
 COMPOUND_MAX: Final = 200  # members of one compound SELECT; SQLite takes 500
 
 
-def without_doubles(rows: str, names: Sequence[str], keys: Sequence[str]) -> str:
+def without_duplicates(rows: str, names: Sequence[str], keys: Sequence[str]) -> str:
     """Write a query that returns each row once."""
     if names == keys:
         return f"SELECT DISTINCT * FROM ({rows})"

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from fauna.ir.operations import AmongRows, AnyRow, Exists, OneValue, OnlyValue
+from fauna.ir.operations import AnyRow, Exists, InSubquery, OneValue, OnlyValue
 from fauna.shard.sqlite.compile.conditions import looked_for
 
 
@@ -20,7 +20,7 @@ def exists(operation: Exists, operands: Sequence[str], query: str) -> str:
     return f"EXISTS ({query})"
 
 
-def among_rows(operation: AmongRows, operands: Sequence[str], query: str) -> str:
+def among_rows(operation: InSubquery, operands: Sequence[str], query: str) -> str:
     if operation.alias:
         columns = ", ".join(operands[len(operation.among.collations) :])
         query = f"SELECT {columns} FROM ({query}) AS {operation.alias}"

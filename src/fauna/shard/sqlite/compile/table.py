@@ -6,23 +6,32 @@ from collections.abc import Callable, Sequence
 from typing import Any, Final
 
 from fauna.ir import operations as o
-from fauna.shard.sqlite.compile import aggregates, arithmetic, conditions, conversions, deciding, fulltext, functions, subqueries
+from fauna.shard.sqlite.compile import (
+    aggregates,
+    arithmetic,
+    conditions,
+    conversions,
+    fulltext,
+    functions,
+    short_circuit,
+    subqueries,
+)
 
 # Operands are given as text.
 EXPRESSIONS: Final[dict[type[o.Operation], Callable[[Any, Sequence[str]], str]]] = {
     o.Same: lambda operation, operands: operands[0],
     o.Named: functions.named,
     o.Native: functions.native,
-    o.Ours: functions.ours,
+    o.CallbackFunction: functions.ours,
     o.Case: functions.case,
     o.Position: functions.position,
-    o.Outermost: functions.outermost,
+    o.GreatestOrLeast: functions.outermost,
     o.Arithmetic: arithmetic.arithmetic,
     o.Quotient: arithmetic.quotient,
     o.WideProduct: arithmetic.wide_product,
     o.Rounded: arithmetic.rounded,
     o.NumberAfter: arithmetic.number_after,
-    o.RowsOfAll: arithmetic.rows_of_all,
+    o.LimitPlusOffset: arithmetic.rows_of_all,
     o.Converted: conversions.converted,
     o.Cast: conversions.cast,
     o.Rescaled: conversions.rescaled,
@@ -39,12 +48,12 @@ EXPRESSIONS: Final[dict[type[o.Operation], Callable[[Any, Sequence[str]], str]]]
     o.Among: conditions.among,
     o.Like: conditions.like,
     o.Logic: conditions.logic,
-    o.InTurn: deciding.in_turn,
+    o.ShortCircuit: short_circuit.in_turn,
     o.Is: conditions.is_test,
     o.NotZero: conditions.not_zero,
-    o.Tied: conditions.tied,
+    o.WithTiesTest: conditions.tied,
     o.Free: conditions.free,
-    o.Searched: fulltext.searched,
+    o.FullTextRelevance: fulltext.searched,
     o.Near: fulltext.near,
 }
 # `over` is ` OVER (…)`, or "" for an aggregate without; `order` is ` ORDER BY …` of what an aggregate is given, or "".
@@ -63,7 +72,7 @@ SUBQUERIES: Final[dict[type[o.Operation], Callable[[Any, Sequence[str], str], st
     o.OneValue: subqueries.one_value,
     o.OnlyValue: subqueries.only_value,
     o.Exists: subqueries.exists,
-    o.AmongRows: subqueries.among_rows,
+    o.InSubquery: subqueries.among_rows,
     o.AnyRow: subqueries.any_row,
 }
 

@@ -45,7 +45,7 @@ def touch_rows(chain: BlockReader, scratch: apsw.Connection, layout: Layout, hei
     return 0
 
 
-def rows_then(shard: apsw.Connection, scratch: apsw.Connection, layout: Layout) -> Iterator[tuple[Stored, ...]]:
+def rows_before_changes(shard: apsw.Connection, scratch: apsw.Connection, layout: Layout) -> Iterator[tuple[Stored, ...]]:
     """Yield the table's rows before all changes that `touch_rows` recorded. `shard` is a connection to the shard's file."""
     columns = ", ".join(f'"{column}"' for column in layout.columns)
     for row in shard.cursor().execute(f'SELECT rowid, {columns} FROM "{layout.name}"'):

@@ -10,7 +10,7 @@ from fauna.shard.sqlite.history.versions import Versions
 from fauna.shard.sqlite.writer import Writer
 
 
-class ShardPast:
+class ShardHistory:
     def __init__(
         self, writer: Writer, height: Callable[[], int], open_versions: Callable[[], Versions], *, is_there: bool
     ) -> None:

@@ -46,7 +46,7 @@ from fauna.chain.packing import IN_PARTS
 from fauna.shard.sqlite.chain.blocks import Block, BlockReader, rest_after
 from fauna.shard.sqlite.connection import LARGE_BYTES, Configure
 from fauna.shard.sqlite.errors import translate
-from fauna.shard.sqlite.history.rows_as_of import rows_then, touch_rows
+from fauna.shard.sqlite.history.rows_as_of import rows_before_changes, touch_rows
 from fauna.shard.sqlite.history.version_tables import VersionTables
 from fauna.shard.sqlite.history.versions_file import CREATE, open_versions, versions_file
 from fauna.shard.sqlite_files import engine_transaction
@@ -322,5 +322,5 @@ class Versions:
             self._lost[name] = dropped_us
             self._connection.execute("INSERT OR REPLACE INTO fauna_lost VALUES (?, ?)", (name, dropped_us))
             return
-        rows = rows_then(self._blocks_connection, self._connection, layout)
+        rows = rows_before_changes(self._blocks_connection, self._connection, layout)
         self._connection.executemany(self._tables.target(layout).insert, ((*row, header.time_us, CURRENT) for row in rows))

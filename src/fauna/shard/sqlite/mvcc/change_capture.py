@@ -16,7 +16,7 @@ from fauna.shard.shard import Params
 from fauna.shard.sqlite.chain.captured import NOT_FETCHED, Captured
 from fauna.shard.sqlite.full_text import is_index
 from fauna.shard.sqlite.mvcc.recent_commits import SOMETHING, RecentCommits
-from fauna.shard.sqlite.mvcc.write_set import STATEMENT, Change, Shapes
+from fauna.shard.sqlite.mvcc.write_set import STATEMENT, Change, TableMetadataCache
 from fauna.shard.sqlite.settings import EngineSettings
 
 Statement = tuple[str, Params]
@@ -35,7 +35,7 @@ class CapturedChanges:
     ran_untracked   the table without row locks that the running statement has changed, or ""
     """
 
-    def __init__(self, shapes: Shapes, captured: Captured | None, settings: EngineSettings) -> None:
+    def __init__(self, shapes: TableMetadataCache, captured: Captured | None, settings: EngineSettings) -> None:
         """Create the capture. `captured` also receives each change, for the transaction's block."""
         self._shapes = shapes
         self._captured = captured

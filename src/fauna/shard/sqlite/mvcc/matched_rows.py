@@ -10,7 +10,7 @@ from typing import Any, Final
 _ROWS_MAX: Final = 10_000
 
 
-class RowsMet:
+class MatchedRows:
     """A collector of matched rows.
 
     answer   the return value of the SQL function

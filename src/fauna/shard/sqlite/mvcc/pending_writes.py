@@ -27,7 +27,7 @@ _GRACE_FROM_ROWS: Final = 16
 _GRACE_MAX_S: Final = 0.1
 
 
-class Work:
+class PendingWrites:
     """The pending writes of a branch.
 
     locked      it holds the write lock

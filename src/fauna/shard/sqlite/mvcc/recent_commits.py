@@ -21,7 +21,7 @@ SOMETHING: Final = ""
 _PACKED_FROM: Final = 64
 
 
-class PackedChanges:
+class CompactChanges:
     """A compact array of changes without row values: a few bytes each instead of a tuple."""
 
     __slots__ = ("_kinds", "_numbers", "_rowids")
@@ -93,7 +93,7 @@ class RecentCommits:
 
     def append(self, changes: Sequence[Change], whole: frozenset[str]) -> None:
         """Record the completion of the commit in progress."""
-        kept = changes if len(changes) < _PACKED_FROM else PackedChanges(changes)
+        kept = changes if len(changes) < _PACKED_FROM else CompactChanges(changes)
         lock = self._lock
         lock.acquire()  # `with` is slower under mypyc
         try:

@@ -13,7 +13,7 @@ from typing import Final, NoReturn, Protocol
 from fauna.shard.deadlocks import Owner
 from fauna.shard.row_locks import Key, RowLocks
 from fauna.shard.sqlite.errors import has_ended
-from fauna.shard.sqlite.mvcc.matched_rows import RowsMet
+from fauna.shard.sqlite.mvcc.matched_rows import MatchedRows
 from fauna.shard.sqlite.mvcc.write_set import STATEMENT, Change
 from fauna.shard.sqlite.writer import Writer
 
@@ -146,7 +146,7 @@ class TransactionRowLocks:
         if keys and self._must_lock({str(key[0]) for key in keys}):
             self.lock(keys, shared=True)
 
-    def _lock_met(self, met: RowsMet, *, shared: bool) -> None:
+    def _lock_met(self, met: MatchedRows, *, shared: bool) -> None:
         """Lock rows that have not changed."""
         if met.tables:
             self.keep_whole(met.tables)

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from fauna.shard.sqlite.shard_parts import ShardParts
 
 
-def are_at_home(shard: ShardParts, homes: RowOwnership, placed: int, results: OpenResults) -> bool:
+def rows_belong_here(shard: ShardParts, homes: RowOwnership, placed: int, results: OpenResults) -> bool:
     """Return whether the rows in the engine transaction belong here. `placed` is the ownership version that routed them."""
     if homes.version == placed:
         return True

@@ -22,7 +22,7 @@ from fauna.errors import SqlError, error
 from fauna.result.packets import PacketQuery
 from fauna.shard.conflict import Place, ReadSet, SnapshotFate, decide, is_changed, place_of
 from fauna.shard.engine_errors import EngineError
-from fauna.shard.shard import Isolation, MatchCheck, Siblings, TableAccess, Terms
+from fauna.shard.shard import Isolation, MatchCheck, Siblings, TableAccess, TransactionOptions
 from fauna.shard.sqlite.connection import Handle
 from fauna.shard.sqlite.errors import translate
 from fauna.shard.sqlite.mvcc.mixed_mode import MixedMode
@@ -60,7 +60,7 @@ class Snapshot:
 
     def __init__(
         self, shard: ShardParts, results: OpenResults, siblings: Siblings | None, abort: Callable[[str], object],
-        starts: StartGate | None, terms: Terms,
+        starts: StartGate | None, terms: TransactionOptions,
     ) -> None:  # fmt: skip
         """Create an unopened snapshot.
 

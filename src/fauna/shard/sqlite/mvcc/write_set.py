@@ -45,7 +45,7 @@ class UniqueKey:
 
 
 @dataclass(frozen=True, slots=True)
-class Shape:
+class TableMetadata:
     """The table metadata that the write set needs.
 
     columns   the column names; stored generated columns are also in `computed`
@@ -92,14 +92,14 @@ class Shape:
         return f"{text} AND NOT ({' AND '.join(same)})"
 
 
-class Shapes:
+class TableMetadataCache:
     """A cache of table metadata, valid until the schema changes."""
 
     def __init__(self, handle: Handle, hidden_rowid: str, equal_key: EqualKey) -> None:
         self._handle = handle
         self._hidden_rowid = hidden_rowid
         self._equal_key = equal_key
-        self._shapes: dict[str, Shape] = {}
+        self._shapes: dict[str, TableMetadata] = {}
         self._inserts: dict[str, str] = {}
 
     def forget(self) -> None:
@@ -107,7 +107,7 @@ class Shapes:
         self._shapes.clear()
         self._inserts.clear()
 
-    def of(self, table: str) -> Shape:
+    def of(self, table: str) -> TableMetadata:
         shape = self._shapes.get(table)
         if shape is None:
             shape = self._shapes[table] = self._read(table)
@@ -151,7 +151,7 @@ class Shapes:
                 values.append((table, key.name, *parts))
         return values
 
-    def _rows(self, table: str, rowid: int, shape: Shape) -> list[tuple[Stored, ...]]:
+    def _rows(self, table: str, rowid: int, shape: TableMetadata) -> list[tuple[Stored, ...]]:
         self._handle.guard.start(None, inline=False)
         names = ", ".join(f'"{name}"' for name in shape.columns)
         return self._handle.connection.execute(f'SELECT {names} FROM "{table}" WHERE rowid = ?', (rowid,)).fetchall()
@@ -203,7 +203,7 @@ class Shapes:
         sql = f'UPDATE "{table}" SET {", ".join(names)} WHERE rowid = ?'
         return table, op, rowid, rowid_new, sql, [*[new[i] for i in changed], rowid]
 
-    def _read(self, table: str) -> Shape:
+    def _read(self, table: str) -> TableMetadata:
         self._handle.guard.start(None, inline=False)
         found = read_columns(self._handle.connection.execute, table)
         columns = tuple([column.name for column in found.columns])
@@ -211,7 +211,7 @@ class Shapes:
         rowid = columns.index(found.rowid) if found.rowid else -1
         hidden = found.rowid == self._hidden_rowid
         classes = tuple([column.declared for column in found.columns])
-        return Shape(columns, computed, rowid, hidden, self._unique_keys(table), classes, self._has_triggers(table))
+        return TableMetadata(columns, computed, rowid, hidden, self._unique_keys(table), classes, self._has_triggers(table))
 
     def _has_triggers(self, table: str) -> bool:
         sql = "SELECT 1 FROM sqlite_schema WHERE type = 'trigger' AND tbl_name = ? AND name NOT GLOB 'fk*'"

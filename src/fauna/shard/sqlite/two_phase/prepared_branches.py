@@ -17,7 +17,7 @@ from fauna.errors import SqlError, StartError, error
 from fauna.shard.deadlocks import Owner
 from fauna.shard.row_locks import RowLocks
 from fauna.shard.sqlite.chain.block_sealer import Stamp
-from fauna.shard.sqlite.mvcc.pending_writes import Work
+from fauna.shard.sqlite.mvcc.pending_writes import PendingWrites
 from fauna.shard.sqlite.mvcc.write_set import STATEMENT, Change, size_of
 from fauna.shard.sqlite.two_phase.prepared_records import SELECT, WITHOUT_PARTS, PreparedRecord, RowEffect, name_of_part
 from fauna.shard.sqlite.two_phase.prepared_writes import PreparedWrites, effects, many_effects
@@ -184,7 +184,7 @@ class RecordedBranch(PreparedBranch):
     __slots__ = ("_changes", "_is_undone", "_shards", "_user", "_work", "text")
 
     def __init__(
-        self, among: PreparedBranches, gtrid: str, owner: Owner, work: Work, changes: list[Change], user: str,
+        self, among: PreparedBranches, gtrid: str, owner: Owner, work: PendingWrites, changes: list[Change], user: str,
         shards: tuple[int, ...],
     ) -> None:  # fmt: skip
         """Create the branch. `work` may still have the changes in the engine, under an offer; `changes` is their frozen copy."""
@@ -305,7 +305,9 @@ class PreparedBranches:
             raise
         return prepared
 
-    def record(self, gtrid: str, owner: Owner, work: Work, *, user: str, shards: tuple[int, ...]) -> RecordedBranch | None:
+    def record(
+        self, gtrid: str, owner: Owner, work: PendingWrites, *, user: str, shards: tuple[int, ...]
+    ) -> RecordedBranch | None:
         """Return a branch whose write set goes into a decision record, or None if it is too large or not just row changes."""
         changes = work.frozen()
         if size_of(changes) > _RECORDED_BYTES_MAX or any(change[0] == STATEMENT for change in changes):

@@ -20,7 +20,7 @@ from fauna.shard.sqlite.errors import translate
 from fauna.shard.sqlite.full_text import silence_triggers
 from fauna.shard.sqlite.mvcc.change_capture import CapturedChanges, Statement
 from fauna.shard.sqlite.mvcc.recent_commits import SOMETHING
-from fauna.shard.sqlite.mvcc.write_set import STATEMENT, Shapes
+from fauna.shard.sqlite.mvcc.write_set import STATEMENT, TableMetadataCache
 from fauna.shard.sqlite.two_phase.prepared_records import (
     DELETE,
     INSERT,
@@ -39,7 +39,7 @@ _FIRST_PART_ROWS: Final = 16
 _PART_BYTES: Final = 1 << 20
 
 
-def effects(change_capture: CapturedChanges, shapes: Shapes) -> Iterator[RowEffect]:
+def effects(change_capture: CapturedChanges, shapes: TableMetadataCache) -> Iterator[RowEffect]:
     """Yield the current state of each row that the open transaction has touched."""
     touched: dict[str, dict[int, None]] = {}
     for table, _, rowid, rowid_new, _, _ in change_capture.changes:
@@ -52,7 +52,7 @@ def effects(change_capture: CapturedChanges, shapes: Shapes) -> Iterator[RowEffe
             yield from _as_they_are(shapes, table, part)
 
 
-def many_effects(change_capture: CapturedChanges, shapes: Shapes) -> Spool:
+def many_effects(change_capture: CapturedChanges, shapes: TableMetadataCache) -> Spool:
     """Return the `effects` of a very large transaction as encoded records, to be stored and applied part by part."""
     touched = {table: array("q", rowids) for table, rowids in change_capture.many.items()}
     for table, _, rowid, rowid_new, _, _ in change_capture.changes:
@@ -68,7 +68,7 @@ def many_effects(change_capture: CapturedChanges, shapes: Shapes) -> Spool:
     return spool
 
 
-def _as_they_are(shapes: Shapes, table: str, rowids: Sequence[int]) -> list[RowEffect]:
+def _as_they_are(shapes: TableMetadataCache, table: str, rowids: Sequence[int]) -> list[RowEffect]:
     return [(table, rowid, values) for rowid, values in zip(rowids, shapes.rows(table, rowids), strict=True)]
 
 

@@ -22,7 +22,7 @@ from fauna.shard.sqlite.wal.syncs_in_python import SyncsInPython
 from fauna.ticket import OneShot
 
 
-class Foundation(Protocol):
+class CommitDependency(Protocol):
     """A separate file that commits depend on, which must be synced before they are."""
 
     def is_synced(self) -> bool: ...
@@ -73,7 +73,12 @@ class GroupCommit:
     """
 
     def __init__(
-        self, wal: Path, sync: Callable[[int], None] = sync_data, foundation: Foundation | None = None, *, threads: bool = True
+        self,
+        wal: Path,
+        sync: Callable[[int], None] = sync_data,
+        foundation: CommitDependency | None = None,
+        *,
+        threads: bool = True,
     ) -> None:
         """Open the log. With `threads` False, only waiters and callers of `sync` sync it."""
         # Held open for good. SQLite keeps the same file until the last connection closes.
@@ -186,7 +191,7 @@ class GroupCommit:
         self._reason = reason
         self.syncs.fail()
 
-    def _sync_foundation(self, foundation: Foundation) -> None:
+    def _sync_foundation(self, foundation: CommitDependency) -> None:
         try:
             foundation.sync()
         except OSError as failed:

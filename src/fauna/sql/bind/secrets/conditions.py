@@ -32,7 +32,7 @@ from fauna.ir.expressions import (
     TableSource,
     Typed,
 )
-from fauna.ir.operations import Among, Between, Case, Collated, Comparison, Is, Like, Ours, Same
+from fauna.ir.operations import Among, Between, CallbackFunction, Case, Collated, Comparison, Is, Like, Same
 from fauna.sql.bind.bound_trees import everything, rewritten, with_parts
 from fauna.sql.bind.context import BindContext
 from fauna.sqltypes import CHARS, STRINGS
@@ -263,7 +263,7 @@ def _never_quotes(node: Op) -> bool:
     operation = node.operation
     if node.name == "CAST":
         return False
-    is_ours = isinstance(operation, Ours) and operation.name in _OURS
+    is_ours = isinstance(operation, CallbackFunction) and operation.name in _OURS
     return is_ours or isinstance(operation, _TESTS) or node.name in _TEXT_FUNCTIONS
 
 
@@ -287,7 +287,7 @@ def _masks(node: object) -> bool:
     """Tell whether a part of a row version gives the mask: an ENCRYPTED column, or one that was encrypted later."""
     if isinstance(node, ColumnRef):
         return node.column is not None and node.column.is_encrypted and not node.unmasked and not node.authority
-    return isinstance(node, Op) and isinstance(node.operation, Ours) and node.operation.name == "shown_"
+    return isinstance(node, Op) and isinstance(node.operation, CallbackFunction) and node.operation.name == "shown_"
 
 
 def _version_value(value: Typed, authority: str) -> Typed:
@@ -296,6 +296,6 @@ def _version_value(value: Typed, authority: str) -> Typed:
             return None
         if isinstance(node, ColumnRef):
             return replace(node, authority=authority)
-        return cast(Op, replace(node, operation=Ours("granted_", (authority, *node.operation.last[1:]))))
+        return cast(Op, replace(node, operation=CallbackFunction("granted_", (authority, *node.operation.last[1:]))))
 
     return cast(Typed, rewritten(value, change))

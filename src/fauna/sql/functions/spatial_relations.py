@@ -23,7 +23,7 @@ from fauna.sql.functions.figures import POINT, Figure, Point, figure_of
 from fauna.sql.functions.information import leave_the_event_loop
 from fauna.sql.functions.measures import BOOL, DOUBLE, GEOMETRY, covers, distance
 from fauna.sql.functions.registry import Arg, Function
-from fauna.sql.functions.registry import register_of_shapes as register
+from fauna.sql.functions.registry import register_geometry_function as register
 
 Shape = Any  # shapely has no types
 _BLOB: Final = Arg.BYTES

@@ -12,7 +12,7 @@ from typing import Final
 
 from fauna.catalog.literals import quote_plain
 from fauna.importing import dates, inference, literals, numbers
-from fauna.importing.cells import Seen
+from fauna.importing.cells import Occurrences
 from fauna.importing.columns import Column, Conventions
 
 WORDS: Final = ("text", "number", "date", "time", "boolean")
@@ -24,7 +24,7 @@ NEXT_NUMBER: Final = "the next AUTO_INCREMENT value"
 
 
 @dataclass(frozen=True, slots=True)
-class Known:
+class ExistingColumn:
     """A column of an existing table.  `required` means NOT NULL, `computed` generated, and `counted` AUTO_INCREMENT."""
 
     name: str
@@ -35,7 +35,7 @@ class Known:
 
 
 @dataclass(frozen=True, slots=True)
-class Decided:
+class ColumnPlan:
     """The import plan for one column.
 
     sql_type  the column's type
@@ -54,12 +54,12 @@ class Decided:
     notes: tuple[str, ...] = ()
     nothing: str = "NULL"
     written: bool = True
-    slips: tuple[tuple[Seen, str], ...] = ()
+    slips: tuple[tuple[Occurrences, str], ...] = ()
     rounds: bool = False
     for_null: str = ""
 
 
-def inferred(column: Column, given: Conventions, *, formulas: bool) -> Decided:
+def inferred(column: Column, given: Conventions, *, formulas: bool) -> ColumnPlan:
     """Choose the type by the column's values.  Raises Ask if they can be read in several ways."""
     kind, notes = inference.kind_of(column, given)
     if kind == "number":
@@ -80,14 +80,14 @@ def inferred(column: Column, given: Conventions, *, formulas: bool) -> Decided:
     return replace(found, notes=(*notes, *found.notes), slips=slips)
 
 
-def _why_not(seen: Seen, kind: str, column: Column) -> str:
+def _why_not(seen: Occurrences, kind: str, column: Column) -> str:
     if seen is column.error:
         return "a spreadsheet's error"
     infinite = kind == "number" and seen.value.lower().lstrip("+-") in ("inf", "infinity", "∞")
     return "which no numeric column can hold" if infinite else f"no {kind}"
 
 
-def as_told(column: Column, sql_type: str, given: Conventions, *, formulas: bool) -> Decided:
+def with_given_type(column: Column, sql_type: str, given: Conventions, *, formulas: bool) -> ColumnPlan:
     """Give the column the type that the user names: one of `WORDS`, or MySQL's."""
     word = sql_type.strip().lower()
     sql_type = _type_for(word, column, given) if word in WORDS else sql_type
@@ -105,7 +105,7 @@ def _type_for(word: str, column: Column, given: Conventions) -> str:
     return inference.text_type(column.longest) if word == "text" else word.upper()
 
 
-def into(column: Column, known: Known, given: Conventions, *, formulas: bool, told: bool) -> Decided:
+def into(column: Column, known: ExistingColumn, given: Conventions, *, formulas: bool, told: bool) -> ColumnPlan:
     """Plan the import into an existing column.  An empty cell becomes an empty string if the column is NOT NULL.
 
     told  the user specified a type, and so accepts the loss of units and time zones
@@ -124,12 +124,12 @@ def into(column: Column, known: Known, given: Conventions, *, formulas: bool, to
     return replace(found, name=known.name, nothing=nothing, for_null=for_null)
 
 
-def without(column: Column) -> Decided:
+def without(column: Column) -> ColumnPlan:
     """Return the plan for a column that is skipped."""
-    return Decided(column.name, SKIP, quote_plain, written=False)
+    return ColumnPlan(column.name, SKIP, quote_plain, written=False)
 
 
-def places(names: Sequence[str], known: Sequence[Known]) -> dict[str, Known]:
+def places(names: Sequence[str], known: Sequence[ExistingColumn]) -> dict[str, ExistingColumn]:
     """Match names to a table's columns, ignoring letter case, spaces and underscores."""
     by_name = {_key(each.name): each for each in known} | {each.name.lower(): each for each in known}
     found = {name: by_name.get(name.lower()) or by_name.get(_key(name)) for name in names}
@@ -140,7 +140,7 @@ def _key(name: str) -> str:
     return re.sub(r"[\W_]+", "", unicodedata.normalize("NFKC", name)).casefold()
 
 
-def _of_type(column: Column, sql_type: str, given: Conventions, formulas: bool, *, told: bool = False) -> Decided:
+def _of_type(column: Column, sql_type: str, given: Conventions, formulas: bool, *, told: bool = False) -> ColumnPlan:
     kind = literals.family(sql_type)
     if kind == "number":
         mark = inference.mark_of(column, given)
@@ -159,7 +159,7 @@ def _of_type(column: Column, sql_type: str, given: Conventions, formulas: bool, 
             notes.append(f"strings that hold an object or array ({column.encoded}) {effect}")
     if kind in ("number", "date", "time"):
         notes += [f"read as NULL: {seen}" for seen in (column.missing, column.empty) if seen.count]
-    return Decided(column.name, sql_type, literal, tuple(f"{column.name}: {note}" for note in notes))
+    return ColumnPlan(column.name, sql_type, literal, tuple(f"{column.name}: {note}" for note in notes))
 
 
 def _number_notes(column: Column, mark: str) -> Iterator[str]:

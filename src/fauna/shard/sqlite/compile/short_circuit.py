@@ -10,7 +10,7 @@ from dataclasses import replace
 from typing import Final
 
 from fauna.ir.expressions import AggregateOp, Op, QueryOp, Typed
-from fauna.ir.operations import AND, OR, Among, Between, Collated, Comparison, InTurn, Is, Like, Logic, Named, NotZero, Same
+from fauna.ir.operations import AND, OR, Among, Between, Collated, Comparison, Is, Like, Logic, Named, NotZero, Same, ShortCircuit
 
 _LEAKPROOF: Final = (Among, Between, Collated, Comparison, Is, Like, Logic, Named, NotZero, Same)
 _OPERANDS_MAX: Final = 32  # each is a level of the engine's expression
@@ -18,12 +18,13 @@ _REPEATED_MAX: Final = 4096  # characters of a repeated operand, so that nesting
 
 
 def as_value(node: Typed) -> Typed:
-    """Insert `InTurn` wherever a needless evaluation could be observed. Return the node itself if there is no such place."""
+    """Insert `ShortCircuit` wherever a needless evaluation could be observed. Return the node itself if there is no such
+    place."""
     if not isinstance(node, (Op, AggregateOp)):
         return node
     args = tuple([as_value(each) for each in node.args])
     if node.operation in (AND, OR) and len(args) <= _OPERANDS_MAX and any(map(_may_tell, args[1:])):
-        return replace(node, args=args, operation=InTurn("AND" if node.operation == AND else "OR"))
+        return replace(node, args=args, operation=ShortCircuit("AND" if node.operation == AND else "OR"))
     return node if all(new is old for new, old in zip(args, node.args, strict=True)) else replace(node, args=args)
 
 
@@ -34,7 +35,7 @@ def _may_tell(node: Typed) -> bool:
     return isinstance(node, QueryOp)
 
 
-def in_turn(operation: InTurn, operands: Sequence[str]) -> str:
+def in_turn(operation: ShortCircuit, operands: Sequence[str]) -> str:
     """Evaluate each operand at most once, until one decides the result. NULL does not decide."""
     operator = operation.operator
     decided = int(operator == "OR")
