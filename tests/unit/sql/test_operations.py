@@ -18,7 +18,7 @@ def test_sqlite_writes_them() -> None:
     assert expression(o.Arithmetic("+", "INTEGER", "it's"), ["a", "b"]) == "(ck(a + b, 'it''s'))"
     assert expression(o.CallbackFunction("tsl", ("UTC", 3)), ["a"]) == "tsl(a, 'UTC', 3)"
     assert over_rows(o.Average("NARROW", o.Quotient(2, 0, 9, wide=False)), ["a"], "", "") == "dn_div(sum(a), count(a), 7)"
-    assert subquery(o.AmongRows(o.Among(("", ""), negated=True)), ["a", "b"], "SELECT 1, 2") == "((a, b) NOT IN (SELECT 1, 2))"
+    assert subquery(o.InSubquery(o.Among(("", ""), negated=True)), ["a", "b"], "SELECT 1, 2") == "((a, b) NOT IN (SELECT 1, 2))"
 
 
 def test_what_converts_says_so() -> None:
