@@ -1,4 +1,4 @@
-"""One test beside others that run at the same time, or with the machine for itself (`@pytest.mark.alone("why")`)."""
+"""Locking that lets a test run in parallel with others, or have the machine to itself (`@pytest.mark.alone("why")`)."""
 
 from __future__ import annotations
 

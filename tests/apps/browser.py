@@ -1,4 +1,4 @@
-"""A browser without a screen: it keeps cookies, follows redirects, finds links and fills in forms."""
+"""A headless browser that keeps cookies, follows redirects, finds links and fills in forms."""
 
 from __future__ import annotations
 

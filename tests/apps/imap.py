@@ -1,4 +1,4 @@
-"""Dovecot on a loopback port, without privileges: a mailbox for whoever knows the password."""
+"""An unprivileged Dovecot IMAP server on a loopback port."""
 
 from __future__ import annotations
 
@@ -56,7 +56,7 @@ service anvil {{
 
 @contextlib.contextmanager
 def mailboxes(password: str) -> Iterator[int]:
-    """Its port.  Anybody has a mailbox there, by this password."""
+    """Start Dovecot and yield its port.  Any user name logs in with `password`."""
     dovecot = shutil.which("dovecot", path=f"{os.environ['PATH']}:/usr/sbin")
     if dovecot is None:
         pytest.skip("Dovecot is not installed (Debian: dovecot-imapd)")

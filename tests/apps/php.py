@@ -1,4 +1,4 @@
-"""PHP's own web server on a loopback port, without privileges, with a program's files in a temporary directory."""
+"""PHP's built-in web server, unprivileged and on a loopback port, serving an application from a temporary directory."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ def needs(package: str, *files: str) -> None:
 
 @contextlib.contextmanager
 def site(source: Path, files: dict[str, str]) -> Iterator[Site]:
-    """Serve a copy of `source` in which `files` are written anew; stopped, and gone, afterwards."""
+    """Serve a temporary copy of `source` in which `files` are overwritten; stop the server and remove the copy afterwards."""
     directory = Path(tempfile.mkdtemp(prefix="fauna-php-"))
     try:
         root = directory / "www"

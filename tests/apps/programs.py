@@ -1,4 +1,4 @@
-"""Runs the commands of an application without privileges, in a temporary directory and with an environment of their own."""
+"""A runner for an application's commands: unprivileged, in a temporary directory and with a separate environment."""
 
 from __future__ import annotations
 

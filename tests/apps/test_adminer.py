@@ -23,7 +23,7 @@ def adminer() -> Iterator[Site]:
 
 
 class Adminer:
-    """Somebody who is logged in."""
+    """A logged-in Adminer session."""
 
     def __init__(self, site: Site, server: Server, user: str, password: str) -> None:
         self.browser = Browser(site.url)

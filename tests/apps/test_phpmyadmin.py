@@ -1,4 +1,4 @@
-"""phpMyAdmin's pages: accounts and their privileges, and what is done with tables."""
+"""phpMyAdmin's pages: accounts, privileges and table operations."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def phpmyadmin() -> Iterator[Site]:
 
 
 class PhpMyAdmin:
-    """Somebody who is logged in."""
+    """A logged-in phpMyAdmin session."""
 
     def __init__(self, site: Site, server: Server, user: str, password: str) -> None:
         self.browser = Browser(site.url)

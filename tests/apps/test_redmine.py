@@ -70,7 +70,7 @@ def redmine(server: Server) -> Iterator[programs.Home]:
 
 
 def add_subtasks(redmine: programs.Home) -> Any:
-    """For each of ROUNDS issues: the errors, and the bounds of the issue and its subtasks in the nested set."""
+    """Return, for each of ROUNDS issues, the errors and the nested-set bounds of the issue and its subtasks."""
     return json.loads(redmine.run("ruby", "bin/rails", "runner", "subtasks.rb", str(ROUNDS)).splitlines()[-1])
 
 

@@ -1,4 +1,4 @@
-"""Roundcube: somebody reads his mail, keeps addresses and settings.  His mailbox is Dovecot's."""
+"""Roundcube: reading mail from Dovecot, and storing addresses and settings."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ $config['messages_cache'] = 'db';
 
 @pytest.fixture
 def webmail(server: Server) -> Iterator[Site]:
-    """Its tables made from the file that comes with it."""
+    """Serve Roundcube, with tables created from its own schema file."""
     needs("roundcube-core", str(SCHEMA), str(CONFIG / "defaults.inc.php"))
     with mailboxes(PASSWORD) as port, server.database("mail"):
         with server.connect(database="mail") as connection, connection.cursor() as cursor:

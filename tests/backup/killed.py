@@ -1,4 +1,5 @@
-"""`faunadb …` in this process, killed just before the n-th time that it opens, renames, makes or removes a file in a directory.
+"""A `faunadb` command that is killed just before it opens, renames, creates or removes a file in a directory for the n-th
+time.
 
 python -m tests.backup.killed N DIRECTORY backup DEST --data DIR
 """

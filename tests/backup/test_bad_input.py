@@ -1,4 +1,4 @@
-"""What cannot be done is said in one line, with what was expected, and changes nothing."""
+"""Invalid backup and restore requests get a one-line error that says what was expected, and change nothing."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ def databases(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Path]:
 
 @pytest.fixture
 def backup(databases: Path, tmp_path: Path) -> Path:
-    """One of its own, to be spoiled."""
+    """Return a private copy of the backup, which the test may damage."""
     shutil.copytree(databases / "backup", tmp_path / "backup")
     return tmp_path / "backup"
 

@@ -1,4 +1,4 @@
-"""Encrypted rows in files, backups and restored databases; rows whose keys were destroyed stay unreadable, and proved."""
+"""Encrypted rows in files, backups and restored databases; rows whose keys were destroyed stay unreadable but provable."""
 
 from __future__ import annotations
 

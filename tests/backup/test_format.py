@@ -1,4 +1,4 @@
-"""Files of a backup: what is written is read, byte by byte, and nothing else is."""
+"""The backup file format: files are read back byte for byte, and anything else is refused."""
 
 from __future__ import annotations
 

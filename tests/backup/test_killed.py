@@ -1,4 +1,4 @@
-"""kill -9 during a backup leaves the backup before it; during a restore it leaves nothing; both can be run again."""
+"""Crash safety: kill -9 during a backup keeps the previous backup, during a restore it leaves nothing; both can be rerun."""
 
 from __future__ import annotations
 
@@ -54,7 +54,7 @@ def database(tmp_path: Path) -> Callable[[int], tuple[Path, Path, Content]]:
 
 
 def points(seed: int, times: int) -> list[int]:
-    """At which operations: the first ones in any case."""
+    """Return the numbers of the file operations at which to kill, always including the first three."""
     return sorted({1, 2, 3, *random.Random(seed).sample(range(4, 60), times)})
 
 
@@ -110,7 +110,7 @@ def test_a_restore_that_is_killed(tmp_path: Path, database: Callable[[int], tupl
 
 @pytest.mark.timeout(300)
 def test_a_server_that_is_killed_while_it_backs_up(tmp_path: Path) -> None:
-    """Under load, at random moments; what it takes after that goes on from where it was."""
+    """The server is killed under load at random moments; its next backup continues from the previous one."""
     seed = random.randrange(1 << 30)
     print(f"seed {seed}")
     dice = random.Random(seed)

@@ -1,4 +1,4 @@
-"""What is restored is what was there, at whatever moment is asked for, while clients write and definitions change."""
+"""Point-in-time restore returns the state at the requested moment, despite concurrent writes and DDL."""
 
 from __future__ import annotations
 
@@ -71,7 +71,7 @@ def test_any_moment_comes_back_as_it_was(tmp_path: Path, shards: int, times: int
 
 
 def test_between_moments_no_money_is_lost(tmp_path: Path) -> None:
-    """At a moment that nobody has prepared, each transaction is there on all shards or on none."""
+    """At an arbitrary moment, each transaction is restored on all shards or on none."""
     seed = random.randrange(1 << 30)
     print(f"seed {seed}")
     dice = random.Random(seed)

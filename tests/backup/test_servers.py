@@ -146,7 +146,7 @@ def test_call(server: Server, tmp_path: Path) -> None:
 
 
 def ended(server: Server) -> dict[str, Any]:
-    """What the backup that was asked for has come to."""
+    """Wait for the requested backup to end, and return its status."""
     deadline = time.monotonic() + DEADLINE_S
     with closing(server.connect(cursorclass=pymysql.cursors.DictCursor)) as connection, connection.cursor() as cursor:
         while time.monotonic() < deadline:

@@ -1,4 +1,4 @@
-"""Clients that change rows and definitions, and a way to make all of them pause and to note what the database holds then."""
+"""Clients that run writes and DDL, and can be paused to record the database's contents."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ Content = dict[str, Any]
 
 
 def content(node: Instance) -> Content:
-    """All rows and definitions of all shards, as the engine has them."""
+    """Return the rows and definitions of all shards, as the engine stores them."""
     found: Content = {}
     for shard in node.storage.shards:
 
@@ -53,7 +53,7 @@ def heads(node: Instance) -> list[tuple[int, bytes]]:
 
 @dataclass
 class Noted:
-    """What the database held at a moment."""
+    """The database's contents at a given moment."""
 
     time_us: int
     content: Content = field(repr=False)

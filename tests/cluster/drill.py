@@ -1,12 +1,15 @@
-"""A cluster under load loses nodes, again and again: nothing that was acknowledged may be lost, and writes must go on.
+"""A fault-injection drill: a cluster under load repeatedly loses nodes, and must keep every acknowledged commit and accept
+writes.
 
-    python -m tests.cluster.drill                              go on from the log, for 45 minutes at most
+    python -m tests.cluster.drill                              continue from the log, for at most 45 minutes
     python -m tests.cluster.drill --rounds 3 --fault "kill the primary's machine" --coordinator etcd
 
-Each round has a bank and lists that are appended to (`tests.histories`), one fault, and an audit: all that was acknowledged is
-there, no history has an anomaly, and the tables of all three servers have the same checksums.  The log has a line of JSON for
-each: its seed, what was done, how long nobody could write (`pause_s`, which began `from_s` after the fault), how busy the
-machine was, and what came of it.  Partitions and full disks need root: each node then has a network and a disk of its own.
+Each round runs bank transfers and list appends (`tests.histories`), injects one fault, and checks that every acknowledged
+commit
+is present, no history has an anomaly, and all three servers have the same table checksums.  The log has one JSON line per
+round:
+its seed, the fault, the write outage (`pause_s`, starting `from_s` after the fault), the machine's load and the outcome.
+Partitions and full disks require root: each node then has its own network and disk.
 """
 
 from __future__ import annotations
@@ -63,7 +66,7 @@ ALLOWED: Final = frozenset({"G2-item", "G2-item-realtime"})
 
 @dataclass
 class Customer(bank.Client):
-    """Begins anew after whatever happens to its connection."""
+    """A bank client that starts over after any connection failure."""
 
     def _run(self) -> None:
         while not self.stopping:
@@ -102,7 +105,7 @@ class NearCluster(LocalCluster):
 
 
 class Drill:
-    """One cluster, and rounds on it."""
+    """A cluster and the rounds that run on it."""
 
     def __init__(self, directory: Path, service: str, machines: Machines | None) -> None:
         """machines: the nodes are there; else they share this one's network and disk."""
@@ -123,7 +126,7 @@ class Drill:
         until(self.is_whole, "not all nodes have joined", RECOVERY_S)
 
     def round(self, fault: str, seed: int) -> dict[str, Any]:
-        """What was measured.  AssertionError when a promise was broken."""
+        """Run one round and return its measurements.  Raise AssertionError if a guarantee is violated."""
         prober = Prober(self.cluster)
         workload = Workload(self.cluster, TextLists(), "REPEATABLE READ", seed=seed, count=TRANSACTIONS, clients=3)
         problems: list[BaseException] = []
@@ -193,14 +196,14 @@ def done_so_far(log: Path) -> list[dict[str, Any]]:
 
 
 def next_fault(done: list[dict[str, Any]], service: str, seed: int, faults: Collection[str]) -> str:
-    """One of those that were tried least on this service."""
+    """Choose one of the faults that were tried least often with this coordinator."""
     tried = collections.Counter(line["fault"] for line in done if line["coordinator"] == service)
     least = min(tried[fault] for fault in faults)
     return random.Random(seed).choice([fault for fault in faults if tried[fault] == least])
 
 
 def report(done: list[dict[str, Any]]) -> str:
-    """For each fault and coordinator how long nobody could write, and every round that failed."""
+    """Summarize the write outages by fault and coordinator, and list the failed rounds."""
     lines = ["rounds failed  median    max   seconds without a write"]
     for fault in (*FAULTS, *OF_MACHINES):
         for service in SERVICES:

@@ -1,4 +1,4 @@
-"""What a drill does to a running cluster, by name.  Each returns whom it met; what stands still afterwards is woken by `heal`."""
+"""The faults that a drill injects, by name.  Each returns the affected nodes; `heal` resumes paused processes."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ class Struck:
         return found
 
     def machine(self, name: str) -> list[Process]:
-        """All that would die with it."""
+        """Return all processes on a node's machine."""
         return [self.programs[name], self.server(name)] if self.nodes[name]["kind"] == "data" else [self.programs[name]]
 
     def kill(self, processes: Iterable[Process]) -> None:
@@ -63,7 +63,7 @@ class Struck:
 
     @property
     def lasts(self) -> bool:
-        """Something stays wrong until `heal`."""
+        """Return whether a fault persists until `heal`."""
         return bool(self.paused) or self.machines is not None and self.machines.troubled
 
     def heal(self) -> None:
@@ -74,7 +74,7 @@ class Struck:
 
 
 def is_whole(nodes: Iterable[dict[str, Any]]) -> bool:
-    """All are up, and all data nodes follow one."""
+    """Return whether all nodes are up and all data nodes agree on one primary."""
     nodes = list(nodes)
     data = [node for node in nodes if node["kind"] == "data"]
     return (

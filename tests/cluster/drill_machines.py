@@ -1,6 +1,6 @@
-"""Machines of their own for the nodes of a local cluster: networks that can be cut off from each other, disks that can be filled.
+"""Simulated machines for the nodes of a local cluster, with networks that can be partitioned and disks that can be filled.
 
-All of it is inside the namespaces that the drill runs in, and is gone with them.
+They exist only inside the drill's namespaces, and disappear with them.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ _BALLAST: Final = "ballast"
 
 
 def missing() -> str:
-    """What this machine lacks for them; "" when nothing is missing."""
+    """Return the prerequisites that this machine lacks, or ""."""
     absent = [program for program in _PACKAGES if shutil.which(program) is None]
     if absent:
         packages = " ".join(dict.fromkeys(_PACKAGES[program] for program in absent))
@@ -46,7 +46,7 @@ def missing() -> str:
 
 
 class Machines:
-    """To be made inside new namespaces (`ENTER`)."""
+    """The simulated machines, which must be created inside new namespaces (`ENTER`)."""
 
     def __init__(self) -> None:
         _run("ip link set lo up")
@@ -100,17 +100,17 @@ class Machines:
 
     @property
     def troubled(self) -> bool:
-        """Something stays wrong until `heal`."""
+        """Return whether a fault persists until `heal`."""
         return bool(self._cut or self._full)
 
     def cut(self, name: str, others: Iterable[str]) -> None:
-        """Nothing gets from one node to these."""
+        """Drop all packets from one node to `others`."""
         for other in others:
             self._cut.append((name, ADDRESSES[other]))
             _run(f"nsenter --target {self._holders[name].pid} --net ip route add blackhole {ADDRESSES[other]}/32")
 
     def fill(self, cluster: LocalCluster, name: str) -> None:
-        """To the last byte."""
+        """Fill a node's disk completely."""
         ballast = self._disk(cluster, name) / _BALLAST
         self._full.append(ballast)
         subprocess.run(["dd", "if=/dev/zero", f"of={ballast}", "bs=64k"], stderr=subprocess.DEVNULL, check=False)

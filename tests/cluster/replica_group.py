@@ -103,7 +103,7 @@ class Nodes:
 
     @contextmanager
     def client(self) -> Iterator[Any]:
-        """A connection as a query node has it, through the primary's door."""
+        """Yield a backend connection through the primary's proxy, as a query node opens it."""
         group = self.group()
         assert group is not None and group.leader is not None
         connection = through_door(

@@ -1,4 +1,4 @@
-"""A backup of a replica group that goes on meanwhile, and the new group that is made from it."""
+"""Online backup of a replica group, and restoring it as a new group."""
 
 from __future__ import annotations
 
@@ -107,7 +107,7 @@ def restored(bank: Bank, source: Path, at_us: int | None = None) -> Iterator[Nod
 
 
 def audit(nodes: Nodes) -> set[int]:
-    """What its log has, when no money came or went."""
+    """Check that the total balance is unchanged, and return the entries of the transfer log."""
     for name in nodes.running:
         sql = nodes.server(name).sql
         until(lambda sql=sql: sql.run("CHECKSUM TABLE bank.account") and sql.run("SELECT SUM(amount) AS n FROM bank.account"))

@@ -1,4 +1,4 @@
-"""A coordinator that lets in who has a certificate and a password, each a real server with its own settings for that."""
+"""Coordinator authentication with certificates and passwords, against real ZooKeeper and etcd servers."""
 
 from __future__ import annotations
 
@@ -56,7 +56,7 @@ def running(command: list[str], directory: Path) -> Iterator[None]:
 
 
 def make_nameless(authority: Path, directory: Path) -> None:
-    """Where it knows users, etcd's gateway takes no certificate with a common name."""
+    """Issue a certificate without a common name; etcd's gateway refuses one with a name when authentication is on."""
     issuer = x509.load_pem_x509_certificate((authority / "ca.pem").read_bytes())
     issuer_key = serialization.load_pem_private_key((authority / "ca-key.pem").read_bytes(), None)
     key = ec.generate_private_key(ec.SECP256R1())
@@ -175,7 +175,7 @@ def test_strangers_are_left_outside(etcd: int, tls: Path) -> None:
 
 @pytest.fixture(scope="module")
 def zookeeper(tls: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[int, int]]:
-    """Its port with TLS, and the one without, where SASL is offered."""
+    """Start ZooKeeper and yield its TLS port and its plain port, which offers SASL."""
     if not HAS_ZOOKEEPER:
         pytest.skip("ZooKeeper is not installed (apt install zookeeper)")
     directory, secure, plain = tmp_path_factory.mktemp("zookeeper"), free_port(), free_port()

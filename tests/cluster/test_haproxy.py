@@ -1,4 +1,4 @@
-"""The guide's configuration of HAProxy: clients are spread over the nodes, and go on when one dies."""
+"""The guide's HAProxy configuration: clients are balanced over the nodes, and continue when one dies."""
 
 from __future__ import annotations
 

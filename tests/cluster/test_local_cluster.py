@@ -1,4 +1,4 @@
-"""`faunadb cluster` as somebody uses it who tries a cluster for the first time."""
+"""`faunadb cluster` from the point of view of a first-time user."""
 
 from __future__ import annotations
 
@@ -86,7 +86,7 @@ def test_its_nodes_come_and_go(cluster: LocalCluster) -> None:
 
 @pytest.mark.long
 def test_each_node_is_replaced_while_clients_write(cluster: LocalCluster) -> None:
-    """By the same programs: a node cannot tell."""
+    """The upgrade installs the same release again, which a node cannot distinguish from a new one."""
     former, written_ids, stopping = cluster.nodes(), [], threading.Event()
 
     def write() -> None:
@@ -120,7 +120,7 @@ def test_one_that_stands_still_is_seen_and_goes_on(cluster: LocalCluster) -> Non
 
 
 def from_elsewhere(cluster: LocalCluster) -> tuple[str, ...]:
-    """How it is reached as one on several machines is."""
+    """Return the options that reach the cluster as if it ran on several machines."""
     described = json.loads((cluster.directory / "cluster.json").read_bytes())
     return "--cluster", described["coordinator"], "--certificates", str(cluster.directory / "certificates" / "query1")
 
@@ -161,7 +161,7 @@ def test_who_does_not_belong_to_it_is_refused(cluster: LocalCluster, tmp_path: P
 
 
 def refusal(cluster: LocalCluster) -> str:
-    """Why nobody can write.  What is sent before the primary knows waits for a replica."""
+    """Return the error with which writes are refused.  A write sent before the primary notices waits for a replica."""
     try:
         with cluster.connect(read_timeout=3) as connection, connection.cursor() as cursor:
             cursor.execute("REPLACE INTO shop.orders VALUES (7)")

@@ -1,4 +1,4 @@
-"""`test_local_cluster` on ZooKeeper, in a file of its own: it runs beside that on etcd.  Here is what the coordinator decides."""
+"""The coordinator-dependent tests of `test_local_cluster` on ZooKeeper, in a separate file to run in parallel with etcd's."""
 
 from tests.cluster.test_local_cluster import (  # noqa: F401, I001 (in the order in which they run)
     cluster,

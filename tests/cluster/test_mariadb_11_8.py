@@ -119,7 +119,7 @@ def data_node(name: str, host: str, directory: Path, address: str) -> Iterator[s
 
 
 def test_as_on_several_machines(tmp_path: Path) -> None:
-    """Each node has an address of its own, and a certificate that names only the node."""
+    """Every node has its own address, and a certificate that names only that node."""
     hosts = {"a": "127.0.0.11", "b": "127.0.0.12", "c": "127.0.0.13"}
     command("cluster", "certificates", *hosts, "query1", "--data", str(tmp_path / "tls"))
     with contextlib.ExitStack() as stack:

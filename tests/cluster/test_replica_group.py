@@ -1,4 +1,4 @@
-"""A replica group on this machine: who leads it, and what is there after its servers, disks and files have failed."""
+"""A local replica group: leader election, and the data that survives failures of servers, disks and files."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ def _rows(nodes: Nodes, name: str) -> int:
 
 
 def _all_equal(nodes: Nodes) -> bool:
-    """Nobody writes now, apart from the agents."""
+    """Return whether all servers have the same data.  Only the agents may be writing."""
     servers = [node.agent.server for node, _ in nodes.running.values()]
     if not all(server.sql.answers() for server in servers):
         return False

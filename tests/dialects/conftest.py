@@ -1,4 +1,4 @@
-"""The dialect is registered here as the package's entry point does it, which an installation without `pip` lacks."""
+"""Fixtures that register the dialect as the package's entry point does, for installations made without `pip`."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ def pytest_configure() -> None:
 
 @pytest.fixture(params=["embedded", "memory", "server"])
 def url(request: pytest.FixtureRequest) -> str:
-    """Of an empty database, for SQLAlchemy."""
+    """Provide the SQLAlchemy URL of an empty database."""
     if request.param == "embedded":
         return f"faunadb:///{request.getfixturevalue('tmp_path')}/data"
     if request.param == "memory":

@@ -1,4 +1,4 @@
-"""create_engine("faunadb:…"): embedded, in memory and on a server, what SQLAlchemy's users do."""
+"""Typical SQLAlchemy use through create_engine("faunadb:…"): embedded, in memory and on a server."""
 
 from __future__ import annotations
 
@@ -228,7 +228,7 @@ def test_wrong_options_are_named() -> None:
 
 
 def test_another_dialect_over_the_module(tmp_path: Path) -> None:
-    """As one connects where the package's dialect is not wanted."""
+    """An application can connect this way if it does not want the package's dialect."""
     connect = partial(fauna.connect, path=tmp_path, database="d")
     engine = sa.create_engine("mysql+pymysql://", module=fauna, creator=connect)
     Base.metadata.create_all(engine)
@@ -253,7 +253,7 @@ def test_errors_and_values(url: str) -> None:
 
 
 def test_the_entry_points_name_what_there_is() -> None:
-    """As pip writes them; here the package may run from its sources."""
+    """Check the entry points as pip would write them, since the package may be running from source."""
     code = "from fauna.dialects.sqlalchemy import FaunaDialect; import fauna.client.pytest_plugin"
     subprocess.run([sys.executable, "-c", code], check=True)
     project = (Path(__file__).parents[2] / "pyproject.toml").read_text()

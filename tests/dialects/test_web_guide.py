@@ -1,6 +1,6 @@
-"""The guide "in a web application", as written: its files, and its commands in their order.
+"""The web application guide, executed as written: its files, and its commands in order.
 
-Only ports differ, which each of the programs takes from its environment, too.
+Only the ports differ; each program also accepts its port from the environment.
 """
 
 from __future__ import annotations
@@ -71,7 +71,7 @@ def begin(here: Path, line: str, port: int, **environment: str) -> subprocess.Po
 
 
 def done(here: Path, line: str) -> str:
-    """What a command prints that ends by itself, well."""
+    """Run a command that must succeed, and return its output."""
     process = begin(here, line, 0)
     output = here / "output"
     assert process.wait(WAIT_S) == 0, output.read_text()[-3000:]
@@ -108,7 +108,7 @@ def ask(port: int, path: str, data: Any = None) -> Any:
 
 
 def told(here: Path, text: str) -> bool:
-    """Whether the output comes to say so."""
+    """Return whether the expected text appears in the output in time."""
     deadline = time.monotonic() + WAIT_S
     while text not in (here / "output").read_text():
         if time.monotonic() > deadline:

@@ -1,4 +1,4 @@
-"""The code blocks of a page, and which of them nobody can run on a laptop alone."""
+"""The code blocks of a documentation page, and those that cannot run on a single machine."""
 
 from __future__ import annotations
 

@@ -1,14 +1,14 @@
-"""Somebody who follows a page: types its blocks in their order, in an empty directory, and stops where something fails.
+"""A simulated reader who runs the code blocks of a page in order, in an empty directory, and stops at the first failure.
 
     python -m tests.documents.reader PAGE [--server]
 
-sh        typed in one shell.  What goes on until Ctrl-C has a terminal of its own; what takes its port comes after that Ctrl-C.
-sql       typed in the shell `faunadb sql -D shop`
-python    typed in one interpreter, which awaits as `python -m asyncio` does
-js        a file of its own, beside `node_modules`
-others    saved, if the first line names the file; else it is what something prints
+sh        run in one shell.  A long-running command gets its own terminal, and is stopped when another needs its port.
+sql       run in the shell `faunadb sql -D shop`
+python    run in one interpreter, with top-level await as in `python -m asyncio`
+js        run as a separate file next to `node_modules`
+others    saved if the first line names a file; otherwise treated as sample output
 
---server  begins with the server that the README starts, and its database `shop`
+--server  first starts the README's server with its database `shop`
 """
 
 from __future__ import annotations
@@ -143,7 +143,7 @@ for line in sys.stdin:
 
 
 def commands(code: str) -> list[str]:
-    """Each line is a command, with those that it goes on in: behind a backslash, in quotes, up to the end of a here-document."""
+    """Split a block into commands, joining continuation lines: after a backslash, inside quotes and in a here-document."""
     found: list[str] = []
     open_command = ""
     for line in code.splitlines():

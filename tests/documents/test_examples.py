@@ -1,6 +1,6 @@
-"""What the READMEs and the guides tell to type works: as it stands, in its order, in an empty directory.
+"""The examples in the READMEs and guides work as written, in order, in an empty directory.
 
-Each page has ports and processes of its own, which end with the test.
+Each page has its own ports and processes, which end with the test.
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ ALONE = ["unshare", "--net", "--pid", "--mount-proc", "--fork", "--kill-child"]
 
 
 def follow(page: Path, directory: Path, *options: str, node_module: Path | None = None) -> str:
-    """What somebody sees who types everything that the page tells to."""
+    """Run all examples of a page and return the output."""
     if shutil.which("ip") is None or subprocess.run([*ALONE, "true"], capture_output=True, check=False).returncode:
         pytest.skip("this user cannot have a network of its own (unshare --net)")
     missing = [program for program in NEEDS.get(page.name, ()) if not shutil.which(program, path=SYSTEM_PATH)]

@@ -1,4 +1,4 @@
-"""The clients that must work unchanged, each in a file of its own, each run on MariaDB and on FaunaDB.
+"""Tests of the clients that must work unchanged, one file each, run on MariaDB and on FaunaDB.
 
-What all PEP 249 drivers must be able to do is told once, in `story.py`.
+`story.py` has the scenario that all PEP 249 drivers share.
 """

@@ -1,4 +1,4 @@
-"""Strings that somebody might hope are taken for something else: made anew from a seed, by a generator of our own."""
+"""A seeded generator of injection strings."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Runs a script of `node/`, the clients written for Node."""
+"""A runner for the Node.js client scripts in `node/`."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ NODE = Path(__file__).parent / "node"
 
 
 def run(script: str, server: Server, *arguments: str, password: str = "") -> Any:
-    """What it prints as its last line, read as JSON; skips the test without Node or the drivers."""
+    """Run a script and return its last output line as JSON.  Skip the test if Node or the drivers are missing."""
     if not shutil.which("node") or not (NODE / "node_modules" / "mariadb").is_dir():
         pytest.skip("Node or its drivers are not installed (make test installs them)")
     told = subprocess.run(

@@ -1,4 +1,4 @@
-"""What every PEP 249 driver is asked to do; `connect` opens a connection to the database `drivers`."""
+"""The scenario for every PEP 249 driver; `connect` opens a connection to the database `drivers`."""
 
 from __future__ import annotations
 

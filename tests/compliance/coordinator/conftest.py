@@ -1,4 +1,4 @@
-"""The implementations that the suite holds to the interface.  A new one is one more `Kind` in KINDS."""
+"""The coordinator implementations under test.  To add one, add a `Kind` to KINDS."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Decision records: the first one stands, what is told is durable, forgotten is gone."""
+"""Decision records: the first decision wins, an acknowledged one is durable, and a forgotten one is removed."""
 
 from __future__ import annotations
 
@@ -67,7 +67,7 @@ def test_forgotten_is_gone(open_coordinator: Open) -> None:
 
 
 def test_from_many_threads(coordinator: Coordinator) -> None:
-    """Each decides its own, and races for one gtrid of all: one verdict stands, the same for everybody."""
+    """Every thread decides its own gtrid and races for a shared one; all threads see the same winning decision."""
     standing: list[Decision] = []
 
     def decide(number: int) -> None:

@@ -1,4 +1,4 @@
-"""Services that are stopped, killed and started again: leases, watches and values get over it."""
+"""Coordinator outages: leases, watches and values survive servers that are stopped, killed and restarted."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ def shared(members: CoordinatorServers, request: pytest.FixtureRequest) -> Itera
 
 
 def written(coordinator: Coordinator, value: bytes) -> Versioned:
-    """Until it is: while members choose a leader, nobody can say what becomes of a write."""
+    """Retry a write until it succeeds; its outcome is unknown while the members elect a leader."""
     ends = time.monotonic() + SOON_S
     while True:
         try:
@@ -66,7 +66,7 @@ def becomes(is_so: Callable[[], bool]) -> bool:
 
 
 def test_any_one_member_may_die(members: CoordinatorServers, shared: Coordinator) -> None:
-    """Each in turn, the leader among them: what was written is there, watches tell, and a lease is renewed in time."""
+    """Every member is killed in turn, including the leader: values survive, watches fire, and a lease is renewed in time."""
     told = threading.Event()
     shared.watch("topology", told.set)
     held = shared.acquire_lease("group/0", "node1", 15)
@@ -99,7 +99,7 @@ def test_a_watch_at_a_silent_member_tells(members: CoordinatorServers, shared: C
 
 
 def test_all_of_it_may_be_away(members: CoordinatorServers, shared: Coordinator) -> None:
-    """Nobody can have the lease meanwhile, and its epochs go on afterwards."""
+    """The lease cannot be acquired during the outage, and its epochs continue afterwards."""
     first = shared.acquire_lease("group/0", "node1", 2)
     assert first is not None
     stored = written(shared, b"before")
@@ -124,7 +124,7 @@ def test_all_of_it_may_be_away(members: CoordinatorServers, shared: Coordinator)
 
 
 def test_who_stood_still_has_lost_it(members: CoordinatorServers, shared: Coordinator) -> None:
-    """Its session has ended meanwhile.  Once it goes on it learns that somebody else has the lease."""
+    """The holder's session expires while it is paused.  On resuming, it learns that another node has the lease."""
     address = members.address("test_who_stood_still_has_lost_it")
     script = (
         "from fauna.coordinator.addresses import open_coordinator\n"
@@ -143,7 +143,7 @@ def test_who_stood_still_has_lost_it(members: CoordinatorServers, shared: Coordi
 
 
 def test_a_process_that_dies_holds_nothing(members: CoordinatorServers, shared: Coordinator) -> None:
-    """Its lease ends by itself, and not before the time that it could believe in: counted from before it asked."""
+    """The lease expires by itself, but not before its holder's deadline, which counts from before the request."""
     address = members.address("test_a_process_that_dies_holds_nothing")
     script = (
         "import time; from fauna.coordinator.addresses import open_coordinator\n"

@@ -1,4 +1,4 @@
-"""Values with compare-and-set, and watches on them: what the topology needs."""
+"""Compare-and-set values and watches, on which the topology relies."""
 
 from __future__ import annotations
 
@@ -56,7 +56,7 @@ def test_values_outlive_the_coordinator(open_coordinator: Open) -> None:
 
 
 def test_no_write_is_lost_among_many_writers(coordinator: Coordinator) -> None:
-    """Each adds one, again and again, by reading and compare-and-set; every conflict is told."""
+    """Every writer repeatedly increments the value with compare-and-set; every conflict is reported."""
     coordinator.compare_and_set("counter", None, b"0")
 
     def add() -> None:

@@ -1,4 +1,4 @@
-"""Sessions of a script that has several."""
+"""Sessions for multi-session engine scripts."""
 
 from __future__ import annotations
 
@@ -24,9 +24,9 @@ def make_tables(shard: SqliteShard) -> None:
 
 
 class Actor:
-    """One session of a script.  Statements name rows; it adds what the planner would: what is read, what is meant.
+    """A session of a script.  Statements name rows, and the actor adds the read and write sets that the planner would.
 
-    by_rowid: rows are written at COMMIT where that is possible, as one-row statements of a client are.
+    by_rowid: defer writes to COMMIT where possible, as for a client's single-row statements.
     """
 
     def __init__(self, shard: SqliteShard, isolation: Isolation, *, by_rowid: bool = False, **options: object) -> None:
@@ -53,7 +53,7 @@ class Actor:
         return rows[0][0] if rows else None  # type: ignore[return-value]
 
     def _by_rowid(self, op: str, table: str, row: int, sql: str, *params: int) -> int | None:
-        """How many rows it wrote; None: not this way."""
+        """Write by rowid and return the number of rows written, or None if that is not possible."""
         find = f"SELECT 1 FROM {table} WHERE c0 = ?"
         found = self.branch.statements.read_row(table, row, find, (row,), inline=False) if self.by_rowid else None
         if found is None or (op == "INSERT" and found):
@@ -116,7 +116,7 @@ def waits(call: Callable[[], object]) -> MustWait:
 
 
 def waiting(call: Callable[[], T]) -> T:
-    """What a caller in a thread of its own does: wait for the lock as long as it takes."""
+    """Run `call`, waiting for locks without a time limit, as a caller in its own thread does."""
     while True:
         try:
             return call()

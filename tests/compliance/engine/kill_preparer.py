@@ -1,8 +1,9 @@
-"""The child of the two-phase kill test: prepares, decides, finishes, and says so on its output, until it is killed.
+"""The child process of the two-phase kill test: prepares, decides and finishes transactions, printing each step, until
+killed.
 
     python kill_preparer.py DATA FIRST_NUMBER
 
-"commit N" or "rollback N" is the coordinator's decision, printed before it is carried out: it stands whatever happens next.
+"commit N" or "rollback N" is the coordinator's decision.  It is printed before it is carried out, and is final.
 """
 
 from __future__ import annotations

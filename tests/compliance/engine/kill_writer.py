@@ -1,4 +1,4 @@
-"""The child of the kill test: writes until it is killed, and says on its output what has been acknowledged.
+"""The child process of the kill test: writes until it is killed, and prints the acknowledged commits.
 
     python kill_writer.py DATA FIRST_NUMBER
 

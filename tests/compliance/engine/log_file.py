@@ -1,4 +1,4 @@
-"""What the file of a write-ahead log tells of itself."""
+"""Inspection of a write-ahead log file."""
 
 from __future__ import annotations
 

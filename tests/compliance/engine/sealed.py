@@ -1,4 +1,4 @@
-"""A shard by itself, what its chain says, and what it holds."""
+"""A standalone shard, with helpers that read its chain and its rows."""
 
 from __future__ import annotations
 
@@ -67,7 +67,7 @@ class Database:
         return [(KINDS[c.kind], c.table, c.key, c.row_before or c.statement or None, c.row_after) for c in changes]
 
     def replayed(self) -> Rows:
-        """What the chain says the rows are, having checked hashes, links, roots and that each change fits."""
+        """Replay the chain and return the rows, checking hashes, links, roots and that each change applies."""
         rows: Rows = {}
         previous = genesis("", 0)
         time_us = 0
@@ -114,7 +114,7 @@ class Database:
             replay.apply(block.header, lambda block=block: other.reader.changes(block))  # type: ignore[misc]
 
     def past(self, time_us: int) -> Rows:
-        """What the row versions say the rows were; keys from the first column."""
+        """Return the rows at a time according to the row versions, keyed by the first column."""
         versions = self.shard.past.versions
         rows: Rows = {}
         for name in ("t1", "t2", "t3"):
@@ -148,7 +148,7 @@ def make_three_tables(database: Database) -> tuple[int, ...]:
 
 
 def write_at_random(branch: Branch, dice: random.Random) -> None:
-    """One statement; it may fail, by a unique column."""
+    """Run one random statement, which may fail on a unique column."""
     table, key, other = f"t{dice.randint(1, 3)}", dice.randint(1, 9), dice.randint(1, 9)
     word = dice.choice(["a", "b", "c", "d" * 300])
     sql = dice.choice([

@@ -1,4 +1,4 @@
-"""What a row costs does not depend on how many were written before it: work is counted, not timed."""
+"""The cost of a row does not depend on how many were written before it.  Work is counted, not timed."""
 
 from __future__ import annotations
 
@@ -65,7 +65,7 @@ def after_savepoint(branch: Branch, row: int) -> None:
 
 
 def test_a_savepoint_that_is_set_anew_takes_the_place_of_the_old_one(shard: SqliteShard) -> None:
-    """Each that is open costs SQLite time with every page that it writes."""
+    """Every open savepoint costs SQLite time for each page that it writes."""
     branch = shard.begin(TransactionOptions(RC))
     branch.savepoint("first")
     for row in range(100, 150):

@@ -1,4 +1,4 @@
-"""What was acknowledged is there after kill -9; what failed was not acknowledged and is undone; a full disk is survived."""
+"""Durability: acknowledged commits survive kill -9, failed ones are undone, and a full disk is survived."""
 
 from __future__ import annotations
 
@@ -71,7 +71,9 @@ class TestKill:
 
 class TestPowerLoss:
     def test_what_was_synced_is_enough(self, open_shard: OpenShard, tmp_path: Path) -> None:
-        """At every sync, the log as it is then is all that is sure to be on disk: it holds everything acknowledged by it."""
+        """The log at the time of a sync is all that is certainly on disk, so it must hold every commit that the sync
+        acknowledges.
+        """
         data, copies = tmp_path / "data", tmp_path / "copies"
         copies.mkdir()
         acknowledged: list[tuple[int, int]] = []  # (value, how many syncs there had been)
@@ -316,7 +318,7 @@ class TestCheckpoint:
         assert list(shard.autocommit_query("SELECT c1 FROM t1 WHERE c0 = 1", (), inline=True)) == [(7_999,)]
 
     def test_reads_of_the_latest_state_see_every_commit_and_keep_no_log(self, open_shard: OpenShard, tmp_path: Path) -> None:
-        """Their transactions stay open as long as nobody commits."""
+        """The readers' engine transactions stay open until the next commit."""
         shard = open_shard(EngineSettings(checkpoint_pages=50, truncate_pages=200))
         make_tables(shard)
         for number in until_started_over(tmp_path / "data" / "shard-0.db-wal", times=5):

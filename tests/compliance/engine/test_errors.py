@@ -1,4 +1,4 @@
-"""What goes wrong in the engine comes out in neutral words; what functions raise comes out unchanged."""
+"""Engine errors are reported in engine-neutral terms; exceptions from SQL functions pass through unchanged."""
 
 from __future__ import annotations
 

@@ -112,7 +112,7 @@ def test_path_is_a_file(tmp_path: Path) -> None:
 @pytest.mark.skipif(os.geteuid() != 0, reason="becomes another user")
 @pytest.mark.parametrize("existing", [False, True])
 def test_not_writable(tmp_path: Path, existing: bool) -> None:
-    """As a user who may read the directory but not write into it."""
+    """The test runs as a user who may read the directory but not write to it."""
     data = tmp_path / "data"
     directory = DataDirectory(data)
     if existing:

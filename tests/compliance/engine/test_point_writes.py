@@ -1,4 +1,4 @@
-"""One-row writes by rowid: the row is locked when the statement runs, the shard's write lock is taken by COMMIT."""
+"""Single-row writes by rowid: the statement locks the row, and COMMIT takes the shard's write lock."""
 
 from __future__ import annotations
 

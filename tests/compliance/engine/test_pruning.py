@@ -1,4 +1,4 @@
-"""Retention: what is taken out of the chain leaves it whole, and what is kept of the past is as it was."""
+"""Retention: pruning leaves the chain verifiable and the retained history unchanged."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ def check_chain(database: Database) -> int:
 
 
 def rebuilt(database: Database) -> None:
-    """The file of row versions is lost, and made anew."""
+    """Delete the file of row versions and rebuild it."""
     shard = database.shard
     shard.past.versions.close()
     for suffix in ("", "-wal", "-shm"):
@@ -159,7 +159,7 @@ def test_a_dropped_table_whose_versions_are_lost_is_known_from_its_end_on(databa
 
 @pytest.mark.parametrize("seed", range(16))
 def test_the_kept_past_is_found_again_from_the_rows_that_are_there(tmp_path: Path, seed: int) -> None:
-    """Random changes, definitions and limits; the versions, as kept and as made anew, show every state since the limit."""
+    """After random writes, DDL and retention limits, both the stored and the rebuilt versions show every retained state."""
     dice = random.Random(seed)
     database = Database(tmp_path / "data", **({"sealer_rows_max": 3} if seed % 2 else {}))
     tables = make_three_tables(database)
@@ -196,7 +196,7 @@ def test_the_kept_past_is_found_again_from_the_rows_that_are_there(tmp_path: Pat
 
 
 def test_an_older_file_of_row_versions_is_mended(database: Database) -> None:
-    """One that ends before blocks which have been pruned since: what it has of the table is not whole, so it begins anew."""
+    """A file that ends before blocks that have since been pruned is incomplete for that table, so it is rebuilt."""
     database.run("INSERT INTO t1 VALUES (1, 'a'), (2, 'b')")
     database.shard.past.know(database.shard.time_us)
     path = database.shard.past.versions.path

@@ -36,7 +36,7 @@ OPERATIONS = [
 
 @dataclass
 class Step:
-    """One thing a transaction did: a read with its answer, or a write with its effect."""
+    """An operation of a transaction: a read with its result, or a write with its effect."""
 
     kind: str
     row: int = 0
@@ -84,7 +84,7 @@ def replay(run: Run, state: State) -> State | None:
 
 
 def act(run: Run, chance: random.Random) -> str:
-    """One random step; returns "open", "committed" or "gone"."""
+    """Take one random step and return "open", "committed" or "gone"."""
     actor, operation, row = run.actor, chance.choice(OPERATIONS), chance.randrange(ROWS)
     value = chance.randrange(1000)
     step = Step(operation, row, value)

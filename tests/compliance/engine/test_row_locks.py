@@ -1,4 +1,4 @@
-"""Two clients write different rows at once; the same row one after the other."""
+"""Row locks: two clients write different rows concurrently, and the same row in turn."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Every commit is a block that says what it changed: replaying the chain gives the rows."""
+"""Sealing: every commit is a block of its changes, and replaying the chain reproduces the rows."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Many threads at once: money is neither made nor lost, and nobody is forgotten in the queue."""
+"""Many concurrent threads: the total balance is preserved, and no waiter is lost in the lock queue."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ def test_bank(shard: SqliteShard, level: Isolation) -> None:
     done, tried, failures = [0] * 64, [0] * 64, []
 
     def goes_on() -> bool:
-        """For two seconds, and on a busy machine until there is something to see."""
+        """Return True for two seconds, and on a busy machine until there is enough progress to check."""
         passed_s = time.monotonic() - began
         return passed_s < 2 or (passed_s < 60 and (sum(done) <= 50 or min(tried) < 1))
 
@@ -157,7 +157,7 @@ def one_call(actor: Actor, chance: random.Random) -> None:
 
 
 def test_reader_never_waits_for_a_writer(shard: SqliteShard) -> None:
-    """While a transaction holds the lock, and while a large one commits, there are reads."""
+    """Reads proceed while a transaction holds the write lock and while a large one commits."""
     writer = Actor(shard, Isolation.READ_COMMITTED)
     sql = "WITH RECURSIVE n (i) AS (SELECT 10 UNION ALL SELECT i + 1 FROM n WHERE i < 50000) INSERT INTO t1 SELECT i, i FROM n"
     finished = threading.Event()

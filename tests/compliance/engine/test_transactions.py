@@ -401,7 +401,7 @@ class TestLimits:
         assert latest_one(shard) == 11
 
     def test_long_later_write_moves_only_where_it_ticks(self, shard: SqliteShard) -> None:
-        """What keeps the write lock to its end cannot be done again."""
+        """A transaction that keeps the write lock until it ends cannot be replayed."""
         t1 = Actor(shard, Isolation.SERIALIZABLE)
         t1.put(1, 11)
         with pytest.raises(MustMove):
@@ -461,7 +461,7 @@ class TestLimits:
         assert latest_one(shard) == 11
 
     def test_a_long_later_write_is_stopped_without_its_serializable_transaction(self, shard: SqliteShard) -> None:
-        """Without the C module the transaction goes with it: `is_open` tells, and nothing is half done."""
+        """Without the C module the transaction is rolled back too: `is_open` reports it, and no partial change remains."""
         watch = Watch()
         t1 = Actor(shard, Isolation.SERIALIZABLE, watch=watch)
         t1.put(1, 11)

@@ -255,7 +255,7 @@ def test_computed_columns(shard: SqliteShard, tmp_path: Path) -> None:
 
 
 def test_a_large_one_keeps_everybody_out(shard: SqliteShard) -> None:
-    """It has not locked each of its rows; nor does it need to."""
+    """A large prepared transaction blocks all writers, so it does not need to lock each of its rows."""
     actor = Actor(shard, RC, two_phase=True)
     for number in range(100, 400):
         actor.insert(number, 0)
@@ -273,7 +273,7 @@ def test_a_large_one_keeps_everybody_out(shard: SqliteShard) -> None:
 @pytest.mark.parametrize("end", ["commit", "rollback"])
 @pytest.mark.parametrize("restart", [False, True], ids=["here", "after a restart"])
 def test_more_rows_than_are_noted_one_by_one(open_shard: OpenShard, restart: bool, end: str) -> None:
-    """They are stored, and done, part by part: keys that have gone from one row to another, rows that went and came again."""
+    """The changes are stored and applied in parts, including keys that moved between rows and rows deleted and reinserted."""
     settings = EngineSettings(tracked_rows_max=20)
     shard = open_shard(settings)
     make_tables(shard)
@@ -353,7 +353,7 @@ def test_clean_restart_keeps_it(open_shard: OpenShard, shard: SqliteShard) -> No
 
 
 def prepare_until_killed(data: Path, first: int, after_s: float) -> list[tuple[str, int]]:
-    """What the child said: (word, number)."""
+    """Run the child until it is killed, and return its output as (word, number) pairs."""
     script = Path(__file__).with_name("kill_preparer.py")
     environment = dict(os.environ, PYTHONPATH=os.pathsep.join(sys.path))
     process = subprocess.Popen([sys.executable, script, data, str(first)], stdout=subprocess.PIPE, env=environment)
@@ -366,7 +366,7 @@ def prepare_until_killed(data: Path, first: int, after_s: float) -> list[tuple[s
 
 
 def test_killed_at_any_time(tmp_path: Path) -> None:
-    """Whatever was decided happens, whole, once; what was not decided can still go either way."""
+    """A decided transaction is applied completely and once; an undecided one can still go either way."""
     chance = random.Random(5)
     expected: set[int] = set()
     first = 1

@@ -1,4 +1,4 @@
-"""The log's file is longer than what is in it, and nobody takes that for pages."""
+"""WAL preallocation: the unused end of the log file is never read as pages."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ PAGE_BYTES = 4096 + 24
 
 
 def rows_after_a_crash(path: Path, into: Path) -> list[int]:
-    """What another SQLite finds in the files as they are now."""
+    """Return the rows that another SQLite connection finds in a copy of the current files."""
     into.mkdir()
     for end in ("", "-wal"):
         shutil.copy(f"{path}{end}", into / f"copy.db{end}")

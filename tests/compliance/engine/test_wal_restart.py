@@ -1,4 +1,4 @@
-"""The log is started over whenever a snapshot opens: each order of events, with a checkpointer that moves when it is told to."""
+"""WAL restart against opening snapshots, in every order of events, with a checkpointer that the test steps."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ class Scene:
         self._values = count(100)
 
     def writer(self) -> Actor:
-        """It has the write lock."""
+        """Return an actor that holds the write lock."""
         actor = Actor(self.shard, Isolation.READ_COMMITTED)
         actor.put(1, next(self._values))
         return actor
@@ -55,7 +55,9 @@ class Scene:
         until(lambda: self.shard.queue.waiting, "the checkpointer does not ask for the write lock")
 
     def has_started_over(self) -> bool:
-        """While a snapshot of now is open: it would keep a log that is not all in the file."""
+        """Return whether the log restarts while a current snapshot is open, which would pin a log that is not fully
+        checkpointed.
+        """
         reader = self.snapshot()
         self.writer().commit()
         reader.commit()
@@ -87,7 +89,7 @@ def test_a_snapshot_opens_while_the_write_lock_is_waited_for(scene: Scene) -> No
 
 
 def test_a_snapshot_opens_when_the_gate_has_closed(scene: Scene) -> None:
-    """Its transaction had just passed."""
+    """The snapshot's transaction passed the gate just before it closed."""
     first, writer = scene.snapshot(), scene.writer()
     moving = scene.move()
     scene.until_gate_is_closed()

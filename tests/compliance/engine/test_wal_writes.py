@@ -1,4 +1,4 @@
-"""A commit's pages go to the log in one write, and whatever that meets, the commit is there whole or not at all."""
+"""WAL writes: a commit's pages go to the log in one write, and the commit is atomic whatever happens to that write."""
 
 from __future__ import annotations
 
@@ -59,7 +59,7 @@ def test_one_write(connection: apsw.Connection) -> None:
 
 
 def test_the_log_may_go(connection: apsw.Connection) -> None:
-    """With it goes what gathers its writes."""
+    """Removing the log also removes its write buffer."""
     connection.execute("CREATE TABLE t (a)")
     connection.execute("PRAGMA journal_mode = DELETE").fetchall()
     connection.execute("INSERT INTO t VALUES (1)")
@@ -153,7 +153,7 @@ def test_a_disk_that_is_full_at_any_byte(tmp_path: Path, steps: int, encrypted: 
 def test_a_file_that_is_not_synced_ends_writing(
     open_shard: OpenShard, connection: apsw.Connection, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    """What was copied from the log may be lost, so the log must stay."""
+    """Pages copied from the log may be lost, so the log must be kept."""
     library = native.library(connection)
     assert library is not None and library.sync_database(connection) == apsw.SQLITE_OK
     monkeypatch.setattr(library, "sync_database", lambda connection: apsw.SQLITE_IOERR_FSYNC)
@@ -189,7 +189,7 @@ READER = """
 
 
 def test_another_process_reads_meanwhile(open_shard: OpenShard, tmp_path: Path) -> None:
-    """All the time the log is started over and made shorter.  Each row has a page of its own."""
+    """The log is restarted and truncated continually.  Every row has its own page."""
     shard = open_shard(EngineSettings(checkpoint_pages=30, restart_pages=60, truncate_pages=200))
 
     def write(sql: str, *parameters: int | str, ddl: bool = False) -> None:

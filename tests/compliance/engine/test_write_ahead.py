@@ -1,4 +1,4 @@
-"""A large commit is written before it has its time: whatever comes in between, it is there whole or not at all."""
+"""A large commit is written before it gets its timestamp, and stays atomic whatever happens in between."""
 
 from __future__ import annotations
 
@@ -88,7 +88,7 @@ def test_a_crash_in_between(database: Database, tmp_path: Path, gtrid: str) -> N
 
 
 def test_who_asks_for_the_past_waits_for_the_header_alone(database: Database) -> None:
-    """Of a branch that commits without `write_ahead` as well: one shard alone has nobody who calls it."""
+    """The same holds for a branch that commits without `write_ahead`, which is never called with a single shard."""
     waits: dict[str, bool] = {}
 
     def look(event: dict[str, Any]) -> None:

@@ -1,4 +1,4 @@
-"""The shop's settings, for the database that is named, and the back end that DJANGO_ENGINE names."""
+"""The shop's Django settings, for the given database and the backend in DJANGO_ENGINE."""
 
 from __future__ import annotations
 

@@ -137,7 +137,7 @@ def transactions() -> None:
 
 
 def second_migration() -> None:
-    """What comes later in the life of an application: columns added, renamed, made longer, indexes taken away."""
+    """Apply typical later schema changes: add, rename and widen columns, and drop indexes."""
     from django.db import connection, migrations, models
     from django.db.migrations.state import ProjectState
     from shop.models import Customer, Tag

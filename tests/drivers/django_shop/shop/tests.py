@@ -1,4 +1,4 @@
-"""For Django's test runner, which makes a database of its own: each test finds it as it was."""
+"""Tests for Django's test runner, which creates its own database and resets it for each test."""
 
 from __future__ import annotations
 
