@@ -1,4 +1,4 @@
-"""What `tools/compile.py` makes of a module keeps Python's order of releases: the new value is there before the old one goes."""
+"""Modules built by `tools/compile.py` keep Python's release order: the new value is stored before the old one is released."""
 
 from __future__ import annotations
 

@@ -6,7 +6,7 @@ from fauna.directories import open_private
 
 
 def test_a_private_file_is_a_new_one(tmp_path: Path) -> None:
-    """In a directory where others may write, its name may be taken."""
+    """In a directory that others may write to, the file's name may already be taken."""
     other, link, readable = tmp_path / "other", tmp_path / "link", tmp_path / "readable"
     other.write_text("theirs")
     link.symlink_to(other)

@@ -17,7 +17,7 @@ HEADING = re.compile(r"^#+ (.+)$", re.MULTILINE)
 
 
 def headings(page: Path) -> set[str]:
-    """As links name them: small letters, a hyphen for each space, no punctuation."""
+    """Return a page's heading anchors: lower case, a hyphen for each space, no punctuation."""
     return {
         re.sub(r"[^\w -]", "", title).lower().replace(" ", "-") for title in HEADING.findall(page.read_text(encoding="utf-8"))
     }

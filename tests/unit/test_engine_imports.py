@@ -1,4 +1,4 @@
-"""Who knows the embedded engine: what exists for its files.  All others ask a shard through the interfaces in `fauna.shard`."""
+"""The modules that may import the storage engine; all others use the interfaces in `fauna.shard`."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Where `faunadb serve` makes a database, and how its root gets in again after a password is forgotten."""
+"""The directories in which `faunadb serve` creates a database, and resetting a forgotten root password."""
 
 from __future__ import annotations
 

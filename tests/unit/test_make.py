@@ -1,4 +1,4 @@
-"""What `make` does with a fresh clone."""
+"""`make` on a fresh clone."""
 
 from __future__ import annotations
 

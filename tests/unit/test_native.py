@@ -28,7 +28,7 @@ def told(value: object) -> bytes:
 
 
 def test_the_places_of_sqlites_functions() -> None:
-    """They are counted from the header that SQLite publishes for extensions."""
+    """The function offsets are counted from the header that SQLite publishes for extensions."""
     if not HEADER.exists():
         pytest.skip("sqlite3ext.h is not installed (Debian: libsqlite3-dev)")
     struct = HEADER.read_text().partition("struct sqlite3_api_routines {")[2].partition("\n};")[0]

@@ -1,4 +1,4 @@
-"""Rows that C writes one by one, and what it leaves to Python."""
+"""Single-row writes in C, and the cases that fall back to Python."""
 
 from __future__ import annotations
 
@@ -74,7 +74,7 @@ LEFT = pytest.mark.parametrize(
 
 @LEFT
 def test_left_to_python(connection: apsw.Connection, left: tuple[Any, ...]) -> None:
-    """It stops before what it does not know, and nothing of that is done."""
+    """The C code stops before an unsupported write and applies none of it."""
     connection.execute("BEGIN")
     first = ("t", "INSERT", 1, 1, INSERTS, (1, "a"))
     assert len(writer_of(connection).write([first, left, first], READERS)) == 1

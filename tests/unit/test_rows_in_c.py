@@ -1,4 +1,4 @@
-"""What C reads of rows in statements and files: odd bytes are left to Python, and do no harm."""
+"""Row parsing in C, for statements and files: unusual bytes safely fall back to Python."""
 
 from __future__ import annotations
 

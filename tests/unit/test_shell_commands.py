@@ -1,4 +1,4 @@
-"""`faunadb sql` as a command: its words, and the commands that it shares with the command line."""
+"""The `faunadb sql` command: its arguments, and the commands that it shares with the command line."""
 
 from __future__ import annotations
 
@@ -88,7 +88,7 @@ def test_changes_of_one_database(tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 
 
 def test_a_directorys_text_in_another_character_set(tmp_path: Path) -> None:
-    """What that set lacks is "?"; bytes are as they are."""
+    """Characters that the character set lacks become "?"; bytes are unchanged."""
     command = [sys.executable, "-m", "fauna", "sql", "--path", str(tmp_path / "data"), "-N", "--default-character-set=gbk"]
     done = subprocess.run(
         command, input="SELECT '中文', _utf8mb4 X'f09f9880', X'ff';".encode("gbk"), capture_output=True, check=True

@@ -1,4 +1,4 @@
-"""Small files that stand for much are refused before they are unpacked, wherever they come from."""
+"""Decompression bombs from any source are refused before they are decompressed."""
 
 from __future__ import annotations
 

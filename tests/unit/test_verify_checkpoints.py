@@ -1,4 +1,4 @@
-"""`faunadb verify --checkpoint`: whether history was only appended to since a checkpoint that somebody kept."""
+"""`faunadb verify --checkpoint`: checks that history was only appended to since a saved checkpoint."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Accounts, roles and what they have been granted: stored together, all of a statement or nothing."""
+"""Storage of accounts, roles and grants: each statement's changes are atomic."""
 
 from __future__ import annotations
 

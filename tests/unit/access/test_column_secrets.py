@@ -1,4 +1,4 @@
-"""Values of ENCRYPTED columns while their keys are wrapped anew."""
+"""Values of ENCRYPTED columns while their keys are rewrapped."""
 
 from __future__ import annotations
 

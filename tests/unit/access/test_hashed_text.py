@@ -1,4 +1,4 @@
-"""Argon2id of passwords that a table keeps."""
+"""Argon2id hashes of passwords stored in a table."""
 
 from __future__ import annotations
 

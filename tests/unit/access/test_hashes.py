@@ -1,4 +1,4 @@
-"""The threads that hash, and what a statement knows of their work."""
+"""The hashing threads, and how a statement gets their results."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ def test_short_work_does_not_wait_for_long_work(hashing: Hashing) -> None:
 
 
 def test_noted_first_and_known_afterwards(hashes: Hashes) -> None:
-    """Each time that a text is hashed it has another hash."""
+    """Hashing the same text twice gives different hashes."""
     with pytest.raises(HashesPending), hashes.ahead():
         assert [hashes.of(text) for text in ("a", "a", "b")] == ["", "", ""]
     hashes.begin(lambda: None).ticket.wait()

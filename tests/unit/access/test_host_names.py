@@ -1,4 +1,4 @@
-"""A client's name counts only if it leads back to the client's address."""
+"""A client's host name counts only if it resolves back to the client's address."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ NAMES = {"10.0.0.1": "App.example.com.", "10.0.0.2": "app.example.com"}
 
 
 class Resolver:
-    """What the event loop would ask for."""
+    """A fake of the event loop's name resolver."""
 
     def __init__(self, *, silent: bool = False) -> None:
         self.silent = silent

@@ -1,4 +1,4 @@
-"""Which account a client's address leads to."""
+"""Matching a client's address to an account."""
 
 from __future__ import annotations
 

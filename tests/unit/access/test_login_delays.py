@@ -1,4 +1,4 @@
-"""Who fails waits longer each time; nobody else does."""
+"""Failed logins get increasing delays; other clients are not delayed."""
 
 from __future__ import annotations
 

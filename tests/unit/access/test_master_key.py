@@ -1,4 +1,4 @@
-"""The master key: the same from a file, the environment and a command; refused clearly when it is none."""
+"""The master key: the same from a file, the environment or a command, and a clear error if it is invalid."""
 
 from __future__ import annotations
 

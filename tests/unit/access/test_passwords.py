@@ -1,4 +1,4 @@
-"""How passwords are stored."""
+"""Password storage."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Which privileges are enough for what, on each level."""
+"""The privileges that suffice for each operation, at each level."""
 
 from __future__ import annotations
 

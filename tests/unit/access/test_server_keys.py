@@ -1,4 +1,4 @@
-"""The server's own certificate is made anew when its time is over; one that somebody has put there is left alone."""
+"""The server regenerates its own certificate on expiry, but never replaces one that an operator installed."""
 
 from __future__ import annotations
 

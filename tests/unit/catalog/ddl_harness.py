@@ -73,7 +73,7 @@ def store_expression(source: SqlType, target: SqlType, sql: str, label: str) -> 
 
 
 class Server:
-    """One shard and its catalog."""
+    """A shard and its catalog."""
 
     def __init__(self) -> None:
         self.connection = apsw.Connection(":memory:")

@@ -1,4 +1,4 @@
-"""ALTER TABLE keeps the rows: what is converted, what is refused, what happens in place."""
+"""ALTER TABLE on existing rows: conversions, refusals and in-place changes."""
 
 from __future__ import annotations
 

@@ -40,7 +40,7 @@ DIFFERENCES: dict[str, str] = {
 
 
 class Story:
-    """One story told to our own DDL."""
+    """A scenario run through FaunaDB's DDL."""
 
     def __init__(self) -> None:
         self.server = Server()
@@ -89,7 +89,7 @@ def test_differences_are_of_statements_that_exist() -> None:
 
 @pytest.mark.parametrize("at", range(len(STORIES)), ids=lambda at: f"{at}-{STORIES[at][0][:50]}")
 def test_show_create_table_makes_the_same_table(at: int) -> None:
-    """What SHOW CREATE TABLE prints, run in another database, gives the same text again."""
+    """The output of SHOW CREATE TABLE, run in another database, gives the same text again."""
     story = Story()
     for statement in STORIES[at]:
         story.tell(statement)

@@ -1,4 +1,4 @@
-"""Tables by their id and by the parent of a foreign key: kept from one catalog to the next, as if looked up anew."""
+"""Lookups of tables by id and by foreign key parent: the incrementally updated maps equal rebuilt ones."""
 
 from __future__ import annotations
 

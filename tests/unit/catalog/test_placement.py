@@ -1,4 +1,4 @@
-"""Where a table's rows are, which tables share places, and how both are declared, kept and refused."""
+"""Table placement and co-location: their syntax, storage and errors."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""SYSTEM_VERSIONING_RETENTION as it is written, and the time that it comes to."""
+"""Parsing of SYSTEM_VERSIONING_RETENTION, and the duration that it denotes."""
 
 from __future__ import annotations
 

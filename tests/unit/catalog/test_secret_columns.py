@@ -18,7 +18,7 @@ from tests.unit.catalog.ddl_harness import Server
 
 @pytest.mark.parametrize("secret", get_args(Secret)[1:])
 def test_is_kept_and_shown(secret: Secret) -> None:
-    """What SHOW CREATE TABLE prints is read here, and is a comment to MariaDB."""
+    """FaunaDB parses the attribute that SHOW CREATE TABLE prints, and MariaDB treats it as a comment."""
     server = Server()
     server.ddl("create table t (a int, s varchar(200) not null comment 'x')")
     table = server.table("t")

@@ -1,4 +1,4 @@
-"""A row's slot: well spread, the same for values that MySQL's comparison takes for equal, and the same for ever."""
+"""A row's slot: evenly distributed, equal for values that MySQL compares as equal, and stable across releases."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ def of(sql_type: SqlType, value: Stored) -> int:
 
 
 def shares(slot: Slot, keys: Iterable[tuple[Stored, ...]], shards: int) -> list[float]:
-    """How many keys each shard has, in parts of an even share."""
+    """Return each shard's number of keys, relative to an even share."""
     owners = SlotMap.even(shards).owners
     found = Counter(owners[slot(key)] for key in keys)
     even = sum(found.values()) / shards

@@ -1,4 +1,4 @@
-"""The slot map: even at first, changed by versions, written down and read again."""
+"""The slot map: even initial distribution, versioned changes, and serialization."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The catalog survives being written down and read again; what did not change is not written."""
+"""Catalog serialization: the catalog makes the round trip, and unchanged parts are not written."""
 
 from __future__ import annotations
 
@@ -82,7 +82,7 @@ def test_a_newer_format_is_refused() -> None:
 
 
 def test_expressions_of_older_data_lose_the_names_of_their_table(server: Server) -> None:
-    """They kept them, so that a renamed table had a CHECK on one that is gone."""
+    """Older releases stored table names in expressions, so a renamed table's CHECK referred to a table that no longer existed."""
     server.ddl("create table q(id int primary key, g int as (id * 2), check (id > 0))")
     script = store.save_statements(store.load((0, 1), [("database", "d", "", '{"format":1,"collation":"binary","comment":""}')]),
                                    server.catalog)  # fmt: skip

@@ -1,4 +1,4 @@
-"""Chains in lists, made with the functions of `encoding`: what the proofs are tried on."""
+"""In-memory chains built with `encoding`, for testing proofs."""
 
 from __future__ import annotations
 
@@ -63,14 +63,14 @@ class ListChain:
         return height
 
     def fill(self, blocks: int) -> ListChain:
-        """So many further blocks of one INSERT each."""
+        """Append blocks of one INSERT each."""
         for _ in range(blocks):
             key = len(self._headers) + 1
             self.seal(insert("t1", key, (key, f"row {key}")))
         return self
 
     def prune(self, height: int, index: int) -> None:
-        """As retention leaves a change: its leaf hash alone."""
+        """Prune a change as retention does, leaving only its leaf hash."""
         changes = self._changes[height - 1]
         changes[index] = encode_pruned(text("t1"), change_leaf(changes[index]))
 

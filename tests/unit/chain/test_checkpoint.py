@@ -1,4 +1,4 @@
-"""Checkpoints: what is signed, what is read, and what is refused."""
+"""Checkpoints: signing, parsing and rejection."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Rows as bytes: however an UPDATE is told, its rows have one encoding."""
+"""Row encoding: an UPDATE's rows have one encoding, however the change is represented."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Merkle trees: what is proved agrees with the definitions of RFC 9162, and nothing else is believed."""
+"""Merkle trees: proofs agree with the definitions of RFC 9162, and invalid proofs are rejected."""
 
 from __future__ import annotations
 
@@ -167,7 +167,9 @@ def test_an_inclusion_path_that_is_changed_anywhere_is_refused() -> None:
 
 
 def mutations(path: Sequence[bytes]) -> list[list[bytes]]:
-    """Each bit of it flipped, each hash left out, doubled, cut, swapped with the next; one more at either end."""
+    """Generate damaged proofs: each bit flipped; each hash omitted, doubled, cut or swapped with the next; one added at
+    either end.
+    """
     changed: list[list[bytes]] = []
     for place, each in enumerate(path):
         for bit in range(256):

@@ -1,4 +1,4 @@
-"""Proofs of blocks and changes: what is true can be proved with two documents, and what was changed cannot."""
+"""Proofs of blocks and changes: two documents prove a true change, and cannot prove an altered one."""
 
 from __future__ import annotations
 

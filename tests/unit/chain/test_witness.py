@@ -1,4 +1,4 @@
-"""Checkpoints on a schedule: to files, to a real HTTPS server, and what happens when they do not get there."""
+"""Scheduled checkpoints: delivery to files and to a real HTTPS server, and delivery failures."""
 
 from __future__ import annotations
 
@@ -255,7 +255,7 @@ def test_a_full_disk_leaves_no_half_of_anything(tmp_path: Path, make: Make, monk
 
 
 class Waits:
-    """In the place of time: every wait is over at once, and the last of `count` is the end."""
+    """A fake timer: every wait returns at once, and the last of `count` waits ends the schedule."""
 
     def __init__(self, count: int) -> None:
         self.left = count
@@ -318,7 +318,7 @@ def test_a_checkpoint_that_cannot_be_made_is_a_failed_attempt(make: Make) -> Non
 
 
 def test_a_schedule(make: Make) -> None:
-    """One at the start, then one each interval, counted from the beginning of the one before."""
+    """A checkpoint is sent at the start, then one per interval, counted from the start of the previous one."""
     arrived: list[Checkpoint] = []
     clock = ManualClock()
 

@@ -1,4 +1,4 @@
-"""The change stream of an embedded database: whoever applies it has the tables, and may stop and go on anywhere."""
+"""The change stream of an embedded database: applying it reproduces the tables, and a consumer can resume anywhere."""
 
 from __future__ import annotations
 
@@ -292,7 +292,7 @@ def test_from_one_shard_to_several(tmp_path: Path) -> None:
 
 
 def test_several_write_while_it_is_read(db: Database, tmp_path: Path) -> None:
-    """What a reader is given while writers go on is what another is given afterwards."""
+    """A consumer that reads during concurrent writes gets the same events as one that reads afterwards."""
     db.execute("CREATE TABLE t (id INT PRIMARY KEY, v INT)")
     db.execute("CREATE TABLE k (k VARCHAR(9) PRIMARY KEY, v INT)")
     stop = threading.Event()

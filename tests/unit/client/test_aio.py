@@ -1,4 +1,4 @@
-"""The SDK with an event loop: the loop goes on, and a cancelled task leaves nothing behind.  On a server and embedded."""
+"""The asyncio SDK, on a server and embedded: the event loop is not blocked, and a cancelled task leaks nothing."""
 
 from __future__ import annotations
 

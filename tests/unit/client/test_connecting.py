@@ -1,4 +1,4 @@
-"""Names, passwords and options, by URI and by name: what is right connects, what is wrong is an exception of PEP 249."""
+"""User names, passwords and options, by URI and by keyword: valid ones connect, and invalid ones raise a PEP 249 exception."""
 
 from __future__ import annotations
 

@@ -149,7 +149,7 @@ def test_streams_are_read_as_they_come(db: database.Database) -> None:
 
 
 def test_a_bound_statement_means_what_it_would_mean_now(db: database.Database) -> None:
-    """What was prepared for another database, sql_mode or character set is not used again."""
+    """A statement prepared for another database, sql_mode or character set is not reused."""
     one, two = f"{db.query('SELECT DATABASE()').scalar()}", "means_2"
     db.execute(f"CREATE DATABASE {two} CHARACTER SET utf8mb4")
     try:
@@ -265,7 +265,7 @@ def test_as_of(db: database.Database) -> None:
 
 
 def test_verify(db: database.Database) -> None:
-    """With row versions, if a test before this one has asked for the past: of all that tests have stored on this server."""
+    """If an earlier test has queried history, this also verifies the row versions of everything stored on the server."""
     db.execute("CREATE TABLE zeros (id INT PRIMARY KEY, d DOUBLE)")
     db.execute("INSERT INTO zeros VALUES (1, -0e0), (2, 0e0), (3, -1.5)")
     db.execute_many("INSERT INTO zeros VALUES (%s, %s)", [(4, -0.0), (5, 0.0), (6, -0.0)])

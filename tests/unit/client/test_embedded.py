@@ -1,4 +1,4 @@
-"""An embedded database waits in the thread that asks: whatever else that thread has, and until Ctrl-C."""
+"""An embedded database waits in the calling thread, whatever else that thread holds, until Ctrl-C."""
 
 from __future__ import annotations
 

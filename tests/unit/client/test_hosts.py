@@ -1,4 +1,4 @@
-"""Several hosts in a URI: any that answers, dead ones left alone for a while."""
+"""Several hosts in a URI: any live host is used, and dead ones are skipped for a while."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Which statements leave alone what prepared ones mean."""
+"""The statements that do not invalidate prepared statements."""
 
 import pytest
 

@@ -17,7 +17,7 @@ from fauna.client import database, memory
 
 @pytest.fixture
 def root(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
-    """Where the directories are, with nobody else's among them."""
+    """Provide a private parent directory for the databases' directories."""
     monkeypatch.setattr(memory, "_root", lambda: tmp_path)
     monkeypatch.chdir(tmp_path)
     return tmp_path

@@ -1,4 +1,4 @@
-"""From %s and %(name)s to ? and values in order."""
+"""Conversion of %s and %(name)s placeholders to ? and positional values."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A SELECT that a program repeats goes from its values to the rows: it answers as it does the first time."""
+"""The fast path for repeated embedded SELECTs returns the same results as the first execution."""
 
 from __future__ import annotations
 

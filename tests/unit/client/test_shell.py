@@ -47,7 +47,7 @@ class MemoryLink:
 
 
 def run(script: str | bytes, **options: Any) -> tuple[bool, str, str, list[str]]:
-    """Whether it went to its end, what it printed, its errors, and the statements that it sent."""
+    """Run the shell and return whether it finished, its output, its errors and the statements that it sent."""
     link, out, err = MemoryLink(), io.StringIO(), io.StringIO()
     shell = Shell(link, lambda: link, Options(**options), Output(out, err), ACTIONS)
     try:

@@ -1,4 +1,4 @@
-"""The shell's commands among statements, and what is offered while one types."""
+"""Shell commands mixed with statements, and completion."""
 
 from __future__ import annotations
 

@@ -50,20 +50,20 @@ class Terminal:
         return True
 
     def wait_running(self) -> None:
-        """Until the prompt has given the terminal back, so that Ctrl-C is a signal again: a statement is at work."""
+        """Wait until a statement is running: the prompt has released the terminal, and Ctrl-C is a signal again."""
         self._wait_for_signals(on=True)
         while self._read(0.5):
             pass
 
     def _wait_for_signals(self, *, on: bool) -> None:
-        """Until Ctrl-C is a signal, or, in the prompt's raw mode, a key like any other."""
+        """Wait until Ctrl-C is a signal or, in the prompt's raw mode, an ordinary key."""
         deadline = time.monotonic() + WAIT_S
         while bool(termios.tcgetattr(self.file)[3] & termios.ISIG) is not on:
             assert time.monotonic() < deadline, self.seen
             self._read(0.05)
 
     def expect(self, text: str) -> str:
-        """What was printed up to and with `text`."""
+        """Return the output up to and including `text`."""
         deadline = time.monotonic() + WAIT_S
         while text not in self.seen:
             if not self._read(deadline - time.monotonic()):

@@ -1,4 +1,4 @@
-"""Files of SQL as people have them: packed, in other character sets, with marks, cut off."""
+"""SQL input files: compressed, in other character sets, with byte order marks, or truncated."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""How the shell lays out results."""
+"""The shell's result formatting."""
 
 from __future__ import annotations
 

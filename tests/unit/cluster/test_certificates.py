@@ -1,4 +1,4 @@
-"""Nodes of one cluster let each other in, and nobody else's."""
+"""Node certificates: nodes accept those of their own cluster and no others."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ def context(directory: Path, side: ssl._SSLMethod) -> ssl.SSLContext:
 
 
 def meet(server: Path, client: Path) -> bytes:
-    """What a client reads from a server, each with its certificate."""
+    """Connect a client and a server with their certificates, and return what the client reads."""
     ours, theirs = socket.socketpair()
 
     def answer() -> None:

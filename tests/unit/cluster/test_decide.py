@@ -1,4 +1,4 @@
-"""Who leads a replica group: the function that decides, in simulated histories (`tests/simulation/replica_group.py`)."""
+"""Leader election: the decision function in simulated histories (`tests/simulation/replica_group.py`)."""
 
 from __future__ import annotations
 

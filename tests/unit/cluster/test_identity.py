@@ -1,4 +1,4 @@
-"""A node's directory is one node's and one cluster's."""
+"""Node identity: a directory belongs to one node of one cluster."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def test_one_agent_at_a_time_has_it(tmp_path: Path) -> None:
 
 
 def begun(directory: Path, *, bootstraps: bool = False) -> NodeIdentity:
-    """By an agent that has ended meanwhile."""
+    """Initialize a directory as an agent that has since exited."""
     node_identity = NodeIdentity(directory, "a", bootstraps=bootstraps)
     node_identity.close()
     return node_identity

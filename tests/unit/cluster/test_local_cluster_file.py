@@ -1,4 +1,4 @@
-"""What `faunadb cluster up` puts together, and what it says is missing."""
+"""The configuration that `faunadb cluster up` builds, and the missing programs that it reports."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from fauna.errors import FaunaError, StartError
 
 
 def installed(monkeypatch: pytest.MonkeyPatch, *missing: str) -> None:
-    """As if all programs were there but these."""
+    """Pretend that all programs except these are installed."""
     monkeypatch.setattr(shutil, "which", lambda program, path="": None if program in missing else f"/usr/bin/{program}")
 
 
@@ -61,7 +61,7 @@ def test_a_newer_one_is_left_alone(tmp_path: Path) -> None:
 
 
 def test_a_process_is_known_by_its_start() -> None:
-    """Its number may be somebody else's by now, who is sent nothing."""
+    """The pid may have been reused by another process, which must not be signalled."""
     assert Process.of(os.getpid()).is_alive()
     former = Process(os.getpid(), 1)
     assert not former.is_alive() and not former.send(0)

@@ -1,4 +1,4 @@
-"""Programs of a server's own user, who cannot enter the directories above the node's."""
+"""Running programs as the server's user, who cannot enter the parents of the node's directory."""
 
 from __future__ import annotations
 

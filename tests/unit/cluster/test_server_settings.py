@@ -1,4 +1,4 @@
-"""An operator's settings for a group's server: what would endanger data is refused by name, however it is written."""
+"""An operator's MariaDB settings: those that would endanger data are refused by name, in any spelling."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""TLS between nodes: bytes of any number go both ways, and nobody comes in without a certificate of the cluster."""
+"""TLS between nodes: data of any size passes in both directions, and a certificate of the cluster is required."""
 
 from __future__ import annotations
 
@@ -54,7 +54,7 @@ def cluster(directory: Path) -> Path:
 
 
 def spoken(door: ssl.SSLContext, guest: ssl.SSLContext, sizes: tuple[int, ...]) -> Guest:
-    """What becomes of a guest who sends texts of these sizes."""
+    """Return a client after it has sent messages of these sizes."""
 
     async def run() -> Guest:
         server = await asyncio.get_running_loop().create_server(lambda: accepted(Echo(), door), "127.0.0.1", 0)

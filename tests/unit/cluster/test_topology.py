@@ -1,4 +1,4 @@
-"""The group's value goes to the coordinator and comes back as it was; anything else there is refused by name."""
+"""The topology makes the round trip through the coordinator; any other value is refused with a specific error."""
 
 from __future__ import annotations
 

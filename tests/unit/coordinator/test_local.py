@@ -1,4 +1,4 @@
-"""What only the local coordinator has: its file, its one sync for many decisions, and what a failing disk does to it."""
+"""The local coordinator: its file, one sync for many decisions, and disk failures."""
 
 from __future__ import annotations
 
@@ -77,7 +77,7 @@ def test_those_that_come_during_a_sync_share_the_next(tmp_path: Path, disk: Disk
 
 
 def test_nothing_can_be_read_before_it_is_durable(tmp_path: Path, disk: Disk) -> None:
-    """Who reads a decision acts on it, so a power cut must not take it back."""
+    """A reader acts on a decision, so a power failure must not undo it."""
     coordinator = LocalCoordinator(tmp_path, sync=disk)
     disk.go_on.clear()
     disk.reached.clear()

@@ -1,4 +1,4 @@
-"""The key of a data directory: where it comes from, what it opens, and what is said when it does not."""
+"""The key of a data directory: its sources, what it opens, and the errors for a wrong key."""
 
 from __future__ import annotations
 

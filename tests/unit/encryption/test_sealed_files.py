@@ -1,4 +1,4 @@
-"""Temporary files that only their process can read: as any file, whatever is read and written where."""
+"""Encrypted temporary files behave like ordinary files for any reads and writes."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Numbers that a statement gives back: no others are given again."""
+"""AUTO_INCREMENT: only the values that a statement gives back are reused."""
 
 from __future__ import annotations
 

@@ -46,7 +46,7 @@ class Shards:
         return shard
 
     def run(self, *shards: int, sql: str) -> None:
-        """The same on all of these, at one time."""
+        """Run the same statement on all these shards with one timestamp."""
         at_us = self.clock.next_us()
         for number in shards:
             branch = locked(self.shards[number])
@@ -126,7 +126,7 @@ def test_blocks_become_the_same_shards(source: Shards, tmp_path: Path) -> None:
 def test_a_commit_that_fails_is_finished_by_the_next_start(
     source: Shards, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, fails_at: int
 ) -> None:
-    """As kill -9 between two commits: on disk one shard has its part, and the other has not."""
+    """The failure is like kill -9 between two commits: only one shard has its part on disk."""
     copy = Copy(tmp_path / "copy")
     *before, last_pair, _ = one_by_one(source)
     for batch in before:

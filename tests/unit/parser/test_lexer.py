@@ -77,7 +77,7 @@ def test_tokens(text: str, expected: list[tuple[str, object]]) -> None:
     ],
 )
 def test_executable_comments(text: str, executed: bool) -> None:
-    """As MariaDB 10.11 itself decides; 50700 … 99999 are MySQL's own versions."""
+    """MariaDB 10.11 gives the same results; 50700 … 99999 are MySQL's own versions."""
     assert kinds("1 " + text + " 3") == [(INTEGER, 1), *([(INTEGER, 2)] if executed else []), (INTEGER, 3)]
 
 

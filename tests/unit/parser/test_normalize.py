@@ -1,4 +1,4 @@
-"""Literals lifted from text are the lexer's, and texts of one shape differ in nothing else."""
+"""Normalization: extracted literals match the lexer's, and texts with the same digest differ only in literals."""
 
 from __future__ import annotations
 

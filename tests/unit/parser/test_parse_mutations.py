@@ -1,4 +1,4 @@
-"""Damaged statements: always an answer or a FaunaError, never anything else, and never for long."""
+"""Damaged statements always parse or raise FaunaError, in bounded time."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ _WORDS = (
 
 
 def mutate(rng: random.Random, text: str) -> str:
-    """One or a few words of the text dropped, doubled, swapped or replaced."""
+    """Drop, double, swap or replace a few words of the text."""
     words = [text[token.start : token.end] for token in tokenize(text)]
     for _ in range(rng.randint(1, 3)):
         at = rng.randrange(len(words))

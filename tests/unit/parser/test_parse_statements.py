@@ -245,7 +245,7 @@ def test_system_time() -> None:
 
 
 def test_the_time_of_as_of_has_a_slot() -> None:
-    """So that one plan serves every time."""
+    """The time is a parameter so that one plan serves every time."""
     assert parse_full("SELECT * FROM t FOR SYSTEM_TIME AS OF TIMESTAMP '2024-07-01' WHERE a = 1").structural == ()
     assert parse_full("SELECT * FROM t FOR SYSTEM_TIME AS OF TIMESTAMP '2024-07-01' + INTERVAL 1 DAY").structural == (0,)
 

@@ -1,4 +1,4 @@
-"""Which texts have a template, and what stays in it."""
+"""Text templates: the statements that have one, and the parts that it keeps."""
 
 from __future__ import annotations
 

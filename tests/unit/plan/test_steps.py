@@ -1,4 +1,4 @@
-"""Given a plan, the arguments of a run and the number of shards: what is done, and where.  Row n is on shard n modulo 4."""
+"""The steps of a plan and their shards, given its arguments and the number of shards.  Row n is on shard n modulo 4."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Which slots go where: pure."""
+"""Planning of slot moves, as a pure function."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Where replies end, however the bytes come: whole, byte by byte, or cut anywhere."""
+"""Detection of the end of a reply, whether its bytes arrive whole, one by one or split anywhere."""
 
 from __future__ import annotations
 
@@ -78,7 +78,7 @@ def test_a_file_is_asked_for() -> None:
 
 
 def test_a_row_of_more_than_a_packet() -> None:
-    """What goes on in the next packet may begin like an end."""
+    """A continuation packet may begin like an end packet."""
     long = b"\xfe" + (0x1000000).to_bytes(8, "little") + b"x" * (0xFFFFFF - 9)
     end = ResponseParser(True)
     end.begin(FIRST)

@@ -1,4 +1,4 @@
-"""A database in memory of the test's own directory, and sessions on it."""
+"""Fixtures for a database in the test's own directory, and sessions on it."""
 
 from __future__ import annotations
 

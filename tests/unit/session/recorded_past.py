@@ -1,4 +1,4 @@
-"""A past for tests: real tables of row versions in a file beside each shard, written when the test says that time has passed."""
+"""A test history: real tables of row versions in a file next to each shard, written when the test advances time."""
 
 from __future__ import annotations
 
@@ -53,7 +53,7 @@ def names_of(table: Table) -> tuple[str, ...]:
 
 
 class RecordedPast:
-    """In the place of `txn.history.Past`.  behind: `is_ready` says no until `catch_up` has been called."""
+    """A stand-in for `txn.history.Past`.  behind: `is_ready` returns False until `catch_up` is called."""
 
     def __init__(self, node: Instance) -> None:
         self.instance = node
@@ -87,7 +87,7 @@ class RecordedPast:
             file.close()
 
     def record(self, time: str) -> None:
-        """What has been committed since the last time was committed at that time."""
+        """Record the commits since the previous call as made at the given time."""
         now = us(time)
         catalog = self.instance.storage.catalog
         if not self._catalogs or self._catalogs[-1][1].version != catalog.version:

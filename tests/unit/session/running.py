@@ -1,4 +1,4 @@
-"""Statements on a session that no server and no program has."""
+"""Helpers that run statements on a bare session, without a server or the client library."""
 
 from __future__ import annotations
 

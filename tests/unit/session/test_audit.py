@@ -1,4 +1,4 @@
-"""What the audit trail has of each way in which something is changed, on one shard and on several."""
+"""The audit trail's records for each way of making a change, on one shard and on several."""
 
 from __future__ import annotations
 
@@ -55,7 +55,7 @@ def told(session: Session, like: str) -> list[tuple[Any, ...]]:
 
 
 def sealed_with(session: Session, text: str) -> bool:
-    """Whether the statement's record is there before anything is written by the thread that does it later."""
+    """Return whether the statement's record exists before the background thread writes anything."""
     session.instance.audit.close()
     run_on(session, text)
     return bool(rows(session, f"SELECT 1 FROM fauna.audit WHERE statement = '{text.replace(chr(39), chr(39) * 2)}'"))
@@ -188,7 +188,7 @@ def test_nothing_is_slower_for_who_is_not_recorded(tmp_path: Path) -> None:
 
 
 def test_records_after_a_commit_that_failed(session: Session) -> None:
-    """Those of the failed one were written, and undone with it; the next transaction's are not taken for them."""
+    """The failed commit's records were written and rolled back with it; the next transaction's must not be mistaken for them."""
     run_on(session, "BEGIN")
     run_on(session, "INSERT INTO t VALUES (1, 'lost')")
     transaction = session.transactions.current

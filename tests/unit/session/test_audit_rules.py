@@ -1,4 +1,4 @@
-"""What is recorded, what a text must not show, and how failures are counted together."""
+"""Audit rules: the recorded events, the redaction of statement text, and the aggregation of failures."""
 
 from __future__ import annotations
 
@@ -66,14 +66,14 @@ def test_secrets_in_texts(text: str, hidden: Hidden, shown: str) -> None:
 
 
 def test_a_text_is_read_as_the_server_read_it() -> None:
-    """Where a backslash is a character like others, the string ends at the next quote."""
+    """If backslash escapes are off, the string ends at the next quote."""
     found = masked(r"INSERT INTO u VALUES ('a\', 'geheim')", NO_BACKSLASH_ESCAPES, hidden="values", characters_max=1024)
     assert "geheim" not in found
     assert masked("SELECT 1234567890", 0, hidden="passwords", characters_max=10) == "SELECT 123"
 
 
 def test_what_a_text_tells_and_how_it_is_shown() -> None:
-    """As the process list has it."""
+    """The text is checked as the process list shows it."""
     names = frozenset({"users", "balance"})
     assert [secrets_in(text, names) for text in ("SELECT 1", "SET PASSWORD = 'x'", "SELECT Balance", "x" * 70_000)] == [
         None, "passwords", "values", "values",

@@ -1,4 +1,4 @@
-"""A definition costs the same however many tables there are: nothing looks at all of them."""
+"""The cost of a DDL statement does not depend on the number of tables."""
 
 from __future__ import annotations
 

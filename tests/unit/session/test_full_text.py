@@ -16,14 +16,14 @@ FOUND = "SELECT id FROM t WHERE MATCH (a, b) AGAINST (%s IN BOOLEAN MODE) ORDER 
 
 
 def found(db: database.Database, words: str, sql: str = FOUND) -> list[int]:
-    """With its words as a parameter, and in the text."""
+    """Search with the words as a parameter and as a literal."""
     ids = [row[0] for row in db.query(sql, (words,))]
     assert ids == [row[0] for row in db.query(sql.replace("%s", f"'{words}'"))]
     return ids
 
 
 def agrees(db: database.Database) -> None:
-    """What the index finds is what the words are in."""
+    """Check that the index finds exactly the rows that contain the words."""
     for word in ("lamp", "candle", "wax", "word1", "word11"):
         sql = "SELECT id FROM t WHERE CONCAT(' ', a, ' ', IFNULL(b, ''), ' ') LIKE %s ORDER BY id"
         assert found(db, word) == [row[0] for row in db.query(sql, (f"% {word} %",))], word

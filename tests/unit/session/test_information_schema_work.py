@@ -1,4 +1,4 @@
-"""What information_schema says of one table costs the same however many there are, and however many rows it has."""
+"""The cost of an information_schema query about one table does not depend on the number of tables or rows."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""On several shards everybody who reads waits for the commit gate: hardly anything of a large commit is written behind it."""
+"""A large cross-shard commit writes very little while it holds the commit gate, for which all readers wait."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ def node(tmp_path: Path) -> Iterator[Instance]:
 
 @pytest.fixture
 def behind_the_gate(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> list[int]:
-    """How many bytes the shards' logs have grown by, for each commit that became visible."""
+    """Record how many bytes the shards' logs grow inside the commit gate, for each commit that becomes visible."""
     found: list[int] = []
     commit = CommitGate.commit
 
@@ -56,7 +56,7 @@ def connect(node: Instance) -> Session:
 
 @pytest.mark.parametrize("rows", [1, 4])
 def test_little_is_written_behind_the_gate(node: Instance, behind_the_gate: list[int], rows: int) -> None:
-    """One row is on one shard; four of 5 MB are on several, and prepared there first."""
+    """A single row is on one shard; four rows of 5 MB are on several, and are prepared there first."""
     session = connect(node)
     behind_the_gate.clear()
     value = random.Random(1).randbytes(VALUE_BYTES // rows)

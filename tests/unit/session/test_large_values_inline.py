@@ -1,4 +1,4 @@
-"""The event loop, on which everybody waits, meets no large value: the same call is made again in a worker."""
+"""Large values are never processed on the event loop: the call is repeated in a worker thread."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What MySQL 8 has about accounts, and MariaDB has not."""
+"""Account features that MySQL 8 has and MariaDB lacks."""
 
 from __future__ import annotations
 
@@ -58,7 +58,7 @@ def test_who_must_know_his_password_to_change_it(open_session: Open) -> None:
 
 
 def let_in(session: Session, user: str, *passwords: str) -> list[str]:
-    """Those that are the account's, in clear."""
+    """Return the plaintext passwords that the account accepts."""
     node = session.instance
     authenticator = Authenticator(
         node.accounts.find, generate_private_key(65537, 2048), "caching_sha2_password", node.accounts.known

@@ -1,4 +1,4 @@
-"""Who holds and who waits, as information_schema, SHOW ENGINE INNODB STATUS and SHOW PROCESSLIST tell it."""
+"""Lock holders and waiters in information_schema, SHOW ENGINE INNODB STATUS and SHOW PROCESSLIST."""
 
 from __future__ import annotations
 

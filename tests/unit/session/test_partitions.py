@@ -1,4 +1,4 @@
-"""Partitions beside what stands near them: shards, transactions, time travel, verification, prepared statements."""
+"""Partitions combined with shards, transactions, time travel, verification and prepared statements."""
 
 from __future__ import annotations
 

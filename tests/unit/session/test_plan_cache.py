@@ -1,4 +1,4 @@
-"""The plan cache is bounded by what plans weigh, not by their number alone."""
+"""The plan cache is bounded by the size of its plans as well as their number."""
 
 from __future__ import annotations
 

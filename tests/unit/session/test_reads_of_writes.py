@@ -1,4 +1,4 @@
-"""What the subqueries of a write see at REPEATABLE READ, while other transactions write too."""
+"""The rows that a write's subqueries see at REPEATABLE READ, with concurrent writers."""
 
 from __future__ import annotations
 

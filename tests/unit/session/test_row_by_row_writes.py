@@ -1,5 +1,6 @@
-"""A query over several shards in a transaction that may wait for locks asks one shard after the other: who waits for one shard's lock
-gives its place on the others up, which nobody else may be using just then.
+"""A multi-shard query that may wait for locks visits the shards one at a time.
+
+A transaction that waits for one shard's lock gives up its place on the others, so no other thread may be using them then.
 """
 
 from __future__ import annotations
@@ -71,7 +72,7 @@ class Stress:
         self.faults: list[BaseException] = []
 
     def run(self, seconds: float) -> bool:
-        """Whether all clients end."""
+        """Run the clients and return whether they all finish."""
         for number in range(CLIENTS):
             threading.Thread(target=self._client, args=(number,), daemon=True).start()
         early = self._ended.acquire(timeout=seconds)

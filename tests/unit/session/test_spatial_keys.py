@@ -48,6 +48,6 @@ def test_a_parameter_is_looked_up(places: Session) -> None:
 
 
 def test_what_is_no_json_is_no_geometry(session: Session) -> None:
-    """In no golden script: what MariaDB answers differs from run to run."""
+    """A golden script cannot cover this, because MariaDB's result differs between runs."""
     assert rows(session, "SELECT ST_GeomFromGeoJSON('no json')") == [(None,)]
     assert [row[1] for row in rows(session, "SHOW WARNINGS")] == [4038]

@@ -1,4 +1,4 @@
-"""SET STATEMENT … FOR a query: each text has its own settings, and texts of one shape share a plan."""
+"""SET STATEMENT … FOR a query: each text has its own settings, and texts with the same digest share a plan."""
 
 from __future__ import annotations
 
@@ -127,7 +127,7 @@ def test_settings_hold_each_time_and_for_the_statement_alone(session: Session, r
 
 
 def test_a_text_is_read_as_it_was_before(session: Session, read: Read) -> None:
-    """What shapes the text itself is not taken from another text of the same shape."""
+    """Settings that affect parsing are not taken from another text with the same digest."""
     for _ in range(2):
         for length in (1, 2):
             moment = f"CAST('UTC--' AS CHAR({length}))"

@@ -1,4 +1,4 @@
-"""XA transactions of a node with 1 and with 4 shards, and what a crash at each moment leaves of them."""
+"""XA transactions with 1 and 4 shards, and their recovery after a crash at each step."""
 
 from __future__ import annotations
 

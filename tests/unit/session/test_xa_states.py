@@ -1,4 +1,4 @@
-"""What each XA statement does in each state; `tests/golden/sql/transactions/xa*.test` are the same on servers."""
+"""The effect of each XA statement in each state; `tests/golden/sql/transactions/xa*.test` test the same on servers."""
 
 from __future__ import annotations
 

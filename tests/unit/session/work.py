@@ -1,4 +1,4 @@
-"""What a statement costs, counted and not timed: calls of Python functions, and steps of SQLite on every connection."""
+"""Counters of a statement's work: Python function calls, and SQLite steps on every connection."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Who waits for whom: a circle is found when it closes, also over several locks of several shards."""
+"""Deadlock detection: a cycle is found when it closes, including across several locks and shards."""
 
 from __future__ import annotations
 
@@ -72,7 +72,7 @@ def test_one_that_waits_at_two_places_waits_at_the_other_still() -> None:
 
 
 def test_a_lock_that_is_granted_while_a_circle_is_found_is_had() -> None:
-    """Its holder has let it go meanwhile: it cannot be refused, nor handed on, any more."""
+    """The holder has released the lock meanwhile, so the request can no longer be refused or passed on."""
 
     class Graph(WaitGraph):
         def wait(self, owner: Owner, holders: Callable[[], set[Owner]], place: Place | None = None) -> bool:
@@ -118,7 +118,7 @@ def test_who_shares_a_key_and_wants_it_alone_waits_behind_nobody_who_waits_for_i
 
 
 def test_two_that_must_have_their_locks_both_wait() -> None:
-    """Each has been granted one that the other wants, and lets it go without the other's doing: no wait is refused."""
+    """Each waiter holds a lock that the other wants, but releases it independently, so neither wait is refused."""
     graph = WaitGraph()
     here, there = WriteQueue(timer=False, waits=graph), WriteQueue(timer=False, waits=graph)
     assert here.try_acquire("first")

@@ -1,4 +1,4 @@
-"""One sync for all commits that wait, whoever waits: threads, event loops, callbacks.  In C, and where there is none."""
+"""Group commit: one sync serves all waiting threads, event loops and callbacks, in C and in the Python fallback."""
 
 from __future__ import annotations
 
@@ -159,7 +159,7 @@ def test_closing_syncs_what_waits(log: Path) -> None:
 
 def test_a_loop_that_has_gone_keeps_nobody(log: Path) -> None:
     group = GroupCommit(log)
-    for _ in range(10):  # more than C has bells for
+    for _ in range(10):  # more event loops than C has notifiers
         asyncio.run(waits_for(group.ticket()))
         assert group.ticket().wait(10)
     done: list[int] = []

@@ -1,4 +1,4 @@
-"""The record of a prepared transaction: what is written is what is read."""
+"""The record of a prepared transaction makes the round trip through storage."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What recent commits changed: remembered as long as a snapshot needs it, and no longer than that."""
+"""Recent commits are kept exactly as long as a snapshot needs them."""
 
 from __future__ import annotations
 

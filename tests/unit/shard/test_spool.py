@@ -1,4 +1,4 @@
-"""What a large transaction has changed comes back from its file, however large one change is."""
+"""A large transaction's changes are read back from its spool file, however large a single change is."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ def test_a_large_change_is_read_at_once() -> None:
 
 
 def test_large_changes_are_not_copied() -> None:
-    """Each copy of 20 MB keeps everybody else from the interpreter for as long as it takes."""
+    """Copying 20 MB holds the GIL and blocks all other threads."""
     change = random.Random(1).randbytes(20_000_000)
     spool = Spool()
     tracemalloc.start()

@@ -1,4 +1,4 @@
-"""What is asked of SQLite about a table is asked to the end: a query that goes on keeps others from dropping tables."""
+"""Metadata queries on SQLite are read to the end, because an open query prevents DROP TABLE."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The file of row versions: there for whoever needs the past, whatever was in its place and whoever reads it."""
+"""The file of row versions is available to history queries, whatever was in its place and whichever reader opens it."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from fauna.verification.files import open_to_read
 
 
 def test_whoever_reads_it_first_keeps_nobody_from_writing(tmp_path: Path) -> None:
-    """As a verification does that begins when somebody asks for the past for the first time."""
+    """A verification does this if it starts together with the first history query."""
     path = tmp_path / "shard-0.history.db"
     open_versions(path, configure).close()
     reader = open_to_read(path, configure, at_rest=False)

@@ -1,4 +1,4 @@
-"""A node in a temporary directory with a few tables, for tests of the binder and the compiler."""
+"""An instance in a temporary directory with a few tables, for tests of the binder and the compiler."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ class Bench:
         return QueryBinder(bind_context(self.session, SlotTypes())).bind(statement.query)
 
     def type(self, expression: str) -> SqlType:
-        """Of an expression over the tables above."""
+        """Return the type of an expression over the tables above."""
         return self.query(f"SELECT {expression} FROM item").outputs[0].expr.type
 
     def plan(self, text: str) -> Plan:

@@ -1,4 +1,4 @@
-"""Random constant expressions, and what they are worth by the syntax tree: for tests of precedence and associativity."""
+"""Random constant expressions and a reference evaluator, for tests of precedence and associativity."""
 
 from __future__ import annotations
 
@@ -57,7 +57,7 @@ def _operand(rng: random.Random, logical: bool) -> str:
 
 
 def value(expr: Expr) -> int | None:
-    """What the tree is worth under MySQL's rules for integers and NULL."""
+    """Evaluate the tree under MySQL's rules for integers and NULL."""
     if isinstance(expr, Literal):
         return None if expr.kind is LiteralKind.NULL else int(str(expr.value))
     if isinstance(expr, Unary):

@@ -1,4 +1,4 @@
-"""What MariaDB's information_schema says of a few tables, recorded.
+"""A recorder of MariaDB's information_schema rows for a few tables.
 
 python -m tests.unit.sql.oracle_info      runs on a MariaDB of its own and rewrites data/information_schema.json
 """

@@ -185,7 +185,7 @@ def test_bytes_that_are_no_text() -> None:
 
 
 def test_no_sort_key() -> None:
-    """Of a number, and by what is no collation: the same error."""
+    """A number or an unknown collation gives the same error in C and in Python."""
     for native_ in (True, False):
         with pytest.raises(AttributeError):
             opened(":memory:", native_).execute("SELECT sk('binary', 5)")

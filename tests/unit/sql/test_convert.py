@@ -124,7 +124,7 @@ def test_stores_as_mariadb(column: str) -> None:
 
 
 def column_value(source: str, text: str) -> tuple[SqlType, Stored]:
-    """What a column of type `source` holds after `text` was stored in it."""
+    """Return the value of a column of type `source` after `text` is stored in it."""
     source_type = column_type(source)
     number = text.isdigit() and source.startswith(("bit", "year"))
     convert = store_conversion(BIGINT_TYPE if number else varchar(len(text)), source_type, LABEL)

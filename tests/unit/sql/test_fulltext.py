@@ -1,4 +1,4 @@
-"""How texts are cut for full-text search, and what a search finds; the answers beside MariaDB's are in tests/golden/sql/fulltext."""
+"""Tokenizing and matching for full-text search; the comparisons with MariaDB are in tests/golden/sql/fulltext."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What an engine may be asked to compute, and SQLite's table of it."""
+"""The operations that an engine must support, and SQLite's table of them."""
 
 from __future__ import annotations
 

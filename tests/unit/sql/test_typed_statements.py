@@ -1,4 +1,4 @@
-"""What the binder asks of an engine's compiler.  No engine is there."""
+"""The binder's requests to an engine's compiler, tested without an engine."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ class Asked:
 
 
 def asked(text: str) -> list[Any]:
-    """For the plan of a statement."""
+    """Return the compiler requests made while planning a statement."""
 
     def query_of(text: str) -> ast.Query:
         raise AssertionError("there is no view")

@@ -1,4 +1,4 @@
-"""Commits over two real shards, with nothing happening but what a test says: who waits for whom, what a failure leaves."""
+"""Commits over two real shards, stepped by the test: waits, and the state after failures."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ RC, RR, SERIALIZABLE = Isolation.READ_COMMITTED, Isolation.REPEATABLE_READ, Isol
 
 
 class DecisionsAlone(LocalCoordinator):
-    """What is to be written is prepared on the shards."""
+    """A variant in which the writes are prepared on the shards."""
 
     def keeps_writes(self) -> bool:
         return False
@@ -85,11 +85,11 @@ class Database:
         return DistributedTransaction(parts, TransactionOptions(isolation, watch=watch))
 
     def prepare(self, transaction: DistributedTransaction) -> Ticket:
-        """It commits, and is decided; the next thing to be done makes it visible."""
+        """Commit a transaction up to its decision; the next step makes it visible."""
         return self.decide([transaction])[0]
 
     def decide(self, transactions: Sequence[DistributedTransaction]) -> list[Ticket]:
-        """The same of several."""
+        """Commit several transactions up to their decisions."""
         tickets = [transaction.commit() for transaction in transactions]
         if isinstance(tickets[0], RecordedCommit):
             for _ in tickets:
@@ -127,7 +127,7 @@ class Database:
         self.directory.close()
 
     def crashed(self, path: Path) -> Database:
-        """What the next process finds when this one is killed now."""
+        """Return the state that the next process would find if this one were killed now."""
         path.mkdir()
         for file in self.path.iterdir():
             if not file.name.endswith("-shm"):
@@ -136,7 +136,7 @@ class Database:
 
 
 def write_behind(shard: SqliteShard, sql: str, params: Sequence[Any] = ()) -> None:
-    """Without a commit of the shard's, so reads that have stayed open are told."""
+    """Write without a shard commit, and notify the reads that have stayed open."""
     shard.writer.handle.connection.execute(sql, params)
     shard.lasting_reads.end()
 
@@ -188,7 +188,7 @@ def test_a_commit_over_two_shards(database: Database) -> None:
 
 
 def test_who_has_a_write_lock_that_a_decided_transaction_needs_is_the_one_to_give_way(database: Database) -> None:
-    """It keeps the lock to its end (SERIALIZABLE) and waits for a row of the decided one."""
+    """The holder keeps the write lock until it ends (SERIALIZABLE), and waits for a row of the decided transaction."""
     ticket = database.prepare(over_both(database, 1))
     other = database.begin(SERIALIZABLE)
     write(other, 1, 2)
@@ -221,7 +221,7 @@ def test_one_that_waits_for_a_decided_transaction_with_the_lock_that_this_one_wa
 
 @pytest.mark.parametrize("database", [3], indirect=True)
 def test_a_decided_transaction_keeps_nobody_from_a_shard_that_it_has_only_locked(database: Database) -> None:
-    """As an UPDATE of many rows that finds none on one of the shards."""
+    """An example is a multi-row UPDATE that finds no rows on one of the shards."""
     transaction = over_both(database, 1)
     transaction.writer(2).branch.lock()
     ticket = database.prepare(transaction)
@@ -310,7 +310,7 @@ def test_a_statement_that_waits_for_a_row_opens_no_snapshot_of_another_shard_alo
 
 
 def test_nor_of_its_own(database: Database) -> None:
-    """At SERIALIZABLE what it has read up to there is to stay so."""
+    """SERIALIZABLE requires that the rows read so far stay unchanged."""
     decided = database.prepare(over_both(database, 1))
     other = database.begin(SERIALIZABLE)
     with pytest.raises(MustWait):
@@ -323,7 +323,7 @@ def test_nor_of_its_own(database: Database) -> None:
 
 
 def test_a_serializable_transaction_that_writes_still_reads_one_moment(database: Database) -> None:
-    """What it has read is not changed; its first write moves its snapshot on all shards, not on the one that it writes."""
+    """The rows that it read are unchanged; its first write advances its snapshot on all shards, not just the one written."""
     transaction = database.begin(SERIALIZABLE)
     add_up(transaction, 2)
     over_both(database, 1).commit()
@@ -540,7 +540,9 @@ def test_the_log_of_a_killed_process_is_synced_before_it_is_relied_on(database: 
 
 @pytest.mark.parametrize("names", ["ab", "ba"])
 def test_times_go_on_when_a_crash_has_left_one_commit_half_visible(database: Database, tmp_path: Path, names: str) -> None:
-    """One is shown by the second shard alone; another is decided, and shown by none: it comes later, on every shard."""
+    """A commit is visible only on the second shard; another is decided but visible nowhere, and must come later on every
+    shard.
+    """
     half, later = names
     for gtrid, row in ((half, 1), (later, 2)):
         transaction = database.begin()
@@ -573,7 +575,7 @@ def recording(database: Database, prepares: bool) -> Database:
 
 
 def times(database: Database) -> list[dict[str, int]]:
-    """By transaction, on each shard."""
+    """Return each transaction's commit time on each shard."""
     found = []
     for shard in database.shards:
         headers = [shard.chain.header(height) for height in range(1, shard.height + 1)]
@@ -612,7 +614,7 @@ def test_a_recorded_commit_is_there_after_a_crash_before_anybody_saw_it(recordin
 def test_shards_that_lose_commits_have_them_again_in_their_order_and_at_their_times(
     recording: Database, tmp_path: Path, lost: set[int]
 ) -> None:
-    """As a machine that loses power leaves it: nothing of what was not synced."""
+    """The test simulates a power loss, which discards everything that was not synced."""
     recording.clock.next_us()
     before = {n: Path(f"{recording.shards[n].path}-wal").read_bytes() for n in lost}
     for value in (1, 2, 3):

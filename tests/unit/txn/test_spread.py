@@ -1,4 +1,4 @@
-"""A transaction over several shards, on shards that only remember what they are asked."""
+"""A cross-shard transaction, on fake shards that record their calls."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from fauna.txn.distributed_transaction import DistributedTransaction, SharedPart
 
 
 class OneBranch:
-    """Its own snapshot, too."""
+    """A branch that is also its own snapshot."""
 
     has_snapshot = False
     changed = False  # something that it has read
@@ -84,7 +84,7 @@ def test_what_one_shard_has_read_keeps_all_where_they_are() -> None:
 
 
 def test_a_commit_that_one_shard_does_not_show_yet_counts() -> None:
-    """It had reached shard 1, whose rows are what the transaction writes; on shard 0 it changes what was read."""
+    """The commit had reached shard 1, which the transaction writes; on shard 0 it changes rows that were read."""
     shards = [OneShard(), OneShard()]
 
     def meanwhile() -> None:

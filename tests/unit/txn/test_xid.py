@@ -1,4 +1,4 @@
-"""Names on the shards: whose a prepared transaction is, and whether all of it is there."""
+"""Branch names on the shards: the transaction that a prepared branch belongs to, and whether all its branches are present."""
 
 from __future__ import annotations
 

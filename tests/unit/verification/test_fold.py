@@ -1,4 +1,4 @@
-"""What ranges of blocks add up to is what the whole chain does."""
+"""Combining the results of block ranges equals verifying the whole chain."""
 
 from __future__ import annotations
 

@@ -11,7 +11,7 @@ from fauna.verification.wal_check import checksum
 
 
 def by_the_book(data: bytes, running: tuple[int, int], order: str) -> tuple[int, int]:
-    """As https://www.sqlite.org/fileformat2.html, section 4.2, has it."""
+    """Compute the checksum as in https://www.sqlite.org/fileformat2.html, section 4.2."""
     words = struct.unpack(f"{order}{len(data) // 4}I", data)
     s0, s1 = running
     for i in range(0, len(words), 2):

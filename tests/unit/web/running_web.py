@@ -153,7 +153,7 @@ class RunningWeb:
             connection.close()
 
     def exchange(self, sent: bytes) -> bytes:
-        """All that comes back for these bytes, until the server closes."""
+        """Send these bytes and return everything received until the server closes the connection."""
         with self.tls_socket() as client:
             client.sendall(sent)
             return read_all(client)

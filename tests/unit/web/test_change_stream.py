@@ -1,4 +1,4 @@
-"""GET /changes: what a client gets, and what a slow one, a leaving one and an ending server do to it."""
+"""GET /changes: the events, slow and disconnecting clients, and server shutdown."""
 
 from __future__ import annotations
 

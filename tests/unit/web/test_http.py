@@ -1,4 +1,4 @@
-"""Requests as they come: answered, refused or dropped, and always within bounds."""
+"""HTTP requests are served, refused or dropped, always within resource limits."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""POST /query on a server: what goes in, what comes out, and how it ends."""
+"""POST /query on a server: requests, responses and termination."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Each address takes the privileges that its data does on the MySQL port, for as long as it is read."""
+"""Each HTTP endpoint requires the same privileges as its data does on the MySQL port, for as long as it is read."""
 
 from __future__ import annotations
 

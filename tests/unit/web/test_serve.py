@@ -1,4 +1,4 @@
-"""`faunadb serve` with both front doors: one certificate, one set of accounts, one end."""
+"""`faunadb serve` with both front ends: they share the certificate, the accounts and the shutdown."""
 
 from __future__ import annotations
 

@@ -240,19 +240,19 @@ class MemorySession:
         self.prepared.clear()
 
     def answer_in(self, forms: PacketForms) -> None:
-        """It answers with rows."""
+        """Decline the fast path; this session returns rows."""
 
     def fastpath_select(self, statement_id: int, query: PacketQuery, arguments_of: object) -> None:
-        """It answers with rows."""
+        """Decline the fast path; this session returns rows."""
 
     def answer(self, read: object, packet: bytes) -> None:
-        """It answers with rows."""
+        """Decline the fast path; this session returns rows."""
 
     def fastpath_write(self, statement_id: int, types: bytes, codes: bytes) -> None:
-        """It runs each by itself."""
+        """Decline the fast path; this session runs each statement separately."""
 
     def write(self, kept: object, packet: bytes) -> None:
-        """It runs each by itself."""
+        """Decline the fast path; this session runs each statement separately."""
 
     def set_option(self, multi_statements: bool) -> None:
         self.multi = multi_statements
@@ -280,7 +280,7 @@ def column(name: str, sql_type: SqlType, **more: object) -> ResultColumn:
 
 
 def rows_of(values: Sequence[object], sql_type: SqlType) -> Result:
-    """One column, one row per value, in memory."""
+    """Return an in-memory result with one column and one row per value."""
     rows = [(value,) for value in values]
     return Result(columns=(column("value", sql_type),), rows=iter(rows), ready=True)  # type: ignore[arg-type]
 

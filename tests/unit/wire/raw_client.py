@@ -149,7 +149,7 @@ class RawClient:
         return int(statement_id)
 
     def closed(self) -> bool:
-        """Whether the server ends the connection (waits for it up to the socket's time-out)."""
+        """Return whether the server closes the connection within the socket's timeout."""
         try:
             while self.socket.recv(65536):
                 pass

@@ -1,4 +1,4 @@
-"""What the packets of the connection phase say of a client's character set."""
+"""The client's character set in the packets of the connection phase."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ def test_a_change_of_user_has_sixteen_bits() -> None:
 
 
 def test_a_name_that_no_account_has_is_cut() -> None:
-    """Who fails is remembered by it."""
+    """Failed logins are tracked by user name, so its length must be bounded."""
     payload = b"\x11" + b"x" * 100_000 + b"\0\0db\0\x2d\0"
     assert parse_change_user(payload, 0).user == "x" * 128
 

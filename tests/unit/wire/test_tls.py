@@ -1,4 +1,4 @@
-"""TLS over memory: the end is told from a cut."""
+"""TLS over memory buffers: a clean shutdown is distinguished from truncation."""
 
 from __future__ import annotations
 

@@ -42,7 +42,7 @@ COLUMNS: Final = {
 
 @pytest.fixture
 def plain(monkeypatch: pytest.MonkeyPatch) -> list[int]:
-    """How many rows C has read, by statement."""
+    """Record the number of rows that C parsed for each statement."""
     found: list[int] = []
     are_plain: Callable[[BulkRows], bool] = BulkRows.are_plain
 

@@ -1,4 +1,4 @@
-"""Which queries may be run in C: each feature of a statement says for itself that it may, or stays with Python."""
+"""Eligibility for the C fast path: each feature of a statement must opt in, or the statement runs in Python."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Rows written by C at a commit are in the chain as those that SQLite's hook has shown."""
+"""Rows that C writes at commit appear in the chain exactly like rows captured by SQLite's hook."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What is known without the parser is what the parser says."""
+"""The fast path recognizes transaction control statements exactly as the parser does."""
 
 from __future__ import annotations
 

@@ -108,13 +108,13 @@ def test_a_transaction_has_one_time(session: Session, node: Instance) -> None:
 
 
 def test_a_commit_that_ends_just_now_is_not_overlooked(session: Session, node: Instance, monkeypatch: pytest.MonkeyPatch) -> None:
-    """It had its time before the past was asked for, and was visible only after somebody had begun to look."""
+    """The commit got its timestamp before the history query, but became visible only after the query had started."""
     assert node.past is not None
     node.past.catch_up(node.past.now_us())
     shard = node.storage.shards[0]
 
     class Showing:
-        """It is held when one begins to look whether it is, and free when one has looked."""
+        """A fake lock that is held at the first check and free afterwards."""
 
         def locked(self) -> bool:
             monkeypatch.setattr(shard.writer, "showing", held)

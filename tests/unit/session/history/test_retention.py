@@ -1,4 +1,4 @@
-"""Tables that forget: the option, what CALL fauna.prune() removes, and what of the past can still be asked for."""
+"""Retention: the table option, what CALL fauna.prune() removes, and the history that remains."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ def now(session: Session) -> str:
 
 
 def later(node: Instance, days: float) -> None:
-    """For retention so many days pass."""
+    """Advance the retention clock by a number of days."""
     clock = HybridClock(ManualClock(node.storage.clock.now_us() + round(days * DAY_US)))
     node.chain.retention = Retention(lambda: node.storage.shards, lambda: node.storage.catalog, clock)
 
@@ -229,7 +229,7 @@ def test_verification_finds_nothing_and_says_what_is_pruned(tmp_path: Path) -> N
 
 
 def test_verification_finds_what_is_pruned_before_its_time(tmp_path: Path) -> None:
-    """As someone would do it who wants changes to be forgotten: all fits, but the table keeps them for longer."""
+    """An attacker prunes changes consistently, but earlier than the table's retention allows."""
     node = opened(tmp_path / "data", 2)
     session = connect(node)
     ask(session, "CREATE DATABASE shop")
@@ -276,7 +276,7 @@ def test_the_thread_prunes_by_itself_and_ends_when_told_to(session: Session, nod
 
 
 def test_no_versions_are_kept_for_tables_that_keep_everything(session: Session, node: Instance) -> None:
-    """They cost as much as the writes themselves."""
+    """Row versions cost as much as the writes themselves."""
     retention, [first, *_] = node.chain.retention, node.storage.shards
     assert retention is not None
     ask(session, "CREATE TABLE log (id INT PRIMARY KEY, n INT)")

@@ -41,7 +41,7 @@ class Past:
         return [ask(self.session, text) for text in texts][-1]
 
     def until(self, time: str, *texts: str) -> None:
-        """What these statements do is committed at that time."""
+        """Run these statements and commit them at the given time."""
         for text in texts:
             self.ask(text)
         self.history.record(time)

@@ -1,4 +1,4 @@
-"""ENCRYPTED columns answer as plain ones do, whatever their type; what they cannot be is error 1235."""
+"""ENCRYPTED columns of every type behave like plain ones; unsupported uses are error 1235."""
 
 from __future__ import annotations
 
@@ -64,7 +64,7 @@ def db(request: pytest.FixtureRequest, tmp_path_factory: pytest.TempPathFactory)
 
 
 def answers(db: Database, definition: str, statements: list[str]) -> list[tuple[str, object]]:
-    """Each in a database of its own, so that no table before it had the name."""
+    """Run each case in a separate database, so that no earlier table had the same name."""
     db.execute("DROP DATABASE IF EXISTS own")
     db.execute("CREATE DATABASE own")
     db.execute("USE own")
@@ -170,7 +170,7 @@ SELECT * FROM u FOR SYSTEM_TIME ALL ORDER BY n, mail, s
 
 
 def test_keys_and_references(db: Database) -> None:
-    """As those of plain columns, errors included."""
+    """Keys and references behave like those of plain columns, including errors."""
 
     def told(*secret: str) -> list[tuple[str, object]]:
         for each in ("DROP DATABASE IF EXISTS k", "CREATE DATABASE k", "USE k"):
@@ -228,7 +228,7 @@ def test_alter_converts_as_for_a_plain_column(db, before, value, after, expected
 
 
 def test_a_key_goes_with_its_row(db: Database) -> None:
-    """To another primary key; who comes in its place has another."""
+    """A row keeps its encryption key when its primary key changes; a new row with the old primary key gets another."""
     db.execute("CREATE OR REPLACE TABLE r (id INT PRIMARY KEY, s TEXT ENCRYPTED)")
     db.execute("INSERT INTO r VALUES (1, 'ann'), (2, 'bob'), (3, 'cid')")
     db.execute("UPDATE r SET id = id + 10 WHERE id = 1")
@@ -258,7 +258,7 @@ def test_all_that_a_moved_row_ever_held_is_forgotten(db: Database) -> None:
 
 
 def test_masked(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """To who lacks the DECRYPT right, whatever the way; values that are DETERMINISTIC can be asked for."""
+    """Values are masked on every path without the DECRYPT privilege; DETERMINISTIC values can still be searched for."""
     monkeypatch.setenv("FAUNADB_MASTER_KEY", "m" * 32)
     node = Instance.open(tmp_path / "data")
     root = Session(node, ClientInfo(1, "root", "localhost", None))

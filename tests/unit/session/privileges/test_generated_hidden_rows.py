@@ -1,8 +1,10 @@
-"""Nothing of a hidden row is given away: by results, counts, warnings or errors of any kind of statement.
+"""Hidden rows do not leak through the results, counts, warnings or errors of any kind of statement.
 
-The same statements run for ann in a database with policies, and for root in a copy that never had another row.  There a CHECK
-refuses what a policy refuses here.  As in PostgreSQL, unique and foreign keys count hidden rows: a statement may fail by them,
-and says then nothing that it was not given.
+The same statements run for ann in a database with policies, and for root in a copy that never had the hidden rows, where a
+CHECK
+replaces the policy.  As in PostgreSQL, unique and foreign keys include hidden rows: a statement may fail because of them, but
+its
+error contains only values that the statement supplied.
 """
 
 from __future__ import annotations
@@ -24,7 +26,7 @@ from tests.unit.session.running import run_on
 Pair = tuple[Session, Session]
 STATEMENTS = 70
 HIDDEN = "hush"
-"""In the text of each hidden row."""
+"""A marker in the text of each hidden row."""
 ROWS = 24
 TABLES = """
 CREATE TABLE p (id INT PRIMARY KEY, u INT UNIQUE, v INT, s VARCHAR(20), owner VARCHAR(9){0})
@@ -34,7 +36,7 @@ CREATE SQL SECURITY INVOKER VIEW vi AS SELECT id, v, s, owner FROM p WHERE v < 8
 CREATE DEFINER=ann SQL SECURITY DEFINER VIEW vd AS SELECT p.id, p.v, c.s FROM p JOIN c ON c.p = p.id
 """.strip().splitlines()
 BY_KEYS = {1062, 1451, 1452, 1369}
-"""That a key is taken, that a row is referred to or has no parent, and that a policy is against it."""
+"""The errors for a duplicate key, a referenced row, a missing parent and a policy violation."""
 
 
 @pytest.fixture(params=[1, 3], ids=["one shard", "3 shards"])
@@ -152,12 +154,12 @@ def told(session: Session, text: str) -> tuple[int, object]:
 
 
 def is_alike(text: str, here: tuple[int, object], there: tuple[int, object]) -> bool:
-    """Of several errors that a statement has, its way through the rows decides which one is told."""
+    """Compare two outcomes.  If a statement has several errors, its access path decides which one is reported."""
     return here == there or text.startswith("EXPLAIN") or bool(here[0] and there[0])
 
 
 def is_by_keys(text: str, here: tuple[int, object], there: tuple[int, object]) -> bool:
-    """Whether a hidden row has the key, or is the parent.  UPDATE IGNORE passes over such rows."""
+    """Return whether a hidden row has the key or is the parent.  UPDATE IGNORE skips such rows."""
     return here[0] in BY_KEYS or there[0] in BY_KEYS or text.startswith("UPDATE IGNORE")
 
 

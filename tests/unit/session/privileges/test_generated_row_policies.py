@@ -1,7 +1,7 @@
-"""Whatever somebody asks and changes under row policies: it is as if there were only the rows that he may see.
+"""Generated reads and writes under row policies behave as if only the visible rows existed.
 
-The same statements run for ann in a database with policies, and for root in a copy that has only her rows.  A seed that fails is
-named in the test's own name.
+The same statements run for ann in a database with policies, and for root in a copy that has only her rows.  The test's name
+includes its seed.
 """
 
 from __future__ import annotations

@@ -41,7 +41,7 @@ def found(session: Session, condition: str) -> list[str]:
 
 
 def test_every_way_of_writing(users: Session) -> None:
-    """Each row has a hash of its own, also where the texts are the same."""
+    """Every row has its own hash, even if the texts are equal."""
     run_on(users, "INSERT INTO users (name, password) VALUES ('a', 'x')")
     run_on(users, "INSERT INTO users (name, password) VALUES ('b', 'x'), ('c', 'x'), ('d', NULL)")
     run_on(users, "INSERT INTO users SET name = 'e', password = CONCAT('x', '')")
@@ -220,7 +220,7 @@ def test_a_hash_from_a_dump(users: Session) -> None:
 
 
 def test_masked(users: Session, open_session: Callable[[], Session], monkeypatch: pytest.MonkeyPatch) -> None:
-    """Who may not see hashes can compare and copy them all the same."""
+    """An account that may not see hashes can still compare and copy them."""
     run_on(users, "INSERT INTO users (name, password) VALUES ('a', 'x'), ('b', NULL)")
     run_on(users, "CREATE VIEW v AS SELECT * FROM users")
     monkeypatch.setattr(session_module, "may_decrypt", lambda session, *column: False)

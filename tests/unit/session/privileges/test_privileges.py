@@ -1,4 +1,4 @@
-"""What a statement needs is collected when it is planned, and asked at every run.  Errors and texts are MariaDB's."""
+"""Required privileges are collected at planning and checked at every execution.  Errors and messages are MariaDB's."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ OK = (0, "")
 
 @pytest.fixture
 def session(open_session: Open) -> Session:
-    """Of somebody who may do what a test says, beside root."""
+    """Provide a session of an ordinary account with the privileges that the test grants."""
     root, somebody = open_session(), open_session()
     for text in TABLES:
         run_on(root, text)

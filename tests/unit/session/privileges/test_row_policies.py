@@ -1,4 +1,4 @@
-"""Row policies: what a row's owner, a role's member and nobody see and write, in every way to read and write."""
+"""Row policies: what a row's owner, a role's member and other accounts can see and write, on every path."""
 
 from __future__ import annotations
 
@@ -330,7 +330,7 @@ ALTER TABLE own ENABLE ROW LEVEL SECURITY
 
 
 def test_policies_know_what_secret_columns_hold(as_: As) -> None:
-    """Whoever reads: also who is shown a mask."""
+    """The policy uses the real values, even for an account that sees a mask."""
     root, ann = as_("root"), as_("ann")
     for text in SECRETS.strip().splitlines():
         run_on(root, text)

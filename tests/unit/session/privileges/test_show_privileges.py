@@ -1,4 +1,4 @@
-"""What each SHOW gives to who has been granted nothing: an error, or a list of what he may see, which is next to nothing."""
+"""SHOW statements for an account without privileges: an error, or only the few objects that it may see."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""KILL QUERY ends a CALL fauna.prune() that waits with error 1317, and what it had to itself is free for the next one."""
+"""KILL QUERY ends a waiting CALL fauna.prune() with error 1317, and releases its locks for the next call."""
 
 from __future__ import annotations
 
@@ -54,7 +54,7 @@ class Running:
             self.outcome = problem.errno
 
     def is_killed(self, node: Instance) -> bool:
-        """Whether it has ended.  A statement that has not begun yet does not notice a KILL, so ask again."""
+        """Return whether the statement has ended.  One that has not started yet ignores KILL, so call this repeatedly."""
         node.sessions.kill(self._session.client.connection_id, query_only=True)
         self._thread.join(0.1)
         return not self._thread.is_alive()

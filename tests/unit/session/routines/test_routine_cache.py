@@ -1,4 +1,4 @@
-"""Procedures and functions when the database is opened again, and beside what is kept of statements."""
+"""Procedures and functions after the database is reopened, and their interaction with the plan cache."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Where hashes and plain values may go, and which rows views and policies give without the DECRYPT right."""
+"""Permitted uses of hashes and plaintext, and the rows that views and policies return without the DECRYPT privilege."""
 
 from __future__ import annotations
 

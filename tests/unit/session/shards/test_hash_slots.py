@@ -1,4 +1,4 @@
-"""What `=` says in a join decides what must be on one shard: columns of every type, each pair compared by the engine."""
+"""Values that are equal in a join must hash to one shard, for each pair of column types that the engine compares."""
 
 from __future__ import annotations
 

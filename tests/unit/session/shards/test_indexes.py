@@ -21,7 +21,7 @@ def session(tmp_path):
 
 
 def indexes(session):
-    """How many each shard has."""
+    """Return the number of indexes on each shard."""
     asked = "SELECT count(*) FROM sqlite_schema WHERE type = 'index' AND tbl_name = 't1'"
     return [next(iter(shard.autocommit_query(asked, (), inline=False)))[0] for shard in session.storage.shards]
 

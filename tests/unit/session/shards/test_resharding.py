@@ -126,7 +126,7 @@ def test_a_snapshot_reads_where_its_rows_were(node: Instance, session: Session) 
 
 @pytest.mark.parametrize("level", ["READ COMMITTED", "REPEATABLE READ"])
 def test_a_row_that_is_inserted_where_it_belongs_no_more_is_refused(node: Instance, session: Session, level: str) -> None:
-    """Its slot goes to another shard between the INSERT and the COMMIT."""
+    """The row's slot moves to another shard between the INSERT and the COMMIT."""
     writers = []
     for n in range(1000, 1020):
         writer = connect(node, "shop")
@@ -167,7 +167,7 @@ def test_rows_that_somebody_has_written_are_waited_for(node: Instance, session: 
 
 
 def test_serializable_does_not_miss_what_comes_after_a_move(node: Instance, session: Session) -> None:
-    """It has read that a row is not there; the slot moves, and the row comes where it has not looked."""
+    """The transaction has read that a row is absent; the slot moves, and the row is inserted on a shard that it has not read."""
     writer = connect(node, "shop")
     ask(writer, "SET TRANSACTION ISOLATION LEVEL SERIALIZABLE")
     ask(writer, "START TRANSACTION")

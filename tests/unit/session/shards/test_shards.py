@@ -1,4 +1,4 @@
-"""A node with several shards: where rows are, what a query asks of which shard, and starting again after a crash."""
+"""An instance with several shards: row placement, query routing and crash recovery."""
 
 from __future__ import annotations
 
@@ -277,7 +277,7 @@ def test_of_equal_texts_the_first_is_shown(node: Instance) -> None:
 @pytest.mark.parametrize("autocommit", [0, 1])
 @pytest.mark.parametrize("definition", ["DROP TABLE item", "ALTER TABLE item ADD COLUMN x INT DEFAULT 7"])
 def test_a_definition_that_waits_for_a_row_of_one_shard_is_done_once(node: Instance, autocommit: int, definition: str) -> None:
-    """What it did on the other shards before it had to wait is undone: it begins anew when the row is free."""
+    """The DDL statement's work on other shards is undone when it must wait, and it restarts when the row is free."""
     writer, definer = connect(node, "shop"), connect(node, "shop")
     ask(definer, f"SET autocommit = {autocommit}")
     for n in range(8):

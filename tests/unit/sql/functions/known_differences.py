@@ -1,4 +1,4 @@
-"""Where the library is known not to answer as MariaDB 10.11 does, and why."""
+"""The function library's known differences from MariaDB 10.11, with reasons."""
 
 from __future__ import annotations
 

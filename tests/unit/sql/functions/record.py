@@ -1,4 +1,4 @@
-"""Records what MariaDB answers to the expressions of data/expressions.sql."""
+"""A recorder of MariaDB's results for the expressions in data/expressions.sql."""
 
 from __future__ import annotations
 
@@ -101,7 +101,7 @@ def load_time_zones(server: Server) -> None:
 
 
 def main() -> None:
-    """Write the answers anew: python -m tests.unit.sql.functions.record."""
+    """Record the results again: python -m tests.unit.sql.functions.record."""
     with mariadb.start() as server:
         assert runs_what_was_recorded(server), "RECORDED_ON names another release"
         load_time_zones(server)

@@ -1,4 +1,4 @@
-"""Long documents are judged without being made, by the rules of the careful parser."""
+"""Long JSON documents are validated without being built, by the same rules as the full parser."""
 
 from __future__ import annotations
 

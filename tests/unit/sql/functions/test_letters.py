@@ -1,4 +1,4 @@
-"""The letters of bound arguments: what JSON_ARRAY makes of each."""
+"""The type letters of bound arguments, and how JSON_ARRAY converts each."""
 
 from __future__ import annotations
 

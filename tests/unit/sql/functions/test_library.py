@@ -1,4 +1,4 @@
-"""What the library promises as a whole: cheap registration, bounded results, locks, time zones, regular expressions."""
+"""Library-wide guarantees: cheap registration, bounded results, locks, time zones, regular expressions."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Where a point is to a geometry: without the library, and as the library says."""
+"""A point's position relative to a geometry: the built-in computation agrees with the geometry library."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The library of the geometry functions is loaded by whoever needs it first, while others need it too."""
+"""The geometry library is loaded safely when several threads need it at once."""
 
 from __future__ import annotations
 
