@@ -41,7 +41,7 @@ _MODULES = (
     "geojson",
     "geometry",
     "measures",
-    "shapes",
+    "spatial_relations",
 )
 
 
