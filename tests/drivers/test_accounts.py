@@ -1,4 +1,4 @@
-"""Who may log in, as MariaDB decides it: the same statements and the same clients on both."""
+"""Account matching and login: the same statements and clients on MariaDB and FaunaDB."""
 
 from __future__ import annotations
 
@@ -201,7 +201,7 @@ def test_an_account_that_blocks_itself_for_days() -> None:
 
 
 def test_accounts_without_a_user_name(accounts: Server) -> None:
-    """They are everybody's who knows the password, as whoever he says he is, if his own account is not there or says less."""
+    """An anonymous account accepts any user name with its password, unless a more specific account matches."""
     accounts.query("CREATE USER ''@'%' IDENTIFIED BY 'any'")
     try:
         (who,) = accounts.query("SELECT SUBSTRING_INDEX(USER(), '@', 1), CURRENT_USER()", user="acc_stranger", password="any")

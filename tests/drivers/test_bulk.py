@@ -1,4 +1,4 @@
-"""COM_STMT_BULK_EXECUTE as MariaDB's clients send it: indicators, what is refused, and nothing half done."""
+"""COM_STMT_BULK_EXECUTE as MariaDB's clients send it: indicators, errors and atomicity."""
 
 from __future__ import annotations
 
@@ -157,7 +157,7 @@ def test_in_the_database_it_was_prepared_in(client: RawClient) -> None:
 
 
 def test_a_row_that_another_has_locked(client: RawClient, database: Server) -> None:
-    """What was done before the wait is not done twice."""
+    """Rows processed before the lock wait are not processed twice."""
     bulk(client, "INSERT INTO t (id, a) VALUES (?, 0)", INT, [number(i) for i in (1, 2, 3)])
     found: list[tuple[int, int]] = []
     rows = [number(i) for i in (1, 2, 3)]

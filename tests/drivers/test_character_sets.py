@@ -1,6 +1,6 @@
-"""What goes in comes out, in every client's own character set: values, names of tables and columns, error messages.
+"""Client character sets: values, table and column names, and error messages make the round trip in each.
 
-A connection speaks a set by its handshake alone, by SET NAMES, and again after a reset or a change of user.
+A connection selects its character set in the handshake, with SET NAMES, and again after a reset or a change of user.
 """
 
 from __future__ import annotations
@@ -137,7 +137,7 @@ def test_node(database: Server, charset: str, client: str) -> None:
 
 
 def test_binary_strings(database: Server) -> None:
-    """After SET NAMES binary a dump's pictures and texts are bytes, in both directions."""
+    """After SET NAMES binary, a dump's images and strings are bytes in both directions."""
     options = database.connect_options() | {"charset": "latin1", "database": "drivers"}
     with contextlib.closing(pymysql.connect(**options)) as connection, connection.cursor() as cursor:
         cursor.execute("CREATE TABLE t (id INT, b BLOB, u VARCHAR(20) CHARACTER SET utf8mb4, l VARCHAR(20) CHARACTER SET latin1)")
@@ -152,7 +152,7 @@ def test_binary_strings(database: Server) -> None:
 
 
 def test_strings_as_they_are(database: Server) -> None:
-    """Without character_set_results, Connector/J's way, what is announced is what is sent."""
+    """With character_set_results NULL, as Connector/J sets it, the metadata names the character set that is actually sent."""
     database.query(
         "CREATE TABLE drivers.t (u VARCHAR(9) CHARACTER SET utf8mb4, l VARCHAR(9) CHARACTER SET latin1, e ENUM('é') CHARACTER SET latin1)"
     )
@@ -186,7 +186,7 @@ def test_a_client_cannot_speak_utf16(database: Server) -> None:
 
 
 def test_session_tracking(database: Server) -> None:
-    """What a statement set is told in its OK packet."""
+    """A statement's OK packet reports the variables that it set."""
     told = []
 
     class Tracking(pymysql.Connection):

@@ -27,7 +27,7 @@ def test_story_pure(database: Server) -> None:
 
 
 def test_story_c_extension(database: Server) -> None:
-    """In a process of its own: the extension brings its own libssl, which must be loaded before Python's."""
+    """The test runs in a separate process: the extension bundles a libssl that must be loaded before Python's."""
     if not importlib.util.find_spec("_mysql_connector"):
         pytest.skip("mysql-connector-python was installed without its C extension")
     program = (

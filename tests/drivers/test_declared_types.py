@@ -1,4 +1,4 @@
-"""UUID, INET4, INET6 and geometries: types that are kept as other types."""
+"""UUID, INET4, INET6 and geometries: types that are stored as other types."""
 
 from __future__ import annotations
 

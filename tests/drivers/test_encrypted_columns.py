@@ -1,4 +1,4 @@
-"""ENCRYPTED columns are columns to clients: each driver's story is told on a table in which all but the key are."""
+"""ENCRYPTED columns are transparent to clients: each driver's scenario runs with all non-key columns encrypted."""
 
 from __future__ import annotations
 
@@ -93,7 +93,7 @@ def test_sqlalchemy(database: Server) -> None:
 
 
 def test_dumped_and_loaded(database: Server, tmp_path: Path) -> None:
-    """With CHECK, HASHED and ENCRYPTED columns, as `mariadb-dump` writes them."""
+    """The dump has CHECK constraints and HASHED and ENCRYPTED columns, as `mariadb-dump` writes them."""
     logged_in = ["-h", database.host, "-P", str(database.port), "-u", database.user, f"-p{database.password}"]
     with database.connect(database="drivers", autocommit=True) as connection, connection.cursor() as cursor:
         cursor.execute(story.CREATE)

@@ -1,4 +1,4 @@
-"""MariaDB's extended metadata: what a string is, for clients that ask; and what they make of it."""
+"""MariaDB's extended metadata, which gives the exact type of a string column, and how clients use it."""
 
 from __future__ import annotations
 

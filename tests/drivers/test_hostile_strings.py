@@ -1,4 +1,4 @@
-"""Whatever a string has in it, every driver's parameters store it, find it and bring it back, and nothing in it is run."""
+"""SQL injection: every driver's parameters store, find and return any string without executing it."""
 
 from __future__ import annotations
 
@@ -68,7 +68,7 @@ def by_mysqlclient(server: Server) -> Iterator[Run]:
 
 @contextlib.contextmanager
 def by_connector(server: Server, *, prepared: bool = False) -> Iterator[Run]:
-    """Its part in C cuts texts from prepared statements at a NUL, whichever server they are from; the one in Python does not."""
+    """The C extension truncates prepared-statement strings at a NUL with any server; the pure Python connector does not."""
     driver = pytest.importorskip("mysql.connector")
     options = {"host": server.host, "port": server.port, "user": server.user, "password": server.password}
     with contextlib.closing(
@@ -191,7 +191,7 @@ def test_where_a_character_ends_in_a_backslash(server: Server, charset: str, cod
 
 @pytest.mark.parametrize("count", COUNTS)
 def test_no_cell_of_a_csv_file_is_run(server: Server, count: int) -> None:
-    """What a spreadsheet reads is the text, or the text behind an apostrophe, and never begins as a formula does."""
+    """A spreadsheet reads the text, possibly after an apostrophe, and never as the start of a formula."""
     strings = list(hostile(SEED, count))
     with by_pymysql(server) as run:
         tell(run, strings)

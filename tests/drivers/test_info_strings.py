@@ -1,4 +1,4 @@
-"""The line that clients show under "Query OK": what was copied or matched, where MariaDB says it."""
+"""The info string that clients show under "Query OK", with the counts of copied or matched rows, as in MariaDB."""
 
 from __future__ import annotations
 

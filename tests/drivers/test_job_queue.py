@@ -1,4 +1,4 @@
-"""A table of jobs, as web frameworks keep one: each worker locks the next that nobody has."""
+"""A job queue table as web frameworks use it: each worker locks the next unlocked job."""
 
 from __future__ import annotations
 

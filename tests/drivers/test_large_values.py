@@ -1,4 +1,4 @@
-"""One value of 30 MB, in every form in which drivers send it, fits a server that may use 512 MB."""
+"""A 30 MB value, in every form in which drivers send it, fits in a server limited to 512 MB."""
 
 from __future__ import annotations
 
@@ -74,7 +74,7 @@ def test_text_and_json(small_server: Server) -> None:
 
 
 def test_text_of_two_bytes_a_character(small_server: Server) -> None:
-    """In Python's memory it takes as much again as in the client's packet."""
+    """Such text takes twice as much memory in Python as in the client's packet."""
     text = "Съешь же ещё этих мягких французских булок, да выпей чаю.\n" * (SIZE // 105)
     assert SIZE * 0.95 < len(text.encode()) < SIZE * 1.05
     with contextlib.closing(small_server.connect(database="large")) as connection, connection.cursor() as cursor:

@@ -1,4 +1,4 @@
-"""Limits that clients meet: how long one may be idle, how many prepared statements there are."""
+"""Client limits: idle timeouts and the number of prepared statements."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Clients that refuse to send a password without TLS, or know only mysql_native_password: in with a user and a password alone."""
+"""Default logins of clients that refuse to send a password without TLS, or know only mysql_native_password."""
 
 from __future__ import annotations
 

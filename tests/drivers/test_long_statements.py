@@ -1,4 +1,4 @@
-"""Statements as long as programs make them: what MariaDB answers is the answer."""
+"""Very long generated statements give the same results as on MariaDB."""
 
 from __future__ import annotations
 

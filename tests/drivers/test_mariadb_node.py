@@ -1,4 +1,4 @@
-"""npm `mariadb`, which sends MariaDB's own commands: prepared statements before it knows their number, batches in one packet."""
+"""npm `mariadb`, which uses MariaDB's protocol extensions: pipelined prepare and execute, and bulk execution."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What MySQL's tools make of PARTITION BY KEY, BROADCAST and SINGLE: they dump, load and reflect them without knowing them."""
+"""MySQL's tools dump, load and reflect PARTITION BY KEY, BROADCAST and SINGLE without knowing them."""
 
 from __future__ import annotations
 

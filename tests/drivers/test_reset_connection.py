@@ -1,4 +1,4 @@
-"""COM_RESET_CONNECTION, which pools send before they hand a connection on: what is as new, and what stays."""
+"""COM_RESET_CONNECTION, which pools send before reusing a connection: the state that is reset and the state that stays."""
 
 from __future__ import annotations
 
@@ -66,7 +66,7 @@ def test_what_a_reset_clears(client: RawClient) -> None:
 
 
 def test_temporary_tables_do_not_pile_up() -> None:
-    """Their tables in the file go too.  On a server of its own: what others have written reaches the file when it likes."""
+    """The engine's tables are dropped too.  The test has its own server: other tests' writes reach the file at any time."""
     with (
         faunadb.start() as server,
         server.database("drivers"),

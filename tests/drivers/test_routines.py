@@ -1,4 +1,4 @@
-"""Procedures and functions in SQL/PSM over the protocol: loops that do not end, waits in the middle, rights, a dump and back."""
+"""SQL/PSM procedures and functions over the protocol: endless loops, lock waits, privileges, and dump and reload."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""SHOW STATUS tells what statements have scanned and sorted, whichever way they are answered, and what the shards have read."""
+"""SHOW STATUS counters of scanned and sorted rows on every execution path, and of the shards' reads."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ NONE = dict.fromkeys(STATS, 0)
 
 @pytest.fixture(scope="module", params=[("--native", "on"), ("--native", "off"), ("--shards", "3")], ids=" ".join)
 def running(request):
-    """Without the statistics thread, whose reads and writes would be counted too."""
+    """Start a server without the statistics thread, whose reads and writes would be counted too."""
     with faunadb.start(*request.param, "--innodb-stats-auto-recalc", "off") as server:
         server.query("CREATE DATABASE d")
         for table, rows in (("small", 50), ("middle", 900), ("large", ROWS)):
@@ -75,7 +75,7 @@ def test_a_join_without_an_index(cursor):
 
 
 def test_the_server_counts_a_sessions_last_statement(running, cursor):
-    """While it is idle, and when it has gone."""
+    """The statement is counted while the session is idle and after it has disconnected."""
     with running.connect(database="d") as other:
         before = status(cursor, "GLOBAL")
         other.query("SELECT SUM(n) FROM middle")

@@ -1,4 +1,4 @@
-"""What stands around a statement, very long ones, and ones that are stopped."""
+"""Text around a statement, very long statements, and statements that are stopped."""
 
 from __future__ import annotations
 
@@ -102,7 +102,7 @@ def test_kill_query(server: Server, sql: str, expected: int | None) -> None:
 
 
 def test_traffic_is_counted(server: Server) -> None:
-    """Of clients that are connected and of those that have left."""
+    """Traffic includes both connected and disconnected clients."""
 
     def counted() -> dict[str, int]:
         return {

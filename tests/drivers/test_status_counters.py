@@ -1,4 +1,4 @@
-"""SHOW STATUS counts what happens, in the session and on the server."""
+"""SHOW STATUS counters, per session and global."""
 
 from __future__ import annotations
 

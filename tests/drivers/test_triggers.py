@@ -1,4 +1,4 @@
-"""A film list that triggers keep searchable: answers as MariaDB's, through a dump and back, and for prepared statements."""
+"""A film list that triggers keep searchable, compared with MariaDB: directly, after a reload, and with prepared statements."""
 
 from __future__ import annotations
 
@@ -80,7 +80,7 @@ def dump(server: Server, database: str) -> str:
 
 
 def used(server: Server, database: str) -> str:
-    """What a day at the film library answers."""
+    """Run a day's work at the film library and return the results."""
     return run(
         server,
         database,

@@ -1,4 +1,4 @@
-"""XA through drivers: what an application's transaction manager sends, and what it reads from XA RECOVER after its connection broke."""
+"""XA through drivers: the statements of a transaction manager, and XA RECOVER after a lost connection."""
 
 from __future__ import annotations
 

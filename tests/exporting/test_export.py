@@ -1,4 +1,4 @@
-"""Rows as other programs read them."""
+"""Exported rows, as other programs read them."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What is exported comes back equal, from each server and in each form."""
+"""Export and import round trips, from each server and in each format."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ def test_all_of_a_database(output: str, source: str, tmp_path: Path) -> None:
 
 
 def test_by_way_of_sqlite(source: str, tmp_path: Path) -> None:
-    """Its types are not MySQL's: the rows are the same, but for how a computed column is made."""
+    """SQLite's types differ from MySQL's: the rows are equal, but a generated column is defined differently."""
     assert main(["export", "--uri", source, "-D", "old_shop", "-o", f"{tmp_path}/shop.sqlite"]) == 0
     file = sqlite3.connect(tmp_path / "shop.sqlite")
     assert file.execute("SELECT name, city FROM in_cities ORDER BY id").fetchall()[1] == ("=1+1", "北京")

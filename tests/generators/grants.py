@@ -92,7 +92,7 @@ def _level_and_privileges(random: Random, columns: str) -> tuple[str, str]:
 
 
 class Side:
-    """One of the two servers."""
+    """A server under comparison."""
 
     def __init__(self, port: int, *, reconnects: bool) -> None:
         self._port, self._reconnects = port, reconnects

@@ -49,7 +49,7 @@ _COMMENTS = ("/* {} */", "/*{}'*/", " -- {}\n", "# {} ),(\n", "/* ({}), */")
 
 @dataclass(frozen=True)
 class Step:
-    """One statement; `twin` is planned before it, in the other session if `elsewhere`."""
+    """A statement; `twin` is planned before it, in the other session if `elsewhere`."""
 
     sql: str
     twin: str | None = None

@@ -54,7 +54,7 @@ class Column:
 
 
 def _numbers(*texts: str) -> tuple[object, ...]:
-    """Each number as a string, a decimal, a double and, if it is whole, an integer; and some strings that are no numbers."""
+    """Return each number as a string, a decimal, a double and, if whole, an integer, plus some non-numeric strings."""
     whole = [int(text) for text in texts if "." not in text and -(2**63) <= int(text) < 2**64]
     doubles = [float(text) for text in texts if len(text) < 15]
     return (*texts, *map(Decimal, texts), *doubles, *whole, "7abc", "", " 7", "7e0", 1e30, -1e30)

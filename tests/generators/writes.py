@@ -72,7 +72,7 @@ class Report:
 
 
 class Client:
-    """One connection.  It reads all tables with one statement that returns one row for each."""
+    """A connection that reads all tables with one statement, which returns one row per table."""
 
     def __init__(self, port: int, is_mariadb: bool) -> None:
         self.connection = pymysql.connect(

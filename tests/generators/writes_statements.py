@@ -16,7 +16,7 @@ SHAPES_PER_SCHEMA = 80
 
 @dataclass(frozen=True)
 class Step:
-    """One statement.  The shrinker may leave out any of its `rows`, which follow `head`."""
+    """A statement.  The shrinker may omit any of its `rows`, which follow `head`."""
 
     head: str
     rows: tuple[str, ...] = ()

@@ -1,4 +1,4 @@
-"""What a server answered, as the text that golden scripts compare: values, column types, errors and warnings."""
+"""Formatting of a server's results as the text that golden scripts compare: values, column types, errors and warnings."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ NOT_FIXED_DECIMALS: Final = 31
 
 
 def column(field: Any, *, full: bool) -> str:
-    """One column of a result: name and type, with `full` everything the protocol says of it."""
+    """Format a result column: its name and type, and with `full` all its protocol metadata."""
     text = f"{_escaped(field.name)} {_type(field)}"
     if field.type_code in _WITH_DECIMALS and field.scale not in (0, NOT_FIXED_DECIMALS, 39):
         text += f"({field.scale})"

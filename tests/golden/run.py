@@ -1,4 +1,4 @@
-"""Run golden scripts on a server; as a command, also record them anew from MariaDB.
+"""The runner of golden scripts; as a command, it also records them from MariaDB.
 
 python -m tests.golden.run                         all scripts on FaunaDB, differences shown
 python -m tests.golden.run --on mariadb types      scripts whose name contains "types", on MariaDB
@@ -71,7 +71,7 @@ class Connection(pymysql.connections.Connection):
 
 
 class Client:
-    """One client of a script; statements that may wait run in a thread of its own."""
+    """A client of a script; statements that may block run in its own thread."""
 
     def __init__(self, server: Server, **options: Any) -> None:
         # No decoders: values come as the text that the server sent.
@@ -93,7 +93,7 @@ class Client:
         return future
 
     def blocked_answer(self, letter: str) -> list[str]:
-        """Of the statement that still waits when the script goes on with this client; empty when none does."""
+        """Return the result of this client's blocked statement when the script next uses the client; empty if none is blocked."""
         if self.running is None:
             return []
         waiting, self.running = self.running, None
@@ -183,9 +183,9 @@ def _finished(by_letter: dict[str, Client], statement: script.Statement) -> list
 
 
 def differences(server: Server, story: script.Script, *, shards: int = 1) -> list[Difference]:
-    """Where the server answers otherwise than the script says (on FaunaDB: or than known_differences.toml says).
+    """Return the results that differ from the script (on FaunaDB, as amended by known_differences.toml).
 
-    With several shards rows that no ORDER BY puts in order may come in any.
+    With several shards, rows without an ORDER BY may come in any order.
     """
     if server.name == "faunadb":
         _expect_known_differences(story)
@@ -216,7 +216,7 @@ def _comparable(text: str) -> list[str]:
 
 
 def same(expected: str, actual: str) -> bool:
-    """Whether two answers are, but for what cannot be compared."""
+    """Return whether two results are equal, ignoring the parts that cannot be compared."""
     return _comparable(expected) == _comparable(actual)
 
 

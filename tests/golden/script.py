@@ -1,4 +1,4 @@
-"""The text of golden scripts: reading it, and writing it with new answers.  Pure."""
+"""Parsing of golden scripts, and formatting them with new results.  Pure."""
 
 from __future__ import annotations
 
@@ -14,9 +14,9 @@ _LATER = re.compile(r"^(?P<session>[a-z]): (?P<line>.*)$")
 
 @dataclass
 class Statement:
-    """One statement, who runs it and what must come back.
+    """A statement, the client that runs it and its expected result.
 
-    `answer` are the lines of its own answer, `later` those of blocked statements of others that ended after it.
+    `answer` has the lines of its own result, `later` those of other clients' blocked statements that ended after it.
     """
 
     sql: str
@@ -45,7 +45,7 @@ class Script:
 
 
 def names(directory: Path = SQL_DIRECTORY) -> list[str]:
-    """All scripts, as "folder/name"."""
+    """Return the names of all scripts, as "folder/name"."""
     return sorted(str(p.relative_to(directory).with_suffix("")) for p in directory.rglob("*.test"))
 
 

@@ -1,4 +1,4 @@
-"""The golden scripts through a query node: answered as MariaDB answers them, or as FaunaDB does, but for what `DIFFERENT` lists."""
+"""The golden scripts through a query node: results match MariaDB's or standalone FaunaDB's, except those in `DIFFERENT`."""
 
 from __future__ import annotations
 
@@ -69,7 +69,7 @@ NOT_COMPARED = {
 
 @pytest.fixture(scope="module")
 def node() -> Iterator[Server]:
-    """Before a MariaDB with the settings of a data node that a client notices."""
+    """Start a query node in front of a MariaDB server that has a data node's client-visible settings."""
     try:
         server = mariadb.start("--innodb-snapshot-isolation=ON")
     except NotAvailable as reason:

@@ -17,7 +17,7 @@ RECORDED_ON = "10.11."
 
 @pytest.fixture(scope="module")
 def mariadb_server() -> Iterator[Server]:
-    """One of their own: some tables of information_schema open every view, and warn of those that other tests have left."""
+    """Start a separate server: some information_schema tables open every view, and warn about views that other tests left."""
     yield from running_mariadb()
 
 

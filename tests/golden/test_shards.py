@@ -1,4 +1,4 @@
-"""The golden scripts with 4 shards, in long tests with 2 and 7: the same answers as with one, but for what `DIFFERENT` lists."""
+"""The golden scripts with 4 shards (2 and 7 in long tests): results match one shard's, except those in `DIFFERENT`."""
 
 from __future__ import annotations
 

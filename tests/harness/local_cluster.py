@@ -1,4 +1,4 @@
-"""A cluster that `faunadb cluster` has started, as clients and a person at its terminal see it."""
+"""A cluster started by `faunadb cluster`, controlled through its command line and client connections."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ SOON_S = 60
 
 
 class LocalCluster:
-    """It is not running at first: `run("up")`."""
+    """A local cluster, which is stopped until `run("up")`."""
 
     def __init__(self, directory: Path) -> None:
         self.directory = directory
@@ -27,7 +27,7 @@ class LocalCluster:
         self.port = 0
 
     def run(self, *arguments: str, succeeds: bool = True) -> str:
-        """What a command of `faunadb cluster` prints; of one that fails, its error."""
+        """Run a `faunadb cluster` command and return its output, or its error if it fails."""
         command = [sys.executable, "-m", "fauna", "cluster", *arguments, "--data", str(self.directory)]
         done = subprocess.run(command, capture_output=True, text=True, timeout=300, env=faunadb.environment())
         assert (done.returncode == 0) is succeeds, done.stdout + done.stderr
@@ -41,7 +41,7 @@ class LocalCluster:
         return until(lambda: next((name for name, node in self.nodes().items() if node["role"] == "primary"), ""), "nobody leads")
 
     def connect(self, **options: Any) -> pymysql.Connection[Any]:
-        """As root, at the query node; options as PyMySQL's."""
+        """Connect to the query node as root, with PyMySQL's options."""
         self.port = self.port or next(node["port"] for node in self.nodes().values() if node["kind"] == "query")
         known = {"host": self.host, "port": self.port, "user": "root", "password": PASSWORD, "autocommit": True}
         tls = {"ssl_disabled": True} if self.host == "127.0.0.1" else {"ssl": {"check_hostname": False}}
@@ -49,7 +49,7 @@ class LocalCluster:
 
 
 def until(find: Callable[[], Any], problem: str, wait_s: float = SOON_S) -> Any:
-    """What it finds; asked again until it is something."""
+    """Poll until the result is true, and return it."""
     ends = time.monotonic() + wait_s
     while not (found := find()):
         assert time.monotonic() < ends, f"{problem}, after {wait_s:g} s"

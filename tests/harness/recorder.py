@@ -1,4 +1,4 @@
-"""A port in front of a server's, which keeps what goes through: as somebody sees it who listens on the way."""
+"""A TCP proxy that records the traffic to and from a server, as an eavesdropper would see it."""
 
 from __future__ import annotations
 

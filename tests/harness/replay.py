@@ -1,4 +1,4 @@
-"""An empty data directory fed the chains of another: it must end with the same rows, and the same blocks."""
+"""Replay of one data directory's chains into an empty one, which must end with the same rows and blocks."""
 
 from __future__ import annotations
 

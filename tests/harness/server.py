@@ -1,4 +1,4 @@
-"""One running server process, whichever make it is."""
+"""A running server process, either MariaDB or FaunaDB."""
 
 from __future__ import annotations
 
@@ -133,7 +133,7 @@ class Server:
         return "".join(self.output[-40:])
 
     def kill(self) -> None:
-        """As a crash would: SIGKILL, no goodbye."""
+        """Kill the server with SIGKILL, to simulate a crash."""
         with contextlib.suppress(ProcessLookupError):
             os.kill(self.pid, signal.SIGKILL)
         self.process.wait(STOP_TIMEOUT_S)

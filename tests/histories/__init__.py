@@ -1,13 +1,14 @@
-"""Histories of list-append transactions, and whether the isolation level that was asked for can have made them.
+"""An isolation checker for histories of list-append transactions.
 
-For      finding anomalies in what a server answered, as Elle does (Kingsbury and Alvaro, "Elle: Inferring Isolation Anomalies from
-         Experimental Observations", VLDB 2020): lists tell the order of their writes, the order makes a graph, a cycle is an anomaly.
-Not for  proving that there are none: a history shows what happened in it.
+It finds anomalies in a server's results as Elle does (Kingsbury and Alvaro, "Elle: Inferring Isolation Anomalies from
+Experimental Observations", VLDB 2020): lists reveal the order of their writes, the order gives a dependency graph, and a
+cycle
+is an anomaly.  It cannot prove that there are none: a history shows only what happened in one run.
 
-    generator  pure: what the transactions are to do, from a seed
-    clients    threads that do it on a server
-    history    what was asked and answered; to a file and back
-    checker    pure: a history in, anomalies out
+    generator  pure: generates transactions from a seed
+    clients    threads that run them on a server
+    history    the requests and results, and their file format
+    checker    pure: finds the anomalies in a history
 
-    python -m tests.histories FILE    check a history again
+    python -m tests.histories FILE    check a saved history
 """

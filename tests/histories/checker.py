@@ -1,23 +1,26 @@
-"""A history in, its anomalies out.  Pure.
+"""The checker that finds the anomalies in a history.  Pure.
 
-    ww   T appended to a list next after S                         from the longest list that was read: all others are
-    wr   T read what S was the last to append                      beginnings of it, and what nobody has read comes after it
-    rw   S read a list without what T was the next to append
-    time T began when S had ended
+The dependency graph has these edges:
 
-A cycle of such edges has no serial order.  What it is called says which edges it needs:
+    ww    T appended to a list directly after S
+    wr    T read a list to which S was the last to append
+    rw    S read a list without the value that T was the next to append
+    time  T began after S had ended
 
-    G0               ww alone
-    G1c              wr too
-    G-single         one rw too; "lost update" when that and one ww, of the same list, are all
-    G2-item          more rw
-    …-realtime       time too: serializable perhaps, but not strictly
+The order of appends comes from the longest list that was read: all other reads are prefixes of it, and unread values follow.
+A cycle has no serial order.  Its name says which edges it needs:
 
-And without a cycle: G1a (read what was rolled back), G1b (read what was not the last of a transaction), "internal" (did not read what
-it had read or appended itself), "incompatible order", "duplicate", "unwritten" (nobody appended it).
+    G0               only ww
+    G1c              also wr
+    G-single         also one rw; "lost update" if it has only that and one ww on the same list
+    G2-item          several rw
+    …-realtime       also time: possibly serializable, but not strictly
 
-Known limits: one cycle of a kind for each strongly connected part, the shortest of those looked at.  Where a part has more than
-CYCLES_MAX rw edges, one that is called G2-item may hide a G-single.
+Anomalies without a cycle: G1a (read of a rolled-back value), G1b (read of an intermediate value), "internal" (a transaction
+did not see its own reads or appends), "incompatible order", "duplicate", "unwritten" (read of a value never appended).
+
+Known limits: one cycle of each kind is reported per strongly connected component, the shortest of those examined.  In a
+component with more than CYCLES_MAX rw edges, a reported G2-item may hide a G-single.
 """
 
 from __future__ import annotations
@@ -115,7 +118,7 @@ def _dirty(reader: Transaction, read: Read, writers: Mapping[tuple[int, int], Tr
 
 
 class Edge(NamedTuple):
-    """Between transactions, or on the way of time, where the end of transaction n is -n."""
+    """An edge between transactions, or along the timeline, where node -n is the end of transaction n."""
 
     source: int
     target: int
@@ -180,7 +183,7 @@ def _edge(source: Transaction | None, target: Transaction | None, kind: str, key
 
 
 def _time_edges(history: Sequence[Transaction]) -> Iterator[Edge]:
-    """By way of the ends, in their order: a few edges for each transaction instead of one for each two."""
+    """Build the real-time edges through the ordered end points: a few edges per transaction instead of one per pair."""
     ends = sorted((t.ended_s, t.number) for t in history if t.outcome is Outcome.OK)
     for _, number in ends:
         yield Edge(number, -number, "time")
@@ -221,7 +224,7 @@ def _graph(edges: Iterable[Edge]) -> networkx.DiGraph[int]:
 
 
 def _search(edges: Sequence[Edge]) -> list[Anomaly]:
-    """One cycle of each kind, of these edges."""
+    """Find one cycle of each kind among these edges."""
     found: list[Anomaly] = []
     for kinds in (["ww"], ["ww", "wr"]):
         within = [edge for edge in edges if edge.kind in (*kinds, "time")]
@@ -267,7 +270,7 @@ def _named(cycle: Sequence[Edge]) -> Anomaly:
 
 
 def _without_ends(cycle: Sequence[Edge]) -> Iterator[Edge]:
-    """Each way through time as one edge between two transactions."""
+    """Collapse each path along the timeline into one edge between two transactions."""
     left = 0
     for edge in cycle:
         if edge.kind != "time":

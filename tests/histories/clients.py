@@ -1,4 +1,4 @@
-"""Clients that append to lists and read them on a server, in transactions, and note what they were told."""
+"""Clients that append to lists and read them in transactions, and record the results."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ _RECONNECT_S_MAX: Final = 60.0
 
 
 class Layout(Protocol):
-    """How a list is kept in a table."""
+    """The representation of a list in a table."""
 
     create: str
     whole: str
@@ -33,8 +33,11 @@ class Layout(Protocol):
 
 
 class TextLists:
-    """One row each.  Appended to in turn by an upsert, by an UPDATE or else an INSERT, and, if `by_client`, by a client that writes
-    what it has read and one more, which loses others' where the isolation is too weak."""
+    """Lists stored as one row each.
+
+    Appends alternate between an upsert, an UPDATE with an INSERT fallback and, if `by_client`, a read-modify-write by the
+    client, which loses updates if isolation is too weak.
+    """
 
     def __init__(self, *, by_client: bool = True) -> None:
         self.ways = 3 if by_client else 2
@@ -66,7 +69,7 @@ class TextLists:
 
 
 class RowLists:
-    """One row for each value: those of a list are on all shards, and a read is of a range into which others insert."""
+    """Lists stored as one row per value, so a list spans all shards and a read is a range into which others insert."""
 
     create = "CREATE TABLE lists (k INT, n INT, v INT NOT NULL, PRIMARY KEY (k, n))"
     whole = "SELECT k, GROUP_CONCAT(v ORDER BY n) FROM lists GROUP BY k"
@@ -165,7 +168,7 @@ class Workload:
                 time.sleep(random.uniform(0.02, 0.1))  # nobody says when the port will be there again
 
     def _once(self, connection: Any, number: int, intents: Sequence[Intent]) -> tuple[Transaction, bool]:
-        """What came of it, and whether the connection is lost."""
+        """Run the transaction once, and return its outcome and whether the connection was lost."""
         ops: list[Op] = []
         begun = time.monotonic()
         outcome, lost = Outcome.FAILED, False

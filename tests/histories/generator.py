@@ -1,4 +1,4 @@
-"""What the transactions of a workload are to do.  Pure: the same seed gives the same transactions."""
+"""The generator of a workload's transactions.  Pure: the same seed gives the same transactions."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ class Shape:
 
 
 def transactions(seed: int, shape: Shape) -> Iterator[tuple[Intent, ...]]:
-    """Without end."""
+    """Generate transactions endlessly."""
     dice = random.Random(seed)
     lists = list(range(shape.lists))
     left = dict.fromkeys(lists, shape.appends_max)

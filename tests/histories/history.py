@@ -1,4 +1,4 @@
-"""What clients asked and what they were told."""
+"""The record of the clients' requests and results."""
 
 from __future__ import annotations
 
@@ -44,7 +44,7 @@ class Transaction:
 
 
 def save(history: Iterable[Transaction], path: Path) -> None:
-    """One transaction a line: [number, outcome, begun, ended, [["a", key, value] or ["r", key, [values]], …]]."""
+    """Write one transaction per line: [number, outcome, begun, ended, [["a", key, value] or ["r", key, [values]], …]]."""
     with path.open("w") as file:
         for t in history:
             ops = [["a", op.key, op.value] if isinstance(op, Append) else ["r", op.key, op.seen] for op in t.ops]

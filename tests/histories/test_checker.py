@@ -1,4 +1,4 @@
-"""Histories with an anomaly planted in each: it is found, and named.  And ones that have none."""
+"""The checker finds and names an anomaly planted in a history, and reports none in a valid history."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ def r(key: int, *seen: int) -> Op:
 
 
 def history(*what: tuple[Outcome, list[Op]], serial: bool = False) -> list[Transaction]:
-    """All at the same time, or one after the other."""
+    """Build a history whose transactions are all concurrent, or sequential."""
     return [
         Transaction(number, tuple(ops), outcome, number * 10.0 if serial else 0.0, number * 10.0 + 5 if serial else 100.0)
         for number, (outcome, ops) in enumerate(what, 1)
@@ -69,7 +69,7 @@ def test_what_is_planted_is_found(kind: str) -> None:
 
 @pytest.mark.parametrize("kind", sorted(set(PLANTED) - {"G1b", "incompatible order"}))
 def test_and_nothing_else(kind: str) -> None:
-    """These two make a cycle besides: a reader missed an append."""
+    """These two anomalies also form a cycle, because a reader missed an append."""
     assert kinds(PLANTED[kind]) == [kind]
 
 
@@ -82,7 +82,7 @@ def test_reads_of_two_moments_in_one_transaction() -> None:
 
 
 def test_an_acknowledged_append_that_is_gone() -> None:
-    """Nobody has ever read it, so no list has it in its order: the reader that began later tells."""
+    """The append was never read, so no list orders it; the reader that began later reveals the loss."""
     (lost,) = anomalies(history((OK, [a(1, 1)]), (OK, [r(1)]), serial=True))
     assert str(lost) == "G-single-realtime: T2 did not read T1's 1 of 1; T2 began when T1 had ended"
 
@@ -142,7 +142,7 @@ def test_random_serial_histories_have_none(seed: int) -> None:
 
 @pytest.mark.parametrize("seed", range(10))
 def test_two_that_change_places_are_noticed(seed: int) -> None:
-    """One reads, long before, what another appended."""
+    """A transaction reads a value that another appends much later."""
     made = _serial(seed, 500)
     late = next(t for t in made[250:] if t.outcome is OK and any(isinstance(op, Read) and op.seen for op in t.ops))
     made[late.number - 1] = Transaction(late.number, late.ops, OK, 0.0, 0.5)

@@ -1,5 +1,7 @@
-"""What a server answered: at SERIALIZABLE no anomaly, at REPEATABLE READ write skew at most, and what READ COMMITTED lets through is
-found.  On one shard and on four."""
+"""Isolation on real servers with one and four shards.
+
+SERIALIZABLE has no anomaly, REPEATABLE READ at most write skew, and the anomalies that READ COMMITTED allows are detected.
+"""
 
 from __future__ import annotations
 
@@ -21,7 +23,7 @@ from tests.histories.history import Outcome, Transaction, save
 TEXTS, ROWS = (TextLists(), 800), (RowLists(), 300)
 SHORT = pytest.mark.parametrize(("layout", "count"), [TEXTS, ROWS], ids=["texts", "rows"])
 NEVER = {"G0", "G1a", "G1b", "G1c", "incompatible order", "duplicate", "unwritten"}
-"""What READ COMMITTED does not allow either.  ('internal' it does: each statement reads its own moment.)"""
+"""Anomalies that even READ COMMITTED forbids.  It allows 'internal', because each statement has its own snapshot."""
 
 
 @pytest.fixture(scope="module", params=[1, 4], ids=["1-shard", "4-shards"])
@@ -99,7 +101,7 @@ def test_read_committed_loses_what_clients_overwrite(server: Server, tmp_path: P
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize(("count", "kills"), [(1500, 2), pytest.param(20_000, 15, marks=pytest.mark.long)], ids=["short", "long"])
 def test_serializable_while_the_server_is_killed(count: int, kills: int, tmp_path: Path) -> None:
-    """What was acknowledged stays, what was refused does not come back, and the time of a crash makes no difference."""
+    """Acknowledged commits survive and refused ones do not reappear, whenever the crash happens."""
     seed = random.randrange(1 << 30)
     with faunadb.start("--shards", "4") as server, ThreadPoolExecutor(1) as beside:
         server.query("CREATE DATABASE IF NOT EXISTS test")

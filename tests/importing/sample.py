@@ -1,4 +1,4 @@
-"""A database with one of everything that moves: types, keys, text, views; and how to compare two."""
+"""A sample database with every importable feature (types, keys, text, views), and a comparison of two databases."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Dumps, made by the programs that people have."""
+"""Imports of dumps made by the common dump programs."""
 
 from __future__ import annotations
 

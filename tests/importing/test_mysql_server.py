@@ -1,4 +1,4 @@
-"""Databases of running servers: all of it, as of one moment."""
+"""Imports of whole databases from running servers, from one consistent snapshot."""
 
 from __future__ import annotations
 
@@ -43,7 +43,7 @@ def test_everything_arrives(source: Server, tmp_path: Path, capsys: pytest.Captu
 
 
 def test_as_of_one_moment(source: Server, tmp_path: Path) -> None:
-    """Each writer's transaction changes two tables: none is imported by half."""
+    """Every writer's transaction changes two tables, and none is imported partially."""
     with database.connect(uri=uri(source, "old_shop")) as db:
         db.execute("CREATE TABLE a (n INT PRIMARY KEY, pad TEXT)")
         db.execute("CREATE TABLE z (n INT PRIMARY KEY)")

@@ -145,7 +145,7 @@ def test_every_column_attribute_arrives(
 
 
 def test_its_dump_program_reads_faunadb(source: Server, target: Server) -> None:
-    """Its client loads the schema, and loads the dump into another database."""
+    """The other server's client loads the schema, and loads the dump into another database."""
     load(source.name, target, "first", "common.sql")
     assert b"-- Dump completed" in other_releases.client(source.name, target, "first", dump=True)
     dump = other_releases.client(source.name, target, "--routines", "--events", "--single-transaction", "first", dump=True)

@@ -1,4 +1,4 @@
-"""SQLite databases, whose columns hold what they like."""
+"""Imports of SQLite databases, whose columns may hold values of any type."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Tables of text, written as people, spreadsheets and programs write them."""
+"""Imports of delimited text files, as people, spreadsheets and programs write them."""
 
 from __future__ import annotations
 
@@ -54,7 +54,7 @@ def bring(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> Import:
 
 @pytest.fixture
 def stored(tmp_path: Path) -> Iterator[Callable[..., Any]]:
-    """All rows of a table, and its columns' types with `types=True`."""
+    """Return all rows of a table, and with `types=True` its column types."""
 
     def stored(table: str = "people", *, types: bool = False) -> Any:
         with database.connect(path=tmp_path / "data", database="shop") as db:

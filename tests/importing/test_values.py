@@ -1,4 +1,4 @@
-"""What one value can mean."""
+"""Type inference for a single imported value."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Excel's workbooks and JSON, whose values have types already."""
+"""Imports of Excel workbooks and JSON, whose values are already typed."""
 
 from __future__ import annotations
 

@@ -63,11 +63,11 @@ class Outcome(NamedTuple):
 
     @property
     def is_clear(self) -> bool:
-        """It is a result or an error of SQL, not an internal error or a lost connection."""
+        """Return whether the outcome is a result or an SQL error, rather than an internal error or a lost connection."""
         return self.errno != 1105 and not 2000 <= self.errno < 3000
 
     def is_late(self, limit_s: float) -> bool:
-        """It has outlasted its limit by a second of CPU time, or held up the neighbour."""
+        """Return whether the call exceeded its limit by a second of CPU time, or delayed the neighbour."""
         return self.cpu_s > limit_s + 1 or self.neighbour_s > NEIGHBOUR_MAX_S
 
 

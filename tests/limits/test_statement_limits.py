@@ -1,4 +1,4 @@
-"""One statement cannot take the server down: time limits, memory limits, and work that is linear in its input."""
+"""Statement limits that protect the server: time, memory, and work that is linear in the input."""
 
 from __future__ import annotations
 
@@ -210,7 +210,7 @@ def test_partitions_are_counted_before_they_are_built(cursor: Any, text: str) ->
 
 
 def test_json_functions_are_linear(cursor: Any) -> None:
-    """With quadratic work each would take minutes."""
+    """Quadratic work would make each call take minutes."""
     numbers = range(12_000)
     array, others = json.dumps([*numbers]), json.dumps([-1 - number for number in numbers])
     members, new = json.dumps(dict.fromkeys(numbers, 1)), json.dumps(dict.fromkeys([f"n{number}" for number in numbers], 1))
@@ -265,7 +265,7 @@ def test_every_function_with_extreme_arguments(size: int) -> None:
 
 
 def test_group_concat_keeps_only_its_result(cursor: Any) -> None:
-    """Its input is four times the memory limit."""
+    """The aggregate's input is four times the memory limit."""
     assert answer(cursor, "SELECT LENGTH(GROUP_CONCAT(REPEAT('x', 700000 + i))) FROM n") == (1 << 20, [1260])
 
 

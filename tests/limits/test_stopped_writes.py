@@ -1,4 +1,4 @@
-"""KILL and max_statement_time undo their statement, all of it, and nothing else of its transaction."""
+"""KILL and max_statement_time roll back the whole statement and nothing else in its transaction."""
 
 from __future__ import annotations
 

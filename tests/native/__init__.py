@@ -1,4 +1,4 @@
-"""What is done in C where it is compiled, and in Python elsewhere: both give a client the same bytes.
+"""Tests that the C extension and its Python fallbacks send a client the same bytes.
 
-`conversation` speaks with two servers at once and compares their replies, `questions` makes what they are asked.
+`conversation` talks to two servers at once and compares their replies; `random_statements` generates the statements.
 """

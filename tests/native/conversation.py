@@ -1,4 +1,4 @@
-"""One client of two servers: it sends both the same packets, and every reply must be the same to the byte."""
+"""A client of two servers that sends both the same packets and requires byte-identical replies."""
 
 from __future__ import annotations
 
@@ -54,7 +54,7 @@ class Client(RawClient):
             super().command(code, body)
 
     def reply(self, code: int) -> bytes:
-        """All that answers a command; CLOSED where the server ends the connection."""
+        """Read the complete reply to a command; CLOSED if the server closes the connection."""
         self._told.clear()
         try:
             self._read(code)
@@ -124,7 +124,7 @@ class Exchange:
 
 
 class Both:
-    """The same client of two servers.  `said` is all that it has sent, to say it again."""
+    """A client connected to both servers.  `said` records everything sent, for replay."""
 
     def __init__(self, servers: tuple[Server, Server], capabilities: int) -> None:
         self._clients = [Client(server, capabilities) for server in servers]

@@ -18,7 +18,7 @@ class Column:
     name: str
     type: str
     values: tuple[Value, ...]
-    """What is in it, and what is asked for."""
+    """A column with its stored values and the values to search for."""
 
 
 TEXTS: Final = (
@@ -128,7 +128,7 @@ class Question:
     holes: tuple[Column, ...] = ()
 
     def written(self, dice: random.Random) -> str:
-        """With the values in the text."""
+        """Return the statement with its values as literals."""
         parts = self.text.split("?")
         literals = [literal(any_value(hole, dice)) for hole in self.holes]
         return parts[0] + "".join(value + part for value, part in zip(literals, parts[1:], strict=True))
@@ -388,7 +388,7 @@ def execution(number: int, values: list[Value], codec: str, cursor: bool, dice: 
 
 
 def usual_execution(number: int, values: list[Value], holes: tuple[Column, ...], codec: str) -> bytes:
-    """The same as most drivers send it: the type of a parameter stays from one execution to the next, where its value fits."""
+    """Build the execution as most drivers send it: a parameter keeps its type between executions if its value fits."""
     nulls = sum(1 << place for place, value in enumerate(values) if value is None).to_bytes((len(values) + 7) // 8, "little")
     types, data = b"", b""
     for value, hole in zip(values, holes, strict=True):

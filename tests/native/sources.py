@@ -1,4 +1,4 @@
-"""The project without anything that was compiled, to run its tests in."""
+"""A copy of the project without compiled files, in which to run the tests."""
 
 from __future__ import annotations
 

@@ -1,6 +1,6 @@
-"""Rows changed straight from the client's packet: every column with values of its own and of others, in the types that clients send.
+"""The write fast path: every column with values of its own and other types, in the protocol types that clients send.
 
-The server without C converts each argument by itself; replies and rows must be the same.
+The server without C converts each argument separately; replies and rows must be the same.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ ROUNDS = 6
 
 
 class Writing:
-    """One client of both servers, in one transaction after another."""
+    """A client of both servers that runs consecutive transactions."""
 
     def __init__(self, both: Both, dice: random.Random) -> None:
         self._both, self._dice = both, dice

@@ -1,4 +1,4 @@
-"""A client that sends short SELECTs in a row is answered by a reader thread, and cannot tell."""
+"""Offloading: a worker thread in C serves a client's repeated short SELECTs, invisibly to the client."""
 
 from __future__ import annotations
 
@@ -52,7 +52,7 @@ def status(server, name):
 
 
 class Asker(Client):
-    """Of one statement with a whole number for its argument."""
+    """A client that repeats one statement with an integer parameter."""
 
     layers = 0
 
@@ -88,7 +88,7 @@ class Asker(Client):
         return self.reply(protocol.COM_QUERY)
 
     def offloaded(self, argument=1):
-        """Until a thread has answered it.  No other client asks meanwhile."""
+        """Repeat the statement until a worker thread serves it.  No other client may be active."""
         before = status(self.server, OFFLOADED)
         for _ in range(STREAK_MAX):
             for _ in range(WORTH_IT + STREAK_MIN + 2):
@@ -293,7 +293,7 @@ def test_commands_that_come_together_or_in_pieces(server):
 
 
 def test_a_client_that_does_not_read(server):
-    """Each command comes alone, until its socket is full; no other client waits for it."""
+    """Commands are sent one by one until the client's socket is full; no other client is blocked."""
     with Asker(server, "SELECT wide FROM lent.t WHERE id <= ?").offloaded() as asker, server.connect() as other:
         asker.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         for rows in range(150, 250):

@@ -1,4 +1,4 @@
-"""A relay thread between two sockets of the test's own: whatever comes on them, no byte is lost, and none is told twice."""
+"""A relay thread between two test sockets: for any input, no byte is lost or delivered twice."""
 
 from __future__ import annotations
 
@@ -72,7 +72,7 @@ class Line:
             each.close()
 
     def next_of(self, end):
-        """What comes there; b"": the loan is over instead."""
+        """Return the next bytes on a socket, or b"" if the offload ends instead."""
         ready = select.select([end, self.notifier], [], [], WAIT_S)[0]
         assert ready
         return end.recv(1 << 20) if end in ready else b""
@@ -133,7 +133,7 @@ def test_damaged_commands():
 
 
 def test_damaged_replies():
-    """What the client is given is a whole reply for Python too."""
+    """Any reply that the thread forwards is also complete according to the Python parser."""
     rng = random.Random(2)
     cases = [case for case in CASES.values() if case[1] == FIRST]
     given = 0

@@ -1,6 +1,4 @@
-"""An INSERT that a program repeats goes from its values to the row: what is stored, and what is refused, is what Python's
-conversions make of it.
-"""
+"""The fast path for repeated INSERTs stores and refuses the same values as Python's conversions."""
 
 from __future__ import annotations
 
@@ -55,7 +53,7 @@ def test_every_column(tmp_path: Path, mode: str) -> None:
 
 
 def test_what_lies_between_two_of_them(tmp_path: Path) -> None:
-    """Each thing after which a plan, a right or a transaction is another."""
+    """The cases are the events that change a plan, a privilege or the transaction between two INSERTs."""
     with database.connect(path=tmp_path, database="d") as db, database.connect(path=tmp_path, database="d") as other:
         sql = "INSERT INTO t VALUES (%s, %s)"
         db.execute("CREATE TABLE t (id INT PRIMARY KEY, a VARCHAR(3))")

@@ -1,4 +1,4 @@
-"""Every reply is the same, to the byte, whether C or Python makes it."""
+"""Replies from C and from Python are byte-identical."""
 
 from __future__ import annotations
 
@@ -146,7 +146,7 @@ class Client:
             self._send(protocol.COM_STMT_CLOSE, struct.pack("<I", oldest))
 
     def repeat(self) -> None:
-        """One SELECT so often that a reader thread takes over: then with other values."""
+        """Repeat a SELECT until a worker thread takes over, then run it with other values."""
         dice, question = self._dice, self._questions.short_read()
         if dice.random() < 0.4:
             self._set()
@@ -164,7 +164,7 @@ class Client:
         self._ask(dice.choice(("SHOW WARNINGS", "SELECT FOUND_ROWS(), ROW_COUNT(), @@warning_count")))
 
     def repeat_text(self) -> None:
-        """The same as texts."""
+        """Repeat a SELECT as `repeat` does, over the text protocol."""
         dice, question = self._dice, self._questions.short_read()
         if dice.random() < 0.4:
             self._set()
@@ -181,7 +181,7 @@ class Client:
 
 @pytest.fixture(scope="module")
 def servers() -> Iterator[tuple[Server, Server]]:
-    """One that does it in C and one that does not."""
+    """Start one server with the C extension and one without."""
     with apsw.Connection(":memory:") as connection:
         if native.library(connection) is None:
             pytest.skip("the C of fauna.native is not compiled")
@@ -266,7 +266,7 @@ STRINGS: Final = (
 def test_a_text_that_is_nearly_the_same(
     servers: tuple[Server, Server], names: str, text: str, usual: str, others: tuple[str, ...]
 ) -> None:
-    """Each time a reader thread has the socket, if it ever gets it."""
+    """Every variant is sent while the socket is offloaded, if it ever is."""
     fill(servers)
     with contextlib.closing(Both(servers, protocol.CLIENT_MULTI_STATEMENTS | protocol.CLIENT_MULTI_RESULTS)) as both:
         both.query(f"USE {DATABASE}; SET NAMES {names}")
@@ -318,7 +318,7 @@ def test_many_rows_for_a_table_whose_name_is_no_text(servers: tuple[Server, Serv
 
 
 def test_the_same_rows_are_looked_at(servers: tuple[Server, Server]) -> None:
-    """Each of them warns, and the first ones are found in the order of two keys."""
+    """Every row raises a warning, and the first rows are found in the order of two keys."""
     fill(servers)
     with contextlib.closing(Both(servers, 0)) as both:
         both.query(f"USE {DATABASE}")

@@ -1,4 +1,4 @@
-"""The C with a sanitizer for addresses and undefined behaviour: what tests it stops at the first thing that is not right."""
+"""The tests of the C extension under the address and undefined-behaviour sanitizers, which stop at the first error."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A snapshot is read on the event loop's connection until somebody commits, and on its own from then on: it stays the same."""
+"""A snapshot stays the same when a commit moves it from the event loop's connection to a connection of its own."""
 
 from __future__ import annotations
 

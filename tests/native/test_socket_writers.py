@@ -1,4 +1,4 @@
-"""What a thread in C sends for a busy event loop: each socket gets its own bytes, all of them and in their order."""
+"""The C thread that writes for a busy event loop: each socket gets exactly its own bytes, in order."""
 
 from __future__ import annotations
 
@@ -36,7 +36,7 @@ class Counted:
 
 
 class Line(asyncio.Protocol):
-    """Our side of a pair of sockets; `peer` is the other."""
+    """The local end of a socket pair; `peer` is the other end."""
 
     def __init__(self, socket_writers, peer):
         self.socket_writers, self.peer, self.written = socket_writers, peer, bytearray()

@@ -1,4 +1,4 @@
-"""As on a machine without a compiler: what users rely on most passes there too.  `FAUNA_COMPILE=0 make test` has all tests."""
+"""The main tests without the C extension, as on a machine without a compiler.  `FAUNA_COMPILE=0 make test` runs all."""
 
 from __future__ import annotations
 

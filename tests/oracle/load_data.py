@@ -1,6 +1,6 @@
-"""Files and LOAD DATA statements made at random from a seed, loaded in MariaDB and in FaunaDB: the same rows, counts and warnings.
+"""Differential test of LOAD DATA: seeded random files and statements give the same rows, counts and warnings as on MariaDB.
 
-python -m tests.oracle.load_data 1000 2000      the seeds from 1000 to 1999; says where the two differ
+python -m tests.oracle.load_data 1000 2000      run the seeds from 1000 to 1999 and print the differences
 """
 
 from __future__ import annotations
@@ -45,7 +45,7 @@ NOT_COMPARED = {4037, 4038}
 
 @dataclass
 class Case:
-    """One table, one statement and one file."""
+    """A test case: a table, a statement and a file."""
 
     seed: int
     table: str = ""
@@ -167,7 +167,7 @@ class _Maker:
 
 
 def outcome(server: Server, made: Case) -> dict[str, object]:
-    """What came of it on `server`."""
+    """Run the case on `server` and return the outcome."""
     with server.connect(local_infile=True) as connection, connection.cursor() as cursor:
         cursor.execute(f"CREATE DATABASE IF NOT EXISTS {DATABASE}")
         cursor.execute(f"USE {DATABASE}")
@@ -200,7 +200,7 @@ def outcome(server: Server, made: Case) -> dict[str, object]:
 
 
 def differences(one: Server, other: Server, seed: int) -> str:
-    """What differs between the two servers for the case of this seed; '' for nothing."""
+    """Return the differences between the two servers for this seed, or ''."""
     made = case(seed)
     here, there = outcome(one, made), outcome(other, made)
     if here == there:

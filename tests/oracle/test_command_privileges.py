@@ -1,4 +1,4 @@
-"""Commands of the protocol that are no statements take the same privileges as on MariaDB: nobody gets round a statement by them."""
+"""Protocol commands require the same privileges as on MariaDB, so they cannot bypass a statement's checks."""
 
 from __future__ import annotations
 
@@ -86,7 +86,7 @@ def test_commands(server: Server, root: Connection, user: str) -> None:
 
 
 def test_no_other_command_does_anything(server: Server, root: Connection) -> None:
-    """Who has nothing is refused whatever its number is."""
+    """An account without privileges is refused for every command number."""
     if server.name == "mariadb":
         return
     known = {number for name, number in vars(protocol).items() if name.startswith("COM_")}

@@ -22,7 +22,7 @@ def text(dice: random.Random) -> str:
 
 
 def search(dice: random.Random, *, phrases: bool, depth: int = 0) -> str:
-    """With words that begin so, or with phrases: after a phrase InnoDB does not find the beginnings of words that are new."""
+    """Generate a search with prefixes or with phrases, not both: after a phrase, InnoDB misses prefixes of new words."""
     parts = []
     for _ in range(dice.randrange(1, 5)):
         kind, prefix = dice.random(), dice.choice(("", "", "", "+", "+", "-", "~", "<", ">"))

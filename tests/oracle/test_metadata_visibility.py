@@ -1,4 +1,4 @@
-"""What SHOW and information_schema tell whom: each privilege alone, on MariaDB and on FaunaDB in the same run."""
+"""Visibility in SHOW and information_schema for each single privilege, compared with MariaDB."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What somebody may do follows what is granted, revoked and dropped while he is connected; and he sees only that: as on MariaDB."""
+"""Privileges and visibility follow GRANT, REVOKE and DROP during a session, as on MariaDB."""
 
 from __future__ import annotations
 

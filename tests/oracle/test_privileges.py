@@ -158,7 +158,7 @@ Answers = dict[tuple[str, str], tuple[int, str]]
 
 
 def answers(server: Server) -> Answers:
-    """By what is granted, and the statement: number and text of the error."""
+    """Return the error number and message for each grant and statement."""
     found: Answers = {}
     with closing(server.connect(autocommit=True)) as root:
         run(root, "DROP DATABASE IF EXISTS shop", "DROP DATABASE IF EXISTS other", *SCHEMA)

@@ -1,4 +1,4 @@
-"""The source distribution and the wheel: what is in them, and that the one can be compiled into the other."""
+"""The source distribution and the wheel: their contents, and building the wheel from the source distribution."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ def sources(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 
 def call(tree: Path, hook: str, **environment: str) -> Path:
-    """What a hook of the build back end makes in `tree`, called as pip calls it."""
+    """Call a hook of the build backend in `tree` as pip does, and return what it built."""
     code = f"import build_backend; print(build_backend.{hook}('dist'))"
     done = subprocess.run(
         [sys.executable, "-c", code], cwd=tree, env=os.environ | {"PYTHONPATH": "tools"} | environment,

@@ -1,1 +1,1 @@
-"""A query node before a MariaDB server, with a door of the tests' own between them."""
+"""Tests of a query node in front of a MariaDB server, with a fake proxy between them."""

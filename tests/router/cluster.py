@@ -1,4 +1,4 @@
-"""A query node and what is behind it, as processes and a thread of the test's own."""
+"""A query node with its backend, run as test processes and a thread."""
 
 from __future__ import annotations
 
@@ -22,10 +22,10 @@ from tests.router.fake_proxy import TestBackend
 
 
 class Cluster:
-    """server  MariaDB; node: the query node; door: between them, `slam` and `open_again` are a failover"""
+    """A MariaDB server, a query node and the fake proxy between them, whose `slam` and `open_again` simulate a failover."""
 
     def __init__(self, server: Server, directory: Path, certificates: Path | None = None) -> None:
-        """certificates: of the door and of query nodes; None: they speak no TLS."""
+        """Set up the parts.  certificates: those of the proxy and the query nodes, or None for no TLS."""
         self._certificates = certificates
         self.server = server
         self.directory = directory

@@ -17,7 +17,7 @@ def _cluster(mariadb_server: Server) -> Iterator[Cluster]:
 
 @pytest.fixture
 def group(_cluster: Cluster) -> Iterator[Cluster]:
-    """With an empty database `relay`."""
+    """Provide the cluster with an empty database `relay`."""
     _cluster.node.query("CREATE OR REPLACE DATABASE relay")
     yield _cluster
     _cluster.node.query("DROP DATABASE IF EXISTS relay")

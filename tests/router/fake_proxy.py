@@ -1,4 +1,4 @@
-"""A door as an agent's is, without any of an agent's care: it logs in at one MariaDB server and hands bytes both ways."""
+"""A minimal stand-in for an agent's proxy: it logs in to one MariaDB server and copies bytes in both directions."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ class TestBackend:
         return int(self._listening.sockets[0].getsockname()[1])
 
     def slam(self) -> None:
-        """As when the server dies: every line ends, nobody comes in."""
+        """Close all connections and refuse new ones, as when the server dies."""
         self.open = False
         for line in list(self.lines):
             line.transport.abort()

@@ -1,4 +1,4 @@
-"""A coordinator that is a file: it has the group, which a test writes there."""
+"""A fake coordinator that reads the replica group from a file that the test writes."""
 
 from __future__ import annotations
 

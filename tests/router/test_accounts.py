@@ -1,4 +1,4 @@
-"""Accounts are the group's: what is set, granted and made at one query node, and what the server would do for anybody."""
+"""Accounts on a cluster: changes on one query node apply to the whole group, and the query node checks privileges."""
 
 from __future__ import annotations
 

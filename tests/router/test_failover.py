@@ -1,4 +1,4 @@
-"""The primary is replaced: what a client notices of it."""
+"""Failover as a client of a query node sees it."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ LOST = "the transaction is rolled back; try restarting transaction"
 
 @contextmanager
 def failover(group: Cluster, after_s: float = 0.0) -> Iterator[None]:
-    """While the block runs."""
+    """Simulate a failover for the duration of the block."""
 
     def replace() -> None:
         time.sleep(after_s)

@@ -1,4 +1,4 @@
-"""HASHED columns on a cluster: the servers have hashes alone, and a log-in by SQL works as on one server."""
+"""HASHED columns on a cluster: data nodes store only hashes, and a login query works as on a standalone server."""
 
 from __future__ import annotations
 

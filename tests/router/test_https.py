@@ -1,4 +1,4 @@
-"""SQL over HTTPS at a query node: as at a server."""
+"""SQL over HTTPS on a query node behaves as on a standalone server."""
 
 from __future__ import annotations
 

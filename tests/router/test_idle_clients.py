@@ -1,4 +1,4 @@
-"""Clients that say nothing cost the server no more connections than the pool may have."""
+"""Idle clients use no more backend connections than the pool allows."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from tests.router.test_statements import run
 
 
 def connections(group: Cluster) -> int:
-    """Of the query node, at the server."""
+    """Count the query node's backend connections."""
     return len(group.backend.lines) // 2
 
 

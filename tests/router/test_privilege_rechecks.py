@@ -1,4 +1,4 @@
-"""What somebody may do at a query node is asked before each run, whichever way it goes to the server, which would do it for anybody."""
+"""A query node checks privileges before every execution on every route, because the data node does not."""
 
 from __future__ import annotations
 

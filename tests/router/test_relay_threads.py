@@ -1,4 +1,4 @@
-"""A client of a query node that sends what it has sent before is served by a relay thread, and cannot tell."""
+"""Offloading on a query node: a relay thread serves a client's repeated statements, invisibly to the client."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ TINY, LONGLONG, STRING = b"\x01\0", b"\x08\0", b"\xfe\0"
 
 @pytest.fixture(scope="module")
 def running(tmp_path_factory):
-    """With TLS to its door, as in a real cluster."""
+    """Start a query node with TLS to its proxy, as in a real cluster."""
     try:
         behind = mariadb.start()
     except NotAvailable as reason:
@@ -88,16 +88,16 @@ class Asker(Client):
         return self.reply(protocol.COM_STMT_PREPARE)[5:9]
 
     def execute(self, number, value, types=b""):
-        """With one parameter."""
+        """Execute a prepared statement with one parameter."""
         self.command(protocol.COM_STMT_EXECUTE, number + b"\0\1\0\0\0\0" + (b"\1" + types if types else b"\0") + value)
         return self.reply(protocol.COM_STMT_EXECUTE)
 
     def relayed(self):
-        """Asking ends a loan."""
+        """Return the count of relayed statements.  This query ends the offload."""
         return int(self.value(f"SHOW SESSION STATUS LIKE '{RELAYED}'"))
 
     def offloaded(self, *rounds):
-        """Until a thread has answered each of these, a text or what is called, and has the client again."""
+        """Repeat these statements (texts or callables) until a relay thread has served each and has the client again."""
 
         def ask(times):
             for _ in range(times):
@@ -173,7 +173,7 @@ def test_the_bytes_are_those_of_a_node_without_c(group, capabilities):
 
 @contextmanager
 def held_up(group, client, statement=ADDS):
-    """Its statement, which a thread has sent, waits for row 5."""
+    """Block the client's statement, sent by a relay thread, on the lock of row 5."""
     client.offloaded(statement.format(1))
     with group.server.connect() as other, other.cursor() as cursor:
         cursor.execute("BEGIN")
@@ -291,7 +291,7 @@ class TestWhatAClientMayDo:
 
 
 def test_no_thread_keeps_a_backend_that_another_client_needs(group):
-    """Each has a sum of its own, in transactions."""
+    """Every client maintains its own sum, in transactions."""
 
     def add(key):
         with Asker(group.node) as client:

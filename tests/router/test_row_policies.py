@@ -1,4 +1,4 @@
-"""Row policies on a cluster: whatever somebody asks and changes, it is as if there were only the rows that he may see."""
+"""Row policies on a cluster: reads and writes behave as if only the visible rows existed."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ QUERIES = 50
 
 @pytest.fixture
 def ann(group: Cluster, client: pymysql.Connection) -> Iterator[pymysql.Connection]:
-    """Who may see some rows of a and b in `relay`; `relay_copy` has only these."""
+    """Provide an account that may see some rows of a and b in `relay`; `relay_copy` has only those rows."""
     for name in ("relay_copy", "relay"):
         run(client, f"CREATE OR REPLACE DATABASE {name}", f"USE {name}", *filling(guarded=name == "relay"))
     run(client, "CREATE OR REPLACE USER ann IDENTIFIED BY 'pw'", "GRANT SELECT, INSERT, UPDATE, DELETE ON relay.* TO ann")

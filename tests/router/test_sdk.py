@@ -1,4 +1,4 @@
-"""Both Python modules over two query nodes: dead hosts, and which of what was lost may be run again."""
+"""Both Python modules with two query nodes: dead hosts, and which statements may be retried after a lost connection."""
 
 from __future__ import annotations
 
@@ -33,14 +33,14 @@ def uri(*ports: int, options: str = "") -> str:
 
 @contextmanager
 def commits_wait(server: Server) -> Iterator[None]:
-    """At MariaDB, as long as the block runs."""
+    """Block commits on MariaDB for the duration of the block."""
     with server.connect() as locking, locking.cursor() as cursor:
         cursor.execute("FLUSH TABLES WITH READ LOCK")
         yield
 
 
 def connected(port: int, *others: int) -> fauna.Connection:
-    """To the first: a query node hears within a second of a database that another one has made."""
+    """Connect to the first query node, which learns within a second of a database that another one created."""
     deadline = time.monotonic() + 10
     while True:
         try:
@@ -56,7 +56,7 @@ def connected(port: int, *others: int) -> fauna.Connection:
 
 
 def lost_at_commit(group: Cluster, commit: Any, lose: Any) -> OperationalError:
-    """What a client is told whose COMMIT has been sent when `lose` is called."""
+    """Return the error of a client whose COMMIT is in flight when `lose` is called."""
     with commits_wait(group.server):
         soon = threading.Timer(0.7, lose)
         soon.start()

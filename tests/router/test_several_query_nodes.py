@@ -1,4 +1,4 @@
-"""Several query nodes before one group: the same accounts, and one another's connections."""
+"""Several query nodes for one replica group share accounts and see each other's connections."""
 
 from __future__ import annotations
 

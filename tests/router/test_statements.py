@@ -1,4 +1,4 @@
-"""What a client of a query node is answered: by the server as it is, by the query node, or with a refusal."""
+"""Statement routing on a query node: forwarded unchanged, handled locally, or refused."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""SHOW STATUS on a query node: the statements of its own clients, and what they have taken at the primary."""
+"""SHOW STATUS on a query node: its own clients' statements, and their cost on the primary."""
 
 from __future__ import annotations
 

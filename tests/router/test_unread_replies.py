@@ -1,4 +1,4 @@
-"""A backend connection whose reply nobody waits for any more is closed: the next statement would get that reply."""
+"""A backend connection with an abandoned reply is closed, so that the next statement cannot receive that reply."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What the tests of followers share: waiting by position, comparing two databases, and changes of every kind."""
+"""Helpers for follower tests: waiting for a position, comparing two databases, and changes of every kind."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ def caught_up(source: Server, follower: Server) -> dict[int, tuple[int, str, int
 
 
 def contents(path: Path) -> dict[str, Any]:
-    """All that is sealed in a shard's file, its definitions, and its chain."""
+    """Return the sealed rows, the definitions and the chain in a shard's file."""
     connection = apsw.Connection(str(path), flags=apsw.SQLITE_OPEN_READONLY)
     try:
         configure(connection)
@@ -70,7 +70,7 @@ def _is_temporary(name: str) -> bool:
 
 
 def must_be_equal(source: Server, follower: Server) -> None:
-    """Nobody writes to the source any more: every row, definition and block is the same."""
+    """Assert that every row, definition and block is the same.  The source must have no more writers."""
     for shard in caught_up(source, follower):
         ours, theirs = (contents(server.directory / f"shard-{shard}.db") for server in (source, follower))
         assert ours.keys() == theirs.keys()

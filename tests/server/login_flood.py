@@ -1,9 +1,9 @@
-"""How much a logged-in client is slowed by others that fail to log in.
+"""A measurement of how much a flood of failed logins slows a logged-in client.
 
     python -m tests.server.login_flood [--clients 100] [--seconds 10] [--rounds 3]
 
-A client reads rows by their keys, in turns alone and while the others fail again and again, on a server of its own.  Told are its latency and
-the server's processor time.  Those that fail are another process, which gives way: what they compute themselves is not to be measured.
+A client reads rows by key from a private server, alternately with and without the flood.  The results are its latency and the
+server's CPU time.  The failing clients run in a separate low-priority process, so that their own work is not measured.
 """
 
 from __future__ import annotations
@@ -28,13 +28,13 @@ ROWS = 1000
 
 
 def processor_s(server: Server) -> float:
-    """What the server has taken so far."""
+    """Return the server's CPU time so far."""
     fields = Path(f"/proc/{server.pid}/stat").read_text().rpartition(")")[2].split()
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
 def latencies(connection: pymysql.Connection, seconds: float) -> list[float]:
-    """Of reads by key, one after the other."""
+    """Return the latencies of consecutive reads by key."""
     taken: list[float] = []
     with connection.cursor() as cursor:
         end = time.monotonic() + seconds
@@ -48,7 +48,7 @@ def latencies(connection: pymysql.Connection, seconds: float) -> list[float]:
 
 
 def connections(connection: pymysql.Connection) -> int:
-    """How many have come so far."""
+    """Return the number of connections so far."""
     with connection.cursor() as cursor:
         cursor.execute("SHOW STATUS LIKE 'Connections'")
         return int(cursor.fetchall()[0][1])

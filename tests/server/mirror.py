@@ -1,7 +1,9 @@
-"""Tables as a consumer of the change stream has them: built from events alone, and what a SELECT must show for them.
+"""A change stream consumer that builds tables from events alone, for comparison with SELECT.
 
-python -m tests.server.mirror FILE -- command …     keeps them in a file, fed by `faunadb changes --json --follow` (the command,
-to which --from is added).  Each batch is applied in one transaction of the file's, with its position, so that the consumer may be
+python -m tests.server.mirror FILE -- command …     keeps them in a file, fed by `faunadb changes --json --follow` (the
+command,
+to which --from is added).  Each batch is applied in one transaction of the file's, with its position, so that the consumer
+may be
 killed at any moment.
 """
 
@@ -112,7 +114,7 @@ def open_file(path: Path) -> sqlite3.Connection:
 
 
 def kept(path: Path) -> Tables:
-    """What a consumer has in its file."""
+    """Return the contents of a consumer's file."""
     connection = open_file(path)
     found: Tables = {}
     for name, key, value in connection.execute("SELECT name, key, value FROM row"):

@@ -26,7 +26,7 @@ WORDS = ("Ann", "ann", "ÄRGER", "straße", "日本", "😀", "", "zebra", "O'Ne
 
 
 class Load:
-    """What clients do, by dice; statements that fail are part of it."""
+    """A random client workload, which includes failing statements."""
 
     def __init__(self, directory: Path, dice: random.Random, shards: int = 1) -> None:
         self.dice = dice

@@ -1,6 +1,6 @@
-"""Clients that write and read while slots move: each knows what its rows must be, and tells of every answer that is wrong.
+"""Clients that write and read during resharding, and report every result that differs from what they wrote.
 
-python -m tests.server.resharding --rows 1000000 --kills 10     as much as wanted, with a report
+python -m tests.server.resharding --rows 1000000 --kills 10     run at any size and print a report
 """
 
 from __future__ import annotations
@@ -98,7 +98,7 @@ class Actor(Worker):
 
 @dataclass
 class Writer(Actor):
-    """Its own items (id % writers = its number) are counted up; its own rows come and go."""
+    """A writer that increments its own items (id % writers = its number), and inserts and deletes its own rows."""
 
     writers: int = 1
     counts: dict[int, int] = field(default_factory=dict)
@@ -231,7 +231,7 @@ class Load:
                 actor.join()
 
     def audit(self) -> None:
-        """Nobody had a wrong answer; what was acknowledged is there, once; what was not is there whole or not at all."""
+        """Check that no result was wrong, acknowledged commits are present once, and the others are atomic."""
         wrong = [text for actor in self.actors for text in actor.wrong]
         assert not wrong, wrong[:10]
         bank.audit(self.server, self.clients)
@@ -306,7 +306,7 @@ def main() -> None:
 
 
 def run(rows: int, kills: int, seed: int, data: Path) -> None:
-    """From 2 shards to 4 under load; killed `kills` times at random moments, and started again."""
+    """Reshard from 2 to 4 shards under load, killing and restarting the server `kills` times at random moments."""
     print(f"seed {seed}")
     dice = random.Random(seed)
     server = faunadb.start("--shards", "2", data=data)

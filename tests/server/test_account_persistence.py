@@ -1,4 +1,4 @@
-"""Accounts and what they may do: on a follower, in a restored backup, and after kill -9."""
+"""Accounts and privileges on a follower, in a restored backup, and after kill -9."""
 
 from __future__ import annotations
 

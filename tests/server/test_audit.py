@@ -1,4 +1,4 @@
-"""The audit trail of a server: what is in it, who reads it, who alters it, and what a kill leaves."""
+"""A server's audit trail: contents, read access, tampering, and durability after a kill."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def server() -> Iterator[Server]:
 
 
 def records(server: Server, condition: str, columns: str = "event, object, outcome", *, enough: int = 1) -> list[tuple[Any, ...]]:
-    """Those that fit, once there are enough: log-ins and reads are written a moment later."""
+    """Wait for enough matching records and return them; logins and reads are recorded asynchronously."""
     deadline = time.monotonic() + 20
     while True:
         found = list(server.query(f"SELECT {columns} FROM fauna.audit WHERE {condition} ORDER BY id"))
@@ -140,7 +140,7 @@ def test_a_changed_record_is_found_and_named_and_a_kill_loses_no_change() -> Non
 
 
 def verified(data: Path) -> list[dict[str, Any]]:
-    """What `faunadb verify` finds."""
+    """Return the findings of `faunadb verify`."""
     line = [sys.executable, "-m", "fauna", "verify", "--data", str(data), "--json"]
     done = subprocess.run(line, capture_output=True, text=True, check=False, env=faunadb.environment())
     found: list[dict[str, Any]] = json.loads(done.stdout)["findings"]

@@ -1,4 +1,4 @@
-"""The change stream of a server under load: a consumer in another process, killed again and again, has the tables in the end."""
+"""The change stream under load: a consumer process that is killed repeatedly ends with the same tables."""
 
 from __future__ import annotations
 
@@ -154,7 +154,7 @@ class Consumer:
             yield line.strip()
 
     def kill(self) -> None:
-        """It and the command that feeds it, without a word."""
+        """Kill the consumer and the command that feeds it, without warning."""
         import os
 
         os.killpg(self.process.pid, signal.SIGKILL)

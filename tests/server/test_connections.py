@@ -301,7 +301,7 @@ def test_an_idle_server_is_small(own_server: Server) -> None:
 
 
 def test_few_open_files(tmp_path: Path) -> None:
-    """Who is connected can work, also with a snapshot each; who comes then is told why not."""
+    """Connected clients keep working, even with a snapshot each; new clients get an error that explains why."""
     port = free_port()
     command = ["prlimit", "--nofile=100:100", *faunadb.command(tmp_path / "data", port, "--http", "off")]
     if not shutil.which(command[0]):
@@ -333,7 +333,7 @@ def test_few_open_files(tmp_path: Path) -> None:
 
 @pytest.mark.parametrize("shards", [pytest.param(1, marks=pytest.mark.long), 4])
 def test_hundreds_of_open_transactions_that_have_read(shards: int) -> None:
-    """As a pool of connections leaves them whose library begins one with each first SELECT."""
+    """A connection pool leaves such transactions if its library begins one with the first SELECT."""
     with faunadb.start("--shards", str(shards)) as server, server.database("pool"), contextlib.ExitStack() as open_:
         server.query("CREATE TABLE t (id INT PRIMARY KEY, v INT)", database="pool")
         server.query("INSERT INTO t VALUES (1, 1), (2, 2), (3, 3)", database="pool")

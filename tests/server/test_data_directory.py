@@ -1,4 +1,4 @@
-"""What happens to a data directory that is in use, newer, read-only or full: a clear error, and nothing lost."""
+"""A data directory that is in use, newer, read-only or full gives a clear error and loses nothing."""
 
 from __future__ import annotations
 
@@ -81,7 +81,7 @@ def test_written_by_a_newer_version(data: Path) -> None:
 
 
 def test_read_only(data: Path) -> None:
-    """As root every file can be written, so then the server runs as nobody."""
+    """Root can write every file, so under root the server runs as `nobody`."""
     with tempfile.TemporaryDirectory(prefix="fauna-read-only-") as name:
         Path(name).chmod(0o755)
         copy = Path(name) / "data"
@@ -142,7 +142,7 @@ def _fill(server: Server) -> None:
 
 @pytest.mark.timeout(120)
 def test_no_more_room_by_a_limit(tmp_path: Path) -> None:
-    """As `test_disk_full`, for those who may not mount: files may not grow, and later may again."""
+    """A variant of `test_disk_full` for users who cannot mount: a file size limit is set and later removed."""
     with faunadb.start(data=tmp_path / "data") as server:
         server.query("CREATE DATABASE IF NOT EXISTS test")
         server.query("CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY, v LONGTEXT)", database="test")

@@ -94,7 +94,7 @@ def test_statements_and_starts(small_disk: Path, shards: int) -> None:
 
 
 def test_a_transaction_that_is_lost_says_so(small_disk: Path) -> None:
-    """Whoever goes on after the error knows what is stored."""
+    """A client that continues after the error knows what is stored."""
     with faunadb.start(data=small_disk / "data") as server:
         server.query("CREATE DATABASE test")
         with server.connect(database="test") as connection, connection.cursor() as cursor:

@@ -1,4 +1,4 @@
-"""What is planted in an encrypted database is found in no file: not while it runs, not after `kill -9`, not in its backups."""
+"""Encryption at rest: planted values appear in no file while the server runs, after `kill -9` or in backups."""
 
 from __future__ import annotations
 
@@ -48,7 +48,7 @@ def telling(*directories: Path) -> list[str]:
 
 
 def nameless_files(server: Server) -> list[bytes]:
-    """What the server has put aside on disk just now."""
+    """Return the server's current unlinked temporary files."""
     found = []
     for descriptor in Path(f"/proc/{server.process.pid}/fd").iterdir():
         try:
@@ -130,7 +130,7 @@ def test_nothing_planted_is_found(tmp_path: Path, monkeypatch: pytest.MonkeyPatc
 
 
 def test_it_would_be_found(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """The same without a key: each kind of file tells."""
+    """Control test: without a key, the planted values are found in each kind of file."""
     monkeypatch.setenv("TMPDIR", str(tmp_path))
     with faunadb.start(data=tmp_path / "data") as server:
         seen = work(server, tmp_path / "backup")
@@ -197,7 +197,7 @@ def test_followers_and_further_shards(tmp_path: Path) -> None:
 @pytest.mark.timeout(900)
 @pytest.mark.parametrize("times", [1, pytest.param(50, marks=pytest.mark.long)])
 def test_killed_at_any_moment_it_opens(data: Path, times: int) -> None:
-    """To a key, to another one, to none: with the key before or with the new one, and whole."""
+    """Encrypting, rekeying or decrypting can be killed: the directory opens intact with the old key or the new one."""
     seed = random.randrange(1 << 30)
     print(f"seed {seed}")
     dice = random.Random(seed)

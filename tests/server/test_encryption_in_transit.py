@@ -1,4 +1,4 @@
-"""What somebody sees who listens between a client and the server: nothing that was planted, with TLS; without it, what the guide says."""
+"""Encryption in transit: an eavesdropper sees no planted value with TLS, and without TLS only what the guide says."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ WORK: tuple[tuple[str, tuple[object, ...]], ...] = (
 )
 ROW = (f"{SECRET} 2", f"{SECRET} 3", f"{SECRET} 4")
 Work = Callable[[Server, int, str, bool], None]
-"""With the server, by this port, on a table of this name, with TLS or without."""
+"""A client workload, given the server, a port, a table name and whether to use TLS."""
 
 
 @pytest.fixture(scope="module")
@@ -51,7 +51,7 @@ def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
 
 
 def tells(data: bytes) -> bool:
-    """Whether something planted can be read: as it is, in UTF-16, in hexadecimal digits or in base64."""
+    """Return whether a planted value is readable as plain text, UTF-16, hexadecimal or base64."""
     for planted in ROOT.encode(), SECRET.encode():
         forms = [planted, planted.decode().encode("utf-16-le"), planted.hex().encode(), planted.hex().upper().encode()]
         forms += [base64.b64encode(b"\0" * before + planted)[4:16] for before in range(3)]
@@ -86,7 +86,7 @@ def by_mysqlclient(server: Server, port: int, name: str, tls: bool) -> None:
 
 
 def by_connector(server: Server, port: int, name: str, tls: bool) -> None:
-    """With prepared statements."""
+    """Run the workload with prepared statements."""
     driver = pytest.importorskip("mysql.connector")
     options: dict[str, Any] = {"ssl_ca": str(certificate(server)), "ssl_verify_cert": True} if tls else {"ssl_disabled": True}
     options |= {"use_pure": True, "collation": "utf8mb4_general_ci"}
@@ -135,7 +135,7 @@ def test_with_tls_nothing_is_told(server: Server, work: Work) -> None:
 
 @pytest.mark.parametrize("work", CLIENTS, ids=lambda each: each.__name__)
 def test_without_tls_statements_and_rows_are_told_and_the_log_in_is_not(server: Server, work: Work) -> None:
-    """So the recorder sees what there is to see."""
+    """Control test: the recorder does see unencrypted traffic."""
     name = f"without_{work.__name__}"
     server.query(CREATE.format(name), database="d")
     with Recorder(server.port) as way:

@@ -1,4 +1,4 @@
-"""The first start: what it makes, and that a start which fails makes nothing."""
+"""The first start: the files that it creates, and that a failed start creates none."""
 
 from __future__ import annotations
 

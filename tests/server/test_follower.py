@@ -1,4 +1,4 @@
-"""A follower has what its source has, whatever dies between: real servers, and every kind of change."""
+"""A follower converges to its source despite crashes, with real servers and every kind of change."""
 
 from __future__ import annotations
 
@@ -196,7 +196,7 @@ class Auditor(Worker):
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize(("rounds", "moves"), [(2, 40), pytest.param(15, 400, marks=pytest.mark.long)], ids=["short", "long"])
 def test_nobody_sees_half_a_transfer(source_4: Server, rounds: int, moves: int, tmp_path: Path) -> None:
-    """While the source and the follower are killed in turn."""
+    """The source and the follower are killed in turn."""
     source = source_4
     bank.open_bank(source)
     follower = faunadb.follow(source, data=tmp_path / "copy")
@@ -222,7 +222,7 @@ def test_nobody_sees_half_a_transfer(source_4: Server, rounds: int, moves: int, 
 
 
 def _until(server: Server, moves: int) -> None:
-    """Until the journal has so many rows; each look waits for a further block."""
+    """Wait until the journal has that many rows; each poll waits for another block."""
     with contextlib.closing(server.connect(database="test")) as connection, connection.cursor() as cursor:
         while True:
             cursor.execute("SELECT COUNT(*) FROM journal")
@@ -274,7 +274,7 @@ def test_killed_in_the_first_copy(source_4: Server, times: int, tmp_path: Path) 
 
 @pytest.mark.parametrize("shards", [pytest.param(1, marks=pytest.mark.long), 4])
 def test_a_source_that_has_forgotten_its_early_changes(shards: int) -> None:
-    """What retention has taken out of the blocks is not needed: the follower keeps what the source keeps."""
+    """The follower does not need changes that retention has pruned: it keeps what the source keeps."""
     with faunadb.start("--shards", str(shards)) as source:
         source.query("CREATE DATABASE test")
         source.query("CREATE TABLE test.t (id INT PRIMARY KEY, a INT) SYSTEM_VERSIONING_RETENTION = '1 second'")
@@ -484,7 +484,7 @@ def _fork(source: Server, tmp_path: Path) -> Server:
 
 
 def test_it_does_not_follow_itself(source: Server, tmp_path: Path) -> None:
-    """Which it could only by mistake: the source's address is its own, later."""
+    """A follower could follow itself only by mistake, by later taking over its source's address."""
     port = source.port
     with faunadb.follow(source, data=tmp_path / "copy") as follower:
         follower.stop()
@@ -514,7 +514,7 @@ def test_promotion_is_asked_for(source: Server, tmp_path: Path) -> None:
 
 
 def test_waiting_for_blocks_can_be_stopped(source: Server) -> None:
-    """By KILL, by its time, and by the server's end."""
+    """KILL, the timeout and server shutdown each end the wait."""
     height = heads(source)[0][0]
     with contextlib.closing(source.connect()) as waiting, contextlib.closing(source.connect()) as other:
         with waiting.cursor() as cursor, other.cursor() as killer:
@@ -555,7 +555,7 @@ def test_waiting_for_blocks_can_be_stopped(source: Server) -> None:
 
 @pytest.mark.parametrize("cut", [pytest.param("headers", marks=pytest.mark.long), "blocks"])
 def test_a_connection_that_breaks_in_the_middle(source_4: Server, cut: str, tmp_path: Path) -> None:
-    """At every length, between two servers: it goes on where it was."""
+    """The connection between the servers breaks at every length, and the follower resumes where it was."""
     source = source_4
     Changes(source, 7, count=60).work(random.Random(7))
     with Proxy(source, first=2_000 if cut == "headers" else 20_000) as proxy:
@@ -575,7 +575,7 @@ def test_a_connection_that_breaks_in_the_middle(source_4: Server, cut: str, tmp_
 
 @dataclass
 class Proxy:
-    """Between a follower and its source; it breaks each connection after some bytes, more each time."""
+    """A proxy between a follower and its source that breaks each connection after an increasing number of bytes."""
 
     source: Server
     first: int

@@ -1,4 +1,4 @@
-"""A hundred clients fail to log in, again and again: whoever is in notices nothing, and who knows the password comes in."""
+"""A flood of failed logins from a hundred clients affects neither logged-in clients nor valid logins."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Log-ins that are none: whatever comes instead of one, nobody runs a statement who has not proved who he is, and nothing is left of it."""
+"""Fuzzing of the login: no input lets an unauthenticated client run a statement, or leaves state behind."""
 
 from __future__ import annotations
 
@@ -84,7 +84,7 @@ class Guesser:
         )
 
     def more(self) -> Iterator[bytes]:
-        """What may follow, as if it had been let in."""
+        """Generate the packets that might follow a successful login."""
         for _ in range(self.dice.randint(0, 2)):
             yield self.dice.choice((b"\x02", b"", self.proof(), b"\x01\x03", b"wrong\0", self.dice.randbytes(256)))
         yield from self.dice.sample(STATEMENTS, 3)
@@ -104,7 +104,7 @@ def guess(server: Server, guesser: Guesser) -> None:
 
 
 def change(server: Server, guesser: Guesser) -> None:
-    """Who is in, but may do nothing, says that he is somebody else."""
+    """Attempt a change of user from a logged-in account without privileges."""
     with contextlib.suppress(pymysql.MySQLError, OSError):
         connection = server.connect(user="weak", password="aB3-weak", read_timeout=2)
         wire = connection._sock  # type: ignore[attr-defined]

@@ -1,4 +1,4 @@
-"""`faunadb sql < dump.sql`: what mariadb-dump writes comes back the same, and what is no SQL text is refused."""
+"""`faunadb sql < dump.sql`: mariadb-dump's output loads unchanged, and input that is not SQL text is refused."""
 
 from __future__ import annotations
 
@@ -72,7 +72,7 @@ def test_a_dump_comes_back_the_same(filled: Server, faunadb_server: Server, opti
 
 
 def test_text_in_another_character_set(faunadb_server: Server, tmp_path: Path) -> None:
-    """As the script says, or as the command line does; a result leaves in it, too."""
+    """The script or the command line names the character set, which also applies to results."""
     script = "SELECT '中' AS t, HEX(CONVERT('誠' USING utf8mb4)) AS h; SELECT 2;\n".encode("gbk")
     said = shell(faunadb_server, given=b"/*!40101 SET NAMES gbk */;\n" + script)
     assert (said.returncode, said.stderr) == (0, b"")

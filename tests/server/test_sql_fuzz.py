@@ -30,7 +30,7 @@ FORBIDDEN = (
 GONE = (2006, 2013, 2055)
 STATEMENT_TIMEOUT_S = 15
 STATEMENTS_PER_CONNECTION = 50
-STATEMENTS_PER_SCHEMA = 200  # then t and u are made anew, whatever became of them
+STATEMENTS_PER_SCHEMA = 200  # then t and u are recreated
 BAD_MAX = 40
 
 
@@ -111,8 +111,11 @@ def fuzzer(own_server: Server) -> Fuzzer:
 
 
 class Until:
-    """How far a test goes.  `make test` sends the same statements each time, so that a failure is the change's; the long
-    versions look for new ones, from a seed that they print, for as long as they are given."""
+    """The extent of a fuzz run.
+
+    `make test` sends the same statements each time, so that a failure points to the change under test.  The long versions try
+    new ones, from a seed that they print, until their time is up.
+    """
 
     def __init__(self, fuzzer: Fuzzer, seconds: float) -> None:
         self._fuzzer = fuzzer

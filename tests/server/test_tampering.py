@@ -1,4 +1,4 @@
-"""Whoever changes a stored byte or row behind the server's back is found, and what it was is named; nobody else is accused."""
+"""Tamper detection: verification finds and names any changed stored byte or row, without false reports."""
 
 from __future__ import annotations
 
@@ -230,7 +230,7 @@ def _edit_version(directory: Path, table: str, change: str, which: str) -> None:
 
 
 def _prune_by_hand(directory: Path, name: str) -> None:
-    """As retention does it, with everything that belongs to it."""
+    """Prune as retention does, including all its bookkeeping."""
     table = table_of(directory, name)
     connection = opened(directory / "shard-0.db")
     last: Any = (0, 0)
@@ -376,7 +376,7 @@ class Object:
 
 
 def objects(directory: Path) -> list[Object]:
-    """All tables and indexes, with the pages of each."""
+    """Return all tables and indexes with their pages."""
     found = []
     for file in FILES:
         connection = opened(directory / file)
@@ -660,7 +660,7 @@ def test_processes_find_the_same(copy: Path) -> None:
 
 
 def test_call_fauna_verify(tmp_path: Path) -> None:
-    """The same on a database that is open."""
+    """Verification also works on an open database."""
     load = Load(tmp_path / "data", random.Random(2), shards=2)
     load.begin()
     load.run(40)

@@ -1,4 +1,4 @@
-"""Whoever changes coordinator.db behind the server's back is found: decisions must be as they were written, and fit the shards."""
+"""Tamper detection for coordinator.db: decisions must be unchanged and agree with the shards."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ COMMIT = Decision(Verdict.COMMIT, (0, 1))
 
 @pytest.fixture(scope="module")
 def decided(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """As a crash leaves it between the commit on shard 0 and that on shard 1: decided, shown on the one, prepared on the other."""
+    """Build the state after a crash between two shards' commits: decided, committed on shard 0 and prepared on shard 1."""
     return half_committed(tmp_path_factory.mktemp("decisions"))
 
 
@@ -93,7 +93,7 @@ def run(sql: str) -> Callable[[apsw.Connection, str], object]:
 
 
 def put(verdict: str, participants: str, name: str = "") -> Callable[[apsw.Connection, str], object]:
-    """With the digest that the server would have given it."""
+    """Store a decision with the hash that the server would have given it."""
     return lambda connection, gtrid: local_rows.put(connection, local_rows.DECISIONS, name or gtrid, verdict, participants)
 
 

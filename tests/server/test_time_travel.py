@@ -1,4 +1,4 @@
-"""AS OF is the state that was recorded at that moment: random times and queries, beside writers and definitions."""
+"""AS OF returns the state recorded at that moment, for random times and queries with concurrent writes and DDL."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ Row = tuple[Any, ...]
 
 @dataclass(frozen=True)
 class Moment:
-    """From `since` to `until` the table has had these rows."""
+    """The rows that the table had from `since` to `until`."""
 
     since: datetime
     until: datetime
@@ -40,7 +40,7 @@ class Moment:
 
 @dataclass
 class Book:
-    """What a table's only writer has seen, in the order of time."""
+    """The states that a table's only writer has seen, in time order."""
 
     table: str
     moments: list[Moment] = field(default_factory=list)

@@ -1,4 +1,4 @@
-"""Certificates: renewed while the server runs, told when they expire, and those of clients."""
+"""TLS certificates: renewal while the server runs, expiry warnings, and client certificates."""
 
 from __future__ import annotations
 

@@ -37,7 +37,7 @@ class Client:
         self.run("SET sql_mode = CONCAT(@@sql_mode, ',NO_UNSIGNED_SUBTRACTION'), max_statement_time = 20")
 
     def run(self, sql: str, *, prepared: bool = False) -> Answer:
-        """Its rows in any order, or the number and text of its error."""
+        """Return a statement's rows in any order, or its error number and message."""
         with self.connection.cursor() as cursor:
             try:
                 if prepared:
@@ -86,7 +86,9 @@ class Pair:
         return False
 
     def _is_same(self, given: Answer, right: Answer) -> bool:
-        """Of several mistakes in a statement either may be told; with several shards, of equal texts any may be shown."""
+        """Compare two results.  Any of a statement's errors may be reported, and with several shards any of several equal
+        strings.
+        """
         if isinstance(given, tuple) or isinstance(right, tuple):
             return type(given) is type(right)
         return given == right or self.shards > 1 and sorted(map(_folded, given)) == sorted(map(_folded, right))

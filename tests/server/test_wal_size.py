@@ -1,4 +1,4 @@
-"""The write-ahead log is started over while transactions overlap without a pause."""
+"""The write-ahead log restarts even while transactions overlap continuously."""
 
 from __future__ import annotations
 

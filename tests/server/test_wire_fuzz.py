@@ -57,7 +57,7 @@ class Relay:
 
 
 def conversation(server: Server, port: int) -> None:
-    """What a driver says, over the relay; whatever happens to it is an error of PyMySQL's."""
+    """Run a driver session through the relay; any failure must be a PyMySQL error."""
     with contextlib.suppress(Exception):
         options = server.connect_options() | {"port": port, "read_timeout": 0.5, "write_timeout": 0.5, "connect_timeout": 1}
         with pymysql.connect(database="test", ssl_disabled=True, **options) as connection, connection.cursor() as cursor:

@@ -103,7 +103,7 @@ class Manager(Worker):
         run(connection, f"XA {'COMMIT' if commit else 'ROLLBACK'} {xid}")
 
     def finish(self, connection: Any) -> int:
-        """After a crash: end what is prepared as it was decided; returns how many there were."""
+        """Finish the prepared transactions as decided after a crash, and return their number."""
         left = [data.decode() for *_, data in run(connection, "XA RECOVER")]
         mine = [int(data.split("-")[1]) for data in left if data.startswith(f"{self.number}-")]
         for n in mine:
@@ -139,7 +139,7 @@ def test_every_transaction_ends_as_its_manager_decided(server: Server, kills: in
 
 
 def _audit(server: Server, managers: list[Manager]) -> None:
-    """What is in the journal is exactly what was decided to commit, and every account is what the journal makes of it."""
+    """Check that the journal has exactly the transactions decided to commit, and that every balance matches it."""
     found = server.query("SELECT client, n, a, b FROM journal", database="test")
     expected = {(manager.number, n) for manager in managers for n, commit in manager.decided.items() if commit}
     assert {(client, n) for client, n, _, _ in found} == expected

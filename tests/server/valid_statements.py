@@ -1,6 +1,6 @@
-"""Statements that mean something: typed expressions, and queries of every shape over the tables `a` and `b`.
+"""A generator of valid statements: typed expressions and queries of every form over the tables `a` and `b`.
 
-Where `statements` makes noise to which any answer will do, each statement here has one right answer, which MariaDB knows.
+Unlike those of `fuzz_statements`, each statement has one correct result, which MariaDB provides.
 """
 
 from __future__ import annotations

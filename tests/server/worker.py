@@ -1,4 +1,4 @@
-"""What a thread does beside others until it is stopped."""
+"""A background thread that repeats its work until it is stopped."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""See the package."""
+"""Command line of the simulation; the package's docstring describes it."""
 
 from __future__ import annotations
 

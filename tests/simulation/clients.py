@@ -1,6 +1,6 @@
-"""Clients of the engine's simulation: each runs one transaction after the other, a statement at a time, and notes what it did.
+"""Clients of the engine simulation, which run transactions one statement at a time and record what they did.
 
-Statements are run as a session runs them: again after a wait, undone when they fail, with a pause after each.
+As in a session, a statement is retried after a wait and undone if it fails.  The client yields after each one.
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ class Fate(Enum):
 
 
 class Torn(AssertionError):
-    """Something that must never be."""
+    """An invariant violation."""
 
 
 @dataclass
@@ -125,7 +125,7 @@ class Client:
         self._watch.interrupt()
 
     def leave(self) -> None:
-        """Its connection is gone."""
+        """Simulate the loss of the client's connection."""
         if self._commit is not None:
             self._say(f"client {self.number} leaves while {self.record.number} commits")
             return self._over(Fate.UNKNOWN)

@@ -1,7 +1,7 @@
-"""The files of a database, and what a crash leaves of them.
+"""A model of which file contents survive a crash.
 
-A write-ahead log is on disk as it was when it was last synced.  What was written since may be there after a crash, or its
-beginning, or nothing; after a mere end of the process all of it is there, and still not on disk.
+A write-ahead log is durable up to its last sync.  After a power loss, all, a prefix or none of the later writes remain.
+After a process crash they all remain, but are still not durable.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ _ALL = 1 << 30
 
 
 class Crash(BaseException):
-    """Nothing happens any more."""
+    """A simulated crash, which stops all activity."""
 
 
 class Disk:
@@ -55,7 +55,7 @@ class Disk:
             self.crash()
 
     def crash(self) -> None:
-        """What is there now is what the next life finds."""
+        """Fix the file contents that the next start will find."""
         self.crashed = True
         following = self._next()
         power = self._dice.random() < 0.7
@@ -92,7 +92,7 @@ class Disk:
         self.crashed = False
 
     def sync(self, name: str) -> Callable[[int], None]:
-        """What syncs the log `name`."""
+        """Return the function that syncs the log `name`."""
 
         def sync(descriptor: int) -> None:
             self.point(f"before the sync of {name}")
@@ -127,7 +127,7 @@ class Disk:
         self._durable[log.name] = log.read_bytes()  # SQLite has synced it
 
     def close(self) -> None:
-        """Nothing of this life has a file open any more."""
+        """Close all files of the simulated process."""
         for descriptor in os.listdir("/proc/self/fd"):
             try:
                 target = os.readlink(f"/proc/self/fd/{descriptor}")

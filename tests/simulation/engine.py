@@ -1,8 +1,8 @@
-"""Transactions over shards on the real engine, one thread, with a seed: which of the clients, the committer, a sync, a checkpoint
-goes on next, and between which two of them the process is killed or the machine loses power.
+"""Deterministic single-threaded simulation of cross-shard transactions on the real engine.
 
-The database is the product's own shards, coordinator, committer and transactions on real files.  After each crash it is opened
-again, and must have all of what was acknowledged, all or nothing of what was not, and nothing that holds anybody up.
+The seed decides whether a client, the committer, a sync or a checkpoint runs next, and when the process is killed or the
+machine loses power.  The product's shards, coordinator, committer and transactions run on real files.  After each crash the
+database is reopened: acknowledged transactions must be present, the others atomic, and no lock may remain.
 """
 
 from __future__ import annotations
@@ -53,7 +53,7 @@ _QUIET_STEPS = 5_000
 
 
 class Story(logging.Handler):
-    """What happens, line by line, with what the product logs."""
+    """The trace of a run, including the product's log messages."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -115,7 +115,7 @@ class World:
     # ── a life of the database ──
 
     def open(self) -> None:
-        """As a node does.  Crash: it may come here, too."""
+        """Open the database as an instance does.  This may also raise Crash."""
         disk, path = self.disk, self.disk.path
         self.lagged = self.lagged or self.story.half_visible
         self.failed = self.disk_full = self.story.half_visible = False
@@ -181,7 +181,7 @@ class World:
     # ── what can happen ──
 
     def step(self) -> bool:
-        """Something happens; False when nobody can go on."""
+        """Run one step; return False if no participant can proceed."""
         choices: list[tuple[Callable[[], object], int]] = [
             (client.go_on, 2 if client.is_idle else 6) for client in self.clients if client.can_go_on
         ]
@@ -206,7 +206,7 @@ class World:
         return True
 
     def _background(self) -> list[tuple[Callable[[], object], int]]:
-        """What goes on by itself, where anybody waits for it."""
+        """Return the background activities that a participant is waiting for."""
         choices: list[tuple[Callable[[], object], int]] = []
         if not self.committer._work.empty():
             choices.append((self.committer.work, 8))
@@ -243,7 +243,7 @@ class World:
             raise Torn(f"{who} sees {total}")
 
     def quiet(self) -> None:
-        """Nobody begins anything new: everything ends, and nothing is left that holds anybody up."""
+        """Finish all open work without starting more, and check that no lock remains."""
         self._end_what_goes_on()
         unfinished = [client.number for client in self.clients if not client.is_idle]
         if self.failed:
@@ -282,7 +282,7 @@ class World:
         raise Torn("it does not become quiet")
 
     def _end_after_failure(self) -> None:
-        """What is decided may have to wait for the next start, with its locks; nobody else holds one."""
+        """End all work after a failure.  Only a decided transaction may keep its locks, until the next start."""
         while waiting := [client for client in self.clients if client.waits_for_lock]:
             waiting[0].leave()
             self._end_what_goes_on()
@@ -319,7 +319,7 @@ class World:
             raise Torn(f"decisions are left: {self.coordinator.decisions()}")
 
     def check(self, *, last: bool = False) -> None:
-        """After a start: the books are right, nothing is held, everything can be written."""
+        """Check after a start that the balances are right, no lock is held and every row can be written."""
         self._check_times()
         shards = self.number_of_shards
         rows = [self._rows(number) for number in range(shards)]
@@ -372,7 +372,7 @@ class World:
             raise Torn(f"{apart} are at several times")
 
     def _settle(self, record: Record, there: list[bool]) -> None:
-        """What became of a transaction; from now on it stays so."""
+        """Determine a transaction's outcome, which must not change afterwards."""
         if any(there) and not all(there):
             raise Torn(f"{record.number} is there in part: {dict(zip(record.shards, there, strict=True))}")
         if record.fate is Fate.RUNNING:
@@ -419,7 +419,7 @@ def _of(rows: dict[int, Any], shard: int, shards: int) -> dict[int, Any]:
 
 
 def _live(world: World, crash_at_the_end: bool) -> None:
-    """One life: from the start to a crash."""
+    """Run from one start to the next crash."""
     try:
         world.open()
         world.check()

@@ -1,4 +1,4 @@
-"""The model: what is durable, what a crash takes, and a scheduler that picks what happens next."""
+"""The two-phase commit model: durable state, volatile state, and a scheduler that picks the next action."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ REASON = error("LOCK_DEADLOCK")
 
 
 class Torn(AssertionError):
-    """Something that must never be."""
+    """An invariant violation."""
 
 
 @dataclass
@@ -57,7 +57,7 @@ class World:
         self._take(gtrid, tp.begin(gtrid, shards))
 
     def act(self) -> None:
-        """One of the actions that are asked for, of those that are the first of their transaction and shard."""
+        """Perform one requested action that is the first pending for its transaction and shard."""
         first: dict[tuple[str, int], int] = {}
         for position, (gtrid, action) in enumerate(self.todo):
             first.setdefault((gtrid, getattr(action, "shard", -1)), position)
@@ -84,7 +84,7 @@ class World:
         self._step(gtrid, tp.Cancelled(REASON))
 
     def crash(self) -> None:
-        """All that is not durable is gone; then recovery, which may be cut short by another crash."""
+        """Discard all volatile state and run recovery, which another crash may interrupt."""
         self.say("CRASH")
         self.states, self.todo, self.told = {}, [], []
         for shard in self.shards:

@@ -41,7 +41,7 @@ class Agents:
         host.life = -abs(host.life)
         host.kill()
 
-    # ── the mandate ──
+    # ── the leader lease ──
 
     def renewing(self, host: Host) -> Steps:
         world = self.world
@@ -95,7 +95,7 @@ class Agents:
     # ── what others ask ──
 
     def ask_all(self, host: Host, others: Any, do: Callable[[Host], Any]) -> Steps:
-        """All at once: the steps of each are taken by turns, as slow as the slowest."""
+        """Query all nodes concurrently: their steps are interleaved, and the slowest determines the duration."""
         answers: dict[str, Any] = {}
         left = {other: self.world.call(host, other, lambda other=other: do(self.world.hosts[other])) for other in sorted(others)}
         due = dict.fromkeys(left, self.world.now_s)

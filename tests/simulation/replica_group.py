@@ -1,9 +1,10 @@
-"""A replica group in virtual time: `cluster.failover.decide` runs on a model of servers, network and coordinator that fail at random.
+"""A replica group in virtual time: `cluster.failover.decide` runs on a model of servers, network and coordinator with
+faults.
 
-`python -m tests.simulation.replica_group --seeds 0 10000` runs histories; a failure prints its seed and what happened.
+`python -m tests.simulation.replica_group --seeds 0 10000` runs random histories; a failure prints its seed and its trace.
 
-What is checked: whoever lets a client read or write has every commit that was ever acknowledged; when everything works
-again, the group opens, and all its servers have the same history.
+Two properties are checked: a node that serves reads or writes has every acknowledged commit; and once the faults end, the
+group becomes available and all its servers have the same history.
 """
 
 from __future__ import annotations
@@ -23,7 +24,7 @@ PEACE_S: Final = 60.0
 
 
 def run(seed: int) -> World:
-    """One history: a minute of trouble, then peace, in which the group must open and all be equal."""
+    """Run one history: a minute of faults, then a fault-free period in which the group must become available and converge."""
     world = World(seed)
     try:
         _run(world)
@@ -105,7 +106,7 @@ def _disturb(world: World, agents: Agents) -> None:
 
 
 def _may_lose_one(world: World, host: Host) -> bool:
-    """Whoever copies another's files has none of its own: with a second disk two nodes would be lost."""
+    """Return whether a disk may be lost.  A node that is cloning has no data, so another loss would make two."""
     return not world.lost and all(each.installed for each in world.hosts.values() if each is not host)
 
 

@@ -21,9 +21,9 @@ class Wrong(AssertionError):
 
 @dataclass(slots=True)
 class Host:
-    """One data node.  log: what its server has logged; received: what it has besides, not applied yet.
+    """A data node.  log: the commits that its server has logged; received: further commits not applied yet.
 
-    loose      how much of the end of the log a start as replica may cut off after a crash
+    loose      length of the log's tail that a restart as replica may truncate after a crash
     waiting    commits that no replica has acknowledged yet
     """
 
@@ -125,7 +125,7 @@ class World:
         return frozenset((one, other)) not in self.cut
 
     def call(self, host: Host, other: str, do: Callable[[], Any]) -> Steps:
-        """None when no answer came; else (answer,)."""
+        """Return (reply,), or None if no reply came."""
         yield self._delay()
         target = self.hosts.get(other)
         if not self.reaches(host.name, other) or target is not None and (target.life < 0 or target.frozen_until_s > self.now_s):

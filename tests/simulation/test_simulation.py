@@ -60,7 +60,7 @@ def test_so_it_is_on_the_engine(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def test_a_recovery_that_forgets_is_found_out(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Without it what was prepared keeps its rows locked after a start."""
+    """Without recovery, a prepared transaction keeps its rows locked after a start."""
     monkeypatch.setattr(Committer, "recover", lambda self, shards: None)
     with pytest.raises(engine.Torn, match="left"):
         for seed in range(500):
@@ -113,7 +113,7 @@ def test_what_is_synced_stays(disk: Disk) -> None:
 
 
 def test_the_engine_of_the_simulation_has_no_threads(tmp_path: Path) -> None:
-    """So that nothing happens but what the seed says."""
+    """The seed alone must determine what happens."""
     import threading
 
     from fauna.shard.data_directory import DataDirectory

@@ -75,7 +75,7 @@ def django(server: Server | Embedded, *, only: str = "") -> Outcomes:
 
 
 def mysqlclient_source() -> Path:
-    """Its source distribution; the tests in it are made to import what is installed."""
+    """Fetch mysqlclient's source distribution, and make its tests import the installed package."""
     target = _source("mysqlclient")
     # The tests must import the installed package, not the sources beside them.
     shutil.rmtree(target / "src", ignore_errors=True)

@@ -1,4 +1,4 @@
-"""What passes on MariaDB passes on FaunaDB; what does not is listed with its reason in reasons.toml."""
+"""Third-party tests that pass on MariaDB pass on FaunaDB, except those listed with a reason in reasons.toml."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ def test_suite(suite: str) -> None:
 @pytest.mark.long
 @pytest.mark.parametrize("suite", ["sqlalchemy", "django"])
 def test_embedded_as_on_the_server(suite: str) -> None:
-    """By the dialects of the package, without a server: what passes on one passes in the program."""
+    """A test that passes on a server also passes embedded, through the package's dialects."""
     pytest.importorskip(NEEDS[suite])
     compared = compare.compare(suite, outcomes(faunadb.start(), suite), outcomes(Embedded(), suite))
     assert compared.passed_on_mariadb > 100, "the suite did not run"

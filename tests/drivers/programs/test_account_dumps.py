@@ -61,7 +61,7 @@ def of_tests(dump: str) -> str:
 
 
 def told(server: Server) -> list[str]:
-    """What has been granted, without how passwords are stored."""
+    """Return the grants without their password hashes."""
     found = [server.query(f"SHOW GRANTS FOR {name}") for name in ("dump_a", "'dump b'@'10.%'", "dump_s")]
     return sorted([re.sub(r" IDENTIFIED .*?('|\*/)(?= REQUIRE| WITH|$)", "", row[0]) for rows in found for row in rows])
 
@@ -111,7 +111,7 @@ def test_only_who_may_do_everything_gets_mariadb_s_form_of_a_password(faunadb_se
 
 
 def test_a_dump_of_everything_loads(mariadb_server: Server) -> None:
-    """As `mariadb-dump --all-databases` has it, with and without statements about accounts: tables of `mysql` are made and filled."""
+    """`mariadb-dump --all-databases` creates and fills the tables of `mysql`, with or without account statements."""
     with filled(mariadb_server), faunadb.start() as with_rows, faunadb.start() as with_statements:
         for text in (*ACCOUNTS, "CREATE SEQUENCE drivers.s CACHE 10", "SELECT NEXTVAL(drivers.s)", *STATISTICS):
             mariadb_server.query(text)

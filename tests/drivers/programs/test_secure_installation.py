@@ -19,7 +19,7 @@ ANSWERS = ("n", "y", "new password", "new password", "y", "y", "y", "y")
 
 
 def harden(server: Server, directory: Path) -> str:
-    """It asks on a terminal, one line at a time."""
+    """Run the script on a terminal, answering its prompts one line at a time."""
     program = shutil.which("mariadb-secure-installation")
     if program is None:
         pytest.skip("mariadb-secure-installation is not installed")

@@ -1,7 +1,7 @@
-"""Play the stories of two-phase commit; as a command, also write them anew.
+"""The runner of the two-phase commit scenarios; as a command, it also records them.
 
-python -m tests.golden.two_phase.run               what differs
-python -m tests.golden.two_phase.run --rewrite     take what comes out now as what must come out; read the diff
+python -m tests.golden.two_phase.run               show the differences
+python -m tests.golden.two_phase.run --rewrite     record the current output as expected; review the diff
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ def _error(name: str) -> SqlError:
 
 
 def play(story: script.Script) -> Iterator[tuple[script.Statement, list[str]]]:
-    """Each line of the story with what comes out."""
+    """Run a scenario and return each line with its output."""
     state: tp.State | None = None
     for statement in story.statements:
         words = statement.sql

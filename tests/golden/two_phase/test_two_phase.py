@@ -1,4 +1,4 @@
-"""Every story of two-phase commit comes out as it is written."""
+"""Every two-phase commit scenario gives its recorded output."""
 
 from __future__ import annotations
 

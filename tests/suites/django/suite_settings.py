@@ -28,5 +28,5 @@ class Runner(DiscoverRunner):
 
 
 def _name(test: Any) -> str:
-    """Of a subtest its test's."""
+    """Return a test's name; for a subtest, that of its test."""
     return str(getattr(test, "test_case", test).id())

@@ -1,4 +1,4 @@
-"""What a MariaDB 10.11 can do, in SQLAlchemy's words; what is not said here is as SuiteRequirements says."""
+"""MariaDB 10.11's capabilities as SQLAlchemy requirements; the rest are SuiteRequirements' defaults."""
 
 from __future__ import annotations
 
