@@ -71,7 +71,7 @@ def test_any_moment_comes_back_as_it_was(tmp_path: Path, shards: int, times: int
 
 
 def test_between_moments_no_money_is_lost(tmp_path: Path) -> None:
-    """At an arbitrary moment, each transaction is restored on all shards or on none."""
+    """A restore to an arbitrary moment has each transaction on all shards or on none."""
     seed = random.randrange(1 << 30)
     print(f"seed {seed}")
     dice = random.Random(seed)

@@ -106,7 +106,7 @@ class Nodes:
         """Yield a backend connection through the primary's proxy, as a query node opens it."""
         group = self.group()
         assert group is not None and group.leader is not None
-        connection = through_door(
+        connection = connect_through_proxy(
             group.leader.address, self.directory / "certificates" / "query", {"epoch": group.epoch, "catalog": group.catalog}
         )
         try:
@@ -115,9 +115,9 @@ class Nodes:
             connection._force_close()
 
 
-def through_door(door: str, certificates: Path, hello: dict[str, Any]) -> Any:
-    """A PyMySQL connection on a line that is logged in already."""
-    host, port = door.split(":")
+def connect_through_proxy(address: str, certificates: Path, hello: dict[str, Any]) -> Any:
+    """Return a PyMySQL connection over a backend connection that is already logged in."""
+    host, port = address.split(":")
     line: ssl.SSLSocket = client_context(certificates).wrap_socket(socket.create_connection((host, int(port)), 5))
     line.sendall(json.dumps({"node": "query", **hello}).encode() + b"\n")
     answer = b""

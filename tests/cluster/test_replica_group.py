@@ -16,7 +16,7 @@ import pymysql
 import pytest
 
 from fauna.cluster.topology import GROUP
-from tests.cluster.replica_group import Nodes, make_certificates, three_nodes, through_door, until
+from tests.cluster.replica_group import Nodes, connect_through_proxy, make_certificates, three_nodes, until
 
 PROGRAMS = {"mariadbd": "mariadb-server", "mariadb-backup": "mariadb-backup", "mariadb-binlog": "mariadb-client"}
 _MISSING = [package for program, package in PROGRAMS.items() if shutil.which(program, path="/usr/bin:/usr/sbin") is None]
@@ -67,7 +67,7 @@ def test_another_leads_when_the_primary_is_killed_and_the_old_one_comes_back(nod
 
 
 @pytest.mark.long
-def test_a_definition_that_nobody_acknowledged_is_gone_and_its_server_copied_anew(nodes: Nodes) -> None:
+def test_unacknowledged_ddl_is_discarded_and_its_server_is_cloned_again(nodes: Nodes) -> None:
     old = nodes.open(members=3)
     until(lambda: _all_equal(nodes))
     with nodes.client() as client, ExitStack() as held:
@@ -161,18 +161,18 @@ def test_files_that_were_deleted_come_back_from_the_primary(nodes: Nodes) -> Non
     until(lambda: _all_equal(nodes), what="copied")
 
 
-def test_the_door_opens_to_who_knows_the_group_and_is_of_the_cluster(nodes: Nodes, tmp_path: Path) -> None:
+def test_the_proxy_requires_current_group_state_and_a_cluster_certificate(nodes: Nodes, tmp_path: Path) -> None:
     nodes.open(members=3)
     group = nodes.group()
     assert group is not None and group.leader is not None
     own = nodes.directory / "certificates" / "query"
     with pytest.raises(pymysql.err.OperationalError, match="epoch"):
-        through_door(group.leader.address, own, {"epoch": group.epoch - 1, "catalog": group.catalog})
+        connect_through_proxy(group.leader.address, own, {"epoch": group.epoch - 1, "catalog": group.catalog})
     with pytest.raises(pymysql.err.OperationalError, match="catalog"):
-        through_door(group.leader.address, own, {"epoch": group.epoch, "catalog": group.catalog + 1})
+        connect_through_proxy(group.leader.address, own, {"epoch": group.epoch, "catalog": group.catalog + 1})
     make_certificates(tmp_path, ["stranger"])
     with pytest.raises(OSError):
-        through_door(group.leader.address, tmp_path / "stranger", {"epoch": group.epoch, "catalog": group.catalog})
+        connect_through_proxy(group.leader.address, tmp_path / "stranger", {"epoch": group.epoch, "catalog": group.catalog})
 
 
 def test_clients_cannot_steer_the_server(nodes: Nodes) -> None:

@@ -137,7 +137,7 @@ def test_node(database: Server, charset: str, client: str) -> None:
 
 
 def test_binary_strings(database: Server) -> None:
-    """After SET NAMES binary, a dump's images and strings are bytes in both directions."""
+    """SET NAMES binary makes a dump's images and strings travel as bytes in both directions."""
     options = database.connect_options() | {"charset": "latin1", "database": "drivers"}
     with contextlib.closing(pymysql.connect(**options)) as connection, connection.cursor() as cursor:
         cursor.execute("CREATE TABLE t (id INT, b BLOB, u VARCHAR(20) CHARACTER SET utf8mb4, l VARCHAR(20) CHARACTER SET latin1)")
@@ -152,7 +152,7 @@ def test_binary_strings(database: Server) -> None:
 
 
 def test_strings_as_they_are(database: Server) -> None:
-    """With character_set_results NULL, as Connector/J sets it, the metadata names the character set that is actually sent."""
+    """The metadata names the character set that is sent if character_set_results is NULL, as Connector/J sets it."""
     database.query(
         "CREATE TABLE drivers.t (u VARCHAR(9) CHARACTER SET utf8mb4, l VARCHAR(9) CHARACTER SET latin1, e ENUM('é') CHARACTER SET latin1)"
     )

@@ -119,7 +119,7 @@ def test_clients_that_went_without_a_word(server: Server, cursor: Any) -> None:
     assert gained(before, status(cursor, "GLOBAL"), "Aborted_clients", "Connections") == [1, 2]
 
 
-def test_flush_status_begins_anew(cursor: Any) -> None:
+def test_flush_status_resets_the_counters(cursor: Any) -> None:
     cursor.execute("SELECT 1")
     on_server = int(status(cursor, "GLOBAL")["Com_select"])
     cursor.execute("FLUSH STATUS")

@@ -1,4 +1,4 @@
-"""Golden scripts: SQL stories with the answers a real MariaDB gave, run on MariaDB and on FaunaDB.
+"""Golden scripts: SQL statements with the results that a real MariaDB gave, run on MariaDB and on FaunaDB.
 
     # a comment
     > CREATE TABLE t (a INT PRIMARY KEY, b VARCHAR(10))
@@ -13,12 +13,12 @@
     > INSERT INTO t VALUES (1, 'z')
     ERROR 1062 (23000): Duplicate entry '1' for key 'PRIMARY'
 
-`>` begins a statement, `>>` goes on with it, what follows is its answer.  `?>` is a query without a useful order: its
-rows are sorted before they are compared.  `b>` is a statement of a second client called b; `BLOCKED` says that it waits,
-and its answer is shown as `b: …` below the statement that let it go on.  Lines of warnings begin with `warning`.
+`>` begins a statement, `>>` continues it, and the following lines are its result.  `?>` is a query without a defined order: its
+rows are sorted before they are compared.  `b>` is a statement of a second client called b; `BLOCKED` means that it waits,
+and its result is shown as `b: …` below the statement that unblocked it.  Warning lines begin with `warning`.
 
-The line `@metadata full` adds length, flags and character set of each column to the answers of the rest of the script.
+The line `@metadata full` adds each column's length, flags and character set to the results of the rest of the script.
 
-`python -m tests.golden.run --rewrite` records the answers anew, always from MariaDB; what FaunaDB answers otherwise on
-purpose is in known_differences.toml, each with its reason, and nowhere else.
+`python -m tests.golden.run --rewrite` records the results again, always from MariaDB.  FaunaDB's deliberate differences are
+listed only in known_differences.toml, each with its reason.
 """

@@ -69,7 +69,7 @@ def test_what_is_planted_is_found(kind: str) -> None:
 
 @pytest.mark.parametrize("kind", sorted(set(PLANTED) - {"G1b", "incompatible order"}))
 def test_and_nothing_else(kind: str) -> None:
-    """These two anomalies also form a cycle, because a reader missed an append."""
+    """The two anomalies also form a cycle, because a reader missed an append."""
     assert kinds(PLANTED[kind]) == [kind]
 
 

@@ -1,6 +1,7 @@
-"""The same attacks on one shard, on four shards and through a query node.
+"""Access control checks, identical on one shard, on four shards and through a query node.
 
-A line is `account: statement`, or a statement of root.  It must succeed, unless `=>` follows it with an error number or the rows.
+A line is `account: statement`, or a statement of root.  It must succeed, unless `=>` follows it with an error number or the
+rows.
 `| node:` gives a query node's answer where it differs.  ann holds ALL on `dp` and `dp_own`; nob holds nothing.
 """
 

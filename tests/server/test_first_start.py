@@ -32,7 +32,7 @@ def test_a_taken_port_costs_nothing(tmp_path: Path, flag: str) -> None:
     assert os.listdir(tmp_path) == []
 
 
-def test_a_forgotten_password_is_set_anew_as_the_guide_says(tmp_path: Path) -> None:
+def test_a_forgotten_password_is_reset_as_the_guide_says(tmp_path: Path) -> None:
     guide = (faunadb.ROOT / "docs/guide/server.md").read_text(encoding="utf-8")
     (written,) = re.findall(r"^    faunadb (sql --path .* -e \"ALTER USER .*)$", guide, re.MULTILINE)
     with faunadb.start(data=tmp_path / "data") as server:

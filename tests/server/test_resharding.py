@@ -1,4 +1,4 @@
-"""From 2 shards to 4 while clients write and read, with and without kill -9."""
+"""Resharding from 2 to 4 shards while clients write and read, with and without kill -9."""
 
 from __future__ import annotations
 

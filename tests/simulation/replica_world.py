@@ -195,11 +195,11 @@ class World:
     def acknowledge(self, primary: Host, position: int) -> None:
         for waiting in [each for each in primary.waiting if each <= position]:
             primary.waiting.remove(waiting)
-            if self.door_is_open(primary):
+            if self.proxy_is_open(primary):
                 self.check(primary, "acknowledges")
                 self.acknowledged.append(waiting)
 
-    def door_is_open(self, host: Host) -> bool:
+    def proxy_is_open(self, host: Host) -> bool:
         group = host.group[1]
         return (
             host.life >= 0 and host.writable and host.frozen_until_s <= self.now_s < host.until_s and host.lease > 0 and host.running
@@ -208,7 +208,7 @@ class World:
 
     def client(self) -> None:
         for host in self.hosts.values():
-            if self.door_is_open(host):
+            if self.proxy_is_open(host):
                 self.check(host, "is read")
                 if host.writable and len(host.waiting) < 5:
                     host.log.append(host.log[-1] + 1)

@@ -30,7 +30,7 @@ class Transaction extends Queries {
     return true;
   }
 
-  /** Read before the first is handed out: the connection is then free for what is done with each. */
+  /** Reads all rows before yielding the first, so that the connection is free while the caller handles them. */
   async *_readAll(name) {
     yield* await this._use(async (connection) => {
       const rows = [];
@@ -39,7 +39,7 @@ class Transaction extends Queries {
     });
   }
 
-  /** A part of the transaction that is undone by itself when it fails. */
+  /** Runs `work` in a savepoint: if it fails, only its changes are rolled back. */
   async savepoint(work) {
     const name = `fauna_${++this._savepoints}`;
     await this.execute(`SAVEPOINT ${name}`);
@@ -47,7 +47,7 @@ class Transaction extends Queries {
     try {
       result = await work(this);
     } catch (problem) {
-      // A deadlock has ended the whole transaction, and with it the savepoint: what the caller must see is the first error.
+      // A deadlock has ended the whole transaction, and with it the savepoint: the caller must see the first error.
       await this.execute(`ROLLBACK TO SAVEPOINT ${name}`).catch(() => {});
       throw problem;
     }
@@ -61,7 +61,7 @@ function begin({ isolation, readOnly = false }) {
   if (isolation !== undefined) {
     // Compared with the known names rather than passed on: it goes into statement text.
     const name = String(isolation).toUpperCase().replace(/[-_\s]+/g, ' ').trim();
-    if (!ISOLATIONS.includes(name)) throw new TypeError(`isolation is one of ${ISOLATIONS.join(', ')}, not ${isolation}`);
+    if (!ISOLATIONS.includes(name)) throw new TypeError(`isolation must be one of ${ISOLATIONS.join(', ')}, not ${isolation}`);
     statements.push(`SET TRANSACTION ISOLATION LEVEL ${name}`);
   }
   return [...statements, readOnly ? 'START TRANSACTION READ ONLY' : 'START TRANSACTION'];

@@ -1,5 +1,5 @@
-// Against the server of FAUNA_DB_TEST, mysql://user:password@host:port, in a database that is made anew.  On MariaDB too, but for
-// what only FaunaDB has.
+// These tests run on the server in FAUNA_DB_TEST (mysql://user:password@host:port), in a fresh database.  They also run on
+// MariaDB, except for FaunaDB's own features.
 'use strict';
 
 const assert = require('node:assert/strict');

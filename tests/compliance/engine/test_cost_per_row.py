@@ -64,7 +64,7 @@ def after_savepoint(branch: Branch, row: int) -> None:
     branch.statements.write(INSERT, (row,))
 
 
-def test_a_savepoint_that_is_set_anew_takes_the_place_of_the_old_one(shard: SqliteShard) -> None:
+def test_a_savepoint_that_is_set_again_replaces_the_old_one(shard: SqliteShard) -> None:
     """Every open savepoint costs SQLite time for each page that it writes."""
     branch = shard.begin(TransactionOptions(RC))
     branch.savepoint("first")

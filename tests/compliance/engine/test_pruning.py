@@ -159,7 +159,7 @@ def test_a_dropped_table_whose_versions_are_lost_is_known_from_its_end_on(databa
 
 @pytest.mark.parametrize("seed", range(16))
 def test_the_kept_past_is_found_again_from_the_rows_that_are_there(tmp_path: Path, seed: int) -> None:
-    """After random writes, DDL and retention limits, both the stored and the rebuilt versions show every retained state."""
+    """Both the stored and the rebuilt versions show every retained state, after random writes, DDL and retention limits."""
     dice = random.Random(seed)
     database = Database(tmp_path / "data", **({"sealer_rows_max": 3} if seed % 2 else {}))
     tables = make_three_tables(database)

@@ -99,7 +99,7 @@ def test_virtual_columns_are_left_out(database: Database) -> None:
     assert database.replayed() == database.stored()
 
 
-def test_rows_with_virtual_columns_that_a_definition_makes_anew(database: Database) -> None:
+def test_rows_with_virtual_columns_that_ddl_rewrites(database: Database) -> None:
     database.run("INSERT INTO t1 (c0, c1) VALUES (1, 'a')")
     columns = "c0 INTEGER PRIMARY KEY, c1 TEXT, c2 TEXT AS (c1 || '!') VIRTUAL"
     database.run(f"CREATE TABLE t2 ({columns})", "INSERT INTO t2 (c0, c1) SELECT c0, c1 FROM t1", "DROP TABLE t1", ddl=True)

@@ -461,7 +461,7 @@ class TestLimits:
         assert latest_one(shard) == 11
 
     def test_a_long_later_write_is_stopped_without_its_serializable_transaction(self, shard: SqliteShard) -> None:
-        """Without the C module the transaction is rolled back too: `is_open` reports it, and no partial change remains."""
+        """The transaction is rolled back too if the C module is missing: `is_open` reports it, and no partial change remains."""
         watch = Watch()
         t1 = Actor(shard, Isolation.SERIALIZABLE, watch=watch)
         t1.put(1, 11)

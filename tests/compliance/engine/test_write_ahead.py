@@ -88,7 +88,7 @@ def test_a_crash_in_between(database: Database, tmp_path: Path, gtrid: str) -> N
 
 
 def test_who_asks_for_the_past_waits_for_the_header_alone(database: Database) -> None:
-    """The same holds for a branch that commits without `write_ahead`, which is never called with a single shard."""
+    """The test also covers a branch that commits without `write_ahead`, which is never called with a single shard."""
     waits: dict[str, bool] = {}
 
     def look(event: dict[str, Any]) -> None:

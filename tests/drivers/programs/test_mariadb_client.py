@@ -140,7 +140,7 @@ def test_dump_of_procedures(database: Server) -> None:
 
 
 def test_dump_with_its_defaults(database: Server) -> None:
-    """By default, mariadb-dump locks tables and sets the session's time zone."""
+    """mariadb-dump locks tables and sets the session's time zone by default."""
     assert client(database, "drivers", given=SCHEMA).returncode == 0
     dumped = client(database, "--databases", "drivers", program="mariadb-dump")
     assert dumped.returncode == 0, dumped.stderr

@@ -47,7 +47,7 @@ def test_the_file_outlives_the_process_and_tells_nothing(tmp_path: Path) -> None
 
 
 @pytest.mark.parametrize("damage", [b"", b"short", b"x" * 200])
-def test_a_damaged_file_is_written_anew(tmp_path: Path, damage: bytes) -> None:
+def test_a_damaged_file_is_rewritten(tmp_path: Path, damage: bytes) -> None:
     file = tmp_path / "known"
     file.write_bytes(damage)
     known = PasswordCache(file, lambda: SECRET)

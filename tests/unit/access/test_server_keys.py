@@ -12,7 +12,7 @@ from fauna.access.tls_files import problem_of
 from tests.server.test_tls import Authority
 
 
-def test_its_own_is_made_anew(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_the_self_signed_certificate_is_regenerated(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     certificate = tmp_path / CERTIFICATE_FILE
     with monkeypatch.context() as once:
         once.setattr(server_keys, "_VALID_DAYS", 5)

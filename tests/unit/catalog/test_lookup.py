@@ -35,10 +35,10 @@ def test_any_series_of_definitions() -> None:
                 catalog = catalog.with_database(catalog.databases[schema])
             else:
                 catalog = catalog.without_database(schema).with_database(Database(schema))
-            kept, anew = catalog._found(), _Lookup.of(catalog.databases)
-            assert kept.by_id == anew.by_id
-            assert kept.key_owners == anew.key_owners
-            assert {parent: keys for parent, keys in kept.children.items() if keys} == anew.children
+            kept, rebuilt = catalog._found(), _Lookup.of(catalog.databases)
+            assert kept.by_id == rebuilt.by_id
+            assert kept.key_owners == rebuilt.key_owners
+            assert {parent: keys for parent, keys in kept.children.items() if keys} == rebuilt.children
 
 
 def test_a_table_renamed_by_adding_first() -> None:

@@ -99,7 +99,7 @@ def test_an_event_says_all_of_a_change(db: Database) -> None:
     assert events[0]["transaction"] == {"id": header.transaction, "total_order": 1, "data_collection_order": 1}
 
 
-def test_definitions_are_events_and_the_rows_they_make_anew_too(db: Database) -> None:
+def test_ddl_and_the_rows_that_it_rewrites_are_events(db: Database) -> None:
     db.execute("CREATE TABLE t (id INT PRIMARY KEY, n DECIMAL(8,2), v INT AS (id + 1) VIRTUAL)")
     db.execute("INSERT INTO t (id, n) VALUES (1, 1.5), (2, NULL), (3, 9)")
     db.execute("ALTER TABLE t ADD COLUMN z INT DEFAULT 7")

@@ -350,15 +350,15 @@ def test_embedded_connections_share_one_node_and_data_stays(tmp_path: Path) -> N
 
 
 def test_a_closed_embedded_connection_leaves_no_transaction(tmp_path: Path) -> None:
-    keeper = database.connect(path=tmp_path, database="d")
-    keeper.execute("CREATE TABLE t (n INT)")
+    survivor = database.connect(path=tmp_path, database="d")
+    survivor.execute("CREATE TABLE t (n INT)")
     leaver = database.connect(path=tmp_path, database="d")
     leaver.execute("START TRANSACTION")
     leaver.execute("INSERT INTO t VALUES (1)")
     leaver.close()
-    keeper.execute("INSERT INTO t VALUES (2)")
-    assert [row.n for row in keeper.query("SELECT n FROM t")] == [2]
-    keeper.close()
+    survivor.execute("INSERT INTO t VALUES (2)")
+    assert [row.n for row in survivor.query("SELECT n FROM t")] == [2]
+    survivor.close()
 
 
 def test_a_second_process_is_refused(tmp_path: Path) -> None:

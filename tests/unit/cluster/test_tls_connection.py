@@ -53,11 +53,11 @@ def cluster(directory: Path) -> Path:
     return directory / "node1"
 
 
-def spoken(door: ssl.SSLContext, guest: ssl.SSLContext, sizes: tuple[int, ...]) -> Guest:
+def spoken(server_context: ssl.SSLContext, guest: ssl.SSLContext, sizes: tuple[int, ...]) -> Guest:
     """Return a client after it has sent messages of these sizes."""
 
     async def run() -> Guest:
-        server = await asyncio.get_running_loop().create_server(lambda: accepted(Echo(), door), "127.0.0.1", 0)
+        server = await asyncio.get_running_loop().create_server(lambda: accepted(Echo(), server_context), "127.0.0.1", 0)
         found = Guest()
         async with server:
             await connect(found, "127.0.0.1", server.sockets[0].getsockname()[1], guest)

@@ -62,7 +62,7 @@ def test_only_the_changed_row_is_locked(node):
     second.close()
 
 
-def test_force_makes_the_table_anew(node):
+def test_force_rebuilds_the_table(node):
     session = connect(node, "shop")
     ask(session, "CREATE TABLE t (id INT PRIMARY KEY, u UUID, n INT AS (id * 2) STORED, KEY (u))")
     ask(session, "INSERT INTO t (id, u) SELECT seq, UUID() FROM seq_1_to_9")

@@ -68,7 +68,7 @@ def test_columns_of_the_select_in_on_duplicate_key_update(session: Session) -> N
     assert rows(session, "SELECT * FROM t ORDER BY k") == [(1, 22), (2, 1)]
 
 
-def test_many_rows_are_planned_anew_after_ddl_of_another_session(open_session: Callable[[], Session]) -> None:
+def test_many_rows_are_replanned_after_ddl_of_another_session(open_session: Callable[[], Session]) -> None:
     a, b = open_session(), open_session()
     run_on(a, "CREATE TABLE t (id INT PRIMARY KEY, v INT DEFAULT 7)")
     text = "INSERT INTO t (id) VALUES ({}), ({})"

@@ -37,7 +37,7 @@ def test_it_has_its_name_when_it_is_whole(tmp_path: Path, monkeypatch: pytest.Mo
 
 
 @pytest.mark.parametrize("stored", [b"", b"short", b"no database" * 1000])
-def test_what_is_no_database_is_made_anew(tmp_path: Path, stored: bytes) -> None:
+def test_a_file_that_is_not_a_database_is_rebuilt(tmp_path: Path, stored: bytes) -> None:
     path = tmp_path / "shard-0.history.db"
     path.write_bytes(stored)
     connection = open_versions(path, configure)

@@ -21,7 +21,7 @@ def test_they_are_there_after_opening_again(tmp_path: Path) -> None:
         assert not [row for row in db.verify() if row.state == "finding"]
 
 
-def test_a_function_that_is_made_anew_is_the_one_that_runs() -> None:
+def test_a_recreated_function_is_the_one_that_runs() -> None:
     with database.connect(path=":memory:", database="shop") as db:
         db.execute("CREATE TABLE t (id INT PRIMARY KEY, a INT)")
         for number, factor in enumerate((1, 10, 100)):
