@@ -128,14 +128,15 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
     "TOO_MANY_HASHES": (
         1104,
         "42000",
-        "The other conditions leave more than {1} rows whose HASHED column {0} has to be compared, and each "
+        "More than {1} rows match the other conditions and need a comparison with the HASHED column {0}; each "
         "comparison takes as long "
         "as a login: {2}",
     ),
     "HASH_NEEDS_ROOM": (
         1246,
         "HY000",
-        "The HASHED column '{0}' was given {1} characters, and gets {2}: it holds the hash, not the text",
+        "The HASHED column '{0}' was declared with {1} characters, but was created with {2}, because it stores the "
+        "hash, not the text",
     ),
     "PLAIN_PASSWORD": (
         1105,
@@ -155,13 +156,13 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
     "HASH_GIVEN": (
         1366,
         "22007",
-        "The text for the HASHED column {} is a hash already; a hash is accepted unchanged only under the sql_mode "
+        "The value for the HASHED column {} is already a hash; a hash is stored unchanged only under the sql_mode "
         "NO_AUTO_VALUE_ON_ZERO, which dumps set",
     ),
     "MASK_GIVEN": (
         1366,
         "22007",
-        "The text for column {} is the mask that is shown in place of a secret to accounts without the DECRYPT privilege",
+        "The value for column {} is not real data but the mask that accounts without the DECRYPT privilege see",
     ),
     "UNKNOWN_PROCEDURE": (1106, "42000", "Unknown procedure '{}'"),
     "WRONG_PARAMCOUNT_TO_PROCEDURE": (1107, "42000", "Incorrect parameter count to procedure '{}'"),
@@ -515,7 +516,7 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
     "NO_REPLICA": (
         1290,
         "HY000",
-        "No replica acknowledges commits now, so nothing can be written; faunadb cluster status shows why",
+        "Cannot write, because no replica is acknowledging commits; run faunadb cluster status for details",
     ),
     "NO_PRIMARY": (1429, "HY000", "Unable to connect to the primary of the cluster: {}"),
     "MALFORMED_COMMUNICATION_PACKET": (1835, "HY000", "Malformed communication packet: {}"),
@@ -736,7 +737,11 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
         "An account without a user name was not imported from mysql.{}: create it with CREATE USER",
     ),
     "ROOT_STAYS": (1105, "HY000", "{} is {} now, because otherwise no account could administer this server"),
-    "NAMED_BY_POLICY": (1396, "HY000", "Operation {} failed for {}: row policy `{}` on `{}`.`{}` names it; change that first"),
+    "NAMED_BY_POLICY": (
+        1396,
+        "HY000",
+        "Operation {} failed for {}: row policy `{}` on `{}`.`{}` refers to it; change the policy first",
+    ),
     "USER_IS_BLOCKED": (
         4150,
         "HY000",

@@ -30,7 +30,7 @@ _POLL_S: Final = 0.02
 def require_linux(what: str) -> None:
     """Raise StartError outside Linux. Cluster components need /proc and a clock that counts suspended time."""
     if sys.platform != "linux":
-        raise StartError(f"{what} is Linux only", "use `faunadb serve` here, or a Linux container or virtual machine")
+        raise StartError(f"{what} runs only on Linux", "use `faunadb serve` here, or a Linux container or virtual machine")
 
 
 def sync_file(descriptor: int) -> None:

@@ -156,8 +156,8 @@ class Settings:
         low=1, high=DAY_S, variable="innodb_lock_wait_timeout",
     )  # fmt: skip
     innodb_snapshot_isolation: bool = _setting(
-        True, "on/off", "at REPEATABLE READ, writing or locking a row that has changed since the snapshot is error 1213; off: "
-        "its latest version is used, as in MySQL", variable="innodb_snapshot_isolation",
+        True, "on/off", "at REPEATABLE READ, fail with error 1213 when writing or locking a row that has changed since the "
+        "snapshot; off: use the row's latest version, as MySQL does", variable="innodb_snapshot_isolation",
     )  # fmt: skip
     max_statement_time: float = _setting(
         0.0, "seconds", "how long a statement may run before error 1969; 0 means no limit",
@@ -214,7 +214,9 @@ class Settings:
         "default is OWASP's minimum. Up to half of the processors compute hashes at once",
         low=8192, high=262_144,
     )  # fmt: skip
-    argon2_passes: int = _setting(2, "passes", "Argon2 passes over that memory; hashing time grows with each", low=1, high=16)
+    argon2_passes: int = _setting(
+        2, "passes", "number of Argon2 passes over the memory; more passes make hashing slower", low=1, high=16
+    )
     argon2_lanes: int = _setting(1, "lanes", "Argon2 lanes: the number of threads that could compute one hash", low=1, high=16)
     tls_cert: str = _setting(
         "", "file", "server certificate in PEM format; empty: a self-signed one is generated in the data directory"
@@ -227,7 +229,7 @@ class Settings:
         "none is requested",
     )
     require_secure_transport: bool = _setting(
-        False, "on/off", "refuse clients without TLS; always on when listening on more than loopback",
+        False, "on/off", "refuse clients without TLS; always on when listening on a non-loopback address",
         variable="require_secure_transport",
     )  # fmt: skip
     default_authentication_plugin: str = _setting(
@@ -307,10 +309,12 @@ class Settings:
     def checked(self) -> Settings:
         """Return the settings with implied values filled in; raise SettingsError if they contradict each other."""
         if bool(self.tls_cert) != bool(self.tls_key):
-            raise SettingsError("tls_cert and tls_key belong together", "give both, or neither for a self-signed certificate")
+            raise SettingsError(
+                "tls_cert and tls_key must be given together", "give both, or neither for a self-signed certificate"
+            )
         self._check_key()
         if self.backup_key_file and self.backup_passphrase:
-            raise SettingsError("backup_key_file and backup_passphrase exclude each other", "give one of them")
+            raise SettingsError("backup_key_file and backup_passphrase are mutually exclusive", "set only one of them")
         if self.checkpoint_target or self.checkpoint_ca:
             self._check_checkpoints()
         if not self.loopback and not self.require_secure_transport:
@@ -321,16 +325,18 @@ class Settings:
     def _check_key(self) -> None:
         given = [name for name in KEYS if getattr(self, name)]
         if len(given) > 1:
-            raise SettingsError(f"{' and '.join(given)} exclude each other", "give one of them")
+            raise SettingsError(f"{' and '.join(given)} are mutually exclusive", "set only one of them")
         if self.encrypt and not given:
-            raise SettingsError("encrypt needs a key", f"give one by {', '.join(KEYS[:-1])}, or in FAUNADB_ENCRYPT_KEY")
+            raise SettingsError("encrypt needs a key", f"set {', '.join(KEYS[:-1])}, or FAUNADB_ENCRYPT_KEY")
 
     def _check_checkpoints(self) -> None:
         problem = problem_of_target(self.checkpoint_target)
         if problem:
             raise SettingsError(f"checkpoint_target: {problem}")
         if self.checkpoint_ca and not self.checkpoint_target.startswith("https://"):
-            raise SettingsError("checkpoint_ca is for a checkpoint_target that begins with https://", "leave it out")
+            raise SettingsError(
+                "checkpoint_ca applies only to a checkpoint_target that begins with https://", "remove checkpoint_ca"
+            )
 
 
 def problem_of_target(target: str) -> str:
@@ -345,11 +351,11 @@ def problem_of_target(target: str) -> str:
     if parts.scheme not in ("http", "https") or not parts.hostname:
         return f"{target!r} must be a path, or begin with https:// and a host"
     if not (target.isascii() and target.isprintable()) or " " in target:
-        return f"{target!r} has characters that a URL cannot have: write them as %XX"
+        return f"{target!r} contains characters that are not allowed in a URL: percent-encode them (%XX)"
     if parts.username is not None or parts.password is not None:
         return "a URL with a password in it is not supported: it would be shown with the settings"
     if parts.scheme == "http" and not _is_loopback(parts.hostname):
-        return f"{target!r} is not encrypted: use https://, http:// is for this machine only"
+        return f"{target!r} is not encrypted: use https:// (http:// is allowed only for this machine)"
     return ""
 
 
@@ -400,7 +406,7 @@ class Setting:
 
     def _check_bounds(self, value: float, source: str) -> None:
         if (self.low is not None and value < self.low) or (self.high is not None and value > self.high):
-            raise SettingsError(f"{source}: {value} is out of bounds, it must be from {self.low:.0f} to {self.high:.0f}")
+            raise SettingsError(f"{source}: {value} is out of range; it must be from {self.low:.0f} to {self.high:.0f}")
 
 
 def _bad(setting: Setting, given: object, source: str) -> SettingsError:
@@ -533,7 +539,7 @@ def _from_file(path: Path | None) -> dict[str, Value]:
     for key, value in given.items():
         setting = must_get(key, str(path))
         if setting.secret:
-            raise SettingsError(f"{path}: {key} may not be in a file", f"set {setting.environment} instead")
+            raise SettingsError(f"{path}: {key} is not allowed in a configuration file", f"set {setting.environment} instead")
         values[setting.name] = setting.parse(value, f"{path}: {key}")
     return values
 

@@ -112,7 +112,7 @@ def test_files_of_two_databases(backup: Path, databases: Path, tmp_path: Path, n
     shutil.copy(databases / "backup-other" / name, backup / name)
     problems = verify(backup, configure).problems
     assert len(problems) == 1 and name in problems[0] and "the wrong file" in problems[0]
-    assert name in refused(backup, tmp_path / "restored", "was expected")
+    assert name in refused(backup, tmp_path / "restored", "wrong file: expected")
 
 
 def test_files_that_changed_places(backup: Path, tmp_path: Path) -> None:
@@ -136,11 +136,11 @@ def test_a_shard_or_an_element_that_the_manifest_lacks(backup: Path, tmp_path: P
 
     rewritten(backup, without("blocks-2-shard-1"))
     (problem,) = verify(backup, configure).problems
-    assert "blocks-3-shard-1.fbk" in problem and "was expected" in problem
-    refused(backup, tmp_path / "restored", r"block \d+ of shard 1 is in no file of the backup")
+    assert "blocks-3-shard-1.fbk" in problem and "expected block" in problem
+    refused(backup, tmp_path / "restored", r"block \d+ of shard 1 is missing from the backup")
     (backup / "manifest.json").write_bytes(kept)
     rewritten(backup, without("shard-1"))
-    assert verify(backup, configure).problems == ["shard 1 is missing: no file of it is in the backup"]
+    assert verify(backup, configure).problems == ["shard 1 is missing from the backup"]
     refused(backup, tmp_path / "restored", "shard 1")
 
 
@@ -153,7 +153,7 @@ def test_a_manifest_that_is_not_what_was_written(backup: Path, sealed: Path, tmp
         (b"[]", "is damaged"),
         (b"\xff", "is damaged"),
         (b"", "is damaged"),
-        (b'{"format": 99}', "has format 99, this version knows format 1"),
+        (b'{"format": 99}', "has format 99, but this version supports format 1"),
     ):
         path.write_bytes(spoiled)
         assert message in refused(backup, tmp_path / "restored", ".")
@@ -168,9 +168,9 @@ def test_a_manifest_that_is_not_what_was_written(backup: Path, sealed: Path, tmp
 def test_secrets(databases: Path, tmp_path: Path) -> None:
     for source, secret, message in (
         ("sealed", OTHER, "the passphrase is wrong"),
-        ("sealed", None, "it is encrypted: its passphrase is needed"),
+        ("sealed", None, "the backup is encrypted: a passphrase is required"),
         ("sealed", Secret(b"x" * 32, from_file=True), "with a passphrase, not with a key file"),
-        ("backup", SECRET, "it is not encrypted, and a passphrase was given"),
+        ("backup", SECRET, "the backup is not encrypted, but a passphrase was given"),
         ("keyed", SECRET, "with a key file, not with a passphrase"),
         ("keyed", Secret(bytes(32), from_file=True), "the key file is wrong"),
     ):
@@ -184,11 +184,11 @@ def test_moments_that_are_not_in_it(databases: Path, tmp_path: Path) -> None:
     manifest, _ = manifests.read(databases / "backup", None)
     newest = manifest.head(1)[0]
     for until, message in (
-        (AtTime(manifest.oldest_us - 1), "the backup covers .* to .* is not in it"),
-        (AtTime(manifest.newest_us + 1), "the backup covers .* to .* is not in it"),
-        (AtBlock(2, 1), "the shards 0 to 1, not shard 2"),
-        (AtBlock(1, newest + 1), f"the blocks 1 to {newest} of shard 1, not block {newest + 1}"),
-        (AtBlock(1, 0), f"the blocks 1 to {newest} of shard 1, not block 0"),
+        (AtTime(manifest.oldest_us - 1), "the backup covers .* to .* is outside that range"),
+        (AtTime(manifest.newest_us + 1), "the backup covers .* to .* is outside that range"),
+        (AtBlock(2, 1), "no shard 2: it contains shards 0 to 1"),
+        (AtBlock(1, newest + 1), f"no block {newest + 1} of shard 1: it contains blocks 1 to {newest}"),
+        (AtBlock(1, 0), f"no block 0 of shard 1: it contains blocks 1 to {newest}"),
     ):
         refused(databases / "backup", tmp_path / "restored", message, until)
     for number, until in enumerate((AtTime(manifest.oldest_us), AtTime(manifest.newest_us), AtBlock(1, newest))):
@@ -210,7 +210,7 @@ def test_directories(databases: Path, tmp_path: Path) -> None:
     other = tmp_path / "restored.partial"
     other.mkdir()
     (other / "mine").touch()
-    refused(source, tmp_path / "restored", "is in the way")
+    refused(source, tmp_path / "restored", "already exists: move it")
     assert [each.name for each in other.iterdir()] == ["mine"]
     with opened(databases / "data") as node:
         taken = node.backups.source
@@ -232,12 +232,12 @@ def test_another_history(databases: Path, tmp_path: Path) -> None:
     manifest, _ = manifests.read(source, None)
     restored(source, data, AtBlock(0, manifest.head(0)[0] - 3))
     before = (source / "manifest.json").read_bytes()
-    with opened(data) as node, pytest.raises(BackupError, match="has since been restored to an earlier time"):
+    with opened(data) as node, pytest.raises(BackupError, match="was restored to an earlier time"):
         take(node.backups.source, source)
     with opened(data) as node:
         for number in range(5):
             node.accounts.set_password(f"u{number}", "%", "x")
-        with pytest.raises(BackupError, match=r"the database has another block \d+"):
+        with pytest.raises(BackupError, match=r"the database has a different block \d+"):
             take(node.backups.source, source)
     assert (source / "manifest.json").read_bytes() == before
     assert verify(source, configure).problems == []
@@ -256,18 +256,18 @@ def test_a_database_without_a_chain(tmp_path: Path) -> None:
 @pytest.mark.parametrize(
     ("arguments", "code", "message"),
     [
-        (["backup", "verify"], 2, "give the backup to verify"),
-        (["backup", "a", "b"], 2, "one directory is expected"),
+        (["backup", "verify"], 2, "missing the backup to verify"),
+        (["backup", "a", "b"], 2, "expected exactly one directory"),
         (["backup", "verify", "none"], 2, "does not exist"),
-        (["backup", "verify", "SEALED"], 2, "its passphrase is needed"),
+        (["backup", "verify", "SEALED"], 2, "a passphrase is required"),
         (["backup", "a", "--data", "none"], 1, "is not a data directory"),
         (["backup", "a", "--data", "DATA", "--key-file", "none"], 1, "cannot read 'none'"),
-        (["backup", "a", "--data", "DATA", "--key-file", "k", "--passphrase-file", "p"], 1, "exclude each other"),
+        (["backup", "a", "--data", "DATA", "--key-file", "k", "--passphrase-file", "p"], 1, "mutually exclusive"),
         (["restore", "none", "--data", "a"], 1, "does not exist"),
-        (["restore", "BACKUP", "--data", "a", "--to-time", "yesterday"], 2, "YYYY-MM-DD HH:MM:SS was expected"),
-        (["restore", "BACKUP", "--data", "a", "--to-time", "1999-01-01"], 1, "is not in it"),
-        (["restore", "BACKUP", "--data", "a", "--to-block", "7"], 2, "SHARD:HEIGHT was expected"),
-        (["restore", "BACKUP", "--data", "a", "--to-block", "9:1"], 1, "not shard 9"),
+        (["restore", "BACKUP", "--data", "a", "--to-time", "yesterday"], 2, "expected YYYY-MM-DD HH:MM:SS"),
+        (["restore", "BACKUP", "--data", "a", "--to-time", "1999-01-01"], 1, "is outside that range"),
+        (["restore", "BACKUP", "--data", "a", "--to-block", "7"], 2, "expected SHARD:HEIGHT"),
+        (["restore", "BACKUP", "--data", "a", "--to-block", "9:1"], 1, "no shard 9"),
         (["restore", "BACKUP", "--data", "DATA"], 1, "is not empty"),
     ],
 )

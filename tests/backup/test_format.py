@@ -132,7 +132,7 @@ def test_a_secret_opens_what_it_has_closed(secret: Secret) -> None:
         open_key(encryption, Secret(secret.value + b"x", secret.from_file))
     with pytest.raises(BackupError, match="not with a"):
         open_key(encryption, Secret(secret.value, not secret.from_file))
-    with pytest.raises(BackupError, match="is needed"):
+    with pytest.raises(BackupError, match="is required"):
         open_key(encryption, None)
     assert repr(secret.value) not in repr(secret)
 
@@ -151,7 +151,7 @@ def test_secrets_in_files(tmp_path: Path) -> None:
     assert secrets.read_passphrase(path) == Secret(b"first line")
     for content, read, message in (
         (b"\n", secrets.read_passphrase, "is empty"),
-        (b"\xff\n", secrets.read_passphrase, "not text"),
+        (b"\xff\n", secrets.read_passphrase, "not UTF-8 text"),
         (b"x" * 31, secrets.read_key, "31 bytes"),
         (b"x" * 5000, secrets.read_key, "not a passphrase or key file"),
     ):

@@ -67,7 +67,7 @@ def test_a_running_server(server: Server, tmp_path: Path) -> None:
     done = faunadb_command("backup", str(target), *sealed, "--json", server=server)
     assert json.loads(done.stdout)["number"] == 2
     done = faunadb_command("backup", str(target), server=server)
-    assert done.returncode == 1 and "its passphrase is needed" in done.stderr and done.stderr.count("\n") == 1
+    assert done.returncode == 1 and "a passphrase is required" in done.stderr and done.stderr.count("\n") == 1
     done = faunadb_command("backup", str(tmp_path / "data" / "here"), server=server)
     assert done.returncode == 1 and "is in the data directory" in done.stderr
     done = faunadb_command("backup", str(target), "--data", str(tmp_path / "data"))
@@ -131,7 +131,7 @@ def test_call(server: Server, tmp_path: Path) -> None:
     assert server.query("CALL fauna.backup_status()")[0][0] == "none"
     assert "relative" in refused("CALL fauna.backup('here')", 1105)
     assert "cannot read '/none'" in refused("CALL fauna.backup('/here', 0, '/none')", 1105)
-    assert "exclude" in refused("CALL fauna.backup('/here', 0, '/a', '/b')", 1105)
+    assert "mutually exclusive" in refused("CALL fauna.backup('/here', 0, '/a', '/b')", 1105)
     refused("CALL fauna.backup()", 1318)
     refused("CALL fauna.backup('/a', 0, '', '', 5)", 1318)
     refused("CALL fauna.backup(1.5)", 1105)
@@ -200,7 +200,7 @@ def test_archiving(tmp_path: Path) -> None:
     newest = count()
     Instance.open(data, settings).close()  # nothing new: at most the first look at it
     assert count() - newest <= 1
-    with pytest.raises(Exception, match="exclude each other"):
+    with pytest.raises(Exception, match="mutually exclusive"):
         Settings(backup_passphrase="a", backup_key_file="b").checked()
     with pytest.raises(Exception, match="cannot read 'none'"):
         Instance.open(data, Settings(data=data, archive_target=str(target), backup_key_file="none"))
@@ -345,5 +345,5 @@ def test_what_retention_has_removed(db: Database, tmp_path: Path) -> None:
         assert differences(content(found), before) == []
     restored(target, tmp_path / "second", AtTime(second.at_us))
     assert sorted(rows_of(tmp_path / "second", "SELECT id FROM t")) == [(n,) for n in range(3, 9)]
-    with pytest.raises(BackupError, match="retention has removed changes"):
+    with pytest.raises(BackupError, match="retention has removed some of the block's changes"):
         restored(target, tmp_path / "between", AtTime(between))

@@ -201,7 +201,7 @@ def test_where_it_cannot_be_taken_nothing_changes(bank: Bank, tmp_path: Path) ->
     def fail(_: Step) -> None:
         raise OSError(28, "No space left on device")
 
-    with pytest.raises(BackupError, match=r"No space left on device; the backup is as it was"):
+    with pytest.raises(BackupError, match=r"No space left on device; the backup is unchanged"):
         take(bank.nodes, tmp_path / "b", watcher=fail)
     assert read(tmp_path / "b", SECRET)[0] == before
     assert sorted(each.name for each in (tmp_path / "b").iterdir()) == ["LOCK", "full-1", "manifest.json"]

@@ -249,10 +249,10 @@ def test_mistakes_are_named_without_the_password(address: str, problem: str) -> 
 
 
 def test_missing_files_are_named(tmp_path: Path) -> None:
-    with pytest.raises(StartError, match="password cannot be read: .*nothing"):
+    with pytest.raises(StartError, match="cannot read the coordinator's password: .*nothing"):
         coordinator_address(f"etcd://a@h/shop?password-file={tmp_path}/nothing")
     for service in ("etcd", "zookeeper"):
-        with pytest.raises(StartError, match="names a file that does not exist: .*/ca.pem"):
+        with pytest.raises(StartError, match="refers to a file that does not exist: .*/ca.pem"):
             open_coordinator(f"{service}://h/shop?ca={tmp_path}/ca.pem")
     shown = coordinator_address("etcd://a:secret@h:1/shop")
     assert (str(shown), "secret" in repr(shown)) == ("etcd://h:1/shop", False)

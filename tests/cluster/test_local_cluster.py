@@ -153,11 +153,11 @@ def test_who_does_not_belong_to_it_is_refused(cluster: LocalCluster, tmp_path: P
     assert "belongs to cluster sold, but the coordinator has cluster" in refused("--name", "node1")
     assert "is the directory of node 'node1', not of 'node9'" in refused("--name", "node9")
     (tmp_path / "data" / "mariadb.cnf").write_text("[mariadb]\nsync_binlog=0\n")
-    assert "sync_binlog=0 is refused" in refused("--name", "node1")
+    assert "sync_binlog=0 is not allowed" in refused("--name", "node1")
     stranger = tmp_path / "certificates"
     LocalCluster(stranger).run("certificates", "node1")
     told = cluster.run("status", "--json", *there[:2], "--certificates", str(stranger / "node1"))
-    assert "it has a certificate of another cluster" in told
+    assert "certificate belongs to another cluster" in told
 
 
 def refusal(cluster: LocalCluster) -> str:
@@ -177,7 +177,7 @@ def test_a_primary_without_replicas_answers_reads_and_refuses_writes(cluster: Lo
     for name in replicas:
         cluster.run("pause", name, "--machine")
     try:
-        until(lambda: "No replica acknowledges commits" in refusal(cluster), "writes are not refused")
+        until(lambda: "no replica is acknowledging commits" in refusal(cluster), "writes are not refused")
         with cluster.connect() as connection, connection.cursor() as cursor:
             cursor.execute("SELECT COUNT(*) FROM shop.orders WHERE id = 6")
             assert cursor.fetchone() == (1,)

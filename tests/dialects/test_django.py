@@ -93,4 +93,4 @@ def test_what_a_second_process_is_told(run: Run, tmp_path: Path) -> None:
 @embedded
 def test_a_server_without_its_host(run: Run) -> None:
     refused = run("manage.py", "migrate", database=["", "", "root", "secret", "shop"])
-    assert "ImproperlyConfigured: USER and PASSWORD are for a server, whose HOST is missing" in refused.stderr
+    assert "ImproperlyConfigured: USER and PASSWORD require HOST; without HOST" in refused.stderr

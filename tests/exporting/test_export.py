@@ -102,10 +102,10 @@ def test_a_file_that_is_there_stays(data: Path, tmp_path: Path, capsys: pytest.C
 @pytest.mark.parametrize(
     ("words", "message"),
     [
-        (["a", "b", "--format", "csv"], "several tables need a directory"),
+        (["a", "b", "--format", "csv"], "several tables requires an output directory"),
         (["--query", "SELECT 1", "--format", "sql"], "the sql format writes tables to a single file"),
         (["--format", "sqlite"], "needs -o FILE"),
-        (["a", "-o", "a.doc"], "cannot tell the format of a.doc"),
+        (["a", "-o", "a.doc"], "cannot infer the format from the file name a.doc"),
         (["a", "--delimiter", ";;"], "--delimiter must be one character"),
     ],
 )
@@ -138,5 +138,5 @@ def test_formats_with_types(name: str, data: Path, tmp_path: Path) -> None:
 def test_a_workbook_has_a_sheet_for_each_table(data: Path, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     command = ["export", "--path", str(data), "-D", "shop", "-o", str(tmp_path / "all.xlsx")]
     assert main([*command, "--query", "SELECT REPEAT('x', 40000) AS v"]) == 1
-    assert "a cell holds 32,767" in capsys.readouterr().err and not (tmp_path / "all.xlsx").exists()
+    assert "a cell holds at most 32,767" in capsys.readouterr().err and not (tmp_path / "all.xlsx").exists()
     assert main(command) == 0 and load_workbook(tmp_path / "all.xlsx").sheetnames == ["alone", "t"]

@@ -42,4 +42,4 @@ def test_definitions_that_sqlite_does_not_get(tmp_path: Path, capfd: pytest.Capt
             "tr: a trigger",
         ]
         db.execute("CREATE TABLE A (n INT)")
-        assert main(export) == 1 and "cannot tell the tables" in capfd.readouterr().err
+        assert main(export) == 1 and "would have the same name in SQLite" in capfd.readouterr().err

@@ -38,9 +38,9 @@ from tests.importing.importer import Importer
         ("4/30/52", "", "DATE", "2052-04-30", "1970 to 2069"),
         ("4/30/52", "--first-year 1930", "DATE", "1952-04-30", "1930 to 2029"),
         ("2.7.18|3.11.14", "--dates dmy", "VARCHAR(255)", None, "versions"),
-        ("25-03-17", "--dates ymd", "DATE", "2025-03-17", "two digits"),
+        ("25-03-17", "--dates ymd", "DATE", "2025-03-17", "two-digit years"),
         ("2025-03-17T01:02:03.123456789+01:00", "--type 'v=DATETIME(6)'", "DATETIME(6)", "2025-03-17 00:02:03.123456", "cut"),
-        (" a|b", "", "VARCHAR(255)", "a|b", "spaces around cells"),
+        (" a|b", "", "VARCHAR(255)", "a|b", "spaces around unquoted cells"),
     ],
 )
 def test_a_column(cells: str, options: str, sql_type: str, stored: str | None, told: str, importer: Importer) -> None:
@@ -58,7 +58,7 @@ def test_a_column(cells: str, options: str, sql_type: str, stored: str | None, t
         ("t.csv", "a,b\n31/01/2025,01/02/2025\n", "--dates dmy or --dates mdy"),
         ("t.csv", "a,b\n1,25-03-17\n", "--dates ymd"),
         ("t.csv", "a,b\n1,11-22-33\n", "--type 'b=text'"),
-        ("t.csv", "a,b\n1,2025-03-17T01:02:03.1234567Z\n", "over 6 digits"),
+        ("t.csv", "a,b\n1,2025-03-17T01:02:03.1234567Z\n", "more than 6 fractional digits"),
         ("t.csv", "a,b\n1,1.5\n2,2.5\n3,inf\n", "no numeric column can hold"),
         ("t.csv", "a,b\nx,y,z\nu,v,w\n", "--header-line 1"),
         ("t.csv", "n;s\n1;Třebíč\n2;Kroměříž\n".encode("cp1250"), "--encoding cp1250 reads"),

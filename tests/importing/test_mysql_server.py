@@ -110,7 +110,7 @@ def test_what_there_is_not_is_told(mariadb_server: Server, tmp_path: Path, capsy
 def test_refusals(mariadb_server: Server, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     assert main(["import", uri(mariadb_server), "--path", str(tmp_path / "data")]) == 1
     err = capsys.readouterr().err
-    assert "names no database" in err and mariadb_server.password not in err
+    assert "has no database name" in err and mariadb_server.password not in err
     assert main(["import", uri(mariadb_server, "nowhere"), "--path", str(tmp_path / "data")]) == 1
     assert re.search("Unknown database 'nowhere'", capsys.readouterr().err)
 

@@ -129,7 +129,7 @@ def round_trip(importer: Importer, ending: str, seed: int) -> bool:
         for name, sql_type, written, value in zip(names, outcome.types, row, found, strict=True):
             if not equal(written, value, sql_type, untyped=ending.endswith("csv")):
                 assert isinstance(written, str), (seed, name, written, value)
-                note = "empty texts" if (ending, written) == ("xlsx", "") else GENERAL.get(written, f"{name}: ")
+                note = "empty strings" if (ending, written) == ("xlsx", "") else GENERAL.get(written, f"{name}: ")
                 assert note in outcome.told, (seed, name, written, value, outcome)
     return True
 

@@ -79,5 +79,5 @@ def test_geometry_in_hexadecimal(importer: Importer) -> None:
 def test_numbers_as_column_names(importer: Importer) -> None:
     importer.clear("CREATE TABLE t (`1` INT, `2` INT)")
     path = importer.file("t.csv", "1,2\n5,6\n")
-    assert "--header takes" in importer.run(path).told
+    assert "use --header to" in importer.run(path).told
     assert not importer.run(path, "--header").refused and importer.texts() == [("5", "6")]

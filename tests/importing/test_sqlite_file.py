@@ -82,7 +82,7 @@ def test_rows_that_break_a_foreign_key(tmp_path: Path, capsys: pytest.CaptureFix
 def test_a_damaged_file_leaves_nothing(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     (tmp_path / "app.db").write_bytes(b"SQLite format 3\0" + b"x" * 5000)
     assert main(["import", str(tmp_path / "app.db"), "--path", str(tmp_path / "data")]) == 1
-    assert "SQLite cannot open it" in capsys.readouterr().err
+    assert "cannot open the SQLite file" in capsys.readouterr().err
 
 
 def imported(importer: Importer, script: str) -> str:
@@ -138,7 +138,7 @@ def test_values_and_expressions_keep_their_meaning(importer: Importer) -> None:
         "t.half: AS (a / 2)",
         "t.n: LONGTEXT",
         "t.at: LONGTEXT instead of DATETIME",
-        "the view v may give other results",
+        "the view v may give different results",
     ):
         assert each in told
     importer.db.execute("UPDATE t SET a = 5 WHERE a = 7")
@@ -163,7 +163,7 @@ def test_a_view_is_kept_only_with_equal_rows(importer: Importer) -> None:
         + "".join(f"CREATE VIEW {name} AS SELECT {sql} AS v FROM t;" for name, sql in different.items()),
     )
     for name in different:
-        assert f"the view {name}: it would have other values" in told
+        assert f"the view {name}: its values would differ" in told
     assert "the view above: it reads a view that is left out" in told and "plain" not in told
     assert {row[0] for row in importer.texts("SHOW TABLES")} == {"t", "plain", "scalar", "summed", "cased"}, told
     assert importer.texts("SELECT * FROM scalar") == [("4", "3"), ("9", "4")]

@@ -122,7 +122,7 @@ def test_decimal_commas(bring: Import, stored: Callable[..., Any]) -> None:
         ("a,b\n1,01/02/2024\n", "b, line 2: 01/02/2024 can be 2024-02-01 or 2024-01-02", ["--dates", "mdy"], date(2024, 1, 2)),
         ("a,ordered_on\n1,45322\n", "2024-01-31", ["--type", "ordered_on=date"], date(2024, 1, 31)),
         ("a,日期\n1,45322.5\n", "2024-01-31 12:00:00", ["--type", "日期=date"], datetime(2024, 1, 31, 12)),
-        ("a,b\n1,5 kg\n2,7 m\n", "several units", ["--type", "b=text"], "5 kg"),
+        ("a,b\n1,5 kg\n2,7 m\n", "different units", ["--type", "b=text"], "5 kg"),
     ],
 )
 def test_two_meanings(text: str, message: str, option: list[str], first: Any, bring: Import, stored: Callable[..., Any]) -> None:
@@ -139,7 +139,7 @@ def test_two_meanings(text: str, message: str, option: list[str], first: Any, br
         ("4,Tom,1999-01-01,about 5,true,", "line 6: price is 'about 5'"),
         ("4,Tom,1999-01-01,#DIV/0!,true,", "line 6: price is '#DIV/0!', a spreadsheet's error"),
         ("4,Tom,1999-02-30,5.00,true,", "line 6: born is '1999-02-30'"),
-        ("4,Tom,1999-01-01", "line 6: 3 cells instead of 6"),
+        ("4,Tom,1999-01-01", "line 6: expected 6 cells, got 3"),
         ('4,"Tom" Thumb,1999-01-01,5.00,true,', "line 6: unexpected 'Thumb' after a closing quote"),
     ],
 )
@@ -154,7 +154,7 @@ def test_bad_rows(row: str, message: str, bring: Import, stored: Callable[..., A
 
 
 def test_sums_below(bring: Import, stored: Callable[..., Any]) -> None:
-    with pytest.raises(Refused, match="line 4: this looks like sums"):
+    with pytest.raises(Refused, match="line 4: this row looks like a totals row"):
         bring("name,n\na,1\nb,2\nTotal,\n")
     bring("name,n\na,1\nb,2\nTotal,\n", "--skip-lines", "4")
     assert stored() == [("a", 1), ("b", 2)]
@@ -182,11 +182,11 @@ def test_codes_stay_text(bring: Import, stored: Callable[..., Any]) -> None:
 
 def test_into_a_table_that_is_there(bring: Import, stored: Callable[..., Any]) -> None:
     bring(PEOPLE)
-    with pytest.raises(Refused, match="has rows already"):
+    with pytest.raises(Refused, match="is not empty"):
         bring(PEOPLE)
     report = bring("NOTE,Name,ID\n007,x,4\n", "--add")
     assert stored()[3] == (4, "x", None, None, None, "007")
-    assert report["notes"] == ["not in the file, so filled with their defaults: born, price, active"]
+    assert report["notes"] == ["columns that are not in the file get their default values: born, price, active"]
 
 
 def test_columns_of_one_side_only(tmp_path: Path, bring: Import, stored: Callable[..., Any]) -> None:
@@ -195,7 +195,7 @@ def test_columns_of_one_side_only(tmp_path: Path, bring: Import, stored: Callabl
             "CREATE TABLE people (id INT AUTO_INCREMENT PRIMARY KEY, first_name VARCHAR(9), n INT AS (price * 2) STORED, price DECIMAL(9,3))"
         )
     report = bring("Price,First Name,remarks\n1.5,Ann,checked\n")
-    assert stored() == [(1, "Ann", 3, Decimal("1.500"))] and "no such column: remarks" in report["notes"][0]
+    assert stored() == [(1, "Ann", 3, Decimal("1.500"))] and "does not have them: remarks" in report["notes"][0]
     with pytest.raises(Refused, match="no column 'frist_name', and the file has no column 'first_name': rename the column"):
         bring("price,frist_name\n2,Tom\n", "--add")
     bring("price,frist_name\n2,Tom\n", "--add", "--type", "frist_name=skip")
@@ -232,7 +232,7 @@ def test_the_server_refuses_a_row(tmp_path: Path, bring: Import, stored: Callabl
 
 
 def test_an_open_quote_is_named(bring: Import) -> None:
-    with pytest.raises(Refused, match="line 3: a quote is opened here, and never closed"):
+    with pytest.raises(Refused, match="line 3: the quote opened on this line is never closed"):
         bring('a,b\n1,2\n3,"x\n4,5\n')
 
 

@@ -103,7 +103,7 @@ def test_when_the_query_node_is_lost(group: Cluster, other: Server) -> None:
     cursor.execute("INSERT INTO t VALUES (1)")
     unknown = lost_at_commit(group, connection.commit, other.kill)
     assert not unknown.retryable
-    assert "may have been done" in unknown.message
+    assert "may or may not have been executed" in unknown.message
     cursor.execute("INSERT INTO t VALUES (2)")  # at the other node, and not committed by itself there
     connection.rollback()
     cursor.execute("SELECT COUNT(*) FROM t WHERE a = 2")

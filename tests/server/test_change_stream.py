@@ -214,9 +214,9 @@ def test_the_command_tells_of_everything_and_leaves(loaded: Server) -> None:
     ("options", "message"),
     [
         (["--from", "yesterday"], "give the position of an event"),
-        (["--from", "2999-01-01"], "that is in the future"),
-        (["--from", "17.3"], "no transaction of this database was committed then"),
-        (["--from", "0:99999999"], "shard 0 has the blocks 1 to"),
+        (["--from", "2999-01-01"], "is in the future"),
+        (["--from", "17.3"], "no transaction of this database was committed at that position"),
+        (["--from", "0:99999999"], "shard 0 has only blocks 1 to"),
         (["--table", "test.nothing"], "Table 'test.nothing' doesn't exist"),
         (["--table", "nothing"], "no database given for table 'nothing'"),
     ],

@@ -87,7 +87,7 @@ def test_statements_and_starts(small_disk: Path, shards: int) -> None:
             server.restart()
             assert server.query("SELECT COUNT(*) FROM t", database="test") == ((ROWS + 1,),)
         except RuntimeError:
-            assert len(server.output) == 1 and "is full" in server.output[0] and "free some megabytes" in server.output[0]
+            assert len(server.output) == 1 and "is full" in server.output[0] and "free a few megabytes" in server.output[0]
         (small_disk / "ballast").unlink()
         server.restart()
         assert server.query("SELECT COUNT(*) FROM t", database="test") == ((ROWS + 1,),)

@@ -164,7 +164,7 @@ def test_refused_without_the_key(data: Path) -> None:
         if arguments != ["encrypt"]:
             assert "is encrypted (give its key" in command(*arguments, "--data", str(data), code=1, **new)
         told = command(*arguments, "--data", str(data), code=1, FAUNADB_ENCRYPT_KEY="wrong", **new)
-        assert "wrong key for" in told or "is encrypted already" in told
+        assert "wrong key for" in told or "is already encrypted" in told
     assert "is encrypted" in command("verify", "--data", str(data), code=2)
     assert "is encrypted" in command("sql", "--path", str(data), "-e", "SELECT 1", code=1)
     assert {path.name: path.read_bytes() for path in data.iterdir() if path.name != "LOCK"} == before

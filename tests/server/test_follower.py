@@ -399,7 +399,7 @@ def test_a_block_that_does_not_fit_is_refused(source_4: Server, where: str, tmp_
                 state = cursor.fetchall()[0][0]
         found = replica(follower)
         assert found["Slave_SQL_Running"] == "No" and found["Last_SQL_Errno"] == 1593
-        expected = "not those that its header was made for" if where == "payload" else "(1, 10) was expected"
+        expected = "do not match its header" if where == "payload" else "expected (1, 10)"
         assert expected in found["Last_SQL_Error"] and f"shard 0, block {height}" in found["Last_SQL_Error"], found
         assert heads(follower)[0][0] == height - 1
         assert follower.query("SELECT a FROM test.t") == ((11 if where == "row" else 10,),)
@@ -447,14 +447,14 @@ def test_who_cannot_be_followed(
     told("must begin with mysql://", uri="http://root:x@127.0.0.1:1")
     told("ertificate", uri=f"mysql://root:{source.password}@127.0.0.1:{source.port}?tls=verify")
     with faunadb.start("--chain", "off") as without:
-        told("keeps no chain", of=without)
+        told("has no hash chain", of=without)
     assert not data.exists()
     told("holds a database that is not a follower", data=_other_database(tmp_path))
     with faunadb.follow(source, data=data) as follower:
         caught_up(source, follower)
         follower.stop()
         with faunadb.start() as other:
-            told("it is another database", of=other)
+            told("the source is another database", of=other)
         # The same name, and another history: a copy of the source that went its own way.
         with running(fork := _fork(source, tmp_path)):
             source.query("INSERT INTO test.t VALUES (1)")
@@ -462,9 +462,9 @@ def test_who_cannot_be_followed(
             caught_up(source, follower)
             follower.stop()
             fork.query("INSERT INTO test.t VALUES (2)")
-            told("its history is different", of=fork)
+            told("the histories differ", of=fork)
             fork.query("INSERT INTO test.t VALUES (3)")
-            told("its history is different", of=fork)
+            told("the histories differ", of=fork)
         follower.restart()
         must_be_equal(source, follower)
 

@@ -96,7 +96,7 @@ def test_marked_and_packed_files(faunadb_server: Server, tmp_path: Path) -> None
     assert shell(faunadb_server, given=packed.read_bytes()).stdout == b"one\none\n"
     cut = shell(faunadb_server, given=gzip.compress(b"-- " + os.urandom(4000).hex().encode() + b"\n")[:2000])
     assert cut.returncode == 1
-    assert b"cannot be unpacked to its end" in cut.stderr
+    assert b"cannot decompress the file" in cut.stderr
 
 
 @pytest.mark.parametrize("encoding", ["utf-16", "utf-16-le", "utf-8-sig"])
@@ -108,7 +108,7 @@ def test_as_windows_saves_it(faunadb_server: Server, encoding: str) -> None:
 def test_what_is_no_text_is_refused(faunadb_server: Server, given: bytes) -> None:
     done = shell(faunadb_server, given=given)
     assert (done.returncode, done.stdout) == (1, b"")
-    assert done.stderr.startswith(b"faunadb: standard input: this is no SQL text: ")
+    assert done.stderr.startswith(b"faunadb: standard input: not an SQL script: ")
     assert done.stderr.count(b"\n") == 1
 
 
@@ -146,4 +146,4 @@ def test_a_dump_goes_into_the_database_that_is_named(faunadb_server: Server) -> 
         assert (done.returncode, done.stdout) == (1, b""), name
     done = shell(faunadb_server, "-D", "mysql_habit", "dump.sql", "-e", "SELECT 1")
     assert done.returncode == 1
-    assert b"leave out dump.sql" in done.stderr
+    assert b"unexpected argument dump.sql" in done.stderr

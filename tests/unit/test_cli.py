@@ -55,10 +55,10 @@ def test_typing_errors_are_met_with_the_nearest_word(capsys: pytest.CaptureFixtu
 @pytest.mark.parametrize(
     ("arguments", "message"),
     [
-        (["serve", "--shards", "1025"], "out of bounds"),
+        (["serve", "--shards", "1025"], "out of range"),
         (["serve", "--port", "x"], "--port: expected a whole number"),
         (["serve", "--config", "missing.toml"], "does not exist"),
-        (["serve", "--tls-cert", "a.pem"], "belong together"),
+        (["serve", "--tls-cert", "a.pem"], "must be given together"),
         (["sql", "--host", "127.0.0.1", "--port", "SILENT", "-e", "SELECT 1"], "ERROR 2003"),
         (["sql", "--uri", "postgres://x", "-e", "SELECT 1"], "must begin with mysql://"),
         (["status", "--port", "SILENT"], "Can't connect"),
@@ -93,7 +93,7 @@ def test_doctor_finds_nothing_wrong_here(capsys: pytest.CaptureFixture[str]) -> 
 
 @pytest.mark.parametrize(
     ("version", "message"),
-    [("3.46.1", "is too old"), ("3.50.2", "is too old"), ("3.50.3", "can, though rarely, damage"), ("3.51.2", "can, though rarely, damage"),
+    [("3.46.1", "is too old"), ("3.50.2", "is too old"), ("3.50.3", "can, in rare cases, corrupt"), ("3.51.2", "can, in rare cases, corrupt"),
      ("3.52.0", "was withdrawn"), ("3.51.3", ""), ("3.53.0", ""), ("3.54.0", "")],
 )  # fmt: skip
 def test_versions_of_sqlite(

@@ -63,7 +63,7 @@ def test_the_server_runs_without_linux_calls(tmp_path):
 def test_cluster_commands_are_linux_only(monkeypatch, capsys, tmp_path):
     monkeypatch.setattr(sys, "platform", "darwin")
     assert main(["cluster", "status", "--data", str(tmp_path)]) == 1
-    assert "Linux only" in capsys.readouterr().err
+    assert "runs only on Linux" in capsys.readouterr().err
 
 
 def test_a_descriptor_beyond_1024_can_be_waited_for():

@@ -75,7 +75,7 @@ def test_a_checkpoint_of_another_database(kept: Path, tmp_path: Path, capsys: py
     shutil.rmtree(kept / "data")
     opened(kept / "data", 2).close()
     assert verify(kept) == 2
-    assert "the checkpoint is of the database" in capsys.readouterr().err
+    assert "the checkpoint belongs to database" in capsys.readouterr().err
 
 
 def test_what_is_no_checkpoint(kept: Path, capsys: pytest.CaptureFixture[str]) -> None:

@@ -52,7 +52,7 @@ def load_keys(directory: Path, certificate: str = "", key: str = "", authority: 
         return Keys(TlsFiles(certificate, key, authority), _rsa_key(directory / RSA_KEY_FILE))
     except (OSError, ssl.SSLError, ValueError) as problem:
         hint = "check tls_cert, tls_key and tls_ca; omit the first two to have a certificate and key generated"
-        raise StartError(f"the TLS keys cannot be used: {problem}", hint) from None
+        raise StartError(f"cannot use the TLS keys: {problem}", hint) from None
 
 
 def _is_over(certificate: Path) -> bool:

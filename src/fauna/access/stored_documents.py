@@ -51,7 +51,7 @@ def load(rows: Iterable[tuple[str, str, str, str]]) -> tuple[dict[Name, Document
     for kind, user, host, definition in rows:
         saved = json.loads(definition)
         if saved["format"] > FORMAT:
-            raise StartError(f"The account or role {user} was written by a newer version", "start it with that version")
+            raise StartError(f"The account or role {user} was written by a newer version", "start the server with that version")
         if kind == ROLE:
             roles[user] = document_of(saved)
         else:

@@ -56,7 +56,7 @@ class TlsFiles:
         """Reload the files.  On OSError, ssl.SSLError or ValueError the previous context stays in use."""
         self._read = self._stamps()
         self.context = self._load()
-        log.info("the TLS certificate '%s' was read again", self._certificate)
+        log.info("reloaded the TLS certificate '%s'", self._certificate)
         self._tell_validity()
 
     def _load(self) -> ssl.SSLContext:

@@ -39,7 +39,7 @@ def opened(directory: Path, element: Element, database: str, key: Key | None) ->
         found = tuple(reader.header.get(name) for name in ("database", "kind", "shard", "first", "last"))
         expected = (database, element.kind, element.shard, element.first, element.last)
         if found != expected:
-            raise Damaged(f"'{reader.path}' is the wrong file: it is {_named(found)}, {_named(expected)} was expected")
+            raise Damaged(f"'{reader.path}' is the wrong file: expected {_named(expected)}, found {_named(found)}")
         yield reader
 
 
@@ -47,8 +47,9 @@ def check_size_and_hash(reader: FileReader, element: Element) -> None:
     """Check a fully read file's size and SHA-256 against the manifest."""
     if reader.size != element.size or reader.sha256 != element.sha256:
         raise Damaged(
-            f"'{reader.path}' has {reader.size:,} bytes with SHA-256 {reader.sha256}, {element.size:,} bytes with "
-            f"{element.sha256} were expected"
+            f"'{reader.path}' has {reader.size:,} bytes with SHA-256 {reader.sha256}; expected {element.size:,} "
+            "bytes with "
+            f"SHA-256 {element.sha256}"
         )
 
 
@@ -134,7 +135,7 @@ class _Stream:
         end = at + length
         if end > len(self._data):
             if not self._more(length):
-                raise Malformed(f"{length} bytes were expected, but only {len(self._data) - self._at} remain")
+                raise Malformed(f"expected {length} bytes, but only {len(self._data) - self._at} remain")
             end = self._at + length
         found = self._data[self._at : end]
         self._at = end

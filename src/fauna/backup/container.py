@@ -160,7 +160,7 @@ class FileReader:
     def _read_header(self) -> dict[str, Any]:
         magic = self._take(len(MAGIC))
         if magic != MAGIC:
-            raise Damaged(f"'{self.path}' is not a backup file: it begins with {magic!r}, {MAGIC!r} was expected")
+            raise Damaged(f"'{self.path}' is not a backup file: expected the signature {MAGIC!r}, found {magic!r}")
         packed = self._take(_LENGTH.size)
         (length,) = _LENGTH.unpack(packed)
         if length > _HEADER_MAX:
@@ -182,7 +182,7 @@ class FileReader:
         self._hash.update(data)
         self.size += len(data)
         if len(data) < length:
-            raise Damaged(f"'{self.path}' is cut off after {self.size:,} bytes")
+            raise Damaged(f"'{self.path}' is truncated after {self.size:,} bytes")
         return data
 
 

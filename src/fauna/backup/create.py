@@ -88,8 +88,9 @@ def take(
             manifest, key = _read(source, target, secret)
             if manifest.database != source.database:
                 raise BackupError(
-                    f"'{target}' is a backup of database {manifest.database}, this is database {source.database}: "
-                    "give each database a directory of its own"
+                    f"'{target}' is a backup of database {manifest.database}, not of this database "
+                    f"({source.database}): "
+                    "use a separate backup directory for each database"
                 )
         else:
             _must_be_free(target)
@@ -169,7 +170,7 @@ class _BackupRun:
             manifests.write(self._target, grown, self._key)
         except OSError as failed:
             self._take_back()
-            raise BackupError(f"cannot write to '{self._target}': {failed.strerror}; the backup is as it was") from None
+            raise BackupError(f"cannot write to '{self._target}': {failed.strerror}; the backup is unchanged") from None
         except BaseException:
             self._take_back()
             raise
@@ -237,7 +238,7 @@ class _BackupRun:
         try:
             must_have_room(shard.path, self._source.directory)
         except OSError as missing:
-            raise BackupError(f"shard {shard.number} cannot be copied: {missing}") from None
+            raise BackupError(f"cannot copy shard {shard.number}: {missing}") from None
         copy = self._source.directory / f"{COPY_PREFIX}{shard.number}"
         try:
             copy_file(shard.path, copy, configure, partial(self._told, f"copying shard {shard.number}"))
@@ -252,7 +253,7 @@ class _BackupRun:
                 assert encoded is not None and last is not None
                 begins = decode_header(encoded)
         except apsw.Error as failed:
-            raise BackupError(f"shard {shard.number} cannot be copied: {failed}") from None
+            raise BackupError(f"cannot copy shard {shard.number}: {failed}") from None
         path = self._copies() / f"shard-{shard.number}{SUFFIX}"
         writer = self._writer(path, FULL, shard.number, first, head.height)
         try:
@@ -298,7 +299,7 @@ class _BackupRun:
         except Malformed as problem:
             raise Damaged(f"the chain of shard {shard.number} is damaged: {problem}") from None
         except apsw.Error as failed:
-            raise BackupError(f"shard {shard.number} cannot be read: {failed}") from None
+            raise BackupError(f"cannot read shard {shard.number}: {failed}") from None
         finally:
             handle.close()
 
@@ -319,9 +320,9 @@ class _BackupRun:
         if found is None or block_hash(found).hex() != head:
             now = reader.head()
             raise BackupError(
-                f"the backup ends with block {height} of shard {shard} with the hash {head}; the database has "
-                + (f"another block {height}" if found is not None else f"{now.height if now is not None else 0} blocks")
-                + ": it has since been restored to an earlier time. Use a new backup directory"
+                f"the backup ends with block {height} of shard {shard} (hash {head}), but the database has "
+                + (f"a different block {height}" if found is not None else f"{now.height if now is not None else 0} blocks")
+                + ": the database was restored to an earlier time after this backup. Use a new backup directory"
             )
 
     def _write_range(self, reader: BlockReader, shard: int, first: int, last: int, previous: str) -> None:

@@ -146,7 +146,7 @@ def read_sealed(directory: Path, secret: Secret | None) -> tuple[dict[str, Any],
     except (ValueError, TypeError, KeyError):
         raise Damaged(f"'{path}' is damaged: it is not a valid manifest") from None
     if number != FORMAT:
-        raise BackupError(f"'{path}' has format {number}, this version knows format {FORMAT}")
+        raise BackupError(f"'{path}' has format {number}, but this version supports format {FORMAT}")
     key: Key | None = None
     encryption: Encryption | None = None
     try:
@@ -154,7 +154,7 @@ def read_sealed(directory: Path, secret: Secret | None) -> tuple[dict[str, Any],
             encryption = Encryption.of_json(found["encryption"])
             key = open_key(encryption, secret)
         elif secret is not None:
-            raise BackupError(f"it is not encrypted, and a {secret.kind} was given")
+            raise BackupError(f"the backup is not encrypted, but a {secret.kind} was given")
     except BackupError as problem:
         raise type(problem)(f"'{directory}': {problem}") from None
     check = found.pop("check", "")

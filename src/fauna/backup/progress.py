@@ -38,7 +38,7 @@ def stopping(watcher: Watcher, asked: Callable[[], bool]) -> Watcher:
 
     def look(step: Step) -> None:
         if asked():
-            raise Stopped("it was stopped")
+            raise Stopped("the backup was stopped")
         watcher(step)
 
     return look

@@ -50,9 +50,9 @@ def rekey(data: Path, now: KeySource, new: KeySource, told: Told) -> int:
         _must_have_room(data)
         return _write_all(data, given, told)
     except apsw.Error as failed:
-        raise StartError(f"a file cannot be rewritten: {failed}", "the directory is as it was") from None
+        raise StartError(f"cannot rewrite a file: {failed}", "the directory is unchanged") from None
     except OSError as failed:
-        raise StartError(f"cannot write to '{data}': {failed.strerror}", "the directory is as it was") from None
+        raise StartError(f"cannot write to '{data}': {failed.strerror}", "the directory is unchanged") from None
     finally:
         keyring.forget(data / rekeyed.UNFINISHED)
         shutil.rmtree(data / rekeyed.UNFINISHED, ignore_errors=True)
@@ -71,8 +71,8 @@ def _must_have_room(data: Path) -> None:
     free = shutil.disk_usage(data).free
     if free < needed:
         raise StartError(
-            f"'{data}' has {free >> 20:,} MiB free, {needed >> 20:,} MiB are needed",
-            "every file exists twice until the key change is complete",
+            f"'{data}' has {free >> 20:,} MiB free, but {needed >> 20:,} MiB are needed",
+            "changing the key needs space for a second copy of every file",
         )
 
 

@@ -138,7 +138,7 @@ def _must_be_free(data: Path) -> None:
     try:
         there = sorted(data.iterdir()) if data.exists() or data.is_symlink() else []
     except OSError as failed:
-        raise BackupError(f"'{data}' cannot be created: {failed.strerror}") from None
+        raise BackupError(f"cannot create '{data}': {failed.strerror}") from None
     if there:
         raise BackupError(f"'{data}' is not empty: restore into a new directory")
 
@@ -152,7 +152,7 @@ def _clear(unfinished: Path) -> None:
         directory.close()
         shutil.rmtree(unfinished)
     elif [each for each in unfinished.iterdir() if each.name != "LOCK"]:
-        raise BackupError(f"'{unfinished}' is in the way: move it elsewhere")
+        raise BackupError(f"'{unfinished}' already exists: move it elsewhere")
 
 
 def _check_time(manifest: Manifest, until: Until) -> None:
@@ -161,14 +161,14 @@ def _check_time(manifest: Manifest, until: Until) -> None:
             if not manifest.oldest_us <= time_us <= manifest.newest_us:
                 raise BackupError(
                     f"the backup covers {shown_utc(manifest.oldest_us)} to {shown_utc(manifest.newest_us)}: "
-                    f"{shown_utc(time_us)} is not in it"
+                    f"{shown_utc(time_us)} is outside that range"
                 )
         case AtBlock(shard, height):
             if not 0 <= shard < manifest.shards:
-                raise BackupError(f"the backup has the shards 0 to {manifest.shards - 1}, not shard {shard}")
+                raise BackupError(f"the backup has no shard {shard}: it contains shards 0 to {manifest.shards - 1}")
             last = manifest.head(shard)[0]
             if not 1 <= height <= last:
-                raise BackupError(f"the backup has the blocks 1 to {last} of shard {shard}, not block {height}")
+                raise BackupError(f"the backup has no block {height} of shard {shard}: it contains blocks 1 to {last}")
 
 
 class _RestoreRun:
@@ -184,7 +184,7 @@ class _RestoreRun:
     def run(self, until: Until) -> Restored:
         for shard in range(self._manifest.shards):
             if not self._manifest.head(shard)[0]:
-                raise Damaged(f"'{self._source}': shard {shard} is missing: no file of it is in the backup")
+                raise Damaged(f"'{self._source}': shard {shard} is missing from the backup")
         time_us = self._time(until)
         heights = [self._shard(shard, time_us) for shard in range(self._manifest.shards)]
         for shard, height in enumerate(heights):
@@ -238,7 +238,7 @@ class _RestoreRun:
             identify(shard, self._manifest.database, number)
             expected = copies[-1].last if copies else 0
             if shard.height != expected:
-                raise Damaged(f"the copy of shard {number} ends with block {shard.height}, block {expected} was expected")
+                raise Damaged(f"the copy of shard {number} ends with block {shard.height}; expected block {expected}")
             self._apply(shard, time_us)
             shard.sync()
             return shard.height
@@ -266,7 +266,7 @@ class _RestoreRun:
         while shard.height < newest:
             element = self._source_of(shard.number, shard.height + 1)
             if element is None:
-                raise Damaged(f"block {shard.height + 1} of shard {shard.number} is in no file of the backup")
+                raise Damaged(f"block {shard.height + 1} of shard {shard.number} is missing from the backup")
             if element.first_us > time_us:
                 return
             self._apply_until(replay, shard, element, time_us, newest)

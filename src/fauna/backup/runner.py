@@ -55,7 +55,7 @@ class Progress:
 def secret_of(passphrase_file: str, key_file: str, default_passphrase: str = "", default_key_file: str = "") -> Secret | None:
     """Return the secret to encrypt with: the named one, else the default, else None."""
     if passphrase_file and key_file:
-        raise BackupError("a passphrase and a key file exclude each other: give one of them")
+        raise BackupError("a passphrase and a key file are mutually exclusive: give only one of them")
     if passphrase_file:
         return read_passphrase(Path(passphrase_file))
     if key_file or default_key_file:
@@ -112,7 +112,7 @@ class Backups:
             raise BackupError(f"'{target}' is relative: give an absolute path on the server's disk, beginning with /")
         with self._lock:
             if self._asked is not None and self._asked.is_alive():
-                raise BackupError(f"a backup to '{self._told.now().target}' is running")
+                raise BackupError(f"a backup to '{self._told.now().target}' is already running")
             if self._closing.is_set():
                 raise BackupError("the server is stopping")
             self._stop.clear()
@@ -160,7 +160,7 @@ class Backups:
         try:
             taken = take(self.source, target, secret, full=full, watcher=stopping(told.look, stopped))
         except Stopped:
-            told.end(STOPPED, "it was stopped; the backup is as it was")
+            told.end(STOPPED, "stopped before completion; the backup directory is unchanged")
         except FaunaError as problem:
             told.end(FAILED, str(problem))
         except Exception as problem:  # noqa: BLE001

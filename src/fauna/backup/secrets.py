@@ -61,7 +61,7 @@ def read_passphrase(path: Path) -> Secret:
     try:
         line = found.decode("utf-8").split("\n", 1)[0].rstrip("\r")
     except UnicodeDecodeError:
-        raise BackupError(f"'{path}' is not text in UTF-8: a passphrase was expected") from None
+        raise BackupError(f"cannot read a passphrase from '{path}': the file is not UTF-8 text") from None
     return passphrase(line, f"'{path}'")
 
 
@@ -105,15 +105,15 @@ class Encryption:
         try:
             kdf, cipher = found["kdf"], found["cipher"]
             if kdf not in ("scrypt", "hkdf-sha256") or cipher != "AES-256-GCM":
-                raise BackupError(f"it is encrypted with {kdf} and {cipher}, which this version does not know")
+                raise BackupError(f"the backup is encrypted with {kdf} and {cipher}, which this version does not support")
             n, r, p = (int(found.get(name, 0)) for name in ("n", "r", "p"))
             if kdf == "scrypt" and not (
                 n > 1 and n & (n - 1) == 0 and 0 < r and 128 * n * r <= _SCRYPT_BYTES_MAX and 0 < p <= _SCRYPT_P_MAX
             ):
-                raise BackupError(f"its scrypt parameters are out of bounds: n={n}, r={r}, p={p}")
+                raise BackupError(f"the backup's scrypt parameters are out of range: n={n}, r={r}, p={p}")
             return Encryption(kdf, bytes.fromhex(found["salt"]), bytes.fromhex(found["check"]), n, r, p)
         except (KeyError, TypeError, ValueError, AttributeError):
-            raise BackupError("its encryption parameters are damaged") from None
+            raise BackupError("the backup's encryption parameters are damaged") from None
 
 
 class Key:
@@ -153,9 +153,9 @@ def open_key(encryption: Encryption, secret: Secret | None) -> Key:
     """Derive a backup's key; raise BackupError if the secret is missing, of the other kind, or wrong."""
     wanted = "passphrase" if encryption.kdf == "scrypt" else "key file"
     if secret is None:
-        raise BackupError(f"it is encrypted: its {wanted} is needed")
+        raise BackupError(f"the backup is encrypted: a {wanted} is required")
     if secret.kind != wanted:
-        raise BackupError(f"it is encrypted with a {wanted}, not with a {secret.kind}")
+        raise BackupError(f"the backup is encrypted with a {wanted}, not with a {secret.kind}")
     key = Key(_master(encryption, secret))
     if not hmac.compare_digest(key.check, encryption.check):
         raise BackupError(f"the {wanted} is wrong")

@@ -76,13 +76,13 @@ class _Link:
         header = decode_header(encoded)
         name = f"shard {self.shard}, block {header.height}"
         if header.shard != self.shard:
-            raise Damaged(f"{name}: it belongs to shard {header.shard}")
+            raise Damaged(f"{name}: the block belongs to shard {header.shard}")
         if header.height != self.height + 1:
-            raise Damaged(f"{name}: block {self.height + 1} was expected")
+            raise Damaged(f"{name}: expected block {self.height + 1}")
         if header.previous != self.hash:
-            raise Damaged(f"{name}: it follows a block with the hash {header.previous.hex()}, {self.hash.hex()} was expected")
+            raise Damaged(f"{name}: expected the previous block's hash to be {self.hash.hex()}, found {header.previous.hex()}")
         if header.time_us <= self.time_us:
-            raise Damaged(f"{name}: it is not later than the block before")
+            raise Damaged(f"{name}: the block's time is not later than that of the previous block")
         self.height, self.hash, self.time_us = header.height, block_hash(encoded), header.time_us
         return header
 
@@ -106,7 +106,7 @@ class _VerifyRun:
         blocks = list(self._manifest.elements(BLOCKS, shard))
         copies = list(self._manifest.elements(FULL, shard))
         if not blocks and not copies:
-            self._problem(f"shard {shard} is missing: no file of it is in the backup")
+            self._problem(f"shard {shard} is missing from the backup")
             return
         self._check_order(shard, blocks, copies)
         known = {each.last: each.head for each in (*blocks, *copies)}
@@ -145,7 +145,7 @@ class _VerifyRun:
             if (each.first, each.previous) != (height + 1, head):
                 self._problem(
                     f"'{self._source / each.file}' begins with block {each.first} after the hash {each.previous}: "
-                    f"block {height + 1} of shard {shard} after {head} was expected"
+                    f"expected block {height + 1} of shard {shard} after the hash {head}"
                 )
             height, head = each.last, each.head
 
@@ -190,10 +190,10 @@ class _VerifyRun:
             rows: list[Any] = handle.connection.execute("SELECT key, value FROM fauna_meta").fetchall()
             meta = dict(rows)
             if meta.get("database") != self._manifest.database or str(meta.get("shard")) != str(element.shard):
-                raise Damaged(f"the copy is of shard {meta.get('shard')} of database {meta.get('database')}")
+                raise Damaged(f"the copy belongs to shard {meta.get('shard')} of database {meta.get('database')}")
             wrong = [str(row[0]) for row in handle.connection.execute("PRAGMA integrity_check(10)")]
             if wrong != ["ok"]:
-                raise Damaged(f"SQLite's integrity check of the copy says: {'; '.join(wrong)}")
+                raise Damaged(f"the copy failed SQLite's integrity check: {'; '.join(wrong)}")
             self._chain(BlockReader(handle.connection), element, known)
         except apsw.Error as failed:
             raise Damaged(f"the copy cannot be read: {failed}") from None
@@ -203,7 +203,7 @@ class _VerifyRun:
     def _chain(self, reader: BlockReader, element: Element, known: dict[int, str]) -> None:
         link = _Link(element.shard, element.first - 1, bytes.fromhex(element.previous))
         if element.first == 1 and link.hash != genesis(self._manifest.database, element.shard):
-            raise Damaged(f"the chain of shard {element.shard} does not begin as that of database {self._manifest.database}")
+            raise Damaged(f"the chain of shard {element.shard} does not belong to database {self._manifest.database}")
         for block in reader.blocks(element.first, element.last):
             try:
                 header = link.follow(block.header)
@@ -215,9 +215,7 @@ class _VerifyRun:
             self._count(header, frontier)
             expected = known.get(header.height)
             if expected is not None and link.hash.hex() != expected:
-                raise Damaged(
-                    f"shard {element.shard}, block {header.height} has the hash {link.hash.hex()}, {expected} was expected"
-                )
+                raise Damaged(f"shard {element.shard}, block {header.height}: expected hash {expected}, found {link.hash.hex()}")
             if header.height % _LOOK_EVERY == 0:
                 self._watcher(Step("verifying", self._done, self._total))
         self._check_end(link, element)
@@ -232,13 +230,15 @@ class _VerifyRun:
 
     def _count(self, header: Header, frontier: Frontier) -> None:
         if frontier.size != header.changes or frontier.root() != header.root:
-            raise Damaged(f"shard {header.shard}, block {header.height}: its changes are not those that it was sealed with")
+            raise Damaged(
+                f"shard {header.shard}, block {header.height}: the block's changes do not match the hash that it was sealed with"
+            )
         self._found.blocks += 1
         self._found.changes += header.changes
 
     def _check_end(self, link: _Link, element: Element) -> None:
         if link.height != element.last or link.hash.hex() != element.head:
             raise Damaged(
-                f"it ends with block {link.height} of shard {element.shard} with the hash {link.hash.hex()}, "
-                f"block {element.last} with {element.head} was expected"
+                f"the file ends with block {link.height} of shard {element.shard} (hash {link.hash.hex()}); "
+                f"expected block {element.last} (hash {element.head})"
             )

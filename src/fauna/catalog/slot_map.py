@@ -54,7 +54,7 @@ class SlotMap:
     def grown(self, shards: int) -> SlotMap:
         """Return the map with additional shards, which own no slots yet."""
         if shards < self.shards:
-            raise error("UNKNOWN_ERROR", f"There are {self.shards} shards already")
+            raise error("UNKNOWN_ERROR", f"There are already {self.shards} shards")
         return SlotMap(shards, self.owners, self.version + 1)
 
     def moved(self, slots: Iterable[int], to: int) -> SlotMap:
@@ -63,14 +63,14 @@ class SlotMap:
         owners = list(self.owners)
         for slot in slots:
             if not 0 <= slot < SLOTS:
-                raise error("UNKNOWN_ERROR", f"There is no slot {slot}: they are numbered from 0 to {SLOTS - 1}")
+                raise error("UNKNOWN_ERROR", f"There is no slot {slot}: slots are numbered from 0 to {SLOTS - 1}")
             owners[slot] = to
         return SlotMap(self.shards, tuple(owners), self.version + 1)
 
     def must_have(self, shard: int) -> None:
         """Raise error 1105 if the shard does not exist."""
         if not 0 <= shard < self.shards:
-            raise error("UNKNOWN_ERROR", f"There is no shard {shard}: they are numbered from 0 to {self.shards - 1}")
+            raise error("UNKNOWN_ERROR", f"There is no shard {shard}: shards are numbered from 0 to {self.shards - 1}")
 
     def owned_by(self, shard: int) -> tuple[range, ...]:
         """Return a shard's slots as ascending ranges."""
@@ -90,7 +90,10 @@ class SlotMap:
     @classmethod
     def from_json(cls, saved: Mapping[str, Any]) -> SlotMap:
         if (saved.get("hash"), saved.get("slots")) != (HASH_FORMAT, SLOTS):
-            raise StartError("The rows were spread over shards by another version's rule", "start it with that version")
+            raise StartError(
+                "The rows were sharded by another version of FaunaDB, with a different hash rule",
+                "start the server with that version",
+            )
         shards, runs = saved["shards"], saved["runs"]
         if not (1 <= shards <= SHARDS_MAX and _covers(runs) and all(0 <= owner < shards for _, owner in runs)):
             raise StartError(f"The slot map is damaged: {json.dumps(saved)[:200]}", "restore it from a backup")

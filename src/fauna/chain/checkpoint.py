@@ -87,7 +87,10 @@ class Checkpoint:
         for each in self.shards:
             if each.shard == shard:
                 return each
-        raise CheckpointError(f"the checkpoint has no shard {shard}", "use a later one: the shard may have been added since")
+        raise CheckpointError(
+            f"the checkpoint has no shard {shard}",
+            "use a later checkpoint: the shard may have been added after this one was created",
+        )
 
     def signed_bytes(self) -> bytes:
         return signed_bytes(self.database, self.made_us, self.shards)
@@ -102,12 +105,14 @@ class Checkpoint:
             if wanted != self.public_key:
                 raise CheckpointError(
                     f"the checkpoint is signed by key {self.key_id}, not by the trusted key {key_id(wanted)}",
-                    "it was not made with the key that you trust",
+                    "check that the checkpoint and the public key come from the same server",
                 )
         try:
             Ed25519PublicKey.from_public_bytes(self.public_key).verify(self.signature, self.signed_bytes())
         except (InvalidSignature, ValueError):
-            raise CheckpointError("the checkpoint's signature does not match its content", "it has been changed") from None
+            raise CheckpointError(
+                "the checkpoint's signature does not match its content", "the checkpoint has been modified"
+            ) from None
 
     def as_json(self) -> dict[str, Any]:
         return {
@@ -159,7 +164,7 @@ def _from_pem(pem: str) -> bytes:
     try:
         key = serialization.load_pem_public_key(pem.encode("ascii"))
     except ValueError as problem:
-        raise CheckpointError(f"the public key is not PEM: {problem}") from None
+        raise CheckpointError(f"the public key is not in PEM format: {problem}") from None
     if not isinstance(key, Ed25519PublicKey):
         raise CheckpointError("the public key is not an Ed25519 key")
     return key.public_bytes_raw()
@@ -196,7 +201,7 @@ def _parse(found: Any) -> Checkpoint:
     shards = tuple([_parse_head(each) for each in fields.items("shards", SHARDS_MAX)])
     numbers = [each.shard for each in shards]
     if not numbers or any(later <= earlier for earlier, later in zip(numbers, numbers[1:], strict=False)):
-        raise CheckpointError("a checkpoint must have its shards once each, in ascending order")
+        raise CheckpointError("a checkpoint must list each shard once, in ascending order")
     checkpoint = Checkpoint(
         fields.text("database"),
         fields.number("made_at"),
@@ -206,13 +211,13 @@ def _parse(found: Any) -> Checkpoint:
     )
     named = fields.text("key_id")
     if named != checkpoint.key_id:
-        raise CheckpointError(f"a checkpoint names key {named!r}, its public key is {checkpoint.key_id}")
+        raise CheckpointError(f"the checkpoint's key id {named!r} does not match its public key ({checkpoint.key_id})")
     fields.done()
     return checkpoint
 
 
 def _parse_head(found: Any) -> ShardHead:
-    fields = Fields("a checkpoint's shard", found)
+    fields = Fields("a shard entry of the checkpoint", found)
     head = ShardHead(
         fields.number("shard"),
         fields.number("height"),

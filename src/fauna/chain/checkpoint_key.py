@@ -30,7 +30,7 @@ def load_or_make(directory: Path) -> Ed25519PrivateKey:
         return _load(path)
     except OSError as problem:
         raise CheckpointError(
-            f"the key for checkpoints '{path}' cannot be used: {problem.strerror}",
+            f"cannot use the checkpoint signing key '{path}': {problem.strerror}",
             "make the data directory and the file readable and writable for this user only",
         ) from None
 
@@ -50,11 +50,12 @@ def _load(path: Path) -> Ed25519PrivateKey:
     with os.fdopen(descriptor, "rb") as file:
         status = os.fstat(descriptor)
         if not stat.S_ISREG(status.st_mode):
-            raise CheckpointError(f"the key for checkpoints '{path}' is not a file", "put the key back from a backup")
+            raise CheckpointError(f"the checkpoint signing key '{path}' is not a file", "restore the key from a backup")
         if status.st_mode & _OTHERS:
             raise CheckpointError(
-                f"the key for checkpoints '{path}' is open to other users (mode {stat.S_IMODE(status.st_mode):04o})",
-                "chmod 600; if others may have read it, move it away: a new key is then generated, and you must "
+                f"the checkpoint signing key '{path}' is accessible to other users (mode {stat.S_IMODE(status.st_mode):04o})",
+                "run chmod 600 on the file; if others may have read it, move it away: a new key is then generated, "
+                "and you must "
                 "distribute its public key",
             )
         data = file.read(_KEY_MAX)
@@ -64,7 +65,7 @@ def _load(path: Path) -> Ed25519PrivateKey:
         key = None
     if not isinstance(key, Ed25519PrivateKey):
         raise CheckpointError(
-            f"the key for checkpoints '{path}' is damaged: it is not an Ed25519 private key in PEM form",
+            f"the checkpoint signing key '{path}' is damaged: it is not an Ed25519 private key in PEM form",
             "restore it from a backup, or move it away: a new key is then generated, and you must distribute its public key",
         )
     return key

@@ -60,14 +60,14 @@ class Checkpoints:
         """
         sources = self.sources()
         if not sources:
-            raise CheckpointError("there is no chain to make a checkpoint of")
+            raise CheckpointError("cannot create a checkpoint: the database has no chain")
         with self._lock:
             key, kept = self._must_have_key(), self._must_have_kept()
             made = one.sign(self.database, self._now(kept), [head_of(self.database, each) for each in sources], key)
             try:
                 self._keep(made, kept)
             except OSError as problem:
-                raise CheckpointError(f"'{self._directory / FILE}' cannot be written: {problem.strerror}") from None
+                raise CheckpointError(f"cannot write '{self._directory / FILE}': {problem.strerror}") from None
         return made
 
     def kept(self) -> Sequence[Checkpoint]:
@@ -93,7 +93,7 @@ class Checkpoints:
             try:
                 self._kept = self._read()
             except OSError as problem:
-                raise CheckpointError(f"'{self._directory / FILE}' cannot be read: {problem.strerror}") from None
+                raise CheckpointError(f"cannot read '{self._directory / FILE}': {problem.strerror}") from None
         return self._kept
 
     def _now(self, kept: deque[Checkpoint]) -> int:

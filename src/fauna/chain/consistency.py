@@ -61,8 +61,8 @@ def must_continue(head: ShardHead, source: ChainSource) -> None:
     height = source.height()
     if height < head.height:
         raise ProofError(
-            f"the checkpoint has {head.height} blocks of shard {head.shard}, the chain has {height}",
-            "the database was put back to an earlier state, or blocks were removed",
+            f"the checkpoint has {head.height} blocks of shard {head.shard}, but the chain has only {height}",
+            "the database was restored to an earlier state, or blocks were removed",
         )
     if not continues(head, source):
         raise _rewritten(head.shard, head.height)
@@ -71,7 +71,7 @@ def must_continue(head: ShardHead, source: ChainSource) -> None:
 def must_be_of(checkpoint: Checkpoint, database: str) -> None:
     """Raise ProofError if the checkpoint belongs to another database."""
     if checkpoint.database != database:
-        raise ProofError(f"the checkpoint is of database {checkpoint.database!r}, this one is {database!r}")
+        raise ProofError(f"the checkpoint belongs to database {checkpoint.database!r}, not to {database!r}")
 
 
 def verify_consistency(consistency: Given, checkpoint: Given, public_key: PublicKey | None = None) -> Checkpoint:
@@ -95,8 +95,8 @@ def check(consistency: Consistency, earlier: Checkpoint) -> Checkpoint:
     _check_pair(earlier, later)
     if set(consistency.paths) != {each.shard for each in earlier.shards}:
         raise ProofError(
-            "the proof of consistency is not for the shards of the earlier checkpoint",
-            "it was made for another one: CALL fauna.consistency(checkpoint)",
+            "the consistency proof does not cover the same shards as the earlier checkpoint",
+            "the proof was created for another checkpoint; create a new one with CALL fauna.consistency(checkpoint)",
         )
     for old in earlier.shards:
         new = later.head_of(old.shard)
@@ -110,17 +110,17 @@ def check(consistency: Consistency, earlier: Checkpoint) -> Checkpoint:
 
 def parse(given: Given) -> Consistency:
     """Parse a consistency proof from a dict, JSON text or a file, without verifying it. Raise ProofError if it is invalid."""
-    fields = Fields("a proof of consistency", read_document("a proof of consistency", given))
+    fields = Fields("the consistency proof", read_document("the consistency proof", given))
     fields.kind(TYPE, VERSION)
     later = fields.take("checkpoint")
     if not isinstance(later, dict):
-        raise ProofError("a proof of consistency: 'checkpoint' must be a JSON object")
+        raise ProofError("the consistency proof: 'checkpoint' must be a JSON object")
     paths: dict[int, tuple[bytes, ...]] = {}
     for each in fields.items("shards", SHARDS_MAX):
-        part = Fields("a proof of consistency's shard", each)
+        part = Fields("a shard entry of the consistency proof", each)
         shard = part.number("shard")
         if shard in paths:
-            raise ProofError(f"a proof of consistency has shard {shard} twice")
+            raise ProofError(f"invalid consistency proof: duplicate entry for shard {shard}")
         paths[shard] = part.path("path")
         part.done()
     fields.done()
@@ -129,18 +129,18 @@ def parse(given: Given) -> Consistency:
 
 def _check_pair(earlier: Checkpoint, later: Checkpoint) -> None:
     if earlier.database != later.database:
-        raise ProofError(f"the earlier checkpoint is of database {earlier.database!r}, the later one of {later.database!r}")
+        raise ProofError(f"the checkpoints belong to different databases: {earlier.database!r} and {later.database!r}")
 
 
 def _shorter(shard: int, before: int, now: int) -> ProofError:
     return ProofError(
-        f"shard {shard} had {before} blocks at the earlier checkpoint, and has {now} at the later one",
-        "blocks are missing: the database was put back to an earlier state, or the checkpoints are swapped",
+        f"shard {shard} had {before} blocks at the earlier checkpoint, but has only {now} at the later one",
+        "blocks are missing: the database was restored to an earlier state, or the checkpoints are swapped",
     )
 
 
 def _rewritten(shard: int, height: int) -> ProofError:
     return ProofError(
-        f"the first {height} blocks of shard {shard} are not those of the earlier checkpoint",
-        "history was rewritten, or a document was changed",
+        f"the first {height} blocks of shard {shard} do not match the earlier checkpoint",
+        "history was rewritten, or the proof or a checkpoint was modified",
     )

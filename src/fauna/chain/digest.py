@@ -16,5 +16,5 @@ def without_digest(stored: str) -> str:
     """Return the text that was passed to `with_digest`; raise ValueError if it has changed."""
     text = stored[_HEX:]
     if sha256(text.encode("utf-8", "surrogatepass")).hexdigest() != stored[:_HEX]:
-        raise ValueError("its checksum does not match")
+        raise ValueError("checksum mismatch")
     return text

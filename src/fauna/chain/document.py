@@ -60,7 +60,7 @@ class Fields:
     def text(self, name: str) -> str:
         found = self.take(name)
         if not isinstance(found, str):
-            raise ProofError(f"{self.what}: {name!r} must be a text, not {_kind(found)}")
+            raise ProofError(f"{self.what}: {name!r} must be a string, not {_kind(found)}")
         return found
 
     def hexadecimal(self, name: str, size: int | None = None) -> bytes:
@@ -81,14 +81,16 @@ class Fields:
         """Take `type` and `version`, and refuse a document of another type or of a later version."""
         found = self.text("type")
         if found != kind:
-            raise ProofError(f"{self.what} is expected, a document of type {found!r} is given", f"its type must be {kind!r}")
+            raise ProofError(f"expected {self.what}, got a document of type {found!r}", f"the document's type must be {kind!r}")
         number = self.number("version")
         if number != version:
-            raise ProofError(f"{self.what} is of version {number}, version {version} is known", "use a newer FaunaDB")
+            raise ProofError(f"{self.what} has unsupported format version {number} (expected {version})", "upgrade FaunaDB")
 
     def done(self) -> None:
         if self._left:
-            raise ProofError(f"{self.what} has an unknown field {next(iter(self._left))!r}", "no signature or hash covers it")
+            raise ProofError(
+                f"{self.what} has an unknown field {next(iter(self._left))!r}", "the field is not covered by a signature or hash"
+            )
 
 
 def from_hex(what: str, found: Any, size: int | None = None) -> bytes:
@@ -114,11 +116,11 @@ def read_document(what: str, given: Given, size_max: int = DOCUMENT_MAX) -> Any:
     else:
         raise ProofError(f"{what} must be a dict, JSON text or the name of a file, not {_kind(given)}")
     if len(text) > size_max:
-        raise ProofError(f"{what} has {len(text)} characters, at most {size_max} are read")
+        raise ProofError(f"{what} is too long: {len(text)} characters, but the limit is {size_max}")
     try:
         return json.loads(text, object_pairs_hook=_object, parse_constant=_no_constant)
     except (ValueError, RecursionError) as problem:
-        raise ProofError(f"{what} is not JSON: {problem}") from None
+        raise ProofError(f"{what} is not valid JSON: {problem}") from None
 
 
 def write_document(fields: Mapping[str, Any]) -> str:
@@ -132,7 +134,7 @@ def _read_file(what: str, path: str | Path, size_max: int) -> str:
             data = file.read(size_max + 1)
         return data.decode("utf-8")
     except UnicodeDecodeError:
-        raise ProofError(f"{what}: file '{os.fspath(path)}' is not text in UTF-8") from None
+        raise ProofError(f"{what}: file '{os.fspath(path)}' is not UTF-8 text") from None
     except (OSError, ValueError) as problem:
         reason = problem.strerror if isinstance(problem, OSError) else problem
         raise ProofError(
@@ -144,7 +146,7 @@ def _read_file(what: str, path: str | Path, size_max: int) -> str:
 def _object(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
     found = dict(pairs)
     if len(found) != len(pairs):
-        raise ValueError("a field occurs twice")
+        raise ValueError("duplicate field name")
     return found
 
 
@@ -153,7 +155,7 @@ def _no_constant(name: str) -> Any:
 
 
 def _kind(found: Any) -> str:
-    names = {dict: "an object", list: "a list", str: "a text", int: "a number", float: "a number", bool: "true or false"}
+    names = {dict: "an object", list: "a list", str: "a string", int: "a number", float: "a number", bool: "true or false"}
     return "null" if found is None else names.get(type(found), type(found).__name__)
 
 

@@ -167,9 +167,9 @@ def read_varint(data: bytes, at: int) -> tuple[int, int]:
             if shift > _VARINT_BITS_MAX:
                 raise Malformed("a number is longer than 64 bits")
     except IndexError:
-        raise Malformed("it ends in the middle of a number") from None
+        raise Malformed("unexpected end of data in a number") from None
     if byte == 0:
-        raise Malformed("a number has a zero byte too many")
+        raise Malformed("a number is encoded with a redundant zero byte")
     return number, at + 1
 
 
@@ -182,7 +182,7 @@ def read_bytes(data: bytes, at: int) -> tuple[bytes, int]:
     length, at = read_varint(data, at)
     end = at + length
     if end > len(data):
-        raise Malformed(f"{length} bytes are announced, {len(data) - at} are there")
+        raise Malformed(f"expected {length} bytes, but only {len(data) - at} remain")
     return data[at:end], end
 
 
@@ -191,7 +191,7 @@ def read_text(data: bytes, at: int) -> tuple[str, int]:
     try:
         return found.decode("utf-8", "surrogatepass"), at
     except UnicodeDecodeError:
-        raise Malformed("a text is not UTF-8") from None
+        raise Malformed("a string is not valid UTF-8") from None
 
 
 def value_end(data: bytes, at: int) -> int:
@@ -214,7 +214,7 @@ def skip_row(data: bytes, at: int) -> int:
     size = len(data)
     for _ in range(count):
         if at >= size:
-            raise Malformed("it ends in the middle of a row")
+            raise Malformed("unexpected end of data in a row")
         tag = data[at]
         at += 1
         if tag == 3 or tag == 4:
@@ -227,9 +227,9 @@ def skip_row(data: bytes, at: int) -> int:
         elif tag == 2:
             at += 8
         elif tag:
-            raise Malformed(f"there is no kind of value {tag}")
+            raise Malformed(f"unknown value type {tag}")
     if at > size:
-        raise Malformed("it ends in the middle of a value")
+        raise Malformed("unexpected end of data in a value")
     return at
 
 
@@ -239,7 +239,7 @@ def decode_row(data: bytes, at: int = 0) -> tuple[tuple[Stored, ...], int]:
     values: list[Stored] = []
     for _ in range(count):
         if at >= len(data):
-            raise Malformed("it ends in the middle of a row")
+            raise Malformed("unexpected end of data in a row")
         tag = data[at]
         at += 1
         if tag == 0:
@@ -251,7 +251,7 @@ def decode_row(data: bytes, at: int = 0) -> tuple[tuple[Stored, ...], int]:
             values.append(number)
         elif tag == 2:
             if at + 8 > len(data):
-                raise Malformed("it ends in the middle of a value")
+                raise Malformed("unexpected end of data in a value")
             values.append(_DOUBLE.unpack_from(data, at)[0])
             at += 8
         elif tag == 3:
@@ -261,7 +261,7 @@ def decode_row(data: bytes, at: int = 0) -> tuple[tuple[Stored, ...], int]:
             raw, at = read_bytes(data, at)
             values.append(raw)
         else:
-            raise Malformed(f"there is no kind of value {tag}")
+            raise Malformed(f"unknown value type {tag}")
     return tuple(values), at
 
 
@@ -296,7 +296,7 @@ class Change:
 def decode_change(data: bytes) -> Change:
     """Decode a change; raise Malformed unless `data` is exactly one change."""
     if not data:
-        raise Malformed("a change has no bytes")
+        raise Malformed("a change record is empty")
     kind = data[0]
     table, at = read_text(data, 1)
     if kind in (INSERT, UPDATE, DELETE, REWRITE):
@@ -318,9 +318,9 @@ def decode_change(data: bytes) -> Change:
         change = Change(kind, table, leaf=data[at : at + 32])
         at += 32
     else:
-        raise Malformed(f"there is no kind of change {kind}")
+        raise Malformed(f"unknown kind of change {kind}")
     if at != len(data):
-        raise Malformed(f"a change has {len(data)} bytes, {at} were expected")
+        raise Malformed(f"invalid change record: expected {at} bytes, got {len(data)}")
     return change
 
 
@@ -393,13 +393,13 @@ class Header(NamedTuple):
 def decode_header(data: bytes) -> Header:
     """Decode a header; raise Malformed unless `data` is exactly one header of a known version."""
     if not data:
-        raise Malformed("a header has no bytes")
+        raise Malformed("the block header is empty")
     if data[0] != VERSION:
-        raise Malformed(f"a header is of version {data[0]}, version {VERSION} is known")
+        raise Malformed(f"unsupported block header version {data[0]} (expected {VERSION})")
     shard, at = read_varint(data, 1)
     height, at = read_varint(data, at)
     if at + 64 > len(data):
-        raise Malformed("a header ends in the middle of a hash")
+        raise Malformed("the block header is truncated")
     previous, root = data[at : at + 32], data[at + 32 : at + 64]
     changes, at = read_varint(data, at + 64)
     time_us, at = read_varint(data, at)
@@ -413,7 +413,7 @@ def decode_header(data: bytes) -> Header:
     epoch, at = read_varint(data, at)
     schema, at = read_varint(data, at)
     if at != len(data):
-        raise Malformed(f"a header has {len(data)} bytes, {at} were expected")
+        raise Malformed(f"invalid block header: expected {at} bytes, got {len(data)}")
     return Header(shard, height, previous, root, changes, time_us, gtrid, tuple(shards), user, epoch, schema)
 
 

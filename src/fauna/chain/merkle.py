@@ -133,7 +133,7 @@ def grouped(size: int, leaves: Callable[[int, int], Sequence[bytes]], stored: Su
             first, end = group * GROUP, min(size, (group + 1) * GROUP)
             below = leaves(first, end)
             if len(below) != end - first:
-                raise ValueError(f"{end - first} hashes were asked for, {len(below)} are there")
+                raise ValueError(f"expected {end - first} hashes, got {len(below)}")
             found = [below]
             while len(below) > 1:
                 below = [node_hash(below[i], below[i + 1]) for i in range(0, len(below) - 1, 2)]
@@ -161,7 +161,7 @@ def root_at(size: int, subtree: Subtree) -> bytes:
 def inclusion_path(index: int, size: int, subtree: Subtree) -> list[bytes]:
     """Return the inclusion proof of a leaf among the first `size`: PATH(index, D_size), RFC 9162 §2.1.3.1."""
     if not 0 <= index < size:
-        raise ValueError(f"there is no leaf {index} in a tree of {size}")
+        raise ValueError(f"leaf {index} is out of range for a tree of {size} leaves")
     path: list[bytes] = []
     start, within = 0, index
     while size > 1:
@@ -182,7 +182,7 @@ def consistency_path(first: int, second: int, subtree: Subtree) -> list[bytes]:
     The proof is empty if the sizes are equal or the first tree is empty.
     """
     if not 0 <= first <= second:
-        raise ValueError(f"a tree of {second} cannot begin with one of {first}")
+        raise ValueError(f"a tree of {first} leaves cannot be a prefix of a tree of {second} leaves")
     path: list[bytes] = []
     if first == 0:
         return path

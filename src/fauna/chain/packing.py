@@ -63,7 +63,7 @@ def unpacked(payload: bytes, unpacker: ZstdUnpacker) -> bytes:
         except TooLarge:
             return unpacker.unpack(data, min(_end(unpacker.start(data, _START_BYTES)), _PAYLOAD_BYTES_MAX))
     except DecompressionError as failed:
-        raise Malformed(f"its changes cannot be decompressed: {failed}") from None
+        raise Malformed(f"cannot decompress the block's changes: {failed}") from None
 
 
 def _end(start: bytes) -> int:

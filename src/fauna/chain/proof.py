@@ -125,7 +125,9 @@ def make(database: str, source: ChainSource, height: int, change: int | None, tr
     Raise ProofError if there is no such block or change, or retention has removed it.
     """
     if not 1 <= height <= tree_size:
-        raise ProofError(f"shard {source.shard} has no block {height} among its first {tree_size}", "blocks count from 1")
+        raise ProofError(
+            f"shard {source.shard} has no block {height} among its first {tree_size} blocks", "blocks are numbered from 1"
+        )
     path = inclusion_path(height - 1, tree_size, subtrees(source, tree_size))
     part = None if change is None else _change_proof(source, height, change)
     return Proof(database, source.shard, height, source.header(height), part, tree_size, tuple(path))
@@ -135,7 +137,8 @@ def _change_proof(source: ChainSource, height: int, index: int) -> ChangeProof:
     changes = source.changes(height)
     if not 0 <= index < len(changes):
         raise ProofError(
-            f"block {height} of shard {source.shard} has no change {index}, it has {len(changes)}", "changes count from 0"
+            f"block {height} of shard {source.shard} has no change {index}: it has only {len(changes)} changes",
+            "changes are numbered from 0",
         )
     if changes[index][:1] == bytes([PRUNED]):
         raise ProofError(
@@ -169,7 +172,7 @@ def parse(given: Given) -> Proof:
 def _parse_change(found: Any) -> ChangeProof | None:
     if found is None:
         return None
-    fields = Fields("a proof's change", found)
+    fields = Fields("the change in the proof", found)
     change = ChangeProof(fields.number("index"), fields.hexadecimal("bytes"), fields.path("path"))
     fields.done()
     return change
@@ -192,19 +195,22 @@ def verify_proof(proof: Given, checkpoint: Given, public_key: PublicKey | None =
 def check(proof: Proof, checkpoint: Checkpoint) -> VerifiedProof:
     """Do the checks of `verify_proof` with a checkpoint whose signature has been verified."""
     if proof.database != checkpoint.database:
-        raise ProofError(f"the proof is of database {proof.database!r}, the checkpoint of {checkpoint.database!r}")
+        raise ProofError(
+            f"the proof belongs to database {proof.database!r}, but the checkpoint belongs to {checkpoint.database!r}"
+        )
     head = checkpoint.head_of(proof.shard)
     if proof.tree_size != head.height:
         raise ProofError(
-            f"the proof is for {proof.tree_size} blocks of shard {proof.shard}, the checkpoint has {head.height}",
-            "each proof goes with the checkpoint it was made for: CALL fauna.proof(block, shard, change, checkpoint)",
+            f"the proof is for {proof.tree_size} blocks of shard {proof.shard}, but the checkpoint has {head.height}",
+            "a proof is valid only with the checkpoint it was created for; use CALL fauna.proof(block, shard, "
+            "change, checkpoint)",
         )
     header = _check_header(proof)
     found = block_hash(proof.header)
     if not includes(found, proof.height - 1, head.height, proof.path, head.root):
         raise ProofError(
             f"block {proof.height} of shard {proof.shard} is not in the checkpoint's history",
-            "its header or the path has been changed, or it is of another history",
+            "the block's header or Merkle path was modified, or the block belongs to another history",
         )
     _check_ends(proof, header, found, head)
     change = None if proof.change is None else _check_change(proof.change, header)
@@ -218,8 +224,8 @@ def _check_header(proof: Proof) -> Header:
         raise ProofError(f"the block's header is damaged: {problem}") from None
     if (header.shard, header.height) != (proof.shard, proof.height):
         raise ProofError(
-            f"the header is of block {header.height} of shard {header.shard}, "
-            f"the proof says block {proof.height} of shard {proof.shard}"
+            f"the header belongs to block {header.height} of shard {header.shard}, "
+            f"but the proof is for block {proof.height} of shard {proof.shard}"
         )
     return header
 
@@ -227,17 +233,17 @@ def _check_header(proof: Proof) -> Header:
 def _check_ends(proof: Proof, header: Header, found: bytes, head: ShardHead) -> None:
     """Check what the tree does not: block 1 must follow this database's genesis, and the last block must be the head."""
     if proof.height == 1 and header.previous != genesis(proof.database, proof.shard):
-        raise ProofError(f"block 1 of shard {proof.shard} does not begin a chain of database {proof.database!r}")
+        raise ProofError(f"block 1 of shard {proof.shard} does not belong to database {proof.database!r}")
     if proof.height == head.height and found != head.head:
-        raise ProofError(f"block {proof.height} of shard {proof.shard} is not the head that the checkpoint names")
+        raise ProofError(f"block {proof.height} of shard {proof.shard} does not match the latest block in the checkpoint")
 
 
 def _check_change(proof: ChangeProof, header: Header) -> ProvedChange:
     where = f"change {proof.index} of block {header.height} of shard {header.shard}"
     if proof.index >= header.changes:
-        raise ProofError(f"the block has {header.changes} changes, there is no {where}", "changes count from 0")
+        raise ProofError(f"there is no {where}: the block has only {header.changes} changes", "changes are numbered from 0")
     if not includes(leaf_hash(proof.data), proof.index, header.changes, proof.path, header.root):
-        raise ProofError(f"{where} is not what the block has there", "the change or its path has been altered")
+        raise ProofError(f"{where} does not match the block", "the change or its path has been altered")
     try:
         change = decode_change(proof.data)
         before, after = change.row_before, change.row_after

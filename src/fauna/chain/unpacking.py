@@ -34,7 +34,7 @@ class ZstdUnpacker:
         try:
             size = zstandard.frame_content_size(data)
             if size > bytes_max:
-                raise TooLarge(f"it has {size:,} bytes, but the limit is {bytes_max:,}")
+                raise TooLarge(f"the uncompressed data has {size:,} bytes, but the limit is {bytes_max:,}")
             found: bytes = self._decompressor.decompress(data, max_output_size=bytes_max)
         except zstandard.ZstdError as problem:
             raise DecompressionError(str(problem)) from None
@@ -58,5 +58,5 @@ def unpack_zlib(data: bytes, bytes_max: int) -> bytes:
     except zlib.error as problem:
         raise DecompressionError(str(problem)) from None
     if len(found) > bytes_max:
-        raise TooLarge(f"it has more than {bytes_max:,} bytes")
+        raise TooLarge(f"the uncompressed data has more than {bytes_max:,} bytes")
     return found

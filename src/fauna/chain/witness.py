@@ -98,7 +98,7 @@ def _tls(ca_file: str) -> ssl.SSLContext:
     try:
         context = ssl.create_default_context(cafile=ca_file or None)  # checks the certificate and the host's name
     except (OSError, ssl.SSLError) as problem:
-        raise WitnessError(f"the certificate authority {ca_file!r} cannot be read: {problem}") from None
+        raise WitnessError(f"cannot read the certificate authority {ca_file!r}: {problem}") from None
     context.minimum_version = ssl.TLSVersion.TLSv1_2
     return context
 
@@ -116,7 +116,7 @@ def _to_path(target: str) -> Export:
         try:
             (to_directory if target.endswith("/") or path.is_dir() else to_file)(checkpoint)
         except OSError as problem:
-            raise WitnessError(f"'{path}' cannot be written: {problem.strerror}") from None
+            raise WitnessError(f"cannot write '{path}': {problem.strerror}") from None
 
     return export
 
@@ -236,7 +236,7 @@ class Witness:
                 return True
             if self._stopping.is_set() or (attempt < ATTEMPTS_MAX and self._wait(retry_delay_s(attempt))):
                 return False
-        log.error("checkpoint not exported to %s: %s", self._state.target, self._state.problem)
+        log.error("cannot export the checkpoint to %s: %s", self._state.target, self._state.problem)
         return False
 
     def _failed(self, made: Checkpoint | None, attempt: int, problem: Exception) -> None:
@@ -246,7 +246,7 @@ class Witness:
         )
         if made is not None:
             self._remember(made, text)
-        log.warning("checkpoint, attempt %d of %d: %s", attempt, ATTEMPTS_MAX, text)
+        log.warning("checkpoint export failed (attempt %d of %d): %s", attempt, ATTEMPTS_MAX, text)
 
     def _done(self, made: Checkpoint, attempt: int) -> None:
         self._state = replace(

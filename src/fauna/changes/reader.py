@@ -201,24 +201,26 @@ class ChangeReader:
         # The position after all existing events is one microsecond later than the last of them.
         if not self._source.clock.has_come(found.time_us - 1):
             now = shown(self._source.clock.now_us())
-            raise error("WRONG_POSITION", begin, f"that is in the future, {shown(found.time_us)}: it is {now} UTC")
+            raise error("WRONG_POSITION", begin, f"{shown(found.time_us)} is in the future: the current time is {now} UTC")
         return found
 
     def _block_time(self, block: BlockName, text: str) -> int:
         if block.shard >= len(self._chains):
-            raise error("WRONG_POSITION", text, f"there is no shard {block.shard}: there are {len(self._chains)}, from 0")
+            raise error(
+                "WRONG_POSITION", text, f"there is no shard {block.shard}: shards are numbered from 0 to {len(self._chains) - 1}"
+            )
         encoded = self._chains[block.shard].blocks.header(block.height)
         if encoded is None:
             head = self._chains[block.shard].blocks.head()
             last = head.height if head is not None else 0
-            raise error("WRONG_POSITION", text, f"shard {block.shard} has the blocks 1 to {last}")
+            raise error("WRONG_POSITION", text, f"shard {block.shard} has only blocks 1 to {last}")
         return decode_header(encoded).time_us
 
     def _check_known(self, wanted: Position, text: str) -> None:
         if wanted.event and not any(
             (header := chain.next()) is not None and header.time_us == wanted.time_us for chain in self._chains
         ):
-            raise error("WRONG_POSITION", text, "no transaction of this database was committed then")
+            raise error("WRONG_POSITION", text, "no transaction of this database was committed at that position")
 
     def _named(self, table: str) -> tuple[str, str]:
         schema, dot, name = table.partition(".")
@@ -267,8 +269,12 @@ class ChangeReader:
                 continue
             if told.op == GONE:
                 if self._whole:
-                    removed = f"retention has removed changes of {told.table.schema}.{told.table.name} that come after it"
-                    raise error("WRONG_POSITION", self._begin_text, f"{removed}; begin later, or at 'start' with what is left")
+                    removed = f"retention has removed changes of {told.table.schema}.{told.table.name} after this position"
+                    raise error(
+                        "WRONG_POSITION",
+                        self._begin_text,
+                        f"{removed}; use a later position, or 'start' to read the remaining changes",
+                    )
                 continue
             seen = self._visible(told)
             text = seen.json(self._source.name, str(self._at)) if seen is not None else None

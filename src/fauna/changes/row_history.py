@@ -163,8 +163,11 @@ def _key_columns(table: Table, key: Key) -> list[Column]:
     primary = table.primary_key
     columns = [table.by_name[part.column.lower()] for part in primary.parts] if primary is not None else []
     if len(key) != max(1, len(columns)):
-        what = ", ".join([column.name for column in columns]) or "none, so that one value is expected, the number of the row"
-        raise error("UNKNOWN_ERROR", f"the primary key of {table.schema}.{table.name} is: {what}; {len(key)} values were given")
+        what = ", ".join([column.name for column in columns]) or "none; give the row number instead"
+        raise error(
+            "UNKNOWN_ERROR",
+            f"expected one value for each primary key column of {table.schema}.{table.name} ({what}), got {len(key)}",
+        )
     return columns
 
 

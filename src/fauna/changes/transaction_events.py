@@ -274,7 +274,7 @@ class _Shape:
     def row(self, encoded: bytes) -> tuple[Stored, ...]:
         row, _ = decode_row(encoded)
         if len(row) != self._width:
-            raise Malformed(f"a row of {self.table.physical} has {len(row)} columns, {self._width} were expected")
+            raise Malformed(f"a row of {self.table.physical} has {len(row)} columns; expected {self._width}")
         return row
 
     def stored(self, encoded: bytes) -> dict[str, Stored]:

@@ -66,9 +66,9 @@ def run(args: argparse.Namespace) -> int:
     verifies = args.what[0] == "verify"
     if len(args.what) != (2 if verifies else 1):
         asked = (
-            "give the backup to verify (faunadb backup verify SRC)"
+            "missing the backup to verify (usage: faunadb backup verify SRC)"
             if verifies
-            else "one directory is expected (faunadb backup DEST)"
+            else "expected exactly one directory (usage: faunadb backup DEST)"
         )
         print(f"faunadb backup: {asked}", file=sys.stderr)
         return 2
@@ -123,7 +123,9 @@ def _of_server(args: argparse.Namespace, target: Path) -> int:
         except SqlError as refused:
             if refused.errno != _NOT_SUPPORTED:
                 raise
-            raise BackupError(f"{refused.message}: name the cluster with --data, or with --cluster and --certificates") from None
+            raise BackupError(
+                f"{refused.message}: specify the cluster with --data, or with --cluster and --certificates"
+            ) from None
         found = _call(link, "CALL fauna.backup_status()")
         while found["state"] == RUNNING:
             progress_watcher(progress)(Step(found["what"], found["done"], found["total"], found["unit"]))

@@ -17,6 +17,6 @@ def configure(parser: argparse.ArgumentParser) -> None:
 
 def run(args: argparse.Namespace) -> int:
     if importlib.util.find_spec("bench") is None:
-        print("faunadb: the benchmark needs a source checkout; run there: make bench", file=sys.stderr)
+        print("faunadb: the benchmark needs a source checkout; run `make bench` in one", file=sys.stderr)
         return 2
     return subprocess.call([sys.executable, "-m", "bench", *args.arguments])

@@ -114,7 +114,7 @@ def _up(args: argparse.Namespace) -> int:
     from fauna.cluster.local.starting import start
 
     if args.shards != 1:
-        raise StartError("a cluster has one shard in this release", "leave out --shards")
+        raise StartError("this release supports only one shard per cluster", "omit --shards")
     if args.nodes == 1 and not (args.data / FILE_NAME).exists():
         raise StartError("a cluster needs a replica that acknowledges commits", "use --nodes 2 or more, or `faunadb serve`")
     if args.from_backup is not None:
@@ -145,7 +145,7 @@ def _up_from_backup(args: argparse.Namespace) -> int:
     from fauna.progress import Progress
 
     if (args.data / FILE_NAME).exists():
-        raise StartError(f"there is a cluster in {args.data} already", "give another directory with --data")
+        raise StartError(f"{args.data} already contains a cluster", "give another directory with --data")
     tell, progress = _steps(), Progress("restore", quiet=not sys.stderr.isatty())
     cluster = LocalCluster.make(args.data, 1, args.coordinator or "", args.port)
     try:
@@ -154,7 +154,10 @@ def _up_from_backup(args: argparse.Namespace) -> int:
         progress.end()
     tell("restored the backup to the first data node")
     start(start_and_add_nodes(cluster, args.nodes), "", tell)
-    print(f"ready for connections on 127.0.0.1:{cluster.port}, with the backup's accounts, in {cluster.directory}", flush=True)
+    print(
+        f"ready for connections on 127.0.0.1:{cluster.port}, data in {cluster.directory}; log in with an account from the backup",
+        flush=True,
+    )
     return 0
 
 
@@ -257,7 +260,7 @@ def _switchover(args: argparse.Namespace) -> int:
     begun_s = time.monotonic()
     with contextlib.closing(cluster.coordinator.open()) as coordinator:
         switch_over(coordinator, name, _SWITCHOVER_S_MAX)
-    print(f"{name} is the primary, after {time.monotonic() - begun_s:.1f} s")
+    print(f"{name} is the primary now; the switchover took {time.monotonic() - begun_s:.1f} s")
     return 0
 
 
@@ -268,7 +271,7 @@ def _upgrade(args: argparse.Namespace) -> int:
     upgrade(cluster_target_of(args), args.names, lambda step: print(step, flush=True))
     if not args.cluster and not args.names:
         for name in restart_query_nodes(LocalCluster.load(args.data)):
-            print(f"{name} serves clients again")
+            print(f"{name} is serving clients again")
     return 0
 
 
@@ -317,7 +320,7 @@ def _certificates(args: argparse.Namespace) -> int:
     for name in args.names:
         make_certificate(authority, args.data / name, name, [name])
         print(f"{args.data / name}: give this directory only to node {name}, as its --certificates")
-    print(f"{authority}: keep it off the nodes; anyone with its ca-key.pem can admit new nodes to the cluster")
+    print(f"{authority}: do not copy this directory to the nodes; anyone with its ca-key.pem can add nodes to the cluster")
     return 0
 
 

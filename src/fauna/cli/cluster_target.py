@@ -14,7 +14,7 @@ from fauna.errors import StartError
 def cluster_target_of(args: argparse.Namespace) -> ClusterTarget:
     if args.cluster or args.certificates:
         if not (args.cluster and args.certificates):
-            raise StartError("--cluster and --certificates must be given together", "any node's certificates will do")
+            raise StartError("--cluster and --certificates must be given together", "the certificates of any node can be used")
         address = coordinator_address(args.cluster)
         return ClusterTarget(address, args.certificates, lambda: statuses(address, args.certificates))
     cluster = LocalCluster.load(args.data)

@@ -16,7 +16,7 @@ from typing import Any
 def configure(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("scenario", nargs="*", metavar="SCENARIO", help="blog, shop, inventory or ledger [all]")
     parser.add_argument("--uri", help="mysql://user:password@host:port of a running server")
-    parser.add_argument("--json", action="store_true", help="print one JSON document instead")
+    parser.add_argument("--json", action="store_true", help="print one JSON document instead of text")
 
 
 def run(args: argparse.Namespace) -> int:
@@ -26,7 +26,7 @@ def run(args: argparse.Namespace) -> int:
     known = [name for name, _, _ in SCENARIOS]
     unknown = sorted(set(args.scenario) - set(known))
     if unknown:
-        print(f"faunadb demo: there is no scenario '{unknown[0]}'; choose from {', '.join(known)}", file=sys.stderr)
+        print(f"faunadb demo: unknown scenario '{unknown[0]}'; choose from {', '.join(known)}", file=sys.stderr)
         return 2
 
     say: Callable[[str], None] = (lambda line: None) if args.json else (lambda line: print(line, flush=True))

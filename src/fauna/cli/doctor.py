@@ -45,11 +45,11 @@ PACKAGES: Final = {"apsw": "apsw-sqlite3mc", "cryptography": "cryptography", "h1
 KEY_FINDINGS: Final = {
     "duplicates": (
         "unique key", "wrong", "{count} rows of {table} share their value of key {key} with another row",
-        "keep one row of each value: UPDATE or DELETE the others, with these conditions in WHERE",
+        "keep one row per value, and UPDATE or DELETE the others; use the listed conditions in WHERE",
     ),
     "orphans": (
         "foreign key", "wrong", "{count} rows of {table} have no parent row for {key}",
-        "insert the missing parents, or UPDATE or DELETE the rows, with these conditions in WHERE",
+        "insert the missing parent rows, or UPDATE or DELETE the child rows; use the listed conditions in WHERE",
     ),
     "copies": (
         "BROADCAST copies", "wrong", "{count} copies of rows of {table} are not on every shard",
@@ -60,12 +60,12 @@ KEY_FINDINGS: Final = {
     ),
     "unchecked": (
         "foreign key", "warning", "{key} of {table} is not checked, because its columns are encrypted",
-        "look for rows without a parent with a LEFT JOIN",
+        "use a LEFT JOIN to find rows that have no parent",
     ),
     "weights": (
         "collation", "warning", "{table} still uses the approximate weights of {key} from an earlier release",
-        "for the exact ones, ALTER TABLE {table} CONVERT TO CHARACTER SET with COLLATE {key}, or export the database and "
-        "import it into a new one",
+        "to use the exact weights, run ALTER TABLE {table} CONVERT TO CHARACTER SET with COLLATE {key}, or export "
+        "the database and import it into a new one",
     ),
 }  # fmt: skip
 """The check's name, state, detail and advice for each kind of broken key."""
@@ -270,7 +270,7 @@ def _sync(data: Path) -> Finding:
                 sync_data(file.fileno())
                 took.append(time.perf_counter() - begun)
         except OSError as problem:
-            return Finding("durable write", "wrong", str(problem.strerror), "nothing can be committed here")
+            return Finding("durable write", "wrong", str(problem.strerror), "transactions cannot be committed in this directory")
     median = sorted(took)[len(took) // 2]
     detail = f"{median * 1000:.2f} ms (median of {SYNCS})"
     if median > SYNC_SLOW_S:
@@ -292,7 +292,7 @@ def _certificate(settings: Settings) -> Finding:
         return Finding("TLS", "wrong", f"{settings.tls_cert}: {problem}", "give a certificate in PEM format")
     left = (certificate.not_valid_after_utc - datetime.datetime.now(datetime.UTC)).days
     if left < 0:
-        return Finding("TLS", "wrong", f"{settings.tls_cert} expired {-left} days ago", "renew it")
+        return Finding("TLS", "wrong", f"{settings.tls_cert} expired {-left} days ago", "renew the certificate")
     soon = left < CERTIFICATE_DAYS_MIN
     detail = f"{settings.tls_cert} is valid for {left} days"
-    return Finding("TLS", "warning" if soon else "ok", detail, "renew it" if soon else "")
+    return Finding("TLS", "warning" if soon else "ok", detail, "renew the certificate" if soon else "")

@@ -33,7 +33,7 @@ def run(args: argparse.Namespace) -> int:
     if args.remove:
         return change(args.data, key, NO_KEY, "is no longer encrypted")
     if (args.data / FILE).exists():
-        raise StartError(f"'{args.data}' is encrypted already", "use faunadb rekey to change its key, or --remove to decrypt it")
+        raise StartError(f"'{args.data}' is already encrypted", "use faunadb rekey to change its key, or --remove to decrypt it")
     return change(args.data, NO_KEY, key, "is encrypted")
 
 

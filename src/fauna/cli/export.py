@@ -91,7 +91,7 @@ def _form(args: argparse.Namespace) -> str:
         form = _FORMS.get(endings[-1] if endings else "")
         if form is None:
             raise StartError(
-                f"cannot tell the format of {args.output} from its name; give --format with one of: {', '.join(_CHOICES)}"
+                f"cannot infer the format from the file name {args.output}; use --format with one of: {', '.join(_CHOICES)}"
             )
     form = form or ("csv" if one or into_directory else "sql")
     if form == "sqlite" and (one or args.tables or not args.output or into_directory):
@@ -101,7 +101,7 @@ def _form(args: argparse.Namespace) -> str:
     if form == "sql" and (args.query is not None or into_directory):
         raise StartError("the sql format writes tables to a single file; it cannot be used with --query or a directory")
     if form in _TEXT and not one and not into_directory:
-        raise StartError("several tables need a directory: -o NAME/")
+        raise StartError("exporting several tables requires an output directory: use -o NAME/")
     return form
 
 

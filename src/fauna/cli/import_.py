@@ -71,7 +71,8 @@ def configure(parser: argparse.ArgumentParser) -> None:
     text.add_argument("--header-line", metavar="N", type=int, help="line number of the header row")
     text.add_argument("--no-quotes", action="store_true", help="treat quotes as ordinary characters, as in many TSV files")
     text.add_argument("--backslashes", choices=BACKSLASHES,
-                      help="plain: ordinary characters; escape: as MySQL writes them; keep: as PHP does")  # fmt: skip
+                      help="how to read backslashes: as ordinary characters (plain), as escapes like MySQL's LOAD DATA "
+                           "(escape), or as written by PHP's fputcsv (keep)")  # fmt: skip
     text.add_argument("--decimal", metavar="MARK", type=_choice(".", ","), action="append", default=[],
                       help="decimal mark, . or , (COLUMN=MARK for one column; repeatable)")  # fmt: skip
     text.add_argument("--dates", metavar="ORDER", type=_choice(*ORDERS), action="append", default=[],
@@ -81,8 +82,10 @@ def configure(parser: argparse.ArgumentParser) -> None:
     text.add_argument("--type", metavar="COLUMN=TYPE", action="append", default=[],
                       help="column type: text, number, date, time, boolean, a MySQL type, or skip (repeatable)")  # fmt: skip
     text.add_argument("--sheet", metavar="NAME", help="workbook sheet to import [the first visible sheet with a table]")
-    text.add_argument("--rows", metavar="MEMBER", help="the member of a JSON object that holds the rows; . for the object itself")
-    text.add_argument("--skip-lines", metavar="N,N-N", default="", help="skip these lines")
+    text.add_argument(
+        "--rows", metavar="MEMBER", help="member of the JSON object that contains the rows; use . to import the object as one row"
+    )
+    text.add_argument("--skip-lines", metavar="N,N-N", default="", help="line numbers and ranges to skip, such as 3,7-9")
     text.add_argument("--sums", action="store_true", default=None, help="import rows of totals or units as ordinary rows")
     text.add_argument("--formulas", action="store_true",
                       help="keep an apostrophe that precedes text resembling a spreadsheet formula")  # fmt: skip
@@ -155,7 +158,7 @@ def _server(args: argparse.Namespace, progress: Told) -> Report:
     database = options_of(args.source).get("database")
     shown = re.sub(r"//[^/]*@", "//", args.source.partition("?")[0])
     if not database:
-        raise StartError(f"the source URI names no database; use {shown.rstrip('/')}/NAME")
+        raise StartError(f"the source URI has no database name; use {shown.rstrip('/')}/NAME")
     with closing(_connected(args.source)) as source, closing(linked(args)) as link:
         into = _into_database(args) or database
         refuse_masks(source)
@@ -166,7 +169,7 @@ def _server(args: argparse.Namespace, progress: Told) -> Report:
 
 def _refuse_key(args: argparse.Namespace) -> None:
     if args.primary_key:
-        raise StartError("--primary-key is for CSV, JSON and workbooks; this source defines its own keys")
+        raise StartError("--primary-key applies only to CSV, JSON and workbooks; this source defines its own keys")
 
 
 def _warn(hidden: str) -> None:
@@ -208,7 +211,7 @@ def _table(link: Link, path: Path, name: str, args: argparse.Namespace, progress
     if not 1000 <= args.first_year <= 9900:
         raise StartError(f"--first-year must be a four-digit year, not {args.first_year}")
     if args.header_line is not None and args.header_line < 1:
-        raise StartError("--header-line counts from 1; use --no-header if there is no header")
+        raise StartError("--header-line must be at least 1; use --no-header if the file has no header")
     options = TableOptions(
         args.encoding, _DELIMITERS.get(args.delimiter, args.delimiter), args.header_line or args.header,
         Conventions(marks.pop("", None), orders.pop("", None), marks, orders, args.first_year),

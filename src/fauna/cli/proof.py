@@ -30,16 +30,21 @@ def configure(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--shard", type=int, help="shard that holds the block [0]")
     parser.add_argument("--change", type=int, metavar="N", help="also prove change N of the block, counting from 0")
     parser.add_argument("--checkpoint", metavar="FILE", help="checkpoint to prove against [the latest one that covers the block]")
-    parser.add_argument("--public-key", metavar="KEY", help="verify: trusted public key, as a PEM file or 64 hex digits")
-    parser.add_argument("--json", action="store_true", help="verify: print one JSON document")
-    parser.add_argument("what", help="a block's height, verify or consistency")
-    parser.add_argument("files", nargs="*", help="verify: the proof and the checkpoint; consistency: the checkpoint")
+    parser.add_argument("--public-key", metavar="KEY", help="with verify: trusted public key, as a PEM file or 64 hex digits")
+    parser.add_argument("--json", action="store_true", help="with verify: print one JSON document")
+    parser.add_argument("what", help="height of the block to prove, or the subcommand 'verify' or 'consistency'")
+    parser.add_argument(
+        "files", nargs="*", help="the proof and checkpoint files for 'verify', or the checkpoint file for 'consistency'"
+    )
 
 
 def run(args: argparse.Namespace) -> int:
     wanted = {"verify": 2, "consistency": 1}.get(args.what, 0)
     if len(args.files) != wanted or not (wanted or args.what.isdigit()):
-        print("faunadb proof: give a block, verify PROOF CHECKPOINT, or consistency CHECKPOINT (see --help)", file=sys.stderr)
+        print(
+            "faunadb proof: expected a block height, 'verify PROOF CHECKPOINT' or 'consistency CHECKPOINT' (see --help)",
+            file=sys.stderr,
+        )
         return 2
     if args.what == "verify":
         return _verify(args)
@@ -95,7 +100,7 @@ def given_key(given: str) -> str:
     try:
         return Path(given).read_text(encoding="utf-8")
     except (OSError, UnicodeDecodeError) as problem:
-        raise ProofError(f"the public key cannot be read from {given!r}: {problem}") from None
+        raise ProofError(f"cannot read the public key from {given!r}: {problem}") from None
 
 
 def _shown(row: tuple[Any, ...] | None) -> list[Any] | None:

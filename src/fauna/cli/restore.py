@@ -50,7 +50,12 @@ def configure(parser: argparse.ArgumentParser) -> None:
         "--to-time", metavar="TIME", help="restore to this time: YYYY-MM-DD HH:MM:SS[.ffffff][+HH:MM], UTC by default"
     )
     until.add_argument("--to-block", metavar="SHARD:HEIGHT", help="restore up to and including this block")
-    parser.add_argument("--shredded", metavar="FILE", type=Path, help="a newer list of destroyed keys than the backup's own")
+    parser.add_argument(
+        "--shredded",
+        metavar="FILE",
+        type=Path,
+        help="list of destroyed encryption keys to apply, if newer than the list in the backup",
+    )
     add_secret(parser)
     parser.add_argument(
         "--reset-root-password", action="store_true", help=f"set root's password to {ROOT_PASSWORD}, or generate one"
@@ -155,7 +160,9 @@ def _until(args: argparse.Namespace) -> Until | None:
     if args.to_block is not None:
         found = _BLOCK.fullmatch(args.to_block)
         if found is None:
-            print(f"faunadb restore: --to-block {args.to_block!r}: SHARD:HEIGHT was expected, as in 0:1234", file=sys.stderr)
+            print(
+                f"faunadb restore: invalid --to-block {args.to_block!r}: expected SHARD:HEIGHT, such as 0:1234", file=sys.stderr
+            )
             return None
         return AtBlock(int(found[1]), int(found[2]))
     if args.to_time is not None:
@@ -165,7 +172,8 @@ def _until(args: argparse.Namespace) -> Until | None:
             since = moment - _EPOCH
         except (ValueError, OverflowError):
             print(
-                f"faunadb restore: --to-time {args.to_time!r}: YYYY-MM-DD HH:MM:SS was expected, as in '2026-12-01 09:30:00'",
+                f"faunadb restore: invalid --to-time {args.to_time!r}: expected YYYY-MM-DD HH:MM:SS, such as "
+                "'2026-12-01 09:30:00'",
                 file=sys.stderr,
             )
             return None

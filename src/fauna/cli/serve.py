@@ -93,7 +93,7 @@ def _query_node(args: argparse.Namespace, settings: Settings) -> int:
             "--cluster and --certificates must be given together", "`faunadb cluster up` creates a cluster and its certificates"
         )
     if args.promote:
-        raise StartError("a query node has no data to promote", "leave out --promote")
+        raise StartError("--promote cannot be used with a query node, which stores no data", "omit --promote")
     from fauna.cluster.certificates import node_in
     from fauna.cluster.tls import client_context
     from fauna.coordinator.addresses import open_coordinator

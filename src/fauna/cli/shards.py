@@ -34,7 +34,9 @@ def configure(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--detach", action="store_true", help="start the operation and exit without waiting")
     parser.add_argument("--to", type=int, metavar="SHARD", help="with move: the destination shard")
     parser.add_argument("action", nargs="?", default="status", choices=("status", "add", "move", "split", "stop"))
-    parser.add_argument("what", nargs="?", help="add: number of shards; move: slots (0-99,200); split: shard number")
+    parser.add_argument(
+        "what", nargs="?", help="number of shards for 'add', slots such as 0-99,200 for 'move', or the shard number for 'split'"
+    )
 
 
 def run(args: argparse.Namespace) -> int:

@@ -99,7 +99,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
         "--silent",
         action="count",
         default=0,
-        help="print tab-separated values; if that is the format already, omit column names",
+        help="print tab-separated values; if the output is already tab-separated, also omit column names",
     )
     add("-v", "--verbose", action="count", default=0, help="also print statements; -vv adds row counts, -vvv tables and timings")
     add("--binary-as-hex", action="store_true", help="print binary values as 0x…")
@@ -230,7 +230,7 @@ def _take_words(args: argparse.Namespace) -> str | None:
         elif args.database is None:
             args.database = word
         elif args.execute:
-            raise StartError(f"unexpected argument with -e: leave out {word}")
+            raise StartError(f"unexpected argument {word}: it cannot be combined with -e")
         else:
             given = f"the file to run is {file}" if looks_like_file else f"the database is {args.database}"
             raise StartError(f"unexpected argument {word!r}: {given}", "see faunadb sql --help")

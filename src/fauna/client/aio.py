@@ -255,7 +255,7 @@ class Pool:
 
     def __init__(self, uri: str | None, size: int, wait_s: float, options: dict[str, Any]) -> None:
         if size < 1:
-            raise InterfaceError(0, f"size= must be 1 or more, not {size}")
+            raise InterfaceError(0, f"size= must be at least 1, not {size}")
         self._in_memory = str(options.get("path")) == NAME
         self._uri = uri
         self._options = {**options, "path": new_name()} if self._in_memory else options
@@ -277,7 +277,9 @@ class Pool:
             async with asyncio.timeout(self._wait_s):
                 await self._places.acquire()
         except TimeoutError:
-            raise OperationalError(1040, f"all connections of the pool have been in use for {self._wait_s:g} s") from None
+            raise OperationalError(
+                1040, f"timed out after {self._wait_s:g} s waiting for a free connection in the pool"
+            ) from None
         try:
             connection = self._free.pop() if self._free else await self._open()
             try:

@@ -41,7 +41,7 @@ class _ZstdFile(io.RawIOBase):
             self._packed = self._packed or self._file.read(_ZSTD_STEP_BYTES)
             if not self._packed:
                 if self._frame is not None:
-                    raise EOFError("it ends within a frame")
+                    raise EOFError("the compressed data is truncated")
                 return 0
             if self._frame is None:
                 self._frame = zstandard.ZstdDecompressor().decompressobj()
@@ -84,13 +84,15 @@ def _zip_member(file: IO[bytes]) -> IO[bytes]:
     archive = zipfile.ZipFile(file)
     names = [each.filename for each in archive.infolist() if not each.is_dir() and not each.filename.startswith("__MACOSX/")]
     if "[Content_Types].xml" in names or "mimetype" in names:
-        raise InterfaceError(0, "it is a spreadsheet or a document of an office program; save its table as CSV")
+        raise InterfaceError(0, "the file is a spreadsheet or another office document; save its table as CSV")
     if len(names) != 1:
-        raise InterfaceError(0, f"the zip archive holds {len(names)} files ({', '.join(names[:3])} …); unpack it, and name one")
+        raise InterfaceError(
+            0, f"the zip archive holds {len(names)} files ({', '.join(names[:3])} …); unpack it and choose one file"
+        )
     try:
         return archive.open(names[0])
     except RuntimeError:
-        raise InterfaceError(0, "the zip archive has a password; unpack it first") from None
+        raise InterfaceError(0, "the zip archive is password-protected; unpack it first") from None
 
 
 _FORMS: Final[dict[bytes, Callable[[IO[bytes]], Any]]] = {
@@ -118,7 +120,7 @@ def unpacked(file: BinaryIO, name: str) -> io.BufferedReader:
             content = _buffered(form(content))
         except InterfaceError as problem:
             raise InterfaceError(0, f"{name}: {problem.message}") from None
-    raise InterfaceError(0, f"{name}: it is compressed more than {LAYERS_MAX} times over")
+    raise InterfaceError(0, f"{name}: the file has more than {LAYERS_MAX} layers of compression")
 
 
 def _buffered(file: Any) -> io.BufferedReader:
@@ -133,4 +135,4 @@ def reading(name: str) -> Iterator[None]:
     except _DAMAGED as problem:
         if isinstance(problem, OSError) and problem.errno is not None:
             raise  # an I/O error, not damaged content
-        raise InterfaceError(0, f"{name}: it cannot be unpacked to its end: {problem}") from None
+        raise InterfaceError(0, f"{name}: cannot decompress the file: {problem}") from None

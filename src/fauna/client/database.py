@@ -111,10 +111,10 @@ def open_link(
     if path is not None:
         wrong = [name for name, value in {"uri": uri, **given}.items() if value is not None]
         if wrong:
-            raise InterfaceError(0, f"path= opens an embedded database, {wrong[0]}= a server: give one of them")
+            raise InterfaceError(0, f"path= (an embedded database) and {wrong[0]}= (a server) cannot be used together")
         return _open_embedded(path, database, settings, dict(options))
     if settings is not None:
-        raise InterfaceError(0, "settings= are for an embedded database (path=); a server has its own")
+        raise InterfaceError(0, "settings= applies only to an embedded database (path=), not to a server")
     from fauna.link.server_link import ServerLink
 
     return ServerLink(address_of(uri, {**given, "database": database, **options}))
@@ -126,13 +126,13 @@ def _open_embedded(path: str | Path, database: str | None, settings: Settings | 
     if not isinstance(path, (str, Path)) or "\0" in str(path):
         raise InterfaceError(0, f"path= must be the name of a directory, not {path!r}")
     if database is not None and not isinstance(database, str):
-        raise InterfaceError(0, f"database= must be text, not {database!r}")
+        raise InterfaceError(0, f"database= must be a string, not {database!r}")
     if settings is not None and not isinstance(settings, Settings):
         raise InterfaceError(0, f"settings= must be a fauna.settings.Settings, not {settings!r}")
     flags = {name: flag(options.pop(name, None) or False) for name in ("local_infile", "multi_statements", "found_rows")}
     key = {name: options.pop(name, None) for name in KEYS}
     if settings is not None and any(value is not None for value in key.values()):
-        raise InterfaceError(0, "with settings=, give the directory's encryption key in the settings too")
+        raise InterfaceError(0, "when settings= is used, the encryption key must be given in the settings")
     refuse(options)
     for name, value in flags.items():
         if value not in (0, 1):
@@ -265,7 +265,7 @@ def _moment(moment: str | datetime | date) -> tuple[str, str | Decimal]:
         return "FROM_UNIXTIME({})", Decimal(passed // timedelta(microseconds=1)).scaleb(-6)
     text = moment if isinstance(moment, str) else moment.isoformat(" ") if isinstance(moment, datetime) else moment.isoformat()
     if not re.fullmatch(r"[0-9T :.\-]+", text):
-        raise ProgrammingError(0, f"a time is written 'YYYY-MM-DD hh:mm:ss', not {text!r}")
+        raise ProgrammingError(0, f"invalid time {text!r}: expected 'YYYY-MM-DD hh:mm:ss'")
     return "{}", text.replace("T", " ")
 
 
@@ -273,7 +273,7 @@ def _select(sql: str) -> str:
     """Refuse anything but a query, because a write would change the present data."""
     first = sql.lstrip(" \t\r\n(").split(None, 1)
     if not first or first[0].upper() not in ("SELECT", "WITH", "VALUES", "TABLE"):
-        raise ProgrammingError(0, "as_of(…) is for SELECT statements")
+        raise ProgrammingError(0, "as_of(…) supports only SELECT statements")
     return sql
 
 
@@ -319,7 +319,7 @@ class Database(_Queries):
         `isolation` is READ COMMITTED, REPEATABLE READ (the default) or SERIALIZABLE.
         """
         if self._link.in_transaction:
-            raise ProgrammingError(0, "a transaction is open on this connection; use tx.savepoint() for a part of it")
+            raise ProgrammingError(0, "a transaction is already open on this connection; use tx.savepoint() to nest one")
         if isolation is not None:
             self.execute(f"SET TRANSACTION ISOLATION LEVEL {_isolation(isolation)}")
         self.execute("START TRANSACTION READ ONLY" if read_only else "START TRANSACTION")
@@ -415,7 +415,7 @@ class Database(_Queries):
         """
         create = getattr(self._link, "create_function", None)
         if create is None:
-            raise not_supported("create_function() on a server: CREATE FUNCTION makes one there")
+            raise not_supported("create_function() on a server; use CREATE FUNCTION instead")
         create(name, function, arguments, returns)
 
     # ── the connection ─────────────────────────────────────────────────────────────────────────────────────────

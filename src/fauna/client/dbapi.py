@@ -312,7 +312,7 @@ class Cursor:
             raise ProgrammingError(0, f"unknown scroll mode {mode!r}")
         position = value + (self.rownumber if mode == "relative" else 0)
         if not 0 <= position < len(self._fetchable()):
-            raise IndexError("out of range")
+            raise IndexError("scroll position out of range")
         self.rownumber = position
 
     def __iter__(self) -> Iterator[tuple[Any, ...]]:

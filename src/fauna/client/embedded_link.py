@@ -89,8 +89,10 @@ def _shared_by_a_server(path: Path, problem: InUse) -> StartError:
     """Return the error for a directory in use, with advice for programs that run twice or in several worker processes."""
     return StartError(
         problem.message,
-        "one process at a time opens a directory; to share it, connect to that process if it is a server, or run in its place: "
-        f"faunadb serve --data {shlex.quote(str(path))}  and connect all to faunadb://root:PASSWORD@127.0.0.1:3306/DATABASE",
+        "only one process at a time can open a data directory; if that process is a server, connect to it; "
+        "otherwise stop it, run "
+        f"faunadb serve --data {shlex.quote(str(path))} instead, and connect every program to "
+        "faunadb://root:PASSWORD@127.0.0.1:3306/DATABASE",
     )
 
 

@@ -139,7 +139,7 @@ class EmbeddedStatements:
             again = partial(self._session.run_prepared, statement, values, inline=False)
             result = self._calls.waited(wait.ticket, again)
         if isinstance(result, LocalInfile):
-            raise unsupported("LOAD DATA LOCAL in process")
+            raise unsupported("LOAD DATA LOCAL in an embedded database")
         if result.durable is not None:
             result.durable.wait()
             result.durable = None

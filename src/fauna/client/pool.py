@@ -36,7 +36,7 @@ class Pool(Generic[Pooled]):
     def __init__(self, connect: Callable[[], Pooled], size: int, wait_s: float, closed: Callable[[], None] | None = None) -> None:
         """Create the pool. `closed` is called when the pool is closed."""
         if size < 1:
-            raise InterfaceError(0, f"size= must be 1 or more, not {size}")
+            raise InterfaceError(0, f"size= must be at least 1, not {size}")
         self._connect = connect
         self._wait_s = wait_s
         self._free: list[Pooled] = []
@@ -53,7 +53,7 @@ class Pool(Generic[Pooled]):
         if self._closed:
             raise InterfaceError(0, "the pool is closed")
         if not self._places.acquire(timeout=self._wait_s):
-            raise OperationalError(1040, f"all connections of the pool have been in use for {self._wait_s:g} s")
+            raise OperationalError(1040, f"timed out after {self._wait_s:g} s waiting for a free connection in the pool")
         try:
             connection = self._free.pop() if self._free else self._connect()
             try:

@@ -39,7 +39,7 @@ def call(link: Link, name: str, parameters: Sequence[Any]) -> Called:
         positions = [row[0] for row in link.run(_OUT, (schema, procedure)).rows]
         (row,) = out.rows
         if len(positions) != len(row):
-            raise InterfaceError(0, f"the server does not tell which parameters of {name} are OUT")
+            raise InterfaceError(0, f"the server does not report which parameters of {name} are OUT parameters")
         for position, value in zip(positions, row, strict=True):
             values[position - 1] = value
     return Called(answer, values if isinstance(parameters, list) else tuple(values))

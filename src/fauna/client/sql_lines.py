@@ -36,11 +36,11 @@ WIDE_MARKS: Final = (
     (codecs.BOM_UTF16_LE, "utf-16"), (codecs.BOM_UTF16_BE, "utf-16"),
 )  # fmt: skip
 _NO_SQL: Final = {
-    b"SQLite format 3\0": "it is an SQLite database; faunadb import takes it as it is",
-    b"PGDMP": "it is an archive of pg_dump; pg_restore -f - writes its statements",
-    b"\x7fELF": "it is a program",
-    b"%PDF": "it is a PDF document",
-    b"\xd0\xcf\x11\xe0": "it is a document of an office program",
+    b"SQLite format 3\0": "the file is an SQLite database; use faunadb import instead",
+    b"PGDMP": "the file is a pg_dump archive; convert it to SQL with pg_restore -f -",
+    b"\x7fELF": "the file is an executable program",
+    b"%PDF": "the file is a PDF document",
+    b"\xd0\xcf\x11\xe0": "the file is an office document",
 }
 # Line endings matter only for these constructs; elsewhere a carriage return may be part of a value.
 _MAC: Final = re.compile(rb"(?:^|\r)(?:--[ \r]|#|delimiter )[^\r]*\r", re.IGNORECASE)
@@ -58,7 +58,7 @@ def sql_lines(file: BinaryIO, name: str, encoding: str | None = None) -> Iterato
         head = content.peek()
         why = next((why for mark, why in _NO_SQL.items() if head.startswith(mark)), None)
         if why is not None:
-            raise InterfaceError(0, f"{name}: this is no SQL text: {why}")
+            raise InterfaceError(0, f"{name}: not an SQL script: {why}")
         encoding = encoding or _wide_encoding(head)
         if encoding is not None:
             yield from _recoded(content, encoding, name)
@@ -81,7 +81,7 @@ def _wide_encoding(head: bytes) -> str | None:
 def _lines(content: io.BufferedReader, name: str) -> Iterator[bytes]:
     while line := content.readline(LINE_BYTES_MAX):
         if len(line) == LINE_BYTES_MAX:
-            raise InterfaceError(0, f"{name}: a line of more than {LINE_BYTES_MAX:,} bytes: no statement may be so long")
+            raise InterfaceError(0, f"{name}: a line is longer than {LINE_BYTES_MAX:,} bytes, the limit for a statement")
         yield line
 
 
@@ -106,9 +106,11 @@ def _recoded(content: io.BufferedReader, encoding: str, name: str) -> Iterator[b
                 charset, codec = _codec(named[1])
     except UnicodeEncodeError as problem:
         what = repr(problem.object[problem.start])
-        raise InterfaceError(0, f"{name}, line {number}: {what} is no character of {charset}, which SET NAMES names") from None
+        raise InterfaceError(
+            0, f"{name}, line {number}: {what} is not valid in character set {charset}, which was selected by SET NAMES"
+        ) from None
     except UnicodeDecodeError as problem:
-        raise InterfaceError(0, f"{name}, after line {number}: this is not {encoding.upper()}: {problem.reason}") from None
+        raise InterfaceError(0, f"{name}, after line {number}: invalid {encoding.upper()}: {problem.reason}") from None
     finally:
         text.detach()
 

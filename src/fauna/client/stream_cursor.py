@@ -64,7 +64,7 @@ class StreamCursor(Cursor):
     def _read(self, count: int | None) -> list[tuple[Any, ...]]:
         self._link()
         if self._reading is None:
-            raise ProgrammingError(0, "no rows to fetch: the last statement returned no result set, or was ended")
+            raise ProgrammingError(0, "no rows to fetch: the last statement returned no result set, or its result was closed")
         rows = list(islice(self._reading, count))
         self.rownumber += len(rows)
         if (count is None or len(rows) < count) and self._answer is not None and self._answer.following is not None:
@@ -72,7 +72,7 @@ class StreamCursor(Cursor):
         return rows
 
     def scroll(self, value: int, mode: str = "relative") -> None:
-        raise NotSupportedError(0, "a streamed result is read once, from its start")
+        raise NotSupportedError(0, "cannot scroll in a streamed result: it can be read only once, in order")
 
     def _forget(self) -> None:
         self.end()

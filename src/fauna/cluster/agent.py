@@ -232,7 +232,7 @@ class Agent:
         self._observer.fenced = epoch, {**fenced, me: own.result()}
         missing = [f"{name}: {answer}" for name, answer in answers.items() if not isinstance(answer, dict)]
         if missing:
-            log.warning("%s: not fenced: %s", me, "; ".join(missing))
+            log.warning("%s: fencing is incomplete: %s", me, "; ".join(missing))
         if not is_complete(self._observer.group, self._observer.fenced[1]):
             self._fail()
             self._pause(_IDLE_S)
@@ -242,7 +242,9 @@ class Agent:
         self._follow(other)
         if not self.server.sql.wait_for(self._observer.fenced[1][other], _FENCED_S_MAX):
             self.server.failed = True
-            raise FaunaError(f"this server cannot catch up with '{other}', which has a later history: it will be cloned again")
+            raise FaunaError(
+                f"this server cannot catch up with '{other}', which has newer transactions; this server will be cloned again"
+            )
         self.server.sql.stop_receiving()
 
     def _attach(self, _: str) -> None:

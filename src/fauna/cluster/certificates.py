@@ -76,7 +76,7 @@ def node_in(certificates: Path) -> str:
         certificate = x509.load_pem_x509_certificate((certificates / CERTIFICATE).read_bytes())
         return str(certificate.subject.get_attributes_for_oid(NameOID.COMMON_NAME)[0].value)
     except (OSError, ValueError, IndexError) as problem:
-        raise StartError(f"the certificate in {certificates} cannot be used: {problem}") from None
+        raise StartError(f"cannot use the certificate in {certificates}: {problem}") from None
 
 
 def _authority(directory: Path) -> tuple[x509.Certificate, ec.EllipticCurvePrivateKey]:
@@ -84,7 +84,7 @@ def _authority(directory: Path) -> tuple[x509.Certificate, ec.EllipticCurvePriva
         certificate = x509.load_pem_x509_certificate((directory / CA).read_bytes())
         key = serialization.load_pem_private_key((directory / _CA_KEY).read_bytes(), None)
     except (OSError, ValueError, TypeError) as problem:
-        raise StartError(f"the cluster's certificate authority in {directory} cannot be used: {problem}") from None
+        raise StartError(f"cannot use the cluster's certificate authority in {directory}: {problem}") from None
     if not isinstance(key, ec.EllipticCurvePrivateKey):
         raise StartError(f"{directory / _CA_KEY} is not the key that was generated for this certificate authority")
     return certificate, key

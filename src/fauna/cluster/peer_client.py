@@ -78,7 +78,7 @@ class Peers:
             if not done:
                 break
             found |= {left.pop(future): future.result() for future in done}
-        return found | {name: Unreachable("it has not answered yet") for name in left.values()}
+        return found | {name: Unreachable("the node has not replied yet") for name in left.values()}
 
     def tell(self, address: str, question: Reply, answer_s_max: float) -> None:
         """Send a request without waiting for the reply."""

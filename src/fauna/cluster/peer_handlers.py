@@ -50,7 +50,9 @@ class Promises:
     def confirm(self, node: str, epoch: int) -> None:
         with self._lock:
             if self.standing or epoch < self.seen or (node != self.node and boottime_s() < self.until_s):
-                raise Refused(f"'{node}' is not confirmed in epoch {epoch}: this node has seen {self.seen}")
+                raise Refused(
+                    f"cannot confirm '{node}' as primary in epoch {epoch}: the latest epoch known to this node is {self.seen}"
+                )
             self.seen, self.node, self.until_s = epoch, node, boottime_s() + LEASE_S
 
     def may_acquire_lease(self) -> bool:
@@ -68,9 +70,12 @@ class Promises:
     def obey(self, node: str, epoch: int) -> None:
         with self._lock:
             if epoch < self.seen:
-                raise Refused(f"epoch {epoch} of '{node}' is over: this node has seen {self.seen}")
+                raise Refused(f"epoch {epoch} of '{node}' is outdated: the latest epoch known to this node is {self.seen}")
             if node != self.node and boottime_s() < self.until_s:
-                raise Refused(f"this node has confirmed '{self.node}' as primary for {self.until_s - boottime_s():.1f} s more")
+                raise Refused(
+                    f"this node's confirmation of '{self.node}' as primary is valid for another "
+                    f"{self.until_s - boottime_s():.1f} s"
+                )
             self.seen, self.node = epoch, node  # an earlier confirmation of the same node stays valid
 
 
@@ -110,9 +115,7 @@ class PeerHandlers:
             "restart": self._restart,
         }.get(question["ask"])
         if answer is None:
-            raise Refused(
-                f"this agent does not know the request '{question['ask']}': its FaunaDB is older or newer than that of '{node}'"
-            )
+            raise Refused(f"unknown request '{question['ask']}': this agent and '{node}' run different versions of FaunaDB")
         return answer(node, question)
 
     def status(self) -> Reply:
@@ -214,7 +217,7 @@ class _LockedServer:
 
     def __enter__(self) -> Server:
         if not self._server.hands.acquire(timeout=_HANDS_S_MAX):
-            raise Refused("this agent is busy with its server")
+            raise Refused("this agent is busy with another operation on its MariaDB server")
         return self._server
 
     def __exit__(self, *_: object) -> None:

@@ -20,9 +20,9 @@ KEY: Final = "key.pem"
 def shown(problem: Exception) -> str:
     """Describe a connection failure, with advice for certificate errors."""
     if isinstance(problem, ssl.SSLCertVerificationError):
-        return "it has a certificate of another cluster: check --certificates"
+        return "the peer's certificate belongs to another cluster: check --certificates"
     if isinstance(problem, ssl.SSLError) and "ALERT" in str(problem.reason):
-        return "it rejected our certificate, which is from another cluster or has expired: check --certificates"
+        return "the peer rejected our certificate, which is from another cluster or has expired: check --certificates"
     return str(problem)
 
 

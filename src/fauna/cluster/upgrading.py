@@ -66,8 +66,9 @@ def _restart(cluster: ClusterTarget, coordinator: Coordinator, name: str) -> str
             return " on MariaDB ".join(("FaunaDB " + found.versions[0], found.versions[1])) if found.versions else ""
         time.sleep(_LOOK_S)
     raise FaunaError(
-        f"'{name}' has not come back in {_BACK_S_MAX:.0f} s, and no other node was touched: see its log, and whether its service "
-        "manager starts it again (Restart=always)"
+        f"'{name}' did not restart within {_BACK_S_MAX:.0f} s; no other node was touched. Check its log, and that "
+        "its service "
+        "manager restarts it (Restart=always)"
     )
 
 

@@ -55,13 +55,13 @@ class Access:
                 context.load_cert_chain(self.cert, self.key or None)
         except (OSError, ValueError) as problem:
             files = ", ".join(file for file in (self.ca, self.cert, self.key) if file)
-            raise StartError(f"the coordinator's certificates cannot be used ({files}): {problem}") from None
+            raise StartError(f"cannot use the coordinator's certificates ({files}): {problem}") from None
         return context
 
     def must_be_there(self) -> None:
         missing = [file for file in (self.ca, self.cert, self.key) if file and not Path(file).is_file()]
         if missing:
-            raise StartError(f"the coordinator's address names a file that does not exist: {', '.join(missing)}")
+            raise StartError(f"the coordinator address refers to a file that does not exist: {', '.join(missing)}")
 
 
 FREE: Final = Access()  # no authentication
@@ -72,7 +72,7 @@ def access_of(login: str, options: str) -> Access:
     found = dict(parse_qsl(options, keep_blank_values=True))
     unknown = sorted(found.keys() - set(OPTIONS))
     if unknown:
-        raise BadAddress(f"a coordinator's address has no option '{unknown[0]}'; the options are {', '.join(OPTIONS)}")
+        raise BadAddress(f"unknown option '{unknown[0]}' in the coordinator address; valid options are {', '.join(OPTIONS)}")
     user, _, password = (unquote(part) for part in login.partition(":"))
     if "password-file" in found:
         password = _password_in(Path(found["password-file"]))
@@ -81,7 +81,9 @@ def access_of(login: str, options: str) -> Access:
             "a coordinator's address needs both a user and a password (USER:PASSWORD@ or ?password-file=FILE), or neither"
         )
     if found.get("login", LOGINS[0]) not in LOGINS:
-        raise BadAddress(f"a coordinator's address takes login={' or login='.join(LOGINS)}, not '{found['login']}'")
+        raise BadAddress(
+            f"invalid login '{found['login']}' in the coordinator address: expected login={' or login='.join(LOGINS)}"
+        )
     if "key" in found and "cert" not in found:
         raise BadAddress("a coordinator's address with a key also needs its certificate: cert=FILE")
     ca, cert, key = (found.get(name, "") for name in TLS)
@@ -93,4 +95,4 @@ def _password_in(file: Path) -> str:
     try:
         return file.read_text("utf-8").partition("\n")[0].rstrip("\r")
     except (OSError, UnicodeDecodeError) as problem:
-        raise StartError(f"the coordinator's password cannot be read: {problem}") from None
+        raise StartError(f"cannot read the coordinator's password: {problem}") from None

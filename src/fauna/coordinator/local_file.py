@@ -117,7 +117,7 @@ class LocalFile:
 
     def _unknown(self) -> OutcomeUnknown:
         errno, sqlstate, template = CONDITIONS["ERROR_DURING_COMMIT"]
-        advice = "the coordinator's file could not be synced. Start the server again: it will find out what was committed"
+        advice = "cannot sync the coordinator's file. Restart the server, which will determine which transactions were committed"
         return OutcomeUnknown(errno, sqlstate, template.format(f"{self._failed}; {advice}"))
 
     def close(self) -> None:
@@ -194,7 +194,7 @@ def _check_format(connection: apsw.Connection, path: Path) -> None:
     elif version != local_rows.FORMAT:
         known = local_rows.FORMAT
         raise StartError(
-            f"'{path}' was written by a newer version of FaunaDB (format {version}; this one knows {known})",
+            f"'{path}' was written by a newer version of FaunaDB (format {version}; this version supports format {known})",
             "install that version, or give another data directory",
         )
 

@@ -52,9 +52,9 @@ def problems(connection: apsw.Connection) -> Iterator[tuple[str, str]]:
         for row in _rows(connection, table):
             *values, digest = row
             if digest != _digest(table, tuple(values)):
-                yield table, f"the row {values[0]!r} is not as it was written: its checksum does not match"
+                yield table, f"checksum mismatch in row {values[0]!r}"
             elif table == DECISIONS and decision(*values[1:]) is None:
-                yield table, f"the decision on {values[0]!r} cannot be read"
+                yield table, f"cannot read the commit decision for transaction {values[0]!r}"
 
 
 def decisions(connection: apsw.Connection) -> dict[str, Decision]:

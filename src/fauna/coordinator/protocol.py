@@ -185,9 +185,9 @@ class Coordinator(ABC):
 def _check_name(name: str, bytes_max: int = NAME_BYTES_MAX) -> None:
     length = len(name.encode())
     if not 0 < length <= bytes_max:
-        raise ValueError(f"a name has 1 to {bytes_max} bytes, not {length}: '{name[:40]}'")
+        raise ValueError(f"a name must be 1 to {bytes_max} bytes long, not {length}: '{name[:40]}'")
 
 
 def _check_duration(duration_s: float) -> None:
     if not LEASE_S_MIN <= duration_s <= LEASE_S_MAX:
-        raise ValueError(f"a lease lasts {LEASE_S_MIN} to {LEASE_S_MAX} s, not {duration_s}")
+        raise ValueError(f"a lease must last {LEASE_S_MIN} to {LEASE_S_MAX} s, not {duration_s}")

@@ -126,7 +126,7 @@ def _reorganize(work: DdlWork, table: Table, by: Partitioning, action: Reorganiz
     if by.method not in _BY_VALUES and len(action.definitions) != len(old):
         raise error("REORG_HASH_ONLY_ON_SAME_NO")
     if old != list(range(old[0], old[-1] + 1)) and by.method != "LIST":
-        raise unsupported("REORGANIZE of partitions that do not follow each other")
+        raise unsupported("REORGANIZE of partitions that are not consecutive")
     made = _new(work, table, by, action.definitions)
     new = _with(work, table, replace(_without(by, old), named=True), made, old[0])
     if by.method == "RANGE" and old[-1] + 1 < len(by.partitions) and made[-1].values != by.partitions[old[-1]].values:

@@ -147,7 +147,7 @@ def _check_columns(table: Table, secret: dict[str, Column], context: DdlContext)
             if not found.is_deterministic:
                 raise unsupported(f"an index on the ENCRYPTED column '{found.name}', which is not DETERMINISTIC")
             if part.length is not None or index.kind not in ("PRIMARY", "UNIQUE", "INDEX"):
-                _refuse("an index on a part or on words", found)
+                _refuse("a prefix, FULLTEXT or SPATIAL index", found)
     for name in table.shard_key:
         if name.lower() in secret:
             _refuse("PARTITION BY KEY", secret[name.lower()])

@@ -38,7 +38,7 @@ def check(columns: Mapping[str, Column], key_columns: Iterable[str], checks: Seq
         return
     for name in key_columns:
         if name.lower() in hashed:
-            raise unsupported(f"a key on the HASHED column {name}: no two hashes are the same")
+            raise unsupported(f"a key on the HASHED column {name}, because equal values have different hashes")
     for column in columns.values():
         own = column.name.lower() in hashed
         if own and (column.generated or column.default_expr or column.default not in (None, "")):

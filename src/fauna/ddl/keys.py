@@ -188,7 +188,7 @@ def resolve_spatial(key: Key, columns: Mapping[str, Column]) -> Key:
         if column.secret or column.generated and not column.stored:
             raise unsupported(f"a SPATIAL key on '{column.name}'")
         return replace(key, parts=(IndexPart(column.name, SPATIAL_BYTES),), using="")
-    raise AssertionError("a key has a part")
+    raise AssertionError("a key must have at least one part")
 
 
 def resolve_fulltext(key: Key, columns: Mapping[str, Column]) -> Key:

@@ -157,11 +157,11 @@ def with_options(table: Table, options: ast.TableOptions, context: DdlContext) -
 def _defined(table: Table, statement: CreatePolicy, to: tuple[tuple[str, str], ...], context: DdlContext) -> Policy:
     _check_name(statement.name)
     if len(table.row_security.policies) >= POLICIES_MAX:
-        raise error("UNKNOWN_ERROR", f"A table has at most {POLICIES_MAX} row policies")
+        raise error("UNKNOWN_ERROR", f"A table can have at most {POLICIES_MAX} row policies")
     if statement.command == "INSERT" and statement.using is not None:
         raise error("WRONG_USAGE", "FOR INSERT", "USING: new rows are checked only by WITH CHECK")
     if statement.command in ("SELECT", "DELETE") and statement.check is not None:
-        raise error("WRONG_USAGE", f"FOR {statement.command}", "WITH CHECK: it writes no new row")
+        raise error("WRONG_USAGE", f"FOR {statement.command}", "WITH CHECK: this command writes no new rows")
     using, check = _text(table, statement.using, context), _text(table, statement.check, context)
     policy = Policy(statement.name, statement.command, to, using, check, statement.restrictive, "@".join(context.user))
     if not fits_comment(policy):

@@ -37,7 +37,7 @@ def create_trigger(work: DdlWork, statement: CreateTrigger) -> None:
     check_columns(table, compiled(name, statement.time, statement.event, statement.body, is_new=True))
     others = tuple([each for each in table.triggers if each.name != name])
     if len(others) >= TRIGGERS_MAX:
-        raise error("UNKNOWN_ERROR", f"A table has at most {TRIGGERS_MAX} triggers")
+        raise error("UNKNOWN_ERROR", f"A table can have at most {TRIGGERS_MAX} triggers")
     context = work.context
     trigger = Trigger(
         name, statement.time, statement.event, statement.text, statement.lead, statement.named, statement.tail,

@@ -91,7 +91,7 @@ def _read(story: Story, db: Database) -> None:
            GROUP BY p.id, p.title, u.username ORDER BY comments DESC, p.id"""
     )
     expected = [("Hello, World!", "ada", 3), ("你好", "王芳", 2), ("Notes", "ada", 0)]
-    story.check("posts with their authors and comment counts, by a join", [tuple(row) for row in talk], expected)
+    story.check("a join lists the posts with their authors and comment counts", [tuple(row) for row in talk], expected)
     story.facts["most discussed"] = f"{talk[0].title} ({talk[0].comments} comments)"
     story.facts["users / posts / comments"] = " / ".join(
         str(db.query(f"SELECT COUNT(*) FROM {table}").scalar()) for table in ("users", "posts", "comments")
@@ -100,8 +100,8 @@ def _read(story: Story, db: Database) -> None:
 
 def _refuse(story: Story, db: Database) -> None:
     story.check("the right password logs in", _log_in(db, "ada", "ada's secret"), True)
-    story.check("a wrong one does not", _log_in(db, "ada", "guess"), False)
-    story.check("nor does an injection: values are bound, never pasted", _log_in(db, "' OR '1'='1", "' OR '1'='1"), False)
+    story.check("a wrong password is rejected", _log_in(db, "ada", "guess"), False)
+    story.check("SQL injection fails, because values are bound as parameters", _log_in(db, "' OR '1'='1", "' OR '1'='1"), False)
     story.check("a second user 'ada' is refused", _errno(db, "INSERT INTO users VALUES (NULL, 'ada', '', '')"), 1062)
     story.check("a comment on a post that does not exist is refused",
                 _errno(db, "INSERT INTO comments VALUES (NULL, 'lost', 1, 999)"), 1452)  # fmt: skip

@@ -52,7 +52,7 @@ def move(tx: Transaction, book: int, quantity: int) -> None:
     """Move books from north to south, in the caller's transaction."""
     take = "UPDATE inventory SET quantity = quantity - %s WHERE book_id = %s AND warehouse = 'north' AND quantity >= %s"
     if tx.execute(take, (quantity, book, quantity)) == 0:
-        raise LookupError("not enough in the north")
+        raise LookupError("not enough stock in the north warehouse")
     tx.execute("UPDATE inventory SET quantity = quantity + %s WHERE book_id = %s AND warehouse = 'south'", (quantity, book))
     tx.execute("INSERT INTO movements (book_id, quantity, note) VALUES (%s, %s, %s)", (book, quantity, '{"from": "north"}'))
 

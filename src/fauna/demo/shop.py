@@ -113,7 +113,9 @@ def _money(story: Story, db: Database) -> None:
         """SELECT u.username, COUNT(*) AS orders, SUM(o.total) AS spent
            FROM orders o JOIN users u ON u.id = o.user_id GROUP BY u.id, u.username ORDER BY orders DESC LIMIT 1"""
     )[0]
-    story.check("orders and money by user, by a join and GROUP BY", (top.username, top.orders >= 30), ("user2", True))
+    story.check(
+        "a join with GROUP BY totals the orders and spending of each user", (top.username, top.orders >= 30), ("user2", True)
+    )
     story.facts["busiest user"] = f"{top.username}, {top.orders} orders, {top.spent}"
 
 

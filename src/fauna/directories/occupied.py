@@ -32,7 +32,11 @@ def must_hold_no_other_database(path: Path) -> None:
         return
     system = next((system for name, system in _OTHERS.items() if (path / name).exists()), None)
     if system is not None:
-        bring = "start its server and run faunadb import mysql://…, into another directory" if "My" in system else ""
+        bring = (
+            "to import its data, start its server and run faunadb import mysql://… with another data directory"
+            if "My" in system
+            else ""
+        )
         raise StartError(f"'{path}' is a data directory of {system}, which FaunaDB cannot read",
                          bring or "give another directory")  # fmt: skip
 

@@ -73,7 +73,9 @@ def read_key(directory: Path, given: bytes) -> DirectoryKey:
         _check(parameters)
         salt, wrapped = bytes.fromhex(found["salt"]), bytes.fromhex(found["key"])
     except OSError as failed:
-        raise StartError(f"'{path}' cannot be read: {failed.strerror}", "without it the directory cannot be opened") from None
+        raise StartError(
+            f"cannot read '{path}': {failed.strerror}", "the data directory cannot be opened without this file"
+        ) from None
     except (ValueError, KeyError, TypeError):
         raise StartError(
             f"'{path}' is damaged", "restore it from a copy of the directory: nothing can be opened without it"

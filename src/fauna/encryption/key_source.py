@@ -36,9 +36,9 @@ class KeySource:
             found, where = self.text.encode(), "encrypt_key"
         key = found.removesuffix(b"\n").removesuffix(b"\r")
         if not key:
-            raise StartError(f"{where} is empty", "a long random text makes a good key: openssl rand -hex 32")
+            raise StartError(f"{where} is empty", "generate a key with: openssl rand -hex 32")
         if len(key) > BYTES_MAX:
-            raise StartError(f"{where} has more than {BYTES_MAX:,} bytes", "a key is a short text or random bytes")
+            raise StartError(f"{where} has more than {BYTES_MAX:,} bytes", "a key must be a short text or a few random bytes")
         return key
 
 
@@ -60,11 +60,11 @@ def output_of(command: str, setting: str) -> bytes:
         words = shlex.split(command)
         done = subprocess.run(words, stdin=subprocess.DEVNULL, capture_output=True, timeout=_COMMAND_S, check=False)
     except (ValueError, IndexError) as problem:
-        raise StartError(f"{setting} cannot be parsed: {problem}") from None
+        raise StartError(f"cannot parse {setting}: {problem}") from None
     except OSError as failed:
-        raise StartError(f"{setting} cannot be run: {failed.strerror}") from None
+        raise StartError(f"cannot run {setting}: {failed.strerror}") from None
     except subprocess.TimeoutExpired:
-        raise StartError(f"{setting} has printed no key within {_COMMAND_S} s") from None
+        raise StartError(f"{setting} did not print a key within {_COMMAND_S} s") from None
     if done.returncode:
         said = done.stderr.decode("utf-8", "replace").strip().partition("\n")[0]
         raise StartError(f"{setting} ended with exit code {done.returncode}" + (f": {said}" if said else ""))

@@ -73,7 +73,9 @@ def unlock_to_read(directory: Path, source: KeySource) -> None:
     name = os.path.realpath(directory)
     _keys.pop(name, None)
     if rekeyed.is_rekey_interrupted(directory):
-        raise StartError(f"a key change of '{directory}' was interrupted", "start a server on it once, which completes it")
+        raise StartError(
+            f"a key change of '{directory}' was interrupted", "start a server on the directory once to complete the change"
+        )
     if not (directory / directory_key.FILE).exists():
         if source:
             raise _not_encrypted(directory)
@@ -95,7 +97,7 @@ def forget(directory: Path) -> None:
 
 def _not_encrypted(directory: Path) -> StartError:
     return StartError(
-        f"a key was given, and '{directory}' is not encrypted",
+        f"a key was given, but '{directory}' is not encrypted",
         f"omit the key, or encrypt the directory first: faunadb encrypt --data {directory}",
     )
 

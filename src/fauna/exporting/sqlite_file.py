@@ -42,7 +42,7 @@ def write_database(source: Snapshot, path: Path, progress: Callable[[str, int], 
         views = {name: _view(source, name) for name in readable}
         for _ in range(len(views)):
             views = {name: sql for name, sql in views.items() if not _takes(file, name, sql)}
-        left_out += [f"{name}: a view that SQLite does not understand" for name in views]
+        left_out += [f"{name}: SQLite does not support this view's definition" for name in views]
         left_out += _programs(source)
     except apsw.Error as problem:
         raise InterfaceError(0, f"cannot write the SQLite file: {problem}") from None
@@ -57,7 +57,9 @@ def _check_names(tables: Sequence[str]) -> None:
     for name in tables:
         other = seen.setdefault(name.encode().lower(), name)
         if other != name:
-            raise InterfaceError(0, f"SQLite cannot tell the tables {other} and {name} apart: rename one, or export to SQL")
+            raise InterfaceError(
+                0, f"the tables {other} and {name} would have the same name in SQLite: rename one, or export to SQL"
+            )
 
 
 def _programs(source: Snapshot) -> list[str]:

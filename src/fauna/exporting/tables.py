@@ -67,7 +67,10 @@ def write_query_result(source: Snapshot, sql: str, path: Path | None, form: Form
         left_out = rounded + renamed + _write(form, path, columns, rows, "query", told)
     finally:
         answer.close()
-    doubt = "the values of this BIT may be wrong if it is an expression, which this server sends as digits; … + 0 is exact"
+    doubt = (
+        "the values of this BIT column may be wrong if it is an expression, because the server sends those as digits; "
+        "add + 0 to get exact values"
+    )
     return left_out + [f"{columns[place].name}: {doubt}" for place in sorted(doubtful) if not source.is_faunadb]
 
 

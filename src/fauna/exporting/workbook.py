@@ -81,7 +81,7 @@ class Workbook:
     def finish(self) -> None:
         """Write the parts that list the sheets."""
         if not self._names:
-            raise InterfaceError(0, "there are no tables, and a workbook needs a sheet")
+            raise InterfaceError(0, "cannot create a workbook: there are no tables to export")
         sheets = [f"worksheets/sheet{number}.xml" for number in range(1, len(self._names) + 1)]
         kinds = {"workbook.xml": "sheet.main", "styles.xml": "styles"} | dict.fromkeys(sheets, "worksheet")
         overrides = "".join(
@@ -126,7 +126,7 @@ def _cells(table: str, columns: Sequence[Column], letters: list[str], number: in
             continue
         text = column.float_text(value) if column.data_type == "float" else text_of(value, binary=column.is_binary)
         if len(text) > CELL_CHARS_MAX:
-            why = f"{column.name} has {len(text):,} characters, and a cell holds {CELL_CHARS_MAX:,}"
+            why = f"{column.name} has {len(text):,} characters, but a cell holds at most {CELL_CHARS_MAX:,}"
             raise InterfaceError(0, f"{table}, row {number - 1}: {why}; export it as CSV or JSON")
         yield f'<c r="{letter}{number}" {_typed(column, text) or _text(text)}</c>'
 

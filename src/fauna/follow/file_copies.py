@@ -49,14 +49,14 @@ class FileCopies:
         done and the total, and may raise.
         """
         if not self._busy.acquire(blocking=False):
-            raise CannotCopy("another copy is being made or read: ask again when that is done")
+            raise CannotCopy("another copy is in progress: try again when it has finished")
         try:
             for left in self._directory.glob(f"{_PREFIX}*"):
                 left.unlink(missing_ok=True)  # left by a killed process
             return FileCopy(self._made(shard, told), self._busy.release)
         except (OSError, apsw.Error) as failed:
             self._busy.release()
-            raise CannotCopy(f"shard {shard.number} cannot be copied: {failed}") from None
+            raise CannotCopy(f"cannot copy shard {shard.number}: {failed}") from None
         except BaseException:
             self._busy.release()
             raise

@@ -54,7 +54,7 @@ def fetch_files(address: Address, cut: Cut, directory: DataDirectory) -> None:
             try:
                 _fetch(source, shard, directory.shard_file(shard), told)
             except (OSError, apsw.Error) as failed:
-                raise StartError(f"the copy of shard {shard} cannot be written: {failed}") from None
+                raise StartError(f"cannot write the copy of shard {shard}: {failed}") from None
     progress.end()
 
 
@@ -75,7 +75,7 @@ def _receive(source: Source, shard: int, file: IO[bytes], told: Callable[[int, i
     for part, size, content, whole in source.file(shard):
         if whole:
             if whole != digest.hexdigest():
-                raise unexpected(f"a file of shard {shard} that is not what was sent")
+                raise unexpected(f"a file for shard {shard} whose checksum does not match")
             return
         try:
             data = unpacker.unpack(content, PART_BYTES)
@@ -85,7 +85,7 @@ def _receive(source: Source, shard: int, file: IO[bytes], told: Callable[[int, i
         file.write(data)
         done += len(data)
         told(done, size)
-    raise unexpected(f"half a file of shard {shard}")
+    raise unexpected(f"an incomplete file for shard {shard}")
 
 
 def must_be_sealed(directory: DataDirectory, address: Address, now_us: int) -> None:

@@ -142,7 +142,7 @@ class Follower:
                 self._stopping.wait(pause_s)
                 pause_s = min(2 * pause_s, _PAUSE_MAX_S)
             except Exception as problem:  # noqa: BLE001 (the end of the thread would be told nowhere)
-                _LOG.exception("following has failed")
+                _LOG.exception("the follower failed")
                 self._stop(FaunaError(f"internal error, {type(problem).__name__}: {problem}"))
                 return
             finally:

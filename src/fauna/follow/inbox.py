@@ -63,7 +63,7 @@ class Inbox:
         except apsw.Error as failed:
             raise StartError(
                 f"cannot use '{self.path}': {failed}",
-                "it records which server this directory follows: restore it, or follow into an empty directory",
+                "this file records which server the directory follows: restore it, or run faunadb follow with an empty directory",
             ) from None
 
     def get(self, key: str) -> str:

@@ -77,7 +77,7 @@ class Source:
                 raise self._too_old() from None
             if problem.errno == _NOT_SUPPORTED:
                 raise WrongSource(
-                    f"{self._where} keeps no chain (chain=off): only a server with a chain can be followed"
+                    f"{self._where} has no hash chain (chain=off): only a server with a hash chain can be followed"
                 ) from None
             raise
         if not rows:
@@ -156,30 +156,29 @@ class Source:
 
 def unexpected(what: str) -> Exception:
     """Return a connection error for the unexpected reply `what`."""
-    return OperationalError(_SERVER_LOST, f"the source has answered with {what}")
+    return OperationalError(_SERVER_LOST, f"unexpected reply from the source: {what}")
 
 
 def must_continue(source: Source, heads: Heads, database: str, known: dict[int, tuple[int, bytes]]) -> None:
     """Raise WrongSource unless the source's chains extend the follower's. `known` has each shard's latest height and hash."""
     if heads.database != database:
-        raise WrongSource(
-            f"it is another database: its name is {heads.database}, {database} was expected; nothing has been changed"
-        )
+        raise WrongSource(f"the source is another database: expected {database}, got {heads.database}; nothing has been changed")
     theirs = {head.shard: head for head in heads.cut.heads}
     for shard, (height, expected) in known.items():
         if not height:
             continue
         head = theirs.get(shard)
         if head is None:
-            raise WrongSource(f"it has no shard {shard}, which this follower has; nothing has been changed")
+            raise WrongSource(f"the source has no shard {shard}, but this follower does; nothing has been changed")
         found = head.hash if head.height == height else source.hash_at(shard, height)
         if found is None:
             raise WrongSource(
-                f"shard {shard} has {head.height} blocks there and {height} here: its history is different; "
+                f"shard {shard} has {head.height} blocks on the source and {height} on this follower: the histories "
+                "differ; "
                 "nothing has been changed"
             )
         if found != expected:
             raise WrongSource(
-                f"shard {shard}, block {height}: its hash is {found.hex()}, {expected.hex()} was expected: "
-                "its history is different; nothing has been changed"
+                f"shard {shard}, block {height}: expected hash {expected.hex()}, but the source has {found.hex()}: "
+                "the histories differ; nothing has been changed"
             )

@@ -46,7 +46,7 @@ def begin(directory: DataDirectory, settings: Settings, address: Address) -> Non
     Raise StartError, leaving the directory unchanged, if it cannot follow that server.
     """
     if not settings.chain:
-        raise StartError("a follower keeps a chain", "leave --chain out")
+        raise StartError("a follower requires the hash chain", "omit --chain")
     _must_be_ours(directory.path)
     source = _connect(address, must_answer=not _is_copied(directory.path))
     try:
@@ -58,7 +58,9 @@ def begin(directory: DataDirectory, settings: Settings, address: Address) -> Non
     except (WrongSource, DoesNotFit, Malformed) as problem:
         raise StartError(f"cannot follow {shown(address)}: {problem}") from None
     except Error as problem:
-        raise StartError(f"the first copy from {shown(address)} was cut short: {problem}", "start again to resume it") from None
+        raise StartError(
+            f"the first copy from {shown(address)} was interrupted: {problem}", "run the command again to resume the copy"
+        ) from None
     finally:
         if source is not None:
             with suppress(Error, OSError):
@@ -69,7 +71,7 @@ def _must_be_ours(path: Path) -> None:
     if not is_follower(path) and (path / "shard-0.db").exists():
         raise StartError(
             f"'{path}' holds a database that is not a follower; it has not been changed",
-            "give another --data: one that does not exist, or is empty",
+            "use --data with a new or empty directory",
         )
 
 
@@ -158,7 +160,7 @@ def _asked(source: Source | None) -> Source:
 
 def _must_have_chain(heads: Heads) -> None:
     if not any(head.height for head in heads.cut.heads):
-        raise WrongSource("its chain is empty: a block was expected")
+        raise WrongSource("the source's hash chain has no blocks")
 
 
 def _complete(shard: ChainedShard) -> None:
@@ -181,7 +183,7 @@ def _catch_up(source: Source, cut: Cut, applier: Applier, inbox: Inbox, where: s
     for batch in batches(streams(source, cut, applier, inbox)):
         applier.apply(batch)
         blocks += sum([len(group) for group in batch])
-        progress(blocks / max(wanted, 1), f"applying what {where} has committed meanwhile: {blocks:,} of {wanted:,} blocks")
+        progress(blocks / max(wanted, 1), f"catching up with {where}: {blocks:,} of {wanted:,} blocks")
     progress.end()
 
 

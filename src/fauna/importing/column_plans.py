@@ -74,7 +74,7 @@ def inferred(column: Column, given: Conventions, *, formulas: bool) -> ColumnPla
     if kind == "date" and column.json_dates.count:
         notes.append(f"{column.name}: JSON strings read as {sql_type} ({column.json_dates}); {inference.as_text(column)}")
     elif kind == "number" and column.fraction and "," not in sql_type and sql_type != "DOUBLE":
-        notes.append(f"{column.name}: whole numbers, stored without their fraction .0")
+        notes.append(f"{column.name}: all values are whole numbers and are stored without the trailing .0")
     found = _of_type(column, sql_type, given, formulas)
     slips = tuple((seen, _why_not(seen, kind, column)) for seen in column.slips("text" if kind == "json" else kind))
     return replace(found, notes=(*notes, *found.notes), slips=slips)
@@ -84,7 +84,7 @@ def _why_not(seen: Occurrences, kind: str, column: Column) -> str:
     if seen is column.error:
         return "a spreadsheet's error"
     infinite = kind == "number" and seen.value.lower().lstrip("+-") in ("inf", "infinity", "∞")
-    return "which no numeric column can hold" if infinite else f"no {kind}"
+    return "which no numeric column can hold" if infinite else f"not a {'boolean' if kind == 'truth' else kind}"
 
 
 def with_given_type(column: Column, sql_type: str, given: Conventions, *, formulas: bool) -> ColumnPlan:
@@ -165,31 +165,33 @@ def _of_type(column: Column, sql_type: str, given: Conventions, formulas: bool, 
 def _number_notes(column: Column, mark: str) -> Iterator[str]:
     units = sorted(column.units - {""})
     if units:
-        yield f"numbers without their unit {', '.join(map(repr, units))}"
+        yield f"the unit {', '.join(map(repr, units))} is removed from the numbers"
     forms = [column.marks.get(form) for form in (("comma", "either_comma", "either_point") if mark == "," else ("either_comma",))]
     for seen in (None if units else column.styled, next(filter(None, forms), None)):
         if seen is not None and seen.count:
             with contextlib.suppress(ValueError):  # such a value is refused with its row
                 yield f"{seen.value!r} is {numbers.number(seen.value, mark)} (line {seen.line})"
     if column.code.count:
-        yield f"numbers without their leading zeros ({column.code})"
+        yield f"leading zeros are removed from the numbers ({column.code})"
 
 
 def _date_notes(column: Column, order: str, given: Conventions) -> Iterator[str]:
     if len(column.notations) > 1:
         examples = "; ".join(str(notation.seen) for notation in column.notations.values())
-        yield f"dates of several notations are all read as {dates.ORDERS[order]} ({examples})"
+        yield f"dates in several formats are all read as {dates.ORDERS[order]} ({examples})"
     if column.zoned.count:
-        yield f"times in UTC, converted from their zones ({column.zoned})"
+        yield f"times are converted from their time zones to UTC ({column.zoned})"
     if column.short_years.count:
         years = f"{given.first_year} to {given.first_year + 99}"
-        yield f"years of two digits are read as {years} ({column.short_years}); --first-year YEAR moves this range"
+        yield f"two-digit years are read as {years} ({column.short_years}); --first-year YEAR moves this range"
     if column.serial:
-        yield f"numbers are read as a spreadsheet's days ({column.serial} is {dates.of_serial(column.serial, given.day_zero)})"
+        yield (
+            f"numbers are read as spreadsheet date serials ({column.serial} is {dates.of_serial(column.serial, given.day_zero)})"
+        )
 
 
 def _text_notes(column: Column, formulas: bool) -> Iterator[str]:
     if column.formula.count and not formulas:
-        yield (f"without the apostrophe that stops spreadsheets from evaluating formulas ({column.formula}); --formulas keeps it")
+        yield (f"the leading apostrophe that escapes spreadsheet formulas is removed ({column.formula}); --formulas keeps it")
     if column.hard_spaces.count:
         yield f"no-break spaces are kept ({column.hard_spaces})"

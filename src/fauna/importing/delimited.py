@@ -38,11 +38,11 @@ _KEPT: Final = re.compile(r'(\\++"?)|""')
 _ESCAPED: Final = {"n": "\n", "t": "\t", "r": "\r", "0": "\0", "Z": "\x1a", "b": "\b"}
 _SEPARATOR_LINE: Final = re.compile(r"sep=(.)\s*$", re.IGNORECASE)
 EMPTY_ROWS: Final = "empty rows are left out"
-_TRIMMED: Final = "spaces around cells without quotes are removed"
+_TRIMMED: Final = "spaces around unquoted cells are removed"
 _UNESCAPED: Final = "backslashes in quotes are read as escapes; --backslashes keep leaves them in the text"
 _BARE_KEPT: Final = "backslashes outside quotes stay in the text; --backslashes escape reads them as escapes"
 _CONTROLS: Final = r"\n, \t and the like are read as control characters; --backslashes keep leaves them in the text"
-_SPANS_LINES: Final = "a cell in quotes spans several lines; --no-quotes reads quotes as ordinary characters"
+_SPANS_LINES: Final = "a quoted cell spans several lines; --no-quotes reads quotes as ordinary characters"
 
 
 @dataclass(frozen=True, slots=True)
@@ -187,7 +187,7 @@ def _quoted(line: str, at: int, number: int, more: Iterator[tuple[int, str]], fo
         at = 0
         if not line or size > CELL_CHARS_MAX:
             raise InterfaceError(
-                0, f"{name}, line {number}: a quote is opened here, and never closed (--no-quotes ignores quotes)"
+                0, f"{name}, line {number}: the quote opened on this line is never closed (--no-quotes ignores quotes)"
             )
     return "".join(parts), line, match.end() + 1
 
@@ -202,9 +202,9 @@ def _decoded(cell: str, number: int, form: Format, name: str, notices: Notices) 
     if form.guessed and escaped:
         if escaped - {*_ESCAPED, *"\\\"'\r\n", form.delimiter}:
             raise InterfaceError(
-                0, f'{name}, line {number}: the file has \\" for quotes, but a program that escapes backslashes does not '
-                f"write {cell[:40]!r}: --backslashes keep leaves all backslashes in the text, as for PHP's fputcsv; "
-                "--backslashes escape reads them as LOAD DATA does"
+                0, f'{name}, line {number}: ambiguous backslashes: the file escapes quotes as \\", but has an '
+                f"unescaped backslash in {cell[:40]!r}: --backslashes keep leaves all backslashes in the text, "
+                "as for PHP's fputcsv; --backslashes escape reads them as LOAD DATA does"
             )  # fmt: skip
         notices.add(_CONTROLS if escaped & _ESCAPED.keys() else _UNESCAPED, number, cell)
     return _ESCAPE.sub(lambda found: _ESCAPED.get(found[1], found[1] or '"'), cell)

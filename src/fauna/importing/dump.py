@@ -286,7 +286,7 @@ def _other_encoding(piece: Piece) -> str:
         lines = [line for line in piece.sql.splitlines() if not line.isascii()]
     found = recognised(b"\n".join(lines)[:SAMPLE_BYTES])
     shown = lines[0].decode(found or "ascii", "replace").strip()
-    return f"this is not UTF-8; --encoding {found} reads it as {shown[:40]!r}" if found else "this is not UTF-8"
+    return f"the text is not UTF-8; --encoding {found} reads it as {shown[:40]!r}" if found else "the text is not UTF-8"
 
 
 def _shown(piece: Piece) -> str:

@@ -51,7 +51,7 @@ def _reasons_for_text(column: Column, kind: str, given: Conventions) -> Iterator
         other = column.kinds["text"] if column.kinds["text"].count else next(iter(others), None)
         yield f"though some values are numbers ({found}); others are not ({other})"
     if column.json_dates.count and not _uniform_dates(column):
-        yield f"because not all values are dates of one form that DATE or DATETIME can hold ({column.json_dates})"
+        yield f"because not all values are dates in a single format that DATE or DATETIME can hold ({column.json_dates})"
     if kind == "number":
         yield from _doubts_about_numbers(column, given, convert)
     elif kind == "date" and column.doubtful.count and not _NAMED_AS_DATE.search(column.name):
@@ -128,7 +128,7 @@ def check_units(column: Column, way_out: str) -> None:
     """Raise Ask if the numbers would become comparable by losing their units."""
     if len(column.units) > 1:
         shown = ", ".join(sorted(unit or "none" for unit in column.units))
-        raise AmbiguousInput(f"{column.name} has numbers of several units ({shown}; {column.styled}): {way_out}")
+        raise AmbiguousInput(f"{column.name} has numbers with different units ({shown}; {column.styled}): {way_out}")
     if column.units - {""} and column.bare:
         raise AmbiguousInput(f"{column.name}: some numbers have a unit, and some have none ({column.styled}): {way_out}")
 
@@ -155,7 +155,7 @@ def check_second_digits(column: Column, sql_type: str) -> None:
     if column.digits > SECOND_DIGITS:
         example = column.zoned.value or column.unzoned.value or column.kinds["time"].value
         raise AmbiguousInput(
-            f"{column.name} has fractions of seconds of over 6 digits ({example!r}): {as_text(column)}, "
+            f"{column.name} has times with more than 6 fractional digits ({example!r}): {as_text(column)}, "
             f"--type '{column.name}={sql_type}(6)' cuts them to 6"
         )
 

@@ -79,7 +79,9 @@ class Records:
             documents = _documents(file)
             self._loaded = self._rows_in(documents[0]) if len(documents) == 1 else documents
         elif path not in (None, WHOLE):
-            raise InterfaceError(0, f"{file.name}: --rows is for a file with one object, and this one has a row on each line")
+            raise InterfaceError(
+                0, f"{file.name}: --rows applies only to a file with a single JSON object, but this file has one row per line"
+            )
         self.arrays = isinstance(next((each for _, each in self._values(Notices())), None), list)
 
     def _opens(self) -> bool:
@@ -102,10 +104,12 @@ class Records:
             return [document]
         if not isinstance(members.get(self.path), list):
             arrays = ", ".join(path for path, value in members.items() if isinstance(value, list)) or "none"
-            raise InterfaceError(0, f"{self._file.name}: --rows {self.path}: there is no such array; there are {arrays}")
+            raise InterfaceError(0, f"{self._file.name}: --rows {self.path}: no such array; the arrays are {arrays}")
         others = [path for path, value in members.items() if path != self.path and not isinstance(value, dict)]
         if others:
-            self.left_out.append(f"the members beside {self.path}: {', '.join(others[:10])}; --rows . imports the whole object")
+            self.left_out.append(
+                f"the members other than {self.path}: {', '.join(others[:10])}; --rows . imports the whole object"
+            )
         return self._rows_in(members[self.path])
 
     def _only_table(self, document: dict[str, Any], members: dict[str, Any]) -> str | None:
@@ -117,11 +121,13 @@ class Records:
             return tables[0]
         if tables:
             options = " or ".join(f"--rows {path}" for path in tables[:5])
-            raise InterfaceError(0, f"{self._file.name}: which member holds the rows? {options}; --rows . imports one row")
+            raise InterfaceError(
+                0, f"{self._file.name}: cannot tell which member holds the rows: {options}; --rows . imports one row"
+            )
         if document and all(isinstance(value, dict | list) for value in document.values()):
             raise InterfaceError(
-                0, f"{self._file.name}: this is one object with no array of rows in it. Write an object for each row (pandas: "
-                "orient='records'); --rows . imports it as one row"
+                0, f"{self._file.name}: the file is a single object with no array of rows. Write one object per row "
+                "(pandas: orient='records'); --rows . imports it as one row"
             )  # fmt: skip
         return None
 
@@ -178,7 +184,7 @@ def _cells(row: Any, places: dict[str, int] | None, number: int, notices: Notice
 
 def _notice_repeated(value: dict[str, Any], number: int, notices: Notices) -> None:
     if isinstance(value, _Object):
-        notices.add("an object has a name twice; the last value is taken", number, value.repeated)
+        notices.add("an object has a duplicate member name; the last value is used", number, value.repeated)
 
 
 def _members(value: dict[str, Any], prefix: str) -> Iterator[tuple[str, Any]]:
@@ -197,14 +203,16 @@ def _documents(file: TextFile) -> list[Any]:
         size += len(line)
         if size > ARRAY_CHARS_MAX:
             raise InterfaceError(
-                0, f"{file.name}: an array of over {ARRAY_CHARS_MAX >> 20} MiB; write one object on each line: jq -c '.[]'"
+                0,
+                f"{file.name}: the JSON array is larger than {ARRAY_CHARS_MAX >> 20} MiB; convert it to one object "
+                "per line with jq -c '.[]'",
             )
     text, found, at = "".join(parts), [], 0
     while (space := _SPACE.match(text, at)) and space.end() < len(text):
         try:
             value, at = _DECODER.raw_decode(text, space.end())
         except (ValueError, RecursionError) as problem:
-            raise InterfaceError(0, f"{file.name}: this is not JSON: {problem}") from None
+            raise InterfaceError(0, f"{file.name}: invalid JSON: {problem}") from None
         found.append(value)
     return found
 
@@ -214,7 +222,7 @@ def _loaded(text: str) -> Any:
     try:
         return _DECODER.decode(text)
     except (ValueError, RecursionError) as problem:
-        return ValueError(f"this is not JSON: {problem}")
+        return ValueError(f"invalid JSON: {problem}")
 
 
 def _cell(value: Any, number: int, notices: Notices) -> str | None:

@@ -39,7 +39,7 @@ def laid_out(decisions: list[ColumnPlan], columns: Sequence[Column], key: Sequen
     if len(key) == 1 and key[0].lower().endswith(_AUTO):
         name, places = key[0][: -len(_AUTO)], []
         if name.lower() in names:
-            raise AmbiguousInput(f"the file has a column {name!r}: --primary-key {name} makes it the key")
+            raise AmbiguousInput(f"the file already has a column {name!r}; use --primary-key {name} to make it the key")
         clauses = [f"{quote_name(name)} BIGINT NOT NULL AUTO_INCREMENT PRIMARY KEY"]
     else:
         places = [_place(name, names, decisions) for name in key]
@@ -67,7 +67,8 @@ def _fit_key(decisions: list[ColumnPlan], columns: Sequence[Column], places: lis
     lengths = key_chars([columns[place].longest for place in texts], len(places) - len(texts))
     if lengths is None:
         raise AmbiguousInput(
-            f"a key holds {KEY_CHARS} characters, and these values are longer; --primary-key 'id=auto' adds an AUTO_INCREMENT key"
+            f"the values are longer than the {KEY_CHARS} characters allowed in a key; --primary-key 'id=auto' adds "
+            "an AUTO_INCREMENT key"
         )
     for place, chars in zip(texts, lengths, strict=True):
         chars = chars if columns[place].longest > 255 else min(chars, 255)

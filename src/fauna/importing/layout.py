@@ -43,8 +43,13 @@ class Layout:
 
     def notes(self) -> list[str]:
         more = f" and {len(self.above) - 3:,} more" if len(self.above) > 3 else ""
-        above = f"above the table, and left out: {'; '.join(self.above[:3])}{more}; --header-line N names another header"
-        renamed = f"column names must differ and have at most {NAME_CHARS_MAX} characters: {'; '.join(self.renamed[:5])}"
+        above = (
+            f"lines above the table are left out: {'; '.join(self.above[:3])}{more}; --header-line N selects another header row"
+        )
+        renamed = (
+            f"columns were renamed, because names must be unique and at most {NAME_CHARS_MAX} characters long: "
+            f"{'; '.join(self.renamed[:5])}"
+        )
         return [note for note, given in ((above, self.above), (renamed, self.renamed)) if given]
 
 
@@ -114,7 +119,7 @@ class _Rows:
 
     def at_line(self, line: int) -> int:
         if line not in self._lines:
-            raise InterfaceError(0, f"{self._name}: --header-line {line}: no row with names begins on this line")
+            raise InterfaceError(0, f"{self._name}: --header-line {line}: no header row begins on this line")
         return self._lines.index(line)
 
     def top(self) -> int:
@@ -167,7 +172,8 @@ class _Rows:
         line = self._lines[index]
         return InterfaceError(
             0, f"{self._name}, line {line}: this row has one cell fewer than those below it. If it is a title, --skip-lines "
-            f"{line} leaves it out; if it is the header, --header-line {line} takes it, and --delimiter names another delimiter"
+            f"{line} leaves it out; if it is the header, use --header-line {line}; if the delimiter is wrong, "
+            "use --delimiter"
         )  # fmt: skip
 
     def _below(self, index: int, place: int) -> list[str]:

@@ -155,10 +155,10 @@ def _empty_member_notes(old: Snapshot, table: str) -> list[str]:
             continue
         name = quote_name(column.name)
         if column.data_type == "enum":
-            holds, change = f"{name} + 0 = 0", "the error value (number 0) becomes the empty member"
+            holds, change = f"{name} + 0 = 0", "the invalid ENUM value (index 0) becomes the member ''"
         else:
             empty = 1 << members.index("''")
-            holds, change = f"{name} & {empty}", "values may lose the empty member, which changes their number"
+            holds, change = f"{name} & {empty}", "SET values may lose the member '', which changes their numeric value"
         if old.strings(f"SELECT 1 FROM {quote_name(table)} WHERE {holds} LIMIT 1"):
             notes.append(f"{table}.{column.name}: {change}")
     return notes
@@ -218,12 +218,12 @@ def _verify(written: Checksums, read: Checksums, count: int, table: str, report:
     differing = written.differing(read)
     stored = ", ".join(column.name for column in differing if not column.generated)
     if written.rows != count:
-        problem = f"the source has {count:,} rows, but {written.rows:,} arrived"
+        problem = f"the source has {count:,} rows, but {written.rows:,} were copied"
     elif stored:
         problem = f"the values of {stored} differ from the source's after the copy"
     else:
         report.notes += [
-            f"{table}.{column.name}: this generated column has other values than in the source" for column in differing
+            f"{table}.{column.name}: the values of this generated column differ from those in the source" for column in differing
         ]
         return
     raise InterfaceError(0, f"{report.source}, {table}: {problem}; nothing is imported")

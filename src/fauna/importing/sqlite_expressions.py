@@ -13,8 +13,8 @@ DIALECT: Final = "ANSI_QUOTES,PIPES_AS_CONCAT,NO_BACKSLASH_ESCAPES"
 _QUOTED: Final = re.compile(r"""'(?:[^']|'')*'|"(?:[^"]|"")*"|`[^`]*`|\[[^\]]*\]|--[^\n]*|/\*.*?\*/""", re.DOTALL)
 _TOKEN: Final = re.compile(rf"{_QUOTED.pattern}|\w+(?:\.[0-9]+)?|\|\||==|\S", re.DOTALL)
 _DIFFERENT: Final = {
-    "/": "/ keeps the fraction of whole numbers",
-    "%": "% keeps the fractions of its operands",
+    "/": "/ does not truncate when it divides integers",
+    "%": "% does not truncate its operands to integers",
     **dict.fromkeys("~&|", "bit operators have unsigned results"),
     "like": "LIKE is case-sensitive unless the column is NOCASE",
 }

@@ -38,7 +38,7 @@ def import_sqlite(link: Link, path: Path, name: str, into: str, *, add: bool, pr
         if link.open and not add:
             databases.take_back()
         if isinstance(problem, apsw.Error | UnicodeDecodeError):
-            raise InterfaceError(0, f"{name}: SQLite cannot read it: {problem}; nothing is imported") from None
+            raise InterfaceError(0, f"{name}: cannot read the SQLite file: {problem}; nothing is imported") from None
         raise
     finally:
         file.close()
@@ -74,7 +74,9 @@ def _add_checks(link: Link, file: SqliteFile, table: str, report: Report) -> Non
         if problem:
             report.left_out.append(f"{table}: CHECK {condition[:60]}: {problem}")
         elif different := sqlite_expressions.differences(condition):
-            report.notes.append(f"{table}: CHECK {condition[:60]} may accept other rows than in SQLite: here {different}")
+            report.notes.append(
+                f"{table}: CHECK {condition[:60]} may accept different rows than in SQLite, because in FaunaDB {different}"
+            )
 
 
 def _write(link: Link, file: SqliteFile, table: sqlite_schema.Table, progress: Callable[[int], None]) -> int:
@@ -97,7 +99,7 @@ def _literals(file: SqliteFile, table: str, columns: list[Column]) -> Iterator[R
         for number, row in enumerate(file.rows(table, [column.name for column in columns]), 1):
             yield number, ",".join([_literal(value, kind) for value, kind in zip(row, kinds, strict=True)])
     except UnicodeDecodeError:
-        raise InterfaceError(0, f"{table}, row {number + 1}: a text in it is not UTF-8; nothing is imported") from None
+        raise InterfaceError(0, f"{table}, row {number + 1}: a text value is not UTF-8; nothing is imported") from None
 
 
 def _literal(value: Any, kind: str) -> str:

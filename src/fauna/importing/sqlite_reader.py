@@ -67,7 +67,7 @@ class SqliteFile:
             self.run("BEGIN")
             self.objects = self.run("SELECT type, name, tbl_name, sql FROM sqlite_schema ORDER BY rowid")
         except apsw.Error as problem:
-            raise InterfaceError(0, f"{name}: SQLite cannot open it: {problem}") from None
+            raise InterfaceError(0, f"{name}: cannot open the SQLite file: {problem}") from None
 
     def run(self, sql: str, values: tuple[Any, ...] = ()) -> list[tuple[Any, ...]]:
         return list(self._connection.execute(sql, values))
@@ -81,9 +81,9 @@ class SqliteFile:
         try:
             consume(iter(self._connection.execute(sql)))
         except apsw.InterruptError:
-            return "SQLite takes too long to compute them"
+            return "SQLite takes too long to compute the view"
         except (apsw.Error, UnicodeDecodeError) as problem:
-            return f"SQLite cannot compute them: {problem}"
+            return f"SQLite cannot compute the view: {problem}"
         finally:
             self._connection.set_progress_handler(None)
         return ""

@@ -164,7 +164,7 @@ class Schema:
                 column.sql_type = "TEXT"
                 changed.append(column.name)
         if changed:
-            self._report.notes.append(f"{table.name}: TEXT instead of VARCHAR, to fit the limit of a row: {', '.join(changed)}")
+            self._report.notes.append(f"{table.name}: TEXT instead of VARCHAR, to fit the row size limit: {', '.join(changed)}")
 
     def _case_sensitive_columns(self, table: Table) -> set[str]:
         """Find the NOCASE columns whose unique values differ only in the case of letters beyond ASCII, and make them binary."""
@@ -240,7 +240,7 @@ class Schema:
     def _generate(self, table: Table, column: Column) -> None:
         expression = sqlite_expressions.generation(self._file.definition(table.name), column.place) or ""
         families = {each.name.lower(): family(each.sql_type) for each in table.columns}
-        why = "the target may compute other values"
+        why = "the target may compute different values"
         if (
             expression
             and not _may_round(table, column, expression)
@@ -252,7 +252,7 @@ class Schema:
             )
         column.computed = not why
         if why:
-            effect = "the column has its present values, and is no longer computed"
+            effect = "the column keeps its current values and is no longer computed"
             self._report.left_out.append(f"{table.name}.{column.name}: AS {expression[:60]}: {why}; {effect}")
         elif column.sql_type == "DOUBLE" and _has_decimal_arithmetic(table, expression):
             effect = "it is computed in decimal arithmetic here, so the last digits may differ from SQLite's"
@@ -316,7 +316,9 @@ class Schema:
             return "some rows refer to rows that do not exist"
         actions = {"UPDATE": rows[0][5], "DELETE": rows[0][6]}
         if "SET DEFAULT" in actions.values():
-            self._report.left_out.append(f"{table.name}: SET DEFAULT of its foreign key to {parent.name}; it restricts instead")
+            self._report.left_out.append(
+                f"{table.name}: SET DEFAULT of its foreign key to {parent.name}; RESTRICT is used instead"
+            )
         clauses = "".join(f" ON {event} {action}" for event, action in actions.items() if action in ("CASCADE", "SET NULL"))
         references = f"{quote_name(parent.name)} ({', '.join(map(quote_name, targets))})"
         problem = self._alter(table, f"ADD FOREIGN KEY ({', '.join(map(quote_name, columns))}) REFERENCES {references}{clauses}")

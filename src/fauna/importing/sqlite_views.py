@@ -52,12 +52,12 @@ def create(link: Link, file: SqliteFile, report: Report) -> None:
     for name in kept:
         different = sqlite_expressions.differences(views[name])
         if reasons := "; ".join(filter(None, [different and f"here {different}", doubts.get(name)])):
-            report.notes.append(f"the view {name} may give other results than in SQLite: {reasons}")
+            report.notes.append(f"the view {name} may give different results than in SQLite: {reasons}")
         elif sqlite_expressions.computes(views[name]):
             computing.append(name)
     if computing:
         report.notes.append(
-            f"these views have the same rows as in SQLite, but may give other results for later rows if they mix texts, "
+            "these views return the same rows as in SQLite now, but may differ for future rows that mix strings, "
             f"numbers and dates: {', '.join(computing)}"
         )
 
@@ -73,7 +73,7 @@ def _is_readable(link: Link, name: str) -> bool:
 def _difference(link: Link, file: SqliteFile, name: str, sql: str) -> str:
     """Return how the view's rows on the target differ from SQLite's, or ""."""
     if _CLOCK.search(sql):
-        raise _NotComparable("they depend on the clock")
+        raise _NotComparable("the view depends on the current time")
     columns = link.run(
         "SELECT data_type FROM information_schema.columns WHERE table_schema = DATABASE() AND table_name = ? "
         "ORDER BY ordinal_position", (name,),
@@ -83,7 +83,7 @@ def _difference(link: Link, file: SqliteFile, name: str, sql: str) -> str:
     if why := file.read_bounded(f"SELECT * FROM {quoted(name)} LIMIT {ROWS_MAX + 1}", source.add, _STEPS_MAX):
         raise _NotComparable(why)
     if source.rows > ROWS_MAX:
-        raise _NotComparable(f"it has over {ROWS_MAX:,} of them")
+        raise _NotComparable(f"the view has more than {ROWS_MAX:,} rows")
     target = _Checksums(kinds)
     try:
         target.add(link.run(f"SELECT * FROM {quote_name(name)} LIMIT {source.rows + 1}", stream=True, as_text=True).rows)
@@ -92,7 +92,7 @@ def _difference(link: Link, file: SqliteFile, name: str, sql: str) -> str:
     if source.rows != target.rows:
         return f"it would have {'more' if target.rows > source.rows else 'fewer'} rows than the {source.rows:,} in SQLite"
     places = [str(place + 1) for place in sorted(source.sums | target.sums) if source.sums[place] != target.sums[place]]
-    return f"it would have other values than in SQLite, in column {', '.join(places)}" if places else ""
+    return f"its values would differ from those in SQLite, in column {', '.join(places)}" if places else ""
 
 
 class _Checksums:

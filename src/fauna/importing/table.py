@@ -119,7 +119,7 @@ def import_table(
     if bad.count and not options.skip_bad:
         bad.stop(name, "--skip-bad leaves these rows out, --type COLUMN=text imports a column as text")
     if known and not options.add and value_of(link, f"SELECT 1 FROM {quote_name(database, table)} LIMIT 1") is not None:
-        raise InterfaceError(0, f"{database}.{table} has rows already; use --add to append to it")
+        raise InterfaceError(0, f"{database}.{table} is not empty; use --add to append to it")
     rows = _Rows(source, decisions, options, notices)
     with transaction(link) if known else _made(link, database, table, decisions, key) as made:
         count = _write(link, quote_name(database, made or table), rows, seen.rows, progress)
@@ -143,7 +143,7 @@ def _planned(
     try:
         _must_be_there(columns, [*(name.lower() for name in options.types), *given.marks, *given.orders])
         if known and options.key:
-            raise AmbiguousInput("--primary-key is for a new table; ALTER TABLE adds a key to one that exists")
+            raise AmbiguousInput("--primary-key applies only to a new table; use ALTER TABLE to add a key to an existing one")
         if known:
             return *_known_columns(columns, known, options, given), []
         decisions, key = keys.laid_out(_new_columns(columns, options, given), columns, options.key)
@@ -200,7 +200,7 @@ def _seen(source: TableSource, options: TableOptions, bad: Told, notices: Notice
     line, cells = last
     word = next((cell for cell in cells if cell), "")
     if options.sums is None and count > 1 and _SUM.match(word) and None in cells:
-        raise _no_row(source, line, f"this looks like sums of the rows above ({word!r})")
+        raise _no_row(source, line, f"this row looks like a totals row ({word!r})")
     return _Seen(columns, count)
 
 
@@ -211,7 +211,7 @@ def _no_row(source: TableSource, line: int, why: str) -> InterfaceError:
 def _new_columns(columns: list[Column], options: TableOptions, given: Conventions) -> list[ColumnPlan]:
     told = {name.lower(): sql_type for name, sql_type in options.types.items()}
     if all(told.get(column.name.lower()) == column_plans.SKIP for column in columns):
-        raise AmbiguousInput("every column is skipped")
+        raise AmbiguousInput("no columns to import: every column is skipped")
     found = []
     for number, column in enumerate(columns, 1):
         sql_type = column_plans.SKIP if column.is_nothing(number) else told.get(column.name.lower())
@@ -248,15 +248,17 @@ def _known_columns(
             f"two columns of the file match the table's {max(taken, key=taken.count)!r}: --type 'NAME=skip' leaves one out"
         )
     if not taken:
-        hint = "; no header was recognised, and --header takes the first row as one" if columns[0].name == "column_1" else ""
+        hint = (
+            "; no header was detected; use --header to treat the first row as the header" if columns[0].name == "column_1" else ""
+        )
         raise AmbiguousInput(
             f"no column of the file matches the table, whose columns are {', '.join(each.name for each in known)}{hint}"
         )
     if more and absent:
         hint = f"rename the column in the file, or leave it out with --type '{more[0]}=skip'"
         raise AmbiguousInput(f"the table has no column {more[0]!r}, and the file has no column {absent[0]!r}: {hint}")
-    notes = [f"left out because the table has no such column: {', '.join(more)}"] if more else []
-    notes += [f"not in the file, so filled with their defaults: {', '.join(absent)}"] if absent else []
+    notes = [f"columns left out because the table does not have them: {', '.join(more)}"] if more else []
+    notes += [f"columns that are not in the file get their default values: {', '.join(absent)}"] if absent else []
     return [
         column_plans.into(column, places[column.name], given, formulas=options.formulas, told=column.name.lower() in told)
         if column.name in places

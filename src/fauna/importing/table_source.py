@@ -83,14 +83,14 @@ class TableSource:
                 if cells.count(None) == len(cells):
                     notices.add(delimited.EMPTY_ROWS, line, "")
                     continue
-                notices.add('every cell has quotes, so "" is read as NULL', line, "")
+                notices.add('every cell is quoted, so "" is read as NULL', line, "")
             if fenced and layout.is_fence(cells):
                 continue
             if len(cells) != width:
                 if self.cut_short:
                     cells = cells + [None] * (width - len(cells))
                 if layout.filled(cells) > width or len(cells) < width:
-                    bad(line, f"{len(cells)} cells instead of {width}")
+                    bad(line, f"expected {width} cells, got {len(cells)}")
                     continue
                 cells = cells[:width]
             yield line, cells

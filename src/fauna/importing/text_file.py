@@ -17,10 +17,10 @@ from fauna.link.exceptions import InterfaceError
 LINE_BYTES_MAX: Final = 1 << 26
 _MARKS: Final = ((codecs.BOM_UTF8, "utf-8-sig"), *WIDE_MARKS)
 _NO_TEXT: Final = {
-    b"SQLite format 3\0": "it is an SQLite database",
-    b"%PDF": "it is a PDF document; a table in it must be copied into a spreadsheet first",
-    b"\xd0\xcf\x11\xe0": "it is a spreadsheet in an old Office format; save it as CSV",
-    b"PAR1": "it is a Parquet file; write it as CSV first",
+    b"SQLite format 3\0": "the file is an SQLite database",
+    b"%PDF": "the file is a PDF document; copy its table into a spreadsheet first",
+    b"\xd0\xcf\x11\xe0": "the file is a spreadsheet in an old Office format; save it as CSV",
+    b"PAR1": "the file is in Parquet format; convert it to CSV first",
 }
 _SHOWN_CHARS: Final = 40
 
@@ -53,7 +53,8 @@ class TextFile:
             except UnicodeDecodeError as problem:
                 raise InterfaceError(
                     0,
-                    f"{self.name}, after line {number}: this is not {self.encoding}: {problem.reason}; specify the "
+                    f"{self.name}, after line {number}: the text is not {self.encoding}: {problem.reason}; specify "
+                    "the "
                     "encoding "
                     "with --encoding NAME",
                 ) from None
@@ -66,14 +67,14 @@ def text_file(path: Path, name: str, encoding: str | None = None) -> TextFile:
             return TextFile(path, name, codecs.lookup(encoding).name)
         except LookupError:
             raise InterfaceError(
-                0, f"encoding {encoding!r} is not known; common ones: utf-8, cp1252, gb18030, shift_jis"
+                0, f"unknown encoding {encoding!r}; common encodings are utf-8, cp1252, gb18030, shift_jis"
             ) from None
     with path.open("rb") as file, reading(name):
         content = unpacked(file, name)
         head = content.peek()
         for mark, what in _NO_TEXT.items():
             if head.startswith(mark):
-                raise InterfaceError(0, f"{name}: this is not a text file: {what}")
+                raise InterfaceError(0, f"{name}: not a text file: {what}")
         for mark, marked in _MARKS:
             if head.startswith(mark):
                 return TextFile(path, name, marked, "" if marked == "utf-8-sig" else "from its byte-order mark")
@@ -103,17 +104,20 @@ def _by_content(content: io.BufferedReader, name: str) -> tuple[str, str, tuple[
     if valid > len(sample):
         raise InterfaceError(
             0,
-            f"{name}, line {first}: this is not UTF-8, but {valid:,} other lines are; correct the line, or specify "
+            f"{name}, line {first}: this line is not UTF-8, but {valid:,} other lines are; correct the line, or "
+            "specify "
             "the file's encoding with --encoding NAME",
         )
     joined = b"".join(sample)[:SAMPLE_BYTES]
     found, certain = readings(joined[: joined.rfind(b"\n") + 1] if len(joined) == SAMPLE_BYTES and b"\n" in joined else joined)
     if not found:
         raise InterfaceError(
-            0, f"{name}, line {first}: this is not UTF-8, and the encoding could not be detected; specify it with --encoding NAME"
+            0,
+            f"{name}, line {first}: the text is not UTF-8, and the encoding could not be detected; specify it with "
+            "--encoding NAME",
         )
     if not certain:
-        raise InterfaceError(0, f"{name}, line {first}: its character set is not certain: {_options(sample, found)}")
+        raise InterfaceError(0, f"{name}, line {first}: the character set is ambiguous: {_options(sample, found)}")
     doubts = (f"read as {found[0]}, but another character set is possible: {_options(sample, found)}",) if found[1:] else ()
     return found[0], f"detected from line {first}: {_shown(sample[0], found[0])}", doubts
 

@@ -59,7 +59,9 @@ class Sheet:
         self._file = name
         with zipfile.ZipFile(path) as archive:
             if sum(each.file_size for each in archive.infolist()) > UNPACKED_BYTES_MAX:
-                raise InterfaceError(0, f"{name}: it unpacks to more than {UNPACKED_BYTES_MAX >> 30} GiB; save the table as CSV")
+                raise InterfaceError(
+                    0, f"{name}: the uncompressed workbook is larger than {UNPACKED_BYTES_MAX >> 30} GiB; save the table as CSV"
+                )
         with self._opened() as book:
             names = [each.title for each in book.worksheets]
             if sheet is not None and sheet not in names:
@@ -68,7 +70,7 @@ class Sheet:
             visible = [each for each in used if each.sheet_state == "visible"]
             if sheet is None and not visible:
                 hidden = f"; --sheet {used[0].title!r} imports a hidden one" if used else ""
-                raise InterfaceError(0, f"{name}: there are no rows in its visible sheets{hidden}")
+                raise InterfaceError(0, f"{name}: the visible sheets contain no rows{hidden}")
             self.name: str = sheet or next((each for each in visible if _has_rows(each, 2, 2)), visible[0]).title
             self.others = [f"{each.title!r}{'' if each in visible else ' (hidden)'}" for each in used if each.title != self.name]
             self.attachments = _attachments(path, PurePosixPath(book[self.name]._worksheet_path))
@@ -92,7 +94,7 @@ class Sheet:
                     sheet.reset_dimensions()  # some programs declare a smaller range than they write
                 yield book
         except _DAMAGED as problem:
-            raise InterfaceError(0, f"{self._file}: this workbook cannot be read: {problem}; save the table as CSV") from None
+            raise InterfaceError(0, f"{self._file}: cannot read the workbook: {problem}; save the table as CSV") from None
 
     def rows(self, notices: Notices) -> Iterator[tuple[int, Cells | Malformed]]:
         with self._opened() as book, self._opened(formulas=True) as formulas:
@@ -101,7 +103,10 @@ class Sheet:
             units: dict[int, Unit] = {}
             for number, (row, written) in enumerate(pairs, 1):
                 if any(_is_uncalculated(cell, text) for cell, text in zip_longest(row, written)):
-                    yield number, Malformed("a formula that was never calculated; open the file in a spreadsheet, and save it")
+                    yield (
+                        number,
+                        Malformed("a formula has no calculated value; open the file in a spreadsheet program and save it again"),
+                    )
                 elif any(cell.value not in (None, "") for cell in row):
                     for empty in range(last + 1, number):
                         notices.add(EMPTY_ROWS, empty, "")
@@ -159,7 +164,7 @@ def _cell(cell: Any, day_zero: datetime, line: int, notices: Notices) -> str | N
     value = cell.value
     if value is None or value == "":
         if cell.data_type != "n":
-            notices.add("empty texts are read as NULL", line, "")
+            notices.add("empty strings are read as NULL", line, "")
         return None
     if isinstance(value, str):
         return value if cell.data_type == "e" else Text(_ESCAPE.sub(_unescaped, value))

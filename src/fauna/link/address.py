@@ -60,7 +60,7 @@ class Address:
                 allowed, fits = _FORMS[field.name]
                 if not fits(value):
                     shown = "" if field.name == "password" else f", not {value!r}"
-                    raise InterfaceError(0, f"{field.name}= is {allowed}{shown}")
+                    raise InterfaceError(0, f"{field.name}= must be {allowed}{shown}")
 
     @property
     def tls_mode(self) -> str:
@@ -91,15 +91,15 @@ def _is_flag(value: object) -> bool:
 
 
 _Form = tuple[str, Callable[[Any], bool]]
-_NAME: Final[_Form] = ("text without a zero character", _is_name)
+_NAME: Final[_Form] = ("a string without NUL characters", _is_name)
 _TIMEOUT: Final[_Form] = (f"a number of seconds above 0, at most {TIMEOUT_MAX_S}", _is_timeout)
-_FILE: Final[_Form] = ("the name of a file", _is_name)
+_FILE: Final[_Form] = ("a file name", _is_name)
 _FLAG: Final[_Form] = ("true or false", _is_flag)
 _FORMS: Final[dict[str, _Form]] = {
-    "host": ("a name or an address", lambda value: isinstance(value, str) and _is_name(value)),
+    "host": ("a host name or an IP address", lambda value: isinstance(value, str) and _is_name(value)),
     "port": (f"a number up to {PORT_MAX}", lambda value: type(value) is int and 0 <= value <= PORT_MAX),
     "user": _NAME,
-    "password": ("text or bytes", lambda value: isinstance(value, (str, bytes))),
+    "password": ("a string or bytes", lambda value: isinstance(value, (str, bytes))),
     "database": _NAME,
     "tls": (f"one of {', '.join(TLS_MODES)}", lambda value: value in TLS_MODES),
     "tls_ca": _FILE,
@@ -141,12 +141,14 @@ def options_of(uri: str) -> dict[str, Any]:
     It may list several hosts: host:port,host:port.
     """
     if not isinstance(uri, str):
-        raise InterfaceError(0, f"the URI is text, mysql://user:password@host:port/database, not {type(uri).__name__}")
+        raise InterfaceError(
+            0, f"the URI must be a string such as mysql://user:password@host:port/database, not {type(uri).__name__}"
+        )
     uri, others = _without_others(uri)
     try:
         parts = urlsplit(uri)
     except ValueError:  # an invalid host, or characters that would end it
-        raise InterfaceError(0, "the URI cannot be read; special characters in it are written %xx") from None
+        raise InterfaceError(0, "invalid URI; special characters must be percent-encoded (%xx)") from None
     if parts.scheme.split("+")[0] not in URI_SCHEMES:
         raise InterfaceError(0, f"the URI must begin with mysql://, not {parts.scheme + '://' if parts.scheme else uri!r}")
     try:

@@ -53,13 +53,13 @@ def _int(value: int) -> Param:
 
 def _decimal(value: Decimal) -> Param:
     if not value.is_finite():
-        raise ProgrammingError(0, f"{value} has no form in SQL")
+        raise ProgrammingError(0, f"{value} cannot be represented in SQL")
     return NEWDECIMAL, lenenc(f"{value:f}".encode())
 
 
 def _float(value: float) -> Param:
     if not math.isfinite(value):
-        raise ProgrammingError(0, f"{value} has no form in SQL")
+        raise ProgrammingError(0, f"{value} cannot be represented in SQL")
     return DOUBLE, struct.pack("<d", value)
 
 

@@ -155,7 +155,7 @@ class Guard:
 
     def enter(self) -> None:
         if not self._lock.acquire(False):
-            raise ProgrammingError(2014, "this connection is in use by another thread; open one for each")
+            raise ProgrammingError(2014, "this connection is in use by another thread; open one connection per thread")
         if self.streaming:
             self._lock.release()
             raise ProgrammingError(2014, "a streamed result is open on this connection; read it to its end or close it first")

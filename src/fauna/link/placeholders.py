@@ -76,7 +76,7 @@ def _scan(sql: str) -> Statement:
                 names.append(token["name"])
     parts.append(current + sql[start:])
     if marks and names:
-        raise ProgrammingError(0, "a statement may hold %s or %(name)s, not both")
+        raise ProgrammingError(0, "cannot mix %s and %(name)s placeholders in one statement")
     return Statement("?".join(parts), tuple(parts), tuple(names) if names else None)
 
 
@@ -85,14 +85,14 @@ def arrange(statement: Statement, params: Any) -> tuple[str, Sequence[Any]]:
     values: Sequence[Any]
     if isinstance(params, (tuple, list)):
         if statement.names is not None and params:
-            raise ProgrammingError(0, "the statement has %(name)s placeholders: give a mapping")
+            raise ProgrammingError(0, "the statement has %(name)s placeholders, so the parameters must be a mapping")
         values = params
     elif isinstance(params, Mapping):
         values = _by_name(statement, params)
     else:
         values = (params,)
     if len(values) != statement.count:
-        raise ProgrammingError(0, f"the statement has {statement.count} placeholders, {len(values)} values were given")
+        raise ProgrammingError(0, f"the statement has {statement.count} placeholders, but {len(values)} values were given")
     for value in values:
         if isinstance(value, (list, tuple, set, frozenset)):
             return _expanded(statement, values)
@@ -102,7 +102,7 @@ def arrange(statement: Statement, params: Any) -> tuple[str, Sequence[Any]]:
 def _by_name(statement: Statement, params: Mapping[str, Any]) -> Sequence[Any]:
     if statement.names is None:
         if statement.count:
-            raise ProgrammingError(0, "the statement has %s placeholders: give a sequence")
+            raise ProgrammingError(0, "the statement has %s placeholders, so the parameters must be a sequence")
         return ()
     missing = [name for name in statement.names if name not in params]
     if missing:
@@ -116,7 +116,7 @@ def _expanded(statement: Statement, values: Sequence[Any]) -> tuple[str, Sequenc
     for value, part in zip(values, statement.parts[1:], strict=True):
         if isinstance(value, (list, tuple, set, frozenset)):
             if not value:
-                raise ProgrammingError(0, "an empty list has no form in SQL: leave the condition out")
+                raise ProgrammingError(0, "an empty list cannot be represented in SQL; omit the condition instead")
             flat.extend(value)
             text.append("(" + ", ".join("?" * len(value)) + ")")
         else:

@@ -116,7 +116,7 @@ class ServerLink:
                 raise self._lost(_translated(problem), sql, held=held) from None
             except UnicodeDecodeError as problem:  # in the middle of a result, whose rest is still unread
                 self._connection._force_close()
-                raise error_of(_UNREADABLE, f"the server's answer is not UTF-8: {problem}", "HY000") from None
+                raise error_of(_UNREADABLE, f"the server's reply is not valid UTF-8: {problem}", "HY000") from None
 
     def _lost(self, problem: Exception, sql: str, *, held: bool) -> Exception:
         """Mark a lost connection's error as retryable on another host, unless the transaction may have committed.
@@ -126,7 +126,7 @@ class ServerLink:
         if isinstance(problem, OperationalError) and problem.errno in (2006, _SERVER_LOST) and self._address.others:
             problem.retryable = held and not _MAY_COMMIT.match(sql)
             if not problem.retryable:
-                problem.message += "; what was sent last may have been done"
+                problem.message += "; the last statement may or may not have been executed"
         return problem
 
     def run_bytes(self, sql: bytes, *, stream: bool = False, as_text: bool = False) -> Answer:
@@ -178,7 +178,9 @@ class ServerLink:
         prepared = self._statement(text)
         if prepared.param_count != len(values):
             # The server counts the placeholders differently: refuse the statement rather than bind it wrongly.
-            raise ProgrammingError(0, f"the server finds {prepared.param_count} placeholders, {len(values)} values were given")
+            raise ProgrammingError(
+                0, f"the server found {prepared.param_count} placeholders, but {len(values)} values were given"
+            )
         if not prepared.keeps_prepared_valid:
             self._outdated = True
         connection = self._connection
@@ -416,7 +418,9 @@ def _connect_to(address: Address) -> Any:
         named = ", ".join([f"{name}={file!r}" for name, file in files.items() if file])
         raise InterfaceError(0, f"{named}: {problem.strerror or problem}") from None
     except ValueError as problem:  # an invalid host name, or text that cannot be encoded
-        raise InterfaceError(0, f"host {address.host!r}, or what is to be sent to it: {problem}") from None
+        raise InterfaceError(
+            0, f"cannot connect to {address.host!r}: invalid host name or connection parameter: {problem}"
+        ) from None
 
 
 def _connect_with(address: Address, tls: str) -> Any:
@@ -448,7 +452,8 @@ def _must_be_inside_tls(connection: Any) -> None:
     """
     if not connection._secure:
         raise pymysql.err.OperationalError(
-            _PLUGIN_FAILED, "the server asks for the password itself, which is sent inside TLS alone: connect with tls='verify'"
+            _PLUGIN_FAILED,
+            "the server requires the password in clear text, which is sent only over TLS: connect with tls='verify'",
         )
 
 
@@ -472,6 +477,6 @@ def _translated(problem: pymysql.err.Error) -> Exception:
     if len(problem.args) >= 2 and isinstance(problem.args[0], int):
         errno, message = problem.args[0], str(problem.args[1])
         if isinstance(problem, pymysql.err.InterfaceError) or errno == 0:
-            return OperationalError(_SERVER_LOST, message or "the connection to the server is lost", "08S01")
+            return OperationalError(_SERVER_LOST, message or "the connection to the server was lost", "08S01")
         return error_of(errno, message, getattr(problem, "sqlstate", None))
     return OperationalError(0, str(problem))

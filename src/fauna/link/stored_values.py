@@ -58,7 +58,7 @@ def refuse_zone(value: datetime) -> None:
     """Refuse a datetime with a time zone: the zone cannot be stored, and dropping it would store a different instant."""
     if value.tzinfo is not None:
         raise ProgrammingError(
-            0, "a datetime with a time zone cannot be stored as it is: convert it first, "
+            0, "cannot store a datetime that has a time zone: convert it first, "
                "for instance value.astimezone(UTC).replace(tzinfo=None)",
         )  # fmt: skip
 

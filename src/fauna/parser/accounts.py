@@ -203,7 +203,7 @@ def _default_role(p: Stream, options: Options) -> None:
         raise unsupported("DEFAULT ROLE ALL")
     options["default_role"] = "" if p.accept("NONE") else role_name(p)
     if p.at(","):
-        raise unsupported("DEFAULT ROLE with several roles (grant them to one)")
+        raise unsupported("DEFAULT ROLE with several roles; grant them to a single role and use that")
 
 
 _REQUIRED: Final = {"SUBJECT": "x509_subject", "ISSUER": "x509_issuer", "CIPHER": "ssl_cipher"}
@@ -305,7 +305,7 @@ def set_role(p: Stream) -> SetRole:
         raise unsupported(f"SET ROLE {p.token.key}")
     role = role_name(p)
     if p.at(","):
-        raise unsupported("SET ROLE with several roles (grant them to one)")
+        raise unsupported("SET ROLE with several roles; grant them to a single role and use that")
     return SetRole(role)
 
 

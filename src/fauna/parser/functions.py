@@ -444,7 +444,7 @@ def _set_value(p: Stream) -> Expr:
     given = p.list_of(p.expression)
     p.expect(")")
     if len(given) > 2:
-        raise unsupported("SETVAL with a round")
+        raise unsupported("SETVAL with a round argument")
     return SetValue(sequence, given[0], given[1] if len(given) > 1 else None)
 
 

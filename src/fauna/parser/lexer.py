@@ -260,7 +260,7 @@ def tokenize(text: str, flags: int = 0) -> list[Token]:
     comment_depth = 0
     while True:
         found = match(text, position)
-        assert found is not None, "the last alternative takes any character"
+        assert found is not None, "the token pattern must match any character"
         kind = found.lastgroup
         start, position = found.span(kind)  # type: ignore[arg-type]
         if kind == WORD:

@@ -168,7 +168,7 @@ class _Reader:
         while self._position < len(data):
             start = self._position
             found = passed.match(data, start, start + PIECE_BYTES)
-            assert found is not None, "it may match nothing"
+            assert found is not None, "the pattern also matches the empty string"
             end = found.end()
             if end == start:
                 self._long_construct(start)
@@ -228,7 +228,7 @@ class _Reader:
         pieces: list[bytes] = []
         while True:
             found = body.match(data, position, position + PIECE_BYTES)
-            assert found is not None, "it may match nothing"
+            assert found is not None, "the pattern also matches the empty string"
             end = found.end()
             pieces.append(self._unescaped(data[position:end], quote))
             if end == len(data):
@@ -299,7 +299,7 @@ class _Reader:
 
     def _stand_in_text(self, value: str) -> None:
         head = _UNBROKEN.match(value[:_HEAD_CHARACTERS])
-        assert head is not None, "it may match nothing"
+        assert head is not None, "the pattern also matches the empty string"
         stand_in = f"{head[0]}{self._key.hex()}{len(self.values):08x}"
         self.values[stand_in] = value
         self.texts.append(f"'{stand_in}'")

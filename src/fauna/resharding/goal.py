@@ -51,7 +51,7 @@ def add(now: SlotMap, count: int) -> Goal:
     """Return the goal of adding `count` shards with an even share of slots. Slots move only to the new shards."""
     shards = now.shards + count
     if count < 1 or shards > SHARDS_MAX:
-        raise error("UNKNOWN_ERROR", f"{count} shards cannot be added: there are {now.shards}, and at most {SHARDS_MAX}")
+        raise error("UNKNOWN_ERROR", f"Cannot add {count} shards: the database has {now.shards}, and the limit is {SHARDS_MAX}")
     owners, fair = list(now.owners), SLOTS // shards
     giving: list[int] = []
     for shard in range(now.shards):
@@ -83,7 +83,7 @@ def slots_of(ranges: str) -> Sequence[int]:
     for part in ranges.split(","):
         found = _RANGE.fullmatch(part)
         if found is None:
-            raise error("UNKNOWN_ERROR", f"Slots are given as '0-4095' or '0-99, 200', not as '{ranges[:80]}'")
+            raise error("UNKNOWN_ERROR", f"Invalid slot list '{ranges[:80]}': expected a list such as '0-4095' or '0-99, 200'")
         first, last = int(found[1]), int(found[2] or found[1])
         if first > last or last >= SLOTS:
             raise _no_such_slots(part)
@@ -92,7 +92,7 @@ def slots_of(ranges: str) -> Sequence[int]:
 
 
 def _no_such_slots(part: str) -> SqlError:
-    return error("UNKNOWN_ERROR", f"There are no slots {part.strip()}: they are numbered from 0 to {SLOTS - 1}")
+    return error("UNKNOWN_ERROR", f"Invalid slot range {part.strip()}: slots are numbered from 0 to {SLOTS - 1}")
 
 
 def batch(slots: Iterable[int], rows_on: Sequence[int], rows_max: int) -> list[int]:

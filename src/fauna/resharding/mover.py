@@ -120,11 +120,11 @@ class Mover:
             if self._runner is not None or saved is not None and Goal.load(saved.value) is not None:
                 state = self._state
                 how_far = f"{state.what}, {state.slots_moved} of {state.slots_total}"
-                raise error("UNKNOWN_ERROR", f"Slots are being moved already ({how_far}): wait, or CALL fauna.shards_stop()")
+                raise error("UNKNOWN_ERROR", f"Slots are already being moved ({how_far}): wait, or CALL fauna.shards_stop()")
             goal = make(self._storage.catalog.slots)
             may_have_shards(self._storage.catalog, goal.target.shards)
             if self._storage.coordinator().compare_and_set(NAME, saved, goal.dump()) is None:
-                raise error("UNKNOWN_ERROR", "Slots are being moved already, by another session")
+                raise error("UNKNOWN_ERROR", "Slots are already being moved by another session")
             self._run_in_thread(goal)
 
     def resume(self) -> None:
@@ -218,7 +218,9 @@ class Mover:
             except SqlError as problem:
                 if problem.errno not in _LOCK_ERRORS or self._stopping.is_set():
                     raise
-                self._state = replace(self._state, state="waiting", problem="for transactions that have written copied tables")
+                self._state = replace(
+                    self._state, state="waiting", problem="for open transactions that have written to BROADCAST tables"
+                )
                 self._stopping.wait(_RETRY_S)
             except NoSuchObject:
                 if self._stopping.is_set():
@@ -245,7 +247,9 @@ class Mover:
                 busy += 1
                 left = left[1:] + left[:1]
                 if busy > len(left):
-                    self._state = replace(self._state, state="waiting", problem="for transactions that have written the rows")
+                    self._state = replace(
+                        self._state, state="waiting", problem="for open transactions that have written to the rows being moved"
+                    )
                 self._stopping.wait(min(_RETRY_S * busy, _REST_MAX_S))
                 continue
             busy = 0

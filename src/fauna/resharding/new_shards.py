@@ -44,7 +44,7 @@ def single_shard_triggers(before: Catalog, after: Catalog) -> list[str]:
     for table in after.tables():
         for key in table.foreign_keys:
             if any(table.by_name[name.lower()].generated for name in key.columns):
-                raise unsupported("with several shards, a foreign key of a generated column")
+                raise unsupported("a foreign key on a generated column, with several shards")
     kept = triggers(after)
     return [name for name in triggers(before) if name not in kept]
 

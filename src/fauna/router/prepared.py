@@ -217,7 +217,7 @@ class RouterPrepared:
 
     def _number(self, payload: bytes) -> int:
         if len(payload) < 5:
-            raise error("MALFORMED_COMMUNICATION_PACKET", "a command is too short")
+            raise error("MALFORMED_COMMUNICATION_PACKET", "the command packet is too short")
         number = int.from_bytes(payload[1:5], "little")
         return self._last if number == protocol.LAST_PREPARED else number
 

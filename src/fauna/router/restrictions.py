@@ -74,13 +74,13 @@ def check_several(session: Session, statements: Sequence[tuple[Route, str]]) -> 
         creates_temporary = isinstance(statement, ast.CreateTable) and statement.temporary
         renames = bool(renamed_tables(statement)) and (session.catalog.is_secured or _renames_view(session, statement))
         if creates_temporary and session.catalog.is_secured or renames or isinstance(statement, _CHANGING_NAMES):
-            raise unsupported("this DDL statement in one text with other statements, on a cluster; send it alone")
+            raise unsupported("this DDL statement in a multi-statement query, on a cluster; send it separately")
 
 
 def check_charset(session: Session, text: str) -> None:
     """Check a text in another character set than UTF-8."""
     if session.variables.values["character_set_client"] == "swe7" and not text.isascii():
-        raise unsupported("letters of swe7 on a cluster, whose codes a data node reads as quotes and backslashes")
+        raise unsupported("swe7 letters on a cluster, because a data node would read their codes as quotes and backslashes")
     if not text.isascii():
         must_have_plain_names(text, session.scope.flags)
 
@@ -205,4 +205,4 @@ def _must_not_look_built_in(name: str) -> None:
     except SqlError:
         is_ordinary = False
     if not is_ordinary:
-        raise unsupported(f"a stored function named {name}, like a keyword or a built-in function, on a cluster")
+        raise unsupported(f"a stored function named {name} on a cluster, because that is a keyword or a built-in function")

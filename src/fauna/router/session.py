@@ -504,7 +504,7 @@ def _of_all(routes: list[Route]) -> Route:
     if all(route.way is RouteKind.HERE for route in routes):
         return HERE
     if any(route.way not in (RouteKind.BACKEND, RouteKind.LISTS) or route.written or route.secured for route in routes):
-        raise unsupported("SET, USE or a statement that the query node answers itself, in one text with other statements")
+        raise unsupported("SET, USE or a statement that the query node executes itself, in a multi-statement query")
     command = Command(
         writes=any(route.command.writes for route in routes), commits=any(route.command.commits for route in routes)
     )

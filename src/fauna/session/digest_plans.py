@@ -110,7 +110,7 @@ def insert_plans(session: State, normalized: Normalized) -> list[tuple[InsertPla
                 raise MustPlanRowsTogether from None  # the error needs the right row number
             raise
         if not isinstance(plan, InsertPlan):
-            raise error("UNKNOWN_ERROR", "an INSERT was expected")
+            raise error("UNKNOWN_ERROR", "expected an INSERT statement")
         if statement.times or plan.locks:
             raise MustPlanRowsTogether  # times and row locks apply to the whole statement
         if not plans.serves(segment, key, plan, rows[1:]):

@@ -100,7 +100,7 @@ def without_secrets_in_error(session: State, text: str, problem: SqlError) -> Sq
 def _disk_full(problem: BaseException, *, ended: bool) -> SqlError:
     """Return the disk-full error.  `ended` means that the engine rolled back the whole transaction."""
     if ended:
-        return error("DISK_FULL_IN_TRANSACTION", "nothing of it is stored")
+        return error("DISK_FULL_IN_TRANSACTION", "no changes were stored")
     if isinstance(problem, SqlError) and problem.errno != UNKNOWN_ERROR:
         return problem
     return error("DISK_FULL", str(problem)[:200])

@@ -72,7 +72,7 @@ def recover(shards: Sequence[Shard], time_of: Callable[[int], int] = lambda numb
             continue
         if count != first - 1:
             raise StartError(
-                f"shard {number} has {count} changes of table definitions, the first shard has {first}",
+                f"shard {number} has run {count} DDL statements, but the first shard has run {first}",
                 "restore all shards from one backup",
             )
         saved = read_script(_read_one(shards[0], "SELECT script FROM definition_script"))
@@ -89,7 +89,7 @@ def _read_one(shard: Shard, sql: str) -> Any:
     """Return the query's single value. Raise StartError if it is missing."""
     for (value,) in shard.autocommit_query(sql, (), inline=False):
         return value
-    raise StartError("a shard's record of its DDL statements is gone", "restore all shards from one backup")
+    raise StartError("a shard's record of its DDL statements is missing", "restore all shards from one backup")
 
 
 def _plain(script: Sequence[ScriptLine]) -> list[Any]:

@@ -80,7 +80,7 @@ def _lock(path: Path) -> int:
         verifying = _is_shared(descriptor)
         os.close(descriptor)
         if verifying:
-            raise StartError(f"data directory '{path}' is being verified", "wait until that is done") from None
+            raise StartError(f"data directory '{path}' is being verified", "wait until the verification has finished") from None
         raise InUse(
             f"data directory '{path}' is in use by process {pid}", "stop that process, or give another data directory"
         ) from None

@@ -42,5 +42,5 @@ def report_full_disk(path: str | Path) -> Iterator[None]:
             raise
         raise StartError(
             f"the disk of '{path}' is full, and starting needs a little free space",
-            "free some megabytes there and start again; what was committed is safe",
+            "free a few megabytes on that disk and start again; committed data is safe",
         ) from problem

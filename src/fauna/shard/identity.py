@@ -32,6 +32,6 @@ def decide_chain(first: ChainedShard, chain: bool) -> None:
     was_on = first.noted("chain", "on" if chain else "off") == "on"
     if was_on != chain:
         raise StartError(
-            f"'{first.path}' was made with chain={'on' if was_on else 'off'}",
-            "leave the setting as it was; nothing has been changed",
+            f"'{first.path}' was created with chain={'on' if was_on else 'off'}",
+            "start with the original chain setting; nothing has been changed",
         )

@@ -293,7 +293,7 @@ class Committer:
 
     @property
     def _coordinator(self) -> Coordinator:
-        assert self._maybe_coordinator is not None, "one shard decides by itself"
+        assert self._maybe_coordinator is not None, "a database with one shard has no coordinator"
         return self._maybe_coordinator
 
     def _decisions(self) -> Mapping[str, Decision]:
@@ -388,7 +388,7 @@ class Committer:
                 case two_phase.Commit():
                     pass  # all together, below
                 case two_phase.CommitOnePhase():
-                    raise AssertionError("a transaction of one shard does not come here")
+                    raise AssertionError("a single-shard transaction does not use two-phase commit")
                 case _:
                     assert_never(action)
         if commits:

@@ -56,19 +56,19 @@ class Past:
         if not self._first_us:
             raise error("WRONG_SYSTEM_TIME", shown(time_us), "the database has no chain")
         if time_us < self._first_us:
-            raise error("WRONG_SYSTEM_TIME", shown(time_us), f"the first block is of {shown(self._first_us)} UTC")
+            raise error("WRONG_SYSTEM_TIME", shown(time_us), f"the history begins at {shown(self._first_us)} UTC")
         if not self._clock.has_come(time_us):
             now = shown(self._clock.now_us())
-            raise error("WRONG_SYSTEM_TIME", shown(time_us), f"that is in the future: it is {now} UTC")
+            raise error("WRONG_SYSTEM_TIME", shown(time_us), f"the time is in the future: the current time is {now} UTC")
         if self.known_us is not None and time_us > self.known_us():
             known = shown(self.known_us())
-            raise error("WRONG_SYSTEM_TIME", shown(time_us), f"this follower has what was committed up to {known} UTC")
+            raise error("WRONG_SYSTEM_TIME", shown(time_us), f"this follower has applied commits only up to {known} UTC")
 
     def check_kept(self, table_id: int, time_us: int) -> None:
         """Raise error 1525 if retention has removed the table's history at that time."""
         kept_us = max([shard.pruning.kept_from(f"t{table_id}") for shard in self._shards()])
         if time_us < kept_us:
-            raise error("WRONG_SYSTEM_TIME", shown(time_us), f"the past of this table is kept from {shown(kept_us)} UTC on")
+            raise error("WRONG_SYSTEM_TIME", shown(time_us), f"the history of this table is kept only from {shown(kept_us)} UTC")
 
     def now_us(self) -> int:
         """Return a time that is not before any commit so far."""
@@ -141,7 +141,7 @@ class Past:
                 self._known_us = time_us
             place = bisect_right(self._starts, time_us)
             if not place:
-                raise error("WRONG_SYSTEM_TIME", shown(time_us), "there were no definitions yet")
+                raise error("WRONG_SYSTEM_TIME", shown(time_us), "no tables were defined at that time")
             start = self._starts[place - 1]
             catalog = self._catalogs.get(start)
             if catalog is None:

@@ -88,12 +88,12 @@ class Storage:
         if wanted not in (0, count) and not (wanted < count and self.catalog.slots.version > 1):
             raise StartError(
                 f"'{self.directory.path}' has {count} shard{'s' if count > 1 else ''}, not {wanted}",
-                "leave --shards out" + (f", and then: faunadb shards add {wanted - count}" if wanted > count else ""),
+                "omit --shards" + (f", then run: faunadb shards add {wanted - count}" if wanted > count else ""),
             )
         for number in range(1, count):
             path = self.directory.shard_file(number)
             if not new and not path.exists():
-                raise StartError(f"shard file '{path}' is missing", "put it back, or restore all of them from a backup")
+                raise StartError(f"shard file '{path}' is missing", "put the file back, or restore all shards from a backup")
             shard = self._open(number)
             self.shards.append(shard)
             identify(shard, self.database, number)

@@ -62,7 +62,7 @@ def find_broken_keys(directory: Path, configure: Configure, progress: Callable[[
             work.execute("PRAGMA journal_mode = OFF; PRAGMA synchronous = OFF").fetchall()
             check, tables = _Check(catalog, shards[: catalog.slots.shards], work), list(catalog.tables())
             for number, table in enumerate(tables):
-                progress(number / len(tables), f"keys of {table.schema}.{table.name}")
+                progress(number / len(tables), f"checking the keys of {table.schema}.{table.name}")
                 broken = check.table(table)
                 for _ in range(0 if at_rest else _ATTEMPTS - 1):
                     again = {(each.kind, each.key) for each in check.table(table)} if broken else set()

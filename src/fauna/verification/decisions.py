@@ -85,11 +85,14 @@ def _problems(connection: apsw.Connection) -> Iterator[str]:
         yield "the file has format 1, whose rows cannot be verified: start the server once to upgrade it"
         return
     if meta != [("format", local_rows.FORMAT)]:
-        yield f"the file's metadata is {meta!r}, but should be just its format, {local_rows.FORMAT}"
+        yield f"the file's metadata is {meta!r}; expected only the format number {local_rows.FORMAT}"
     objects = dict(connection.execute(_OBJECTS))
     for name in sorted(objects.keys() | local_rows.TABLES.keys()):
         if objects.get(name) != local_rows.TABLES.get(name):
-            yield f"the table {name} is not as it was defined: it is {objects.get(name)!r}, not {local_rows.TABLES.get(name)!r}"
+            yield (
+                f"the definition of table {name} has changed: expected {local_rows.TABLES.get(name)!r}, found "
+                f"{objects.get(name)!r}"
+            )
     for table, what in local_rows.problems(connection):
         yield f"{table}: {what}"
 
@@ -139,18 +142,21 @@ def contradictions(
 def _committed(gtrid: str, decision: Decision, shards: Shards) -> Iterator[Contradiction]:
     for shard in decision.participants:
         if shard not in shards.connections:
-            yield -1, 0, gtrid, f"the decision is to commit {gtrid!r} on shard {shard}, which does not exist"
+            yield -1, 0, gtrid, f"the coordinator decided to commit {gtrid!r} on shard {shard}, which does not exist"
             continue
         record = shards.prepared(shard, gtrid)  # read first: the block appears when this record is deleted
         header = shards.sealed(shard, gtrid) if record is None else None
         if record is None and header is None:
             if decision.writes:
                 continue  # a crash interrupted the commit; recovery completes it
-            yield shard, 0, gtrid, f"the decision is to commit {gtrid!r}, which was never prepared here"
+            yield shard, 0, gtrid, f"the coordinator decided to commit {gtrid!r}, which was never prepared on this shard"
             continue
         said = record.shards if record is not None else header.shards if header is not None else ()
         if said and set(said) != set(decision.participants):
-            what = f"the decision is to commit {gtrid!r} on shards {list(decision.participants)}, but it is on {list(said)}"
+            what = (
+                f"the coordinator decided to commit {gtrid!r} on shards {list(decision.participants)}, but the "
+                f"transaction is on shards {list(said)}"
+            )
             yield shard, header.height if header is not None else 0, gtrid, what
 
 
@@ -158,7 +164,7 @@ def _aborted(gtrid: str, shards: Shards) -> Iterator[Contradiction]:
     for shard in shards.connections:
         header = shards.sealed(shard, gtrid)
         if header is not None:
-            yield shard, header.height, gtrid, f"the decision is to roll {gtrid!r} back, but this block has committed it"
+            yield shard, header.height, gtrid, f"the coordinator decided to roll {gtrid!r} back, but this block has committed it"
 
 
 def _in_doubt(read: Callable[[], Mapping[str, Decision]], shards: Shards, shard: int, gtrid: str) -> Iterator[Contradiction]:

@@ -145,7 +145,7 @@ class Fold:
             self.named += self._hashes.of(header.gtrid, height)
         if header.shards:
             if not header.gtrid or self._shard not in header.shards:
-                what = f"the block's transaction, on shards {list(header.shards)}, is not on this one, or has no name"
+                what = f"the block's transaction has no name, or its shards {list(header.shards)} do not include this shard"
                 self._problem(height, name, what)
             value = self._hashes.of(header.gtrid, header.time_us, *header.shards)
             for other in header.shards:
@@ -167,15 +167,15 @@ class Fold:
         except Malformed as problem:
             self._problem(height, header.transaction, f"the block's changes cannot be read: {problem}")
         except IndexError:
-            self._problem(height, header.transaction, "the block's changes cannot be read: one ends too early")
+            self._problem(height, header.transaction, "the block's changes cannot be read: a change is truncated")
         else:
             if frontier.size != header.changes:
-                what = f"the block has {frontier.size} changes, it was sealed with {header.changes}"
+                what = f"the block has {frontier.size} changes, but was sealed with {header.changes}"
                 self._problem(height, header.transaction, what)
             elif frontier.root() != header.root:
-                self._problem(height, header.transaction, "the block's changes are not those that it was sealed with")
+                self._problem(height, header.transaction, "the block's changes do not match the hash that it was sealed with")
         changes.end()
         self.size += frontier.size
         if self._schema >= 0 and header.schema != (height if changes.defines else self._schema):
-            what = f"the block says that definitions changed last in block {header.schema}"
+            what = f"the block wrongly records block {header.schema} as the latest schema change"
             self._problem(height, header.transaction, what)

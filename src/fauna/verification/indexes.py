@@ -57,7 +57,7 @@ def problems(connection: apsw.Connection, table: str, hashes: Hashes) -> Iterato
                 unordered += 1
             before = entry
         if total % P != expected % P:
-            yield f"the entries of index {index.name} are not those of the rows of {table}"
+            yield f"the entries of index {index.name} do not match the rows of {table}"
         if unordered:
             yield f"{unordered} entries of index {index.name} are not in order, or not unique"
 

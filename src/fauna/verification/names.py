@@ -43,13 +43,13 @@ class Names:
     def difference(self, table: str, columns: Sequence[str], sealed: Sequence[Stored], stored: Sequence[Stored]) -> str:
         """Describe the columns in which the two rows differ."""
         if len(sealed) != len(stored) or len(columns) != len(sealed):
-            return f"it has {len(stored)} columns, {len(sealed)} were sealed"
+            return f"the row has {len(stored)} columns, but the chain records {len(sealed)}"
         parts = []
         for name, before, after in zip(columns, sealed, stored, strict=True):
             if (type(before), before) != (type(after), after) and not (before != before and after != after):
                 label = self.column(table, name)
-                parts.append(label if table in _SECRET else f"{label} is {shown(after)}, sealed was {shown(before)}")
-        return "; ".join(parts) or "it differs in a way that cannot be shown"
+                parts.append(label if table in _SECRET else f"{label} is {shown(after)}, but the chain records {shown(before)}")
+        return "; ".join(parts) or "the difference cannot be displayed"
 
 
 def shown(value: Stored) -> str:

@@ -52,7 +52,7 @@ def disallowed(table: str, sums: TableSums, terms: RetentionHistory, now_us: int
     if sums.pruned_us <= limit:
         return ""
     kept = f"from {shown(limit)} UTC on" if limit else "forever"
-    return f"changes of {shown(sums.pruned_us)} UTC are pruned, which the table's retention keeps {kept}"
+    return f"changes made at {shown(sums.pruned_us)} UTC were pruned, but the table's retention keeps changes {kept}"
 
 
 def differences(noted: Sequence[Any] | None, sums: TableSums, height: int) -> Iterator[str]:
@@ -66,10 +66,10 @@ def differences(noted: Sequence[Any] | None, sums: TableSums, height: int) -> It
         yield "the record of pruned changes cannot be read"
         return
     if (until_us, last) != (sums.pruned_us, sums.pruned_height):
-        found = f"the last pruned change is of block {sums.pruned_height}, {shown(sums.pruned_us)} UTC"
+        found = f"the last pruned change is in block {sums.pruned_height}, {shown(sums.pruned_us)} UTC"
         yield f"history is recorded as kept from block {last}, {shown_or_number(until_us)} on; {found}"
     if changes != sums.pruned_all:
-        yield f"{changes} changes are recorded as pruned, but {sums.pruned_all} are"
+        yield f"{changes} changes are recorded as pruned, but {sums.pruned_all} were actually pruned"
     if not sums.pruned_height - 1 <= looked <= height:
         yield f"pruning is recorded as having scanned up to block {looked}, which does not fit the chain"
     elif 0 < sums.whole_height <= looked:

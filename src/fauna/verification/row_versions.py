@@ -28,10 +28,12 @@ def check_row_versions(scope: Scope, shard: ShardResults) -> None:
         state = shard.chain.states.get(height)
         if height < 0 or state is None:
             what = f"the row versions cover {height} blocks, but the chain ends at block {shard.height}"
-            scope.find(number, f"{what}: its end is missing (or was lost with the machine's power)", block=shard.height + 1)
+            scope.find(
+                number, f"{what}: the end of the chain is missing (possibly lost in a power failure)", block=shard.height + 1
+            )
             return
         if height and (state.hash, state.time_us) != (found, time_us):
-            what = "the row versions were made from another block than this one"
+            what = "the row versions were built from a different block with this height"
             scope.find(number, what, block=height)
     _check_schema(scope, shard)
     differ: list[str] = []
@@ -78,9 +80,9 @@ def _schema_differences(scope: Scope, shard: ShardResults, height: int, answer: 
     wanted, found = schema_objects.kept(expected.objects), schema_objects.kept(objects)
     problems = [what for _, what in schema_objects.differences(wanted, found)]
     if list(layouts) != list(expected.layouts):
-        problems.append("fauna_layouts is not what the chain says")
+        problems.append("fauna_layouts does not match the chain")
     if list(statements) != list(expected.statements):
-        problems.append("fauna_schema is not what the chain says")
+        problems.append("fauna_schema does not match the chain")
     return problems
 
 
@@ -102,7 +104,7 @@ def _check_pruned(scope: Scope, shard: ShardResults) -> None:
             continue
         total, then, now = answer
         if total != (sums.versions - then * sums.pruned_reset) % P:
-            scope.find(shard.number, "the row versions are not what the chain says", table=label)
+            scope.find(shard.number, "the row versions do not match the chain", table=label)
         else:
             _rows_by_versions(scope, shard, table, now, sums)
 
@@ -115,7 +117,7 @@ def _lost(scope: Scope, shard: ShardResults) -> set[str]:
     tables = shard.chain.states[shard.height].tables
     for name, until_us in shard.versions_objects[3]:
         if not tables.get(str(name), NOTHING).pruned_all or dropped.get(str(name)) != until_us:
-            what = "row versions: fauna_lost names the table, but its history cannot have been lost"
+            what = "row versions: the table is listed in fauna_lost, but its history cannot have been lost"
             scope.find(shard.number, what, table=scope.names.table(str(name)))
     return {str(name) for name, _ in shard.versions_objects[3]}
 
@@ -154,7 +156,7 @@ def _tell_rows_by_versions(scope: Scope, shard: ShardResults, table: str) -> Non
         except (apsw.Error, FaunaError, TypeError, ValueError) as problem:
             scope.find(shard.number, f"cannot determine which rows differ: {problem}")
     if not told:
-        scope.find(shard.number, "the rows are not what their versions say", table=scope.names.table(table))
+        scope.find(shard.number, "the rows do not match their row versions", table=scope.names.table(table))
 
 
 def _tell_versions(scope: Scope, shard: ShardResults, tables: list[str]) -> None:
@@ -182,6 +184,6 @@ def _tell_versions(scope: Scope, shard: ShardResults, tables: list[str]) -> None
         scope.find(shard.number, f"cannot determine which row versions differ: {problem}")
     for table in tables:
         if table not in told:
-            scope.find(shard.number, "the row versions are not what the chain says", table=scope.names.table(table))
+            scope.find(shard.number, "the row versions do not match the chain", table=scope.names.table(table))
         elif table in narrowing.more:
             scope.find(shard.number, "more row versions of the table differ than are listed here", table=scope.names.table(table))

@@ -25,7 +25,7 @@ def check_rows(scope: Scope, shard: ShardResults) -> None:
         if not sums.pruned and sums.alive != total:
             differ.append(table)
     for name in _missing(scope, shard):
-        scope.find(shard.number, "the table is missing, and the chain says that it has rows", table=scope.names.table(name))
+        scope.find(shard.number, "the table is missing, but the chain records rows for it", table=scope.names.table(name))
     if differ:
         _tell_rows(scope, shard, differ)
 
@@ -54,7 +54,7 @@ def _tell_rows(scope: Scope, shard: ShardResults, tables: list[str]) -> None:
         scope.find(shard.number, f"cannot determine which rows differ: {problem}")
     for table in tables:
         if table not in told:
-            scope.find(shard.number, "the rows are not what the chain says", table=scope.names.table(table))
+            scope.find(shard.number, "the rows do not match the chain", table=scope.names.table(table))
         elif table in narrowing.more:
             scope.find(shard.number, "more rows of the table differ than are listed here", table=scope.names.table(table))
 
@@ -74,7 +74,7 @@ def report_row(
     else:
         what = f"is not as it was sealed: {names.difference(table, columns, sealed, stored)}"
     if block in shard.chain.damaged:
-        what += " (the block is damaged itself)"
+        what += " (the block itself is damaged)"
     scope.find(
         shard.number, f"the {of_past or 'row'} {what}", block=block, transaction=transaction, table=names.table(table),
         key=names.key(table, columns, keys, row),

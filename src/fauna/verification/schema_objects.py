@@ -60,10 +60,13 @@ def differences(expected: set[Object], found: set[Object]) -> Iterator[tuple[str
         if place not in there:
             yield str(each[2]), f"the {each[0]} {each[1]} is missing"
         elif there[place] != each:
-            yield str(each[2]), f"the {each[0]} {each[1]} is not as it was defined: it is {there[place][3]!r}, not {each[3]!r}"
+            yield (
+                str(each[2]),
+                f"the definition of {each[0]} {each[1]} has changed: expected {each[3]!r}, found {there[place][3]!r}",
+            )
     for place, each in there.items():
         if place not in wanted:
-            yield str(each[2]), f"there is a {each[0]} {each[1]}, which nothing has defined: {each[3]!r}"
+            yield str(each[2]), f"unexpected {each[0]} {each[1]}, which no DDL statement created: {each[3]!r}"
 
 
 def dropped(statements: Iterable[tuple[int, int, str]]) -> dict[str, int]:

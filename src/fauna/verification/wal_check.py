@@ -57,13 +57,14 @@ def _problems(file: BinaryIO) -> Iterator[str]:
         later = _with_salts(file, page_size, salts)
         if later:
             yield (
-                f"frame {number} of the write-ahead log is damaged: what was committed in it and in {later} frames after it "
+                f"frame {number} of the write-ahead log is damaged: the commits in it and in the {later} frames "
+                "after it "
                 "would be lost (or the machine lost power before the frame was synced, and these commits were "
                 "never acknowledged)"
             )
         elif _is_one_byte(head, page, running, order, salts):
-            what = f"a byte of frame {number} of the write-ahead log, its last, has been changed"
-            yield f"{what}: what was committed in it would be lost"
+            what = f"a byte of frame {number}, the last frame of the write-ahead log, has been changed"
+            yield f"{what}: the commits in that frame would be lost"
         return
 
 

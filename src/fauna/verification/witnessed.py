@@ -22,7 +22,7 @@ def compare(report: Report, checkpoints: Sequence[Checkpoint]) -> None:
     """Report where the chains differ from the already verified checkpoints. Raise CannotVerify for one of another database."""
     for checkpoint in checkpoints:
         if checkpoint.database != report.database:
-            raise CannotVerify(f"the checkpoint is of the database {checkpoint.database}, this one is {report.database}")
+            raise CannotVerify(f"the checkpoint belongs to database {checkpoint.database}, not to {report.database}")
         for head in checkpoint.shards:
             _compare(report, checkpoint, head.shard, head.height, head.root)
 
@@ -33,7 +33,7 @@ def _compare(report: Report, checkpoint: Checkpoint, shard: int, height: int, ro
     found = report.roots.get((shard, height))
     if found == root:
         return
-    signed = f"the checkpoint of {shown(checkpoint.made_us)} UTC says that it had {height} blocks with the root {root.hex()}"
+    signed = f"the checkpoint of {shown(checkpoint.made_us)} UTC records {height} blocks with the root {root.hex()}"
     if found is None:
         known = next((each.height for each in report.shards if each.shard == shard), None)
         what = "there is no such shard" if known is None else f"the chain has {known} blocks: its end has been cut off"

@@ -356,7 +356,7 @@ class Worker:
                     for (kept,) in versions.execute(_SUBTREE, (level, place)).fetchall():
                         left -= 1
                         if kept != found:
-                            return [f"fauna_subtrees: the hash at level {level}, place {place} is not that of the blocks"]
+                            return [f"fauna_subtrees: the hash at level {level}, position {place} does not match the blocks"]
                 if not left:
                     break
         except (apsw.Error, FaunaError, TypeError, ValueError) as problem:

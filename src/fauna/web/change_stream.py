@@ -201,7 +201,7 @@ def read_position(request: Request) -> str | None:
     """Return the start position. Last-Event-ID overrides ?from=, because a reconnecting browser sends both."""
     given = request.parameters.get("from", [])
     if len(given) > 1:
-        raise bad_request("from is given more than once")
+        raise bad_request("the parameter 'from' is given more than once")
     position = request.headers.get("last-event-id") or (given[0] if given else None)
     if position is not None and not _is_position(position):
         raise bad_request("the start position is invalid")
@@ -212,12 +212,12 @@ def read_tables(request: Request) -> Sequence[str]:
     """Return the tables requested with ?table=database.table; an empty list means all."""
     unknown = sorted(request.parameters.keys() - {"from", "table"})
     if unknown:
-        raise bad_request(f"unknown parameter '{unknown[0]}'; known are from and table")
+        raise bad_request(f"unknown parameter '{unknown[0]}'; valid parameters are 'from' and 'table'")
     tables = list(dict.fromkeys(request.parameters.get("table", [])))
     if len(tables) > TABLES_MAX:
-        raise bad_request(f"more than {TABLES_MAX} tables")
+        raise bad_request(f"too many tables: the limit is {TABLES_MAX}")
     for table in tables:
         database, dot, name = table.partition(".")
         if not (database and dot and name):
-            raise bad_request(f"table '{table}' is not written as database.table")
+            raise bad_request(f"invalid table '{table}': expected database.table")
     return tables

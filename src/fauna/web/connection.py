@@ -349,9 +349,9 @@ class Connection(asyncio.Protocol):
 def _protocol_error(problem: h11.RemoteProtocolError) -> HttpError:
     if problem.error_status_hint == HTTPStatus.REQUEST_HEADER_FIELDS_TOO_LARGE:
         return _head_too_long()
-    return bad_request("this is not an HTTP/1.1 request")
+    return bad_request("invalid HTTP/1.1 request")
 
 
 def _head_too_long() -> HttpError:
     too_large = HTTPStatus.REQUEST_HEADER_FIELDS_TOO_LARGE
-    return HttpError(too_large, error("UNKNOWN_ERROR", f"the request's head is longer than {HEAD_BYTES_MAX} bytes"))
+    return HttpError(too_large, error("UNKNOWN_ERROR", f"the request line and headers are longer than {HEAD_BYTES_MAX} bytes"))

@@ -218,7 +218,7 @@ def read_query(request: Request) -> Query:
         raise bad_request(_FORM)
     unknown = sorted(asked.keys() - set(_KNOWN))
     if unknown:
-        raise bad_request(f"unknown field {json.dumps(unknown[0])}; known are {', '.join(_KNOWN)}")
+        raise bad_request(f"unknown field {json.dumps(unknown[0])}; valid fields are {', '.join(_KNOWN)}")
     database, params = asked.get("database"), asked.get("params") or []
     if not isinstance(database, str | None) or not isinstance(params, list):
         raise bad_request(_FORM)

@@ -34,7 +34,7 @@ class App:
     async def answer(self, request: Request, channel: Channel) -> Response | None:
         """Route a request to its handler; raise HttpError or SqlError if it fails."""
         if request.path not in self._routes:
-            raise HttpError(404, error("UNKNOWN_ERROR", "there is nothing at this address"))
+            raise HttpError(404, error("UNKNOWN_ERROR", "no such endpoint"))
         methods, handler = self._routes[request.path]
         if request.method not in methods:
             allowed = ", ".join(methods)
@@ -74,4 +74,4 @@ def refuse_cross_site(request: Request) -> None:
     if site is None and origin is not None and origin.partition("://")[2] != request.headers.get("host"):
         site = "cross-site"
     if site not in (None, "same-origin", "none"):
-        raise HttpError(403, error("UNKNOWN_ERROR", "a page of another site may not send statements"))
+        raise HttpError(403, error("UNKNOWN_ERROR", "cross-site requests are not allowed to run statements"))

@@ -112,7 +112,7 @@ class CommandPhase(Phase):
         incoming.commands += 1
         self.reply.sequence = incoming.reader.sequence
         if not payload:
-            raise malformed("an empty command")
+            raise malformed("the command packet is empty")
         try:
             (self._used.get(payload[0]) or self._function(payload[0]))(payload)
         except Exception as problem:  # noqa: BLE001 (told as 1105, logged)

@@ -133,4 +133,4 @@ def _unpack(struct: Struct, payload: bytes) -> tuple[int, ...]:
     try:
         return struct.unpack_from(payload, 1)
     except struct_error:
-        raise malformed("a command is too short") from None
+        raise malformed("the command packet is too short") from None

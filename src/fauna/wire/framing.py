@@ -80,7 +80,7 @@ class Reader:
             return first
         size = {0xFC: 2, 0xFD: 3, 0xFE: 8}.get(first)
         if size is None:
-            raise malformed("a length is neither an integer nor expected to be NULL")
+            raise malformed("invalid length-encoded integer")
         return self.integer(size)
 
     def lenenc(self) -> bytes:
@@ -322,5 +322,5 @@ def _inflate(body: bytes, plain_size: int) -> bytes:
     except DecompressionError:
         raise malformed("a compressed packet is damaged") from None
     if len(plain) != plain_size:
-        raise malformed("a compressed packet has another length than it says")
+        raise malformed("the length of a compressed packet does not match its header")
     return plain

@@ -151,7 +151,9 @@ class InfileTransfer:
                 result = infile.load(feed)
             except MustWait as wait:
                 if feed.started:
-                    post(partial(self._done, raise_, RuntimeError("a loader waited after it had begun")))
+                    post(
+                        partial(self._done, raise_, RuntimeError("LOAD DATA cannot wait for a lock after it has started reading"))
+                    )
                     break
                 try:
                     wait.ticket.wait()

@@ -105,7 +105,7 @@ class PreparedStatement:
         if types != self.types or types and charset is not self._charset:
             self.take_types(types, charset)
         if self.decoder is None:
-            raise malformed("the first execution names no parameter types")
+            raise malformed("the first execution must specify the parameter types")
         if not self._long_data:
             return self.decoder.decode(payload, position, nulls, {}, charset)
         if self.long_bytes > long_bytes_max:

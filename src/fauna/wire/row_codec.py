@@ -510,7 +510,7 @@ def decimal_param(text: str) -> Param:
 def datetime_param(body: bytes, *, date: bool) -> Param:
     """Decode a DATE, DATETIME or TIMESTAMP parameter of 0, 4, 7 or 11 bytes."""
     if len(body) not in (0, 4, 7, 11):
-        raise malformed("a date parameter of an impossible length")
+        raise malformed("invalid length of a date parameter")
     fields = body.ljust(11, b"\0")
     text = f"{fields[0] | fields[1] << 8:04d}-{fields[2]:02d}-{fields[3]:02d}"
     if date:
@@ -529,7 +529,7 @@ _TIME_MICROS: Final = time_type(6)
 def time_param(body: bytes) -> Param:
     """Decode a TIME parameter of 0, 8 or 12 bytes."""
     if len(body) not in (0, 8, 12):
-        raise malformed("a time parameter of an impossible length")
+        raise malformed("invalid length of a time parameter")
     fields = body.ljust(12, b"\0")
     hours = int.from_bytes(fields[1:5], "little") * 24 + fields[5]
     micros = int.from_bytes(fields[8:12], "little")

@@ -116,7 +116,7 @@ class WireServer:
         room = open_files.clients_max(files, in_use, self.settings.reader_connections_max, per_snapshot)
         self._clients_max = room
         if room < self.settings.max_connections:
-            log.warning("the limit of %d open files has room for %d clients; max_connections is %d", files, room,
+            log.warning("the limit of %d open files allows only %d clients, but max_connections is %d", files, room,
                         self.settings.max_connections)  # fmt: skip
 
     async def shutdown(self, grace_s: float = 10.0) -> None:

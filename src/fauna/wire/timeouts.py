@@ -34,7 +34,7 @@ class Timeouts:
                 self._unsent = unsent
                 connection.since = now
             if now - connection.since > self._seconds("net_write_timeout", settings.net_write_timeout):
-                log.info("connection %d: the client does not read; closed", connection.connection_id)
+                log.info("connection %d: closed because the client stopped reading", connection.connection_id)
                 connection.abort()
             return
         if connection.phase is None:

@@ -85,7 +85,7 @@ def test_from_many_threads(coordinator: Coordinator) -> None:
 
 
 def test_what_is_too_long_is_refused(coordinator: Coordinator) -> None:
-    with pytest.raises(ValueError, match="a name has"):
+    with pytest.raises(ValueError, match="a name must be"):
         coordinator.decide("x" * (GTRID_BYTES_MAX + 1), COMMIT)
     assert coordinator.decisions() == {}
 

@@ -93,9 +93,9 @@ def test_it_may_be_renewed_for_longer(coordinator: Coordinator, let_pass: LetPas
 
 @pytest.mark.parametrize("duration_s", [0, -1, 1e9])
 def test_an_odd_duration_is_refused(coordinator: Coordinator, duration_s: float) -> None:
-    with pytest.raises(ValueError, match="a lease lasts"):
+    with pytest.raises(ValueError, match="a lease must last"):
         coordinator.acquire_lease("shard-1", "a", duration_s)
     assert coordinator.lease("shard-1") is None
     lease = acquired(coordinator, "a")
-    with pytest.raises(ValueError, match="a lease lasts"):
+    with pytest.raises(ValueError, match="a lease must last"):
         coordinator.renew_lease(lease, duration_s)

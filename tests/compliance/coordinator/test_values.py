@@ -81,7 +81,7 @@ def test_what_is_too_long_is_refused(coordinator: Coordinator) -> None:
     with pytest.raises(ValueError, match="more than"):
         coordinator.compare_and_set("big", None, b"x" * (VALUE_BYTES_MAX + 1))
     for name in ("", "x" * (NAME_BYTES_MAX + 1), "é" * NAME_BYTES_MAX):
-        with pytest.raises(ValueError, match="a name has"):
+        with pytest.raises(ValueError, match="a name must be"):
             coordinator.compare_and_set(name, None, b"")
     assert coordinator.read("big") is None
 

@@ -346,7 +346,7 @@ class TestCheckpoint:
             actor = Actor(shard, RC)
             waiting(partial(actor.put, 1, number))
             actor.branch.commit()
-        assert "could not be moved" in caplog.text
+        assert "cannot checkpoint the write-ahead log" in caplog.text
 
     def test_old_reader_does_not_stop_anybody(self, open_shard: OpenShard, tmp_path: Path) -> None:
         shard = open_shard(EngineSettings(checkpoint_pages=50, truncate_pages=200))

@@ -138,7 +138,7 @@ def test_pruned_blocks_cannot_be_applied_elsewhere(database: Database, tmp_path:
     database.run("INSERT INTO t1 VALUES (1, 'a')")
     database.shard.pruning.prune({"t1": LATER})
     copy = Database(tmp_path / "copy")
-    with pytest.raises(DoesNotFit, match="retention has removed changes"):
+    with pytest.raises(DoesNotFit, match="retention has removed some of the block's changes"):
         copy.take_from(database)
 
 

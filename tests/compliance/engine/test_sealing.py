@@ -231,19 +231,19 @@ def test_a_block_that_does_not_fit_is_refused_and_changes_nothing(tmp_path: Path
         found = changes if changes is not None else list(source.reader.changes(block))
         replay.apply(header or block.header, lambda: found).wait()
 
-    with pytest.raises(DoesNotFit, match="block 2, .*block 1 was expected"):
+    with pytest.raises(DoesNotFit, match="block 2, .*expected block 1"):
         apply(blocks[1])
     apply(blocks[0])
-    with pytest.raises(DoesNotFit, match="of another history"):
+    with pytest.raises(DoesNotFit, match="the histories differ"):
         apply(other.blocks()[1], list(other.reader.changes(other.blocks()[1])))
-    with pytest.raises(DoesNotFit, match="not those that its header was made for"):
+    with pytest.raises(DoesNotFit, match="do not match its header"):
         apply(blocks[1], list(source.reader.changes(blocks[1]))[:1])
     with pytest.raises(DoesNotFit, match="version 7"):
         apply(blocks[1], header=b"\x07" + blocks[1].header[1:])
     assert copy.stored() == {} and copy.shard.height == 1
     apply(blocks[1])
     apsw.Connection(str(copy.directory.shard_file(0))).execute("UPDATE t1 SET c1 = 'z' WHERE c0 = 2")
-    with pytest.raises(DoesNotFit, match=r"block 3, .*table t1, row 2: it is \(2, 'z'\), \(2, 'b'\) was expected"):
+    with pytest.raises(DoesNotFit, match=r"block 3, .*table t1, row 2: expected \(2, 'b'\), found \(2, 'z'\)"):
         apply(blocks[2])
     again = Database(tmp_path / "again")
     again.take_from(source)

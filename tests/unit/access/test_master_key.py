@@ -34,10 +34,10 @@ def test_random_bytes_are_taken_as_they_are(tmp_path: Path) -> None:
     [
         ("/nowhere/master.key", "", "", "cannot read the master key in '/nowhere/master.key': No such file"),
         ("", "short", "", "has 5 bytes: 32 random bytes"),
-        ("", "", "no-such-program x", "cannot be run: No such file"),
+        ("", "", "no-such-program x", "cannot run master_key_command: No such file"),
         ("", "", "sh -c 'echo sealed >&2; echo secret; exit 3'", "exit code 3: sealed"),
-        ("", "", "echo 'open", "cannot be parsed"),
-        ("a", "b", "", "exclude each other"),
+        ("", "", "echo 'open", "cannot parse master_key_command"),
+        ("a", "b", "", "mutually exclusive"),
     ],
 )
 def test_refused(file: str, text: str, command: str, said: str) -> None:

@@ -234,7 +234,7 @@ def test_a_table_written_before_there_were_placements(server: Server) -> None:
 
 def test_a_slot_map_of_another_hash_is_refused() -> None:
     saved = {"format": 1, **SlotMap.even(2).to_json(), "hash": 99}
-    with pytest.raises(Exception, match="another version's rule"):
+    with pytest.raises(Exception, match="a different hash rule"):
         store.load((1, 1), [("slots", "", "", json.dumps(saved))])
 
 

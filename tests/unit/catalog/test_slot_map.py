@@ -49,7 +49,7 @@ def test_moves_to_nowhere_and_of_nothing_are_refused() -> None:
     for slot in (-1, SLOTS):
         with pytest.raises(SqlError, match="There is no slot"):
             slots.moved([slot], 1)
-    with pytest.raises(SqlError, match="4 shards already"):
+    with pytest.raises(SqlError, match="already 4 shards"):
         slots.grown(3)
 
 

@@ -105,22 +105,22 @@ def test_somebody_elses_signature_is_right_but_not_trusted(checkpoint: Checkpoin
 @pytest.mark.parametrize(
     ("change", "message"),
     [
-        ({"type": "fauna-proof"}, "document of type 'fauna-proof' is given"),
-        ({"version": 2}, "version 2, version 1 is known"),
+        ({"type": "fauna-proof"}, "got a document of type 'fauna-proof'"),
+        ({"version": 2}, "unsupported format version 2"),
         ({"version": "1"}, "'version' must be a whole number"),
         ({"made_at": -1}, "'made_at' must be a whole number"),
         ({"made_at": True}, "'made_at' must be a whole number"),
         ({"made_at": 1.5}, "'made_at' must be a whole number"),
         ({"made_at": 1 << 63}, "'made_at' must be a whole number"),
-        ({"database": 7}, "'database' must be a text, not a number"),
+        ({"database": 7}, "'database' must be a string, not a number"),
         ({"shards": {}}, "'shards' must be a list of at most 1024"),
-        ({"shards": []}, "shards once each, in ascending order"),
+        ({"shards": []}, "each shard once, in ascending order"),
         ({"shards": [1]}, "must be a JSON object, not a number"),
         ({"shards": [{}] * 1025}, "'shards' must be a list of at most 1024"),
         ({"public_key": "00"}, "'public_key' must be 64 hexadecimal digits"),
         ({"signature": None}, "'signature' must be 128 hexadecimal digits"),
         ({"signature": "AB" * 64}, "in lower case"),
-        ({"key_id": "0000000000000000"}, "names key '0000000000000000', its public key is"),
+        ({"key_id": "0000000000000000"}, "key id '0000000000000000' does not match its public key"),
         ({"comment": "trust me"}, "unknown field 'comment'"),
     ],
 )
@@ -146,12 +146,12 @@ def test_shards_must_be_in_order_and_whole(checkpoint: Checkpoint) -> None:
 @pytest.mark.parametrize(
     ("given", "message"),
     [
-        ("{", "not JSON"),
-        ('{"type": "fauna-checkpoint", "type": "fauna-checkpoint"}', "a field occurs twice"),
+        ("{", "not valid JSON"),
+        ('{"type": "fauna-checkpoint", "type": "fauna-checkpoint"}', "duplicate field name"),
         ('{"made_at": NaN}', "NaN is not a JSON number"),
-        ('{"a": ' + "[" * 200_000, "not JSON"),
-        ('{"a": ' + "1" * 10_000 + "}", "not JSON"),
-        ("{" + " " * (1 << 20), "at most 1048576"),
+        ('{"a": ' + "[" * 200_000, "not valid JSON"),
+        ('{"a": ' + "1" * 10_000 + "}", "not valid JSON"),
+        ("{" + " " * (1 << 20), "the limit is 1048576"),
         ("no-such-file.json", "cannot read file 'no-such-file.json': No such file"),
         ("a\x00b", "cannot read file"),
         (b"{}", "must be a dict, JSON text or the name of a file"),
@@ -180,7 +180,7 @@ def test_a_key_is_made_once_for_its_owner_only(tmp_path: Path) -> None:
 def test_a_key_that_others_can_read_is_refused(tmp_path: Path, mode: int) -> None:
     load_or_make(tmp_path)
     (tmp_path / KEY_FILE).chmod(mode)
-    with pytest.raises(CheckpointError, match=f"open to other users \\(mode {mode:04o}\\).*chmod 600"):
+    with pytest.raises(CheckpointError, match=f"accessible to other users \\(mode {mode:04o}\\).*chmod 600"):
         load_or_make(tmp_path)
 
 
@@ -203,11 +203,11 @@ def test_a_damaged_key_is_refused_and_left_as_it_is(tmp_path: Path) -> None:
 def test_a_key_that_is_no_file_is_refused(tmp_path: Path) -> None:
     path = tmp_path / KEY_FILE
     path.symlink_to(tmp_path / "elsewhere")
-    with pytest.raises(CheckpointError, match="cannot be used"):
+    with pytest.raises(CheckpointError, match="cannot use the checkpoint signing key"):
         load_or_make(tmp_path)
     path.unlink()
     path.mkdir()
-    with pytest.raises(CheckpointError, match="cannot be used: Is a directory"):
+    with pytest.raises(CheckpointError, match="cannot use the checkpoint signing key '.*': Is a directory"):
         load_or_make(tmp_path)
     path.rmdir()
     os.mkfifo(path, 0o600)

@@ -91,13 +91,13 @@ def test_with_many_shards_fewer_are_kept(tmp_path: Path, monkeypatch: pytest.Mon
 
 
 def test_what_stands_in_the_way_is_said(tmp_path: Path) -> None:
-    with pytest.raises(CheckpointError, match="no chain to make a checkpoint of"):
+    with pytest.raises(CheckpointError, match="the database has no chain"):
         opened(tmp_path).make()
     checkpoints = opened(tmp_path, ListChain(0))
     (tmp_path / FILE).mkdir()
-    with pytest.raises(CheckpointError, match="checkpoints.jsonl' cannot be"):
+    with pytest.raises(CheckpointError, match="cannot (read|write) '.*checkpoints.jsonl'"):
         checkpoints.make()
     (tmp_path / FILE).rmdir()
     (tmp_path / KEY_FILE).chmod(0o644)
-    with pytest.raises(CheckpointError, match="open to other users"):
+    with pytest.raises(CheckpointError, match="accessible to other users"):
         opened(tmp_path, ListChain(0)).make()

@@ -280,5 +280,5 @@ def test_a_proof_in_a_long_chain_reads_two_groups_of_leaves() -> None:
 
 
 def test_a_source_that_has_less_than_it_should_is_noticed() -> None:
-    with pytest.raises(ValueError, match="3 hashes were asked for, 2 are there"):
+    with pytest.raises(ValueError, match="expected 3 hashes, got 2"):
         inclusion_path(0, 3, grouped(3, lambda first, end: LEAVES[:2], lambda level, index: b""))

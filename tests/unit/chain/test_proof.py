@@ -134,20 +134,23 @@ def test_whatever_is_changed_in_a_proof_it_is_refused(chain: ListChain, checkpoi
         for altered in flipped(found):
             refused({**document, field: {**change, "bytes": altered} if field == "change" else altered})
     for altered in flipped(change["path"]):
-        refused({**document, "change": {**change, "path": altered}}, "not what the block has there")
+        refused({**document, "change": {**change, "path": altered}}, "does not match the block")
     for path in (change["path"][:-1], [*change["path"], "00" * 32], change["path"][::-1]):
-        refused({**document, "change": {**change, "path": path}}, "not what the block has there")
+        refused({**document, "change": {**change, "path": path}}, "does not match the block")
     for path in (document["path"][:-1], [*document["path"], "00" * 32], document["path"][::-1], []):
         refused({**document, "path": path}, "is not in the checkpoint's history")
-    refused({**document, "change": {**change, "index": 2}}, "not what the block has there")
-    refused({**document, "change": {**change, "index": 5}}, "the block has 5 changes")
-    refused({**document, "height": 4}, "the header is of block 5 of shard 2, the proof says block 4")
-    refused({**document, "shard": 0, "tree_size": 3}, "the header is of block 5 of shard 2, the proof says block 5 of shard 0")
+    refused({**document, "change": {**change, "index": 2}}, "does not match the block")
+    refused({**document, "change": {**change, "index": 5}}, "the block has only 5 changes")
+    refused({**document, "height": 4}, "the header belongs to block 5 of shard 2, but the proof is for block 4")
+    refused(
+        {**document, "shard": 0, "tree_size": 3},
+        "the header belongs to block 5 of shard 2, but the proof is for block 5 of shard 0",
+    )
     refused({**document, "shard": 1}, "the checkpoint has no shard 1")
-    refused({**document, "tree_size": 12}, "the proof is for 12 blocks of shard 2, the checkpoint has 13")
-    refused({**document, "database": "ff" * 16}, "the proof is of database 'ffff")
-    refused({**document, "header": ""}, "header is damaged: a header has no bytes")
-    refused({**document, "header": "07" + document["header"][2:]}, "header is of version 7")
+    refused({**document, "tree_size": 12}, "the proof is for 12 blocks of shard 2, but the checkpoint has 13")
+    refused({**document, "database": "ff" * 16}, "the proof belongs to database 'ffff")
+    refused({**document, "header": ""}, "header is damaged: the block header is empty")
+    refused({**document, "header": "07" + document["header"][2:]}, "unsupported block header version 7")
     refused({**document, "more": 1}, "unknown field 'more'")
     refused({**document, "change": {**change, "more": 1}}, "unknown field 'more'")
     refused({**document, "change": 3}, "must be a JSON object")
@@ -196,7 +199,7 @@ def test_a_proof_of_another_chain_is_refused(checkpoint: Checkpoint) -> None:
     other = chain_with_everything()
     other.seal(encode_reset("t1"))
     later = proof.make(DATABASE, other, 5, 0, 14)
-    with pytest.raises(ProofError, match="the proof is for 14 blocks of shard 2, the checkpoint has 13"):
+    with pytest.raises(ProofError, match="the proof is for 14 blocks of shard 2, but the checkpoint has 13"):
         fauna.verify_proof(later.as_json(), checkpoint.as_json())
     rewritten = ListChain(2).fill(13)
     with pytest.raises(ProofError, match="block 5 of shard 2 is not in the checkpoint's history"):
@@ -208,14 +211,14 @@ def test_a_chain_that_begins_elsewhere_is_refused() -> None:
     foreign = ListChain(0, database="ff" * 16).fill(3)
     checkpoint = made(foreign)
     proof.check(proof.make(DATABASE, foreign, 2, 0, 3), checkpoint)
-    with pytest.raises(ProofError, match="block 1 of shard 0 does not begin a chain of database"):
+    with pytest.raises(ProofError, match="block 1 of shard 0 does not belong to database"):
         proof.check(proof.make(DATABASE, foreign, 1, 0, 3), checkpoint)
 
 
 def test_a_checkpoint_that_contradicts_itself_is_refused(chain: ListChain) -> None:
     head = head_of(DATABASE, chain)
     wrong = sign(DATABASE, START_US, [type(head)(head.shard, head.height, bytes(32), head.root)], KEY)
-    with pytest.raises(ProofError, match="block 13 of shard 2 is not the head that the checkpoint names"):
+    with pytest.raises(ProofError, match="block 13 of shard 2 does not match the latest block in the checkpoint"):
         proof.check(proof.make(DATABASE, chain, 13, None, 13), wrong)
 
 
@@ -227,9 +230,9 @@ def test_a_checkpoint_must_be_signed_by_whom_one_trusts(chain: ListChain) -> Non
         fauna.verify_proof(document, forged.as_json(), PUBLIC_KEY)
     with pytest.raises(ProofError, match="signature does not match"):
         fauna.verify_proof(document, {**forged.as_json(), "made_at": 1})
-    with pytest.raises(ProofError, match="a proof is expected, a document of type 'fauna-checkpoint'"):
+    with pytest.raises(ProofError, match="expected a proof, got a document of type 'fauna-checkpoint'"):
         fauna.verify_proof(forged.as_json(), forged.as_json())
-    with pytest.raises(ProofError, match="a checkpoint is expected, a document of type 'fauna-proof'"):
+    with pytest.raises(ProofError, match="expected a checkpoint, got a document of type 'fauna-proof'"):
         fauna.verify_proof(document, document)
 
 
@@ -238,7 +241,7 @@ def test_what_cannot_be_proved(chain: ListChain) -> None:
         with pytest.raises(ProofError, match=f"shard 2 has no block {height} among its first 13"):
             proof.make(DATABASE, chain, height, None, 13)
     for index in (5, -1):
-        with pytest.raises(ProofError, match=f"block 5 of shard 2 has no change {index}, it has 5"):
+        with pytest.raises(ProofError, match=f"block 5 of shard 2 has no change {index}: it has only 5"):
             proof.make(DATABASE, chain, 5, index, 13)
 
 
@@ -293,23 +296,23 @@ def test_what_does_not_continue_is_refused() -> None:
 
     paths = document["shards"]
     for altered in [*flipped(paths[0]["path"]), paths[0]["path"][:-1], [*paths[0]["path"], "00" * 32], []]:
-        refused({**document, "shards": [{"shard": 0, "path": altered}, paths[1]]}, "first 20 blocks of shard 0 are not those")
-    refused({**document, "shards": paths[:1]}, "not for the shards of the earlier")
-    refused({**document, "shards": [*paths, {"shard": 5, "path": []}]}, "not for the shards of the earlier")
-    refused({**document, "shards": [paths[0], paths[0]]}, "has shard 0 twice")
+        refused({**document, "shards": [{"shard": 0, "path": altered}, paths[1]]}, "first 20 blocks of shard 0 do not match")
+    refused({**document, "shards": paths[:1]}, "does not cover the same shards as the earlier")
+    refused({**document, "shards": [*paths, {"shard": 5, "path": []}]}, "does not cover the same shards as the earlier")
+    refused({**document, "shards": [paths[0], paths[0]]}, "duplicate entry for shard 0")
     refused({**document, "extra": 1}, "unknown field 'extra'")
     refused({**document, "checkpoint": "x.json"}, "'checkpoint' must be a JSON object")
     refused({**document, "checkpoint": {**document["checkpoint"], "made_at": 5}}, "signature does not match")
     other = ListChain(0)
     other.seal(encode_reset("t9"))
     other.fill(19)
-    refused(document, "first 20 blocks of shard 0 are not those", made(other, same))
+    refused(document, "first 20 blocks of shard 0 do not match", made(other, same))
     foreign = sign("ff" * 16, START_US, earlier.shards, KEY)
-    refused(document, "of database 'ffff", foreign)
+    refused(document, "different databases: 'ffff", foreign)
     refused(document, "not by the trusted key", sign(DATABASE, START_US, earlier.shards, OTHER_KEY))
-    with pytest.raises(ProofError, match="the first 20 blocks of shard 0 are not those of the earlier checkpoint"):
+    with pytest.raises(ProofError, match="the first 20 blocks of shard 0 do not match the earlier checkpoint"):
         consistency.make(made(other, same), later, [chain, same])
-    with pytest.raises(ProofError, match="shard 0 had 37 blocks at the earlier checkpoint, and has 20"):
+    with pytest.raises(ProofError, match="shard 0 had 37 blocks at the earlier checkpoint, but has only 20"):
         consistency.make(later, earlier, [chain, same])
     with pytest.raises(ProofError, match="shard 0 had 37 blocks"):
         fauna.verify_consistency({**document, "checkpoint": earlier.as_json()}, later.as_json())
@@ -322,5 +325,5 @@ def test_a_head_must_not_change_while_the_height_stays() -> None:
     earlier = made(chain)
     head = earlier.shards[0]
     later = sign(DATABASE, START_US + 1, [type(head)(0, 3, bytes(32), head.root)], KEY)
-    with pytest.raises(ProofError, match="first 3 blocks of shard 0 are not those"):
+    with pytest.raises(ProofError, match="first 3 blocks of shard 0 do not match"):
         consistency.check(consistency.Consistency(later, {0: ()}), earlier)

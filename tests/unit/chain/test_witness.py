@@ -184,9 +184,9 @@ def test_http_is_for_this_machine_only(make: Make) -> None:
         ("https://host:port/", "is not a URL"),
         ("https://[::1/", "is not a URL"),
         ("https://me:secret@host/", "password"),
-        ("https://host/a b", "characters that a URL cannot have"),
-        ("https://host/\r\nX: y", "characters that a URL cannot have"),
-        ("https://host/é", "characters that a URL cannot have"),
+        ("https://host/a b", "characters that are not allowed in a URL"),
+        ("https://host/\r\nX: y", "characters that are not allowed in a URL"),
+        ("https://host/é", "characters that are not allowed in a URL"),
     ],
 )
 def test_targets_that_cannot_be(target: str, message: str) -> None:
@@ -201,9 +201,9 @@ def test_targets_that_cannot_be(target: str, message: str) -> None:
 def test_settings_of_targets_that_can_be(tmp_path: Path) -> None:
     for target in ("", "/mnt/x", "https://host:8/x", "http://127.0.0.1:1/", "http://localhost/", "http://[::1]/"):
         assert Settings(checkpoint_target=target).checked().checkpoint_target == target
-    with pytest.raises(SettingsError, match="checkpoint_ca is for"):
+    with pytest.raises(SettingsError, match="checkpoint_ca applies only to"):
         Settings(checkpoint_ca="ca.pem", checkpoint_target="/mnt/x").checked()
-    with pytest.raises(WitnessError, match="certificate authority 'missing.pem' cannot be read"):
+    with pytest.raises(WitnessError, match="cannot read the certificate authority 'missing.pem'"):
         exporter("https://host/", "missing.pem")
 
 
@@ -217,7 +217,7 @@ def test_a_directory_gets_a_file_for_each(tmp_path: Path, make: Make) -> None:
     assert names == [f"checkpoint-20261101T120000.{number}Z.json" for number in (123456, 123457, 123458)]
     assert [parse(directory / name) for name in names] == made
     assert file_name(made[0]) == names[0]
-    with pytest.raises(WitnessError, match="cannot be written: No such file"):
+    with pytest.raises(WitnessError, match="cannot write '.*': No such file"):
         exporter(f"{tmp_path}/missing/")(made[0])
 
 
@@ -304,7 +304,7 @@ def test_attempts_are_bounded_and_the_problem_is_shown(make: Make, caplog: pytes
     assert len(waits.seconds) == ATTEMPTS_MAX - 1
     assert len(made) == 1  # the same checkpoint each time
     assert one.state() == witness.WitnessState("there", made[0].made_us, 0, 0, ATTEMPTS_MAX, "out of reach")
-    assert "checkpoint not exported to there: out of reach" in caplog.text
+    assert "cannot export the checkpoint to there: out of reach" in caplog.text
     assert max(map(retry_delay_s, range(1, 10_000))) == RETRY_MAX_S
 
 

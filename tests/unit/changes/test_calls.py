@@ -109,15 +109,15 @@ def test_a_call_without_events_says_how_far_it_has_looked(db: Database) -> None:
         ("fauna.changes('start', 1, -1)", 1105, "wait_ms must be a number from 0 to 600000, not -1"),
         ("fauna.changes('start', 1, 'soon')", 1105, "wait_ms must be a number from 0 to 600000, not 'soon'"),
         ("fauna.changes('2:x', 1, 0)", 1236, "give the position of an event"),
-        ("fauna.changes('17.1', 1, 0)", 1236, "no transaction of this database was committed then"),
-        ("fauna.changes('2999-01-01', 1, 0)", 1236, "that is in the future"),
-        ("fauna.changes('0:7777', 1, 0)", 1236, "shard 0 has the blocks 1 to"),
+        ("fauna.changes('17.1', 1, 0)", 1236, "no transaction of this database was committed at that position"),
+        ("fauna.changes('2999-01-01', 1, 0)", 1236, "is in the future"),
+        ("fauna.changes('0:7777', 1, 0)", 1236, "shard 0 has only blocks 1 to"),
         ("fauna.changes('8:1', 1, 0)", 1236, "there is no shard 8"),
         ("fauna.changes('start', 1, 0, 'd.nothing')", 1146, "Table 'd.nothing' doesn't exist"),
         ("fauna.changes('start', 1, 0, 't')", 1103, "expected database.table"),
         ("fauna.history()", 1318, "expected 2 or more, got 0"),
         ("fauna.history('d.t')", 1318, "expected 2 or more, got 1"),
-        ("fauna.history('d.t', 1, 2)", 1105, "the primary key of d.t is: id; 2 values were given"),
+        ("fauna.history('d.t', 1, 2)", 1105, "primary key column of d.t (id), got 2"),
         ("fauna.history('d.t', 7)", 1032, "Table 'd.t' has never had a row with the key 7"),
         ("fauna.history('d.t', 'x')", 1366, "Incorrect integer value: 'x'"),
         ("fauna.history('d.nothing', 1)", 1146, "Table 'd.nothing' doesn't exist"),
@@ -202,7 +202,7 @@ def test_keys_of_several_columns_and_of_none(db: Database) -> None:
     assert [(row.op, str(row.n), row.at) for row in db.history("line", 1, "a1")] == [
         ("UPDATE", "2.00", None), ("INSERT", "1.50", datetime.datetime(2026, 1, 1, 12)),
     ]  # fmt: skip
-    with pytest.raises(database.Error, match="the primary key of d.line is: orders, sku; 1 values were given"):
+    with pytest.raises(database.Error, match=r"primary key column of d.line \(orders, sku\), got 1"):
         db.history("line", 1)
     db.execute("CREATE TABLE log (what VARCHAR(10))")
     db.execute("INSERT INTO log VALUES ('a')")
@@ -343,6 +343,6 @@ def test_what_retention_has_removed_is_not_missed_silently(db: Database) -> None
     assert len(left) < len(whole) and [event for event in whole if event in left] == left
     assert len(rows(db, "SELECT * FROM fauna.changes")) == len(left)
     assert [event["after"] for event in db.changes(begin, tables=["t"])] == [{"id": 3, "v": 30}]
-    with pytest.raises(database.Error, match="retention has removed changes of d.log that come after it") as caught:
+    with pytest.raises(database.Error, match="retention has removed changes of d.log after this position") as caught:
         list(db.changes(begin))
     assert caught.value.errno == 1236

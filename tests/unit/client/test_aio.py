@@ -112,7 +112,7 @@ def test_a_pool_in_memory() -> None:
             async with pool.connection() as one, pool.connection() as other:
                 await one.execute("CREATE TABLE t (id INT PRIMARY KEY)")
                 await other.execute("INSERT INTO t VALUES (1)")
-                with pytest.raises(database.OperationalError, match="in use"):
+                with pytest.raises(database.OperationalError, match="waiting for a free connection"):
                     async with pool.connection():
                         pass
             async with pool.connection() as db:

@@ -165,7 +165,7 @@ def test_who_asks_for_the_password_itself_gets_it_inside_tls_alone(way: str) -> 
     with socket.create_server(("127.0.0.1", 0)) as listening:
         thread = threading.Thread(target=ask, args=(listening,))
         thread.start()
-        with pytest.raises(fauna.OperationalError, match="inside TLS alone") as caught:
+        with pytest.raises(fauna.OperationalError, match="only over TLS") as caught:
             database.connect(host="127.0.0.1", port=listening.getsockname()[1], password="a secret", tls="prefer")
         thread.join(10)
     assert caught.value.errno == 2061 and came[1:] == [b""]

@@ -258,7 +258,7 @@ def test_as_of(db: database.Database) -> None:
                     db.as_of(each).query("SELECT @@system_versioning_asof", params).scalar() == f"{moment:%Y-%m-%d %H:%M:%S.%f}"
                 )
     assert db.query("SELECT SUM(n) FROM stock").scalar() == 0
-    with pytest.raises(fauna.ProgrammingError, match="for SELECT"):
+    with pytest.raises(fauna.ProgrammingError, match="only SELECT"):
         db.as_of(then).query("DELETE FROM stock")
     with pytest.raises(fauna.ProgrammingError, match="YYYY-MM-DD"):
         db.as_of("yesterday' OR 1 = 1")
@@ -317,10 +317,10 @@ def test_tls(server: Any) -> None:
         ({"uri": "postgres://x"}, "must begin with mysql://"),
         ({"uri": "mysql://h:port/d"}, "not a number"),
         ({"uri": "mysql://h/d?colour=red"}, "unknown connection option 'colour'"),
-        ({"path": "x", "host": "y"}, "give one of them"),
+        ({"path": "x", "host": "y"}, "cannot be used together"),
         ({"path": "x", "compress": True}, "unknown connection option"),
         ({"host": "127.0.0.1", "tls": "maybe"}, "one of off"),
-        ({"host": "127.0.0.1", "settings": database.Settings()}, "for an embedded database"),
+        ({"host": "127.0.0.1", "settings": database.Settings()}, "only to an embedded database"),
     ],
 )
 def test_wrong_arguments(arguments: dict[str, Any], message: str) -> None:

@@ -76,7 +76,7 @@ def test_a_file_is_not_loaded_by_a_statement_with_parameters(tmp_path: Path) -> 
         db.execute("CREATE TABLE t (id INT PRIMARY KEY)")
         (tmp_path / "rows").write_text("1\n")
         load = f"LOAD DATA LOCAL INFILE '{tmp_path / 'rows'}' INTO TABLE t"
-        with pytest.raises(database.Error, match="in process"):
+        with pytest.raises(database.Error, match="in an embedded database"):
             db.execute(load, ())
         db.execute(load)
         assert db.query("SELECT id FROM t").scalar() == 1

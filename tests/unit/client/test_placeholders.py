@@ -49,13 +49,13 @@ def test_texts(sql: str, params: Any, text: str, values: list[Any]) -> None:
 @pytest.mark.parametrize(
     ("sql", "params", "message"),
     [
-        ("SELECT %s", (), "1 placeholders, 0 values"),
-        ("SELECT %s", (1, 2), "1 placeholders, 2 values"),
-        ("SELECT 1", (1,), "0 placeholders, 1 values"),
+        ("SELECT %s", (), "1 placeholders, but 0 values"),
+        ("SELECT %s", (1, 2), "1 placeholders, but 2 values"),
+        ("SELECT 1", (1,), "0 placeholders, but 1 values"),
         ("SELECT %(a)s", {"b": 1}, "no value for %(a)s"),
-        ("SELECT %(a)s", (1,), "give a mapping"),
-        ("SELECT %s", {"a": 1}, "give a sequence"),
-        ("SELECT %s, %(a)s", (1,), "not both"),
+        ("SELECT %(a)s", (1,), "must be a mapping"),
+        ("SELECT %s", {"a": 1}, "must be a sequence"),
+        ("SELECT %s, %(a)s", (1,), "cannot mix"),
         ("SELECT 1 IN %s", ([],), "empty list"),
     ],
 )

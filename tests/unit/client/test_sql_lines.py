@@ -63,7 +63,7 @@ def test_other_encodings(encoding: str) -> None:
 def test_wide_text_goes_by_its_set_names() -> None:
     text = "/*!40101 SET NAMES latin1 */;\nSELECT 'é';\n/*!40101 SET NAMES gbk */;\nSELECT '中'"
     assert lines(text.encode("utf-16"))[1::2] == ["SELECT 'é';\n".encode("cp1252"), "SELECT '中'".encode("gbk")]
-    with pytest.raises(InterfaceError, match="line 2: '中' is no character of latin1"):
+    with pytest.raises(InterfaceError, match="line 2: '中' is not valid in character set latin1"):
         lines("SET NAMES latin1;\nSELECT '中'".encode("utf-16"))
 
 

@@ -56,7 +56,7 @@ def test_no_name_is_used_twice(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) 
 
 def test_a_newer_one_is_left_alone(tmp_path: Path) -> None:
     (tmp_path / local_cluster.FILE_NAME).write_text('{"format": 99}')
-    with pytest.raises(StartError, match="newer FaunaDB"):
+    with pytest.raises(StartError, match="newer version of FaunaDB"):
         LocalCluster.load(tmp_path)
 
 

@@ -34,8 +34,8 @@ def test_a_file_a_command_and_the_environment_give_the_same(tmp_path: Path) -> N
         (KeySource(file="/nowhere/key"), "cannot read the key of the data directory in '/nowhere/key': No such file"),
         (KeySource(file="/dev/null"), "is empty"),
         (KeySource(file="/dev/zero"), "more than 4,096 bytes"),
-        (KeySource(command="/nowhere/program"), "cannot be run: No such file"),
-        (KeySource(command="'"), "cannot be parsed: No closing quotation"),
+        (KeySource(command="/nowhere/program"), "cannot run encrypt_key_command: No such file"),
+        (KeySource(command="'"), "cannot parse encrypt_key_command: No closing quotation"),
         (KeySource(command=f"'{sys.executable}' -c 'import sys; print(\"hidden\"); sys.exit(\"vault is sealed\")'"),
          "exit code 1: vault is sealed"),
     ],
@@ -102,7 +102,7 @@ def test_settings(tmp_path: Path) -> None:
     assert "secret" not in repr(load({}, environment={"FAUNADB_ENCRYPT_KEY": "secret"}))
     with pytest.raises(SettingsError, match="encrypt needs a key"):
         load({"encrypt": "on"}, environment={})
-    with pytest.raises(SettingsError, match="exclude each other"):
+    with pytest.raises(SettingsError, match="mutually exclusive"):
         load({"encrypt_key_file": "f"}, environment={"FAUNADB_ENCRYPT_KEY": "k"})
     assert with_key(tmp_path, {"encrypt_key_file": "f"}, {"FAUNADB_ENCRYPT_KEY": "k"}).key == KeySource(file="f")
     assert with_key(tmp_path, {}, {"FAUNADB_ENCRYPT_KEY": "k", "FAUNADB_PORT": "x"}).key == KeySource(text="k")

@@ -69,6 +69,6 @@ def test_it_is_stopped_meanwhile(shard: SimpleNamespace, tmp_path: Path) -> None
         copies.make(shard, stop)
     assert not list(tmp_path.glob("follower-copy-*"))
     shard.path.write_bytes(b"this is no database" * 300)
-    with pytest.raises(CannotCopy, match="shard 0 cannot be copied"):
+    with pytest.raises(CannotCopy, match="cannot copy shard 0"):
         copies.make(shard, lambda done, total: None)
     assert not list(tmp_path.glob("follower-copy-*"))

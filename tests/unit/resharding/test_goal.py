@@ -41,18 +41,18 @@ def test_slots_are_named_by_ranges() -> None:
     made = goal.move(SlotMap.even(2), "0-2,9000", 1)
     assert made.left(SlotMap.even(2)) == {(0, 1): [0, 1, 2]}
     for wrong in ("", "a", "1-", "-1", "1--2", "0x1", "1;2"):
-        with pytest.raises(SqlError, match="Slots are given as"):
+        with pytest.raises(SqlError, match="Invalid slot list"):
             goal.slots_of(wrong)
     for wrong in ("5-4", "16384", "0-20000"):
-        with pytest.raises(SqlError, match="There are no slots"):
+        with pytest.raises(SqlError, match="Invalid slot range"):
             goal.slots_of(wrong)
-    with pytest.raises(SqlError, match="There is no shard 2: they are numbered from 0 to 1"):
+    with pytest.raises(SqlError, match="There is no shard 2: shards are numbered from 0 to 1"):
         goal.move(SlotMap.even(2), "0-2", 2)
 
 
 @pytest.mark.parametrize("count", [0, -1, 1023])
 def test_so_many_shards_cannot_be_added(count: int) -> None:
-    with pytest.raises(SqlError, match="cannot be added"):
+    with pytest.raises(SqlError, match="Cannot add"):
         goal.add(SlotMap.even(2), count)
 
 

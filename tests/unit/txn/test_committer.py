@@ -509,7 +509,7 @@ def test_a_decided_definition_that_a_shard_cannot_sync_is_waited_for_on_the_othe
 def test_a_shard_that_does_not_say_what_it_has_run_is_named_at_the_start(database: Database) -> None:
     use_definitions(database)
     write_behind(database.shards[1], "DELETE FROM definition_count")
-    with pytest.raises(StartError, match="is gone"):
+    with pytest.raises(StartError, match="DDL statements is missing"):
         atomic_ddl.recover(database.shards)
 
 

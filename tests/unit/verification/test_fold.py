@@ -108,13 +108,13 @@ def test_what_is_not_right_is_told() -> None:
     said = folded(hashes, [*blocks[:4], *blocks[5:]]).problems
     assert said[0] == (5, "", "block 5 is missing")
     height, header, hash_, payload = blocks[3]
-    assert "not those" in folded(hashes, [*blocks[:3], (height, header, hash_, payload[:-1] + b"z")]).problems[0][2]
+    assert "changes do not match" in folded(hashes, [*blocks[:3], (height, header, hash_, payload[:-1] + b"z")]).problems[0][2]
     assert (
         "does not match the hash that it was sealed with"
         in folded(hashes, [*blocks[:3], (height, header, b"?" * 32, payload)]).problems[0][2]
     )
     assert "cannot be read" in folded(hashes, [*blocks[:3], (height, header[:-1], hash_, payload)]).problems[0][2]
-    assert "ends too early" in folded(hashes, [*blocks[:3], (height, header, hash_, b"\x01\x01")]).problems[0][2]
+    assert "is truncated" in folded(hashes, [*blocks[:3], (height, header, hash_, b"\x01\x01")]).problems[0][2]
 
 
 def test_pruned_changes_keep_the_root() -> None:

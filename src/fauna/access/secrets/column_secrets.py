@@ -148,7 +148,7 @@ class ColumnSecrets:
         with self._rotating:
             keys, former = self.open(), self.must_have_master()
             if new.name == former.name:
-                raise error("UNKNOWN_ERROR", f"the master key is {new.name} already: provide a different key to rotate to")
+                raise error("UNKNOWN_ERROR", f"the master key is already {new.name}: provide a different key to rotate to")
             return self._rewrap(keys, new, former)
 
     def _rewrap(self, keys: RowKeys, master: MasterKey, former: MasterKey) -> int:

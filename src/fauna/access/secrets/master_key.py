@@ -64,7 +64,7 @@ def find_master_key(file: str, text: str, command: str) -> MasterKey | None:
     if not (file or text or command):
         file, text, command = (os.environ.get(name, "") for name in _ENVIRONMENT)
     if sum(map(bool, (file, text, command))) > 1:
-        raise StartError("master_key, master_key_file and master_key_command exclude each other", "give one of them")
+        raise StartError("master_key, master_key_file and master_key_command are mutually exclusive", "set only one of them")
     if file:
         return _key(content_of(Path(file), "master key"), f"'{file}'")
     if text:

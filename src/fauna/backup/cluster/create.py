@@ -47,7 +47,7 @@ def _here(path: Path) -> Iterator[None]:
     try:
         yield
     except OSError as failed:
-        raise CannotWrite(f"cannot write '{path}': {failed.strerror}; the backup is as it was") from None
+        raise CannotWrite(f"cannot write '{path}': {failed.strerror}; the backup is unchanged") from None
 
 
 class Given:
@@ -93,8 +93,9 @@ class Backup:
                 backup, key = read(self._target, secret)
                 if backup.cluster != group.cluster:
                     raise BackupError(
-                        f"'{self._target}' is a backup of cluster {backup.cluster}, this is cluster {group.cluster}: "
-                        "give each one a directory of its own"
+                        f"'{self._target}' is a backup of cluster {backup.cluster}, not of this cluster "
+                        f"({group.cluster}): "
+                        "use a separate backup directory for each cluster"
                     )
             else:
                 self._must_be_free()

@@ -37,7 +37,7 @@ def start_and_add_nodes(cluster: LocalCluster, nodes: int) -> LocalCluster:
     coordinator = opened(cluster, ends_s)
     try:
         if not wait_for_change(coordinator, GROUP, lambda: coordinator.read(GROUP) is not None, ends_s - time.monotonic()):
-            raise StartError("the restored node does not start", f"see {cluster.directory / 'node1' / 'log'}")
+            raise StartError("the restored node failed to start", f"see {cluster.directory / 'node1' / 'log'}")
     finally:
         coordinator.close()
     for _ in range(1, nodes):

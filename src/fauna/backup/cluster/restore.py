@@ -68,13 +68,13 @@ def restore(source: Path, directory: Path, secret: Secret | None, at_us: int | N
 
 def _moments(backup: GroupBackup) -> str:
     first = next(iter(backup.taken))
-    return f"it covers {shown_utc(first.at_us)} to {shown_utc(backup.taken[-1].at_us)}"
+    return f"the backup covers {shown_utc(first.at_us)} to {shown_utc(backup.taken[-1].at_us)}"
 
 
 def _must_have_room(directory: Path, runs: Sequence[Taken]) -> None:
     needed, free = sum(file.content for run in runs for file in run.files), shutil.disk_usage(directory).free
     if free < needed:
-        raise BackupError(f"restoring needs {shown_bytes(needed)}, and {shown_bytes(free)} are free at '{directory.parent}'")
+        raise BackupError(f"restoring needs {shown_bytes(needed)}, but only {shown_bytes(free)} are free in '{directory.parent}'")
 
 
 def content(source: Path, file: File, key: Key | None, watcher: Watcher) -> Iterator[bytes]:
@@ -86,7 +86,7 @@ def content(source: Path, file: File, key: Key | None, watcher: Watcher) -> Iter
             done += len(chunk)
             watcher(Step(f"reading {file.file}", done, file.content))
         if (reader.size, reader.sha256) != (file.size, file.sha256):
-            raise Damaged(f"'{source / file.file}' is not the file that was written: its size or SHA-256 differs")
+            raise Damaged(f"'{source / file.file}' is damaged: its size or SHA-256 does not match the manifest")
 
 
 def _must_be_whole(server: Server) -> None:

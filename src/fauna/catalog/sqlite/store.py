@@ -301,7 +301,9 @@ def load_table(schema: str, name: str, definition: str) -> Table:
 def _parsed(kind: str, schema: str, name: str, definition: str) -> dict[str, Any]:
     saved: dict[str, Any] = json.loads(definition)
     if saved.pop("format") > FORMAT:
-        raise StartError(f"The definition of {kind} {schema}.{name} was written by a newer version", "start it with that version")
+        raise StartError(
+            f"The definition of {kind} {schema}.{name} was written by a newer version", "start the server with that version"
+        )
     return saved
 
 

@@ -100,7 +100,7 @@ def _tee(shell: Shell, argument: str) -> None:
     try:
         shell.output.tee(unquoted(argument))
     except OSError as problem:
-        raise Failed(f"'{argument}' cannot be written to: {problem.strerror}") from None
+        raise Failed(f"cannot write to '{argument}': {problem.strerror}") from None
     _tell(shell, f"Logging to file '{unquoted(argument)}'")
 
 
@@ -135,7 +135,7 @@ def _system(shell: Shell, argument: str) -> None:
     """Run a program, only from the interactive prompt: a script file may be untrusted."""
     _outside_sandbox(shell)
     if not shell.options.chatty or shell.in_files:
-        raise Failed("a script runs no programs; type it at the prompt")
+        raise Failed("a script cannot run programs; enter the command at the interactive prompt")
     if not argument:
         raise Failed("Usage: \\! COMMAND")
     shell.output.out.flush()
@@ -192,7 +192,7 @@ def show_history(shell: Shell, argument: str) -> None:
     except ValueError as problem:
         raise Failed(f"{argument}: {problem}") from None
     if not key:
-        raise Failed("Usage: \\history TABLE KEY, a value for each column of the primary key")
+        raise Failed("Usage: \\history TABLE KEY (one value for each column of the primary key)")
     marks = ", ".join(["%s"] * (1 + len(key)))
     answer = shell.link.run(f"CALL fauna.history({marks})", (name, *key))
     if answer.shape is not None:

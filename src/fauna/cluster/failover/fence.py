@@ -61,4 +61,8 @@ class FenceState:
         if epoch != self.epoch:
             raise SqlError(_CLOSED, "70100", f"the group is in epoch {self.epoch}, not {epoch}: reload it from the coordinator")
         if catalog != self.catalog:
-            raise SqlError(_CLOSED, "70100", f"the group has catalog {self.catalog}, not {catalog}: plan the statement again")
+            raise SqlError(
+                _CLOSED,
+                "70100",
+                f"the replica group is in epoch {self.epoch}, not {epoch}: reload the group from the coordinator",
+            )

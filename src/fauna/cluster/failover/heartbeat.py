@@ -41,5 +41,5 @@ class Heartbeat:
                 if self._lease is None or not self._coordinator.renew_lease(self._lease, _ALIVE_S):
                     self._lease = self._coordinator.acquire_lease(node_lease(self._name), self._name, _ALIVE_S)
             except FaunaError as problem:
-                log.warning("the coordinator does not answer: %s", problem)
+                log.warning("cannot reach the coordinator: %s", problem)
             self._ended.wait(_ALIVE_S / 4)

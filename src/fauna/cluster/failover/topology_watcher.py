@@ -74,7 +74,7 @@ class TopologyWatcher:
                     self.free_since_s = boottime_s()
                 self.holder = lease.holder if lease is not None else None
             except FaunaError as problem:
-                log.warning("the coordinator does not answer: %s", problem)
+                log.warning("cannot reach the coordinator: %s", problem)
                 self.holder = self.holder or ""  # do not request the lease while the coordinator is unreachable
             group = self.seen[0]
             if (group, self.holder) != told:

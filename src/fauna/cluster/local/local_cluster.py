@@ -56,7 +56,7 @@ class LocalCluster:
         if not 1 <= nodes <= NODES_MAX:
             raise StartError(f"a cluster on one machine has 1 to {NODES_MAX} data nodes, not {nodes}")
         if port and not is_free(port):
-            raise StartError(f"port {port} on {_HOST} is taken", "choose another one with --port")
+            raise StartError(f"port {port} on {_HOST} is already in use", "choose another port with --port")
         directory.mkdir(0o700, parents=True, exist_ok=True)
         if any(directory.iterdir()):
             raise StartError(f"{directory} is not empty and does not contain a cluster", "give another directory with --data")
@@ -85,7 +85,7 @@ class LocalCluster:
         try:
             content = json.loads((directory / FILE_NAME).read_bytes())
             if content["format"] != _FORMAT:
-                raise StartError(f"{directory} was made by a newer FaunaDB", "use that version of FaunaDB")
+                raise StartError(f"{directory} was created by a newer version of FaunaDB", "use that version of FaunaDB")
             programs = tuple(Program(**{**each, "command": tuple(each["command"])}) for each in content["programs"])
             return cls(directory, coordinator_address(content["coordinator"]), content["port"], programs)
         except FileNotFoundError:
@@ -93,7 +93,7 @@ class LocalCluster:
                 f"there is no cluster in {directory}", "create one with faunadb cluster up, or give its directory with --data"
             ) from None
         except (ValueError, KeyError, TypeError) as problem:
-            raise StartError(f"{directory / FILE_NAME} cannot be read: {problem!r}") from None
+            raise StartError(f"cannot read {directory / FILE_NAME}: {problem!r}") from None
 
     def save(self) -> None:
         content = {

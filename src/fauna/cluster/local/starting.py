@@ -35,7 +35,7 @@ def start(cluster: LocalCluster, password: str, tell: Tell) -> None:
         _must_become(
             coordinator, GROUP, lambda: _is_open(coordinator), ends_s, f"no data node became primary: {_logs(cluster, 'data')}"
         )
-        tell("the data nodes have a primary")
+        tell("a primary has been elected")
         for program in cluster.programs:
             if program.kind == "query":
                 lease = query_lease(program.name)

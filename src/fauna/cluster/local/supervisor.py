@@ -145,7 +145,7 @@ def _lock(directory: Path) -> IO[str]:
     try:
         fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
     except BlockingIOError:
-        raise StartError(f"the cluster in {directory} is running") from None
+        raise StartError(f"the cluster in {directory} is already running") from None
     lock.truncate(0)
     lock.write(str(os.getpid()))
     lock.flush()

@@ -39,9 +39,9 @@ def send(server: Server, since: str, has: str) -> Iterator[bytes]:
     has    the primary's position at the time of the request, which this member reaches before it starts
     """
     if not server.process.running:
-        raise BackupUnavailable("its server is not running")
+        raise BackupUnavailable("the node's MariaDB server is not running")
     if not server.sql.wait_for(position_of(has), _BEHIND_S_MAX):
-        raise BackupUnavailable("it is too far behind")
+        raise BackupUnavailable("the node is too far behind the primary")
     sent = _with_copy_lock(server, _changes(server, since) if since else _copy(server))
     return _begun(next(sent), sent)  # fail now, while the error can still be sent as a reply
 
@@ -54,7 +54,7 @@ def _begun(first: bytes, rest: Iterator[bytes]) -> Iterator[bytes]:
 def _with_copy_lock(server: Server, sent: Iterator[bytes]) -> Iterator[bytes]:
     """Hold the copy lock while yielding `sent`. MariaDB allows one copy at a time, so a joining node waits."""
     if not server.process.copying.acquire(blocking=False):
-        raise BackupUnavailable("it is already sending another copy")
+        raise BackupUnavailable("the node is already sending another copy")
     try:
         yield from sent
     finally:
@@ -78,7 +78,7 @@ def _copy(server: Server) -> Iterator[bytes]:
         yield from stream(process, f"--extra-lsndir={process.run_as.seen(notes)}")
         told = "".join(file.read_text("utf-8", "replace") for file in notes.iterdir() if file.name.endswith("_info"))
         if (found := _GTID.search(told)) is None:
-            raise CopyFailed("the copy does not say at which GTID it was taken")
+            raise CopyFailed("the copy does not record its GTID position")
         yield packed(json.dumps({"gtid": found[1]}).encode())
     finally:
         shutil.rmtree(notes, ignore_errors=True)

@@ -74,7 +74,7 @@ def pieces(line: IO[bytes]) -> Iterator[bytes]:
     while True:
         head = line.read(_LENGTH.size)
         if len(head) < _LENGTH.size:
-            raise CopyFailed("the copy broke off: see backup.log on the node that sent it")
+            raise CopyFailed("the transfer of the copy was interrupted: see backup.log on the sending node")
         (length,) = _LENGTH.unpack(head)
         if not length:
             return
@@ -82,7 +82,7 @@ def pieces(line: IO[bytes]) -> Iterator[bytes]:
             raise CopyFailed("the received data is not a copy of a server")
         piece = line.read(length)
         if len(piece) < length:
-            raise CopyFailed("the copy broke off in the middle of a piece")
+            raise CopyFailed("the transfer of the copy was interrupted in the middle of a chunk")
         yield piece
 
 
@@ -111,7 +111,7 @@ def replace_with(process: ServerProcess, copy: Iterator[bytes]) -> None:
         prepare = process.run_as.command("mariadb-backup", "--no-defaults", "--prepare", f"--target-dir={seen}")
         if unpack.returncode or subprocess.run(prepare, cwd=data, stdout=log, stderr=log, check=False).returncode:
             said = (process.place.directory / "copy.log").read_text("utf-8", "replace")[-300:].strip()
-            raise CopyFailed(f"the copy cannot be installed: {said}")
+            raise CopyFailed(f"cannot install the copy: {said}")
     (data / POSITION_FILE).write_text(copied_position(data))
     (data / "incomplete").unlink()
 
@@ -122,4 +122,4 @@ def copied_position(data: Path) -> str:
         if (data / name).exists():
             words = (data / name).read_text().split()
             return furthest(words[2] if len(words) > 2 else "")
-    raise CopyFailed("the copy does not say at which GTID it was taken")
+    raise CopyFailed("the copy does not record its GTID position")

@@ -61,7 +61,9 @@ class Server:
         end_s = time.monotonic() + START_S_MAX
         while not self.sql.answers():
             if not self.process.running or time.monotonic() > end_s:
-                failed = StartError(f"the server does not start: {self.process.errors()}", f"its log is {self.process.place.log}")
+                failed = StartError(
+                    f"the MariaDB server failed to start: {self.process.errors()}", f"see {self.process.place.log}"
+                )
                 raise explained(failed, self.process.run_as.place)
             time.sleep(0.02)
         self.process.started()

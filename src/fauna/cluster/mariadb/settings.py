@@ -67,7 +67,7 @@ def must_be_safe(file: Path) -> None:
         if line.startswith("["):
             section = line.strip("[]").lower()
         elif line.startswith("!"):
-            raise StartError(f"{file}, line {number}: {line.split()[0]} is refused", "put all settings in this file")
+            raise StartError(f"{file}, line {number}: {line.split()[0]} is not allowed", "put all settings in this file")
         elif line and not line.startswith(";") and re.sub(r"-[\d.]+$", "", section) in _SECTIONS:
             _must_be_safe(line, f"{file}, line {number}")
 
@@ -85,11 +85,11 @@ def _must_be_safe(line: str, where: str) -> None:
     # MariaDB accepts a prefix of an option's name, so prefixes are checked too.
     for known, why in REFUSED.items():
         if known == name or len(name) > 5 and known.startswith(name):
-            raise StartError(f"{where}: the setting {known} is refused: {why}", "remove that line")
+            raise StartError(f"{where}: the setting {known} is not allowed: {why}", "remove that line")
     for known, safe in SAFE.items():
         if (known == name or len(name) > 5 and known.startswith(name)) and _plain(value) != _plain(safe):
             raise StartError(
-                f"{where}: {known}={value} is refused: it would endanger acknowledged commits", f"it is always {safe}"
+                f"{where}: {known}={value} is not allowed: acknowledged commits could be lost", f"the required value is {safe}"
             )
 
 

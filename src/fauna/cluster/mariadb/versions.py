@@ -45,7 +45,7 @@ def upgrade_system_tables(process: ServerProcess, sql: ServerSql) -> None:
             cwd=process.place.data, capture_output=True, text=True, check=False, env=client_environment(),
         )  # fmt: skip
         if done.returncode:
-            raise ServerFailed(f"mariadb-upgrade has failed: {(done.stdout + done.stderr)[-400:].strip()}")
+            raise ServerFailed(f"mariadb-upgrade failed: {(done.stdout + done.stderr)[-400:].strip()}")
     (process.place.data / _FILE).write_text(version)
 
 

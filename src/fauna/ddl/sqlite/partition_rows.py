@@ -34,7 +34,7 @@ def must_get_exchangeable_table(work: DdlWork, table: Table, name: ast.TableName
     if _form(table) != _form(other):
         raise error("TABLES_DIFFERENT_METADATA")
     if work.catalog.slots.shards > 1 and _placed(table) != _placed(other):
-        raise unsupported("with several shards, moving rows between a partition and a table of another placement")
+        raise unsupported("moving rows between a partition and a table with a different placement, with several shards")
     for each in (table, other):
         must_be_movable(each)
         if each.row_security.enabled:
@@ -110,7 +110,7 @@ def _new_row_id(work: DdlWork, table: Table, other: Table) -> str | None:
     if placement.kind == "BROADCAST":
         return f"{first} + row_number() OVER (ORDER BY rowid)"
     if not placement.columns:  # the id determines the row's shard
-        raise unsupported("with several shards, moving rows into a partition of a table without a primary key")
+        raise unsupported("moving rows into a partition of a table without a primary key, with several shards")
     return f"{first} + row_number() OVER (ORDER BY rowid) * {shards} + {_SHARD}"
 
 

@@ -78,6 +78,6 @@ def _directory(settings: dict[str, Any], alias: str) -> Path:
     if not settings["NAME"]:
         raise ImproperlyConfigured("NAME is required: the data directory, or the database name if HOST is set")
     if settings["USER"] or settings["PASSWORD"]:
-        raise ImproperlyConfigured("USER and PASSWORD are for a server, whose HOST is missing; without one NAME is a directory")
+        raise ImproperlyConfigured("USER and PASSWORD require HOST; without HOST, NAME is the path of a data directory")
     # An in-memory database is shared by all threads until the process ends.
     return Path(f"{NAME}{alias}" if str(settings["NAME"]) == NAME else settings["NAME"])

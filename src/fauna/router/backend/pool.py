@@ -124,13 +124,13 @@ class Pool:
 
     async def _backend_for(self, session: BackendSession) -> BackendConnection:
         deadline = self._loop.time() + self.wait_s
-        reason = "there is none yet"
+        reason = "no primary has been elected yet"
         while True:
             left = deadline - self._loop.time()
             if left <= 0:
                 raise error("NO_PRIMARY", reason)
             if not self.current:
-                reason = "the accounts cannot be read from it"
+                reason = "the accounts cannot be read from the primary"
                 await self._until_current(left)
                 continue
             if session.backend is not None and session.backend.open:
@@ -143,7 +143,7 @@ class Pool:
             try:
                 backend = self._free(session) or await self._opened(session, left)
                 if backend is None:
-                    reason = "all connections are taken"
+                    reason = "all connections are in use"
                     continue
                 try:
                     await self._prepare(backend, session)

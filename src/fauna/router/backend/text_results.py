@@ -60,7 +60,7 @@ def _next(packets: Iterator[bytes], extended: bool, *, inline: bool) -> Result:
             return _ended(packet, found, packets, extended)
         reader = Reader(packet)
         rows.append(tuple([None if (value := cell(reader)) is None else convert(value) for _, convert in read]))
-    raise AssertionError("a reply without an end")
+    raise AssertionError("the reply has no end packet")
 
 
 def _ended(packet: bytes, result: Result, packets: Iterator[bytes], extended: bool) -> Result:

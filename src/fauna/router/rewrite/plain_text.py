@@ -89,7 +89,7 @@ def _between_tokens(text: str, flags: int) -> list[Span]:
     for token in tokenize(text, flags):
         if token.kind == ERROR:
             parse_full(text, flags)
-            raise unsupported("text that a query node cannot read")
+            raise unsupported("a statement that the query node cannot parse")
         if text[position : token.start].strip(AROUND):
             found.append((position, token.start))
         position = token.end

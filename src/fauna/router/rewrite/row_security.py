@@ -366,7 +366,7 @@ class SecuredText:
                 where = token
             elif token.kind == END or depth == 0 and token.key in _AFTER_WHERE:
                 return place, where
-        raise AssertionError("a text has an end")
+        raise AssertionError("the statement has no end token")
 
 
 def _with_wait(query: str, wait: str) -> str:

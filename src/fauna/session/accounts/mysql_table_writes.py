@@ -50,7 +50,7 @@ def write(session: State, table: str, statement: ast.Update | ast.Delete) -> Res
 
 def _delete(session: State, table: str, statement: ast.Delete) -> Result:
     if statement.returning:
-        raise unsupported(f"RETURNING of mysql.{table}")
+        raise unsupported(f"RETURNING on mysql.{table}")
     found = [before for before, _ in _rows(session, table, statement, ())]
     notes: list[SqlError] = []
 

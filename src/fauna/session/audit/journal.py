@@ -122,10 +122,10 @@ class Journal:
             call()
         except FaunaError as problem:
             if not self._failed:
-                _LOG.warning("the audit trail cannot be written; retrying: %s", problem)
+                _LOG.warning("cannot write the audit trail; retrying: %s", problem)
             self._failed = True
         except Exception:  # noqa: BLE001 (a bug must not end the trail)
-            _LOG.exception("the audit trail cannot be written")
+            _LOG.exception("cannot write the audit trail")
             self._failed = True
         else:
             self._failed = False

@@ -108,7 +108,7 @@ def shard_file(session: State, shard: int) -> Result:
 def _chain(session: State) -> ChainServices:
     found = session.instance.chain
     if found is None:
-        raise unsupported("following: this database has no chain")
+        raise unsupported("following a database without a hash chain")
     return found
 
 
@@ -140,7 +140,7 @@ def _when(session: State, wait_ms: int, enough: Callable[[Cut], bool]) -> Cut:
     """Return the cut once it satisfies `enough` or the wait has timed out."""
     chain, growth = _chain(session), session.storage.growth
     if not 0 <= wait_ms <= WAIT_MAX_MS:
-        raise error("WRONG_ARGUMENTS", f"CALL of a procedure that waits: from 0 to {WAIT_MAX_MS} ms")
+        raise error("WRONG_ARGUMENTS", f"CALL: the wait time must be from 0 to {WAIT_MAX_MS} ms")
     pending, session.calls.news = session.calls.news, None
     if pending is not None:
         pending.check()  # KILL

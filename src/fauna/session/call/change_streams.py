@@ -140,7 +140,7 @@ def _tables(value: Stored) -> tuple[str, ...]:
         return ()
     names = tuple(dict.fromkeys([name.strip() for name in str(value).split(",") if name.strip()]))
     if len(names) > TABLES_MAX:
-        raise error("UNKNOWN_ERROR", f"fauna.changes takes at most {TABLES_MAX} tables, {len(names)} were given")
+        raise error("UNKNOWN_ERROR", f"fauna.changes takes at most {TABLES_MAX} tables, got {len(names)}")
     return names
 
 

@@ -93,7 +93,7 @@ def _source(session: State, shard: int) -> ChainSource:
 def _given(text: str) -> Checkpoint:
     # Accept only the document itself: a file name would refer to the server's disk.
     if text.lstrip()[:1] != "{":
-        raise ProofError("a checkpoint must be given as its JSON text", "CALL fauna.checkpoint() makes one")
+        raise ProofError("a checkpoint must be given as its JSON text", "create one with CALL fauna.checkpoint()")
     found = checkpoint.parse(text)
     found.verify()
     return found
@@ -102,7 +102,7 @@ def _given(text: str) -> Checkpoint:
 def _checkpoint_for(session: State, source: ChainSource, block: int) -> Checkpoint:
     height = source.height()
     if not 1 <= block <= height:
-        raise ProofError(f"shard {source.shard} has no block {block}; its latest block is {height}", "blocks count from 1")
+        raise ProofError(f"shard {source.shard} has no block {block}; its latest block is {height}", "blocks are numbered from 1")
     found = session.instance.checkpoints.covering(source.shard, block)
     if found is not None and consistency.continues(found.head_of(source.shard), source):
         return found

@@ -69,7 +69,10 @@ def shred(session: State, args: Args) -> Result:
         try:
             write_list(instance.secrets.keys, instance.storage.database, Path(folder))
         except OSError as failed:
-            problem = f"{failed.strerror}: copy the list there by hand, or take a backup there"
+            problem = (
+                f"{failed.strerror}: copy the list of destroyed keys to the backup directory by hand, or take a new "
+                "backup into it"
+            )
         rows.append((count, folder, problem))
     return Result(_COLUMNS, iter(rows), status=session.status, ready=True)
 
@@ -148,7 +151,7 @@ def _find_row(session: State, table: Table, args: Args) -> dict[int, _Row]:
         raise unsupported("fauna.shred of a table without a primary key")
     if len(args) != len(columns):
         names = ", ".join([column.name for column in columns])
-        raise error("UNKNOWN_ERROR", f"the primary key of {table.name} is: {names}; {len(args)} values were given")
+        raise error("UNKNOWN_ERROR", f"expected one value for each primary key column of {table.name} ({names}), got {len(args)}")
     found: defaultdict[int, _Row] = defaultdict(_Row)
     given = [_stored(session, table, column, *arg) for column, arg in zip(columns, args, strict=True)]
     found[lineage(table)].keys.add(tuple(given))

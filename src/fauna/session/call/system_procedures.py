@@ -142,7 +142,7 @@ def _verify(session: State, table: str | None) -> Result:
     blamed = {each.shard for each in report.findings}
     for shard in report.shards:
         if shard.shard not in blamed:
-            what = f"{shard.changes} changes, {shard.rows} rows and {shard.versions} row versions are as they were sealed"
+            what = f"{shard.changes} changes, {shard.rows} rows and {shard.versions} row versions match the hash chain"
             rows.append(("ok", shard.shard, shard.height, "", table, "", what))
     return Result(VERIFY_COLUMNS, iter(rows), status=session.status, ready=True)
 

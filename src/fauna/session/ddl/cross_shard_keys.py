@@ -33,7 +33,7 @@ def check(before: Catalog, after: Catalog) -> None:
     for table in _changed(before, after):
         for foreign_key in table.foreign_keys:
             if any(table.by_name[name.lower()].generated for name in foreign_key.columns):
-                raise unsupported("with several shards, a foreign key of a generated column")
+                raise unsupported("a foreign key on a generated column, with several shards")
 
 
 def _changed(before: Catalog, after: Catalog) -> list[Table]:

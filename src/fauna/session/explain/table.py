@@ -353,7 +353,7 @@ def _where(shards: Sequence[int]) -> str:
 def _explain_analyze(session: State, plan: Plan) -> Result:
     """Run the query and return the rows and time of each step, in MySQL's tree format."""
     if not isinstance(plan, QueryPlan) or plan.locking:
-        raise unsupported("EXPLAIN ANALYZE of anything but a SELECT without locks")
+        raise unsupported("EXPLAIN ANALYZE of statements other than a non-locking SELECT")
     session.new_context(storing=False)
     fetched: list[Fetched] = []
     session.statement.noted = fetched

@@ -113,7 +113,7 @@ def _type(session: State, name: str, given: object) -> SqlType | None:
         return None
     found = _TYPES.get(given)
     if found is None:
-        raise ValueError(f"{name}: {given!r} has no type in SQL; give the type as a string, such as 'INT'")
+        raise ValueError(f"{name}: {given!r} has no SQL equivalent; give the type as a string, such as 'INT'")
     return found
 
 
@@ -139,6 +139,8 @@ def value_of(function: ProgramFunction, given: Sequence[tuple[SqlType, Stored]])
     try:
         source, stored = from_python(result)
     except (SqlError, TypeError, ValueError):
-        raise error("UDF_ERROR", function.name, f"it returned a {type(result).__name__}, which has no form in SQL") from None
+        raise error(
+            "UDF_ERROR", function.name, f"the function returned a {type(result).__name__}, which cannot be represented in SQL"
+        ) from None
     convert = store_conversion(source, function.returns, StoreLabel("", "", f"{function.name}()"))
     return stored if stored is None or convert is None else convert(stored)

@@ -53,7 +53,7 @@ _SYSTEM_TABLES: Final = frozenset({"auto_increment"})  # counters are not restor
 def table(session: State, statement: ast.FlashbackTable) -> Result:
     text = evaluate(session, _as_datetime(statement.moment))[1]
     if text is None:
-        raise error("WRONG_SYSTEM_TIME", str(evaluate(session, statement.moment)[1]), "a time is expected")
+        raise error("WRONG_SYSTEM_TIME", str(evaluate(session, statement.moment)[1]), "expected a date and time")
     time_us = microseconds(str(text), session.zone())
     transaction = _begin(session)
     try:
@@ -116,7 +116,7 @@ def _table(session: State, transaction: Transaction, name: ast.TableName, time_u
     catalog = past.catalog_at(time_us)
     then = catalog.relation(schema, name.name)
     if not isinstance(then, Table):
-        raise error("WRONG_SYSTEM_TIME", shown(time_us), f"there was no table {schema}.{name.name} then")
+        raise error("WRONG_SYSTEM_TIME", shown(time_us), f"table {schema}.{name.name} did not exist at that time")
     _must_own_past(session, then, now)
     past.check_kept(then.id, time_us)
     if _form(then) != _form(now):

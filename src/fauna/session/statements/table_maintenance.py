@@ -109,7 +109,7 @@ def _admin_rows(session: State, action: str, label: str, verb: str, relation: ob
     if action in ("ANALYZE", "OPTIMIZE") and isinstance(relation, Table) and not session.storage.read_only:
         analyze(session.storage.shards, session.catalog, relation, _LOCK_WAIT_S)
     if action == "ANALYZE" and isinstance(relation, Table) and session.storage.read_only:
-        yield (label, verb, "note", "Not on a read-only server")
+        yield (label, verb, "note", "Skipped because the server is read-only")
     elif action == "CHECK" and physical.startswith("t"):
         try:
             check = f"PRAGMA integrity_check({physical})"

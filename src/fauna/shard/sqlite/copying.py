@@ -36,7 +36,7 @@ def must_have_room(path: Path, directory: Path) -> None:
     needed = path.stat().st_size + _FREE_BYTES_MIN
     free = shutil.disk_usage(directory).free
     if free < needed:
-        raise OSError(f"'{directory}' has {free >> 20:,} MiB free, {needed >> 20:,} MiB are needed")
+        raise OSError(f"'{directory}' has {free >> 20:,} MiB free, but {needed >> 20:,} MiB are needed")
 
 
 def copy_file(path: Path, copy: Path, configure: Configure, told: Told) -> None:

@@ -81,7 +81,7 @@ class PacketStream:
                 self.sequence = self._query.sequence
                 self._ahead.append((packets, self._query.sequence, self._query.count))
             if self._handle is not None:
-                self._failed = error("OUT_OF_RESOURCES", f"an open result of more than {rows_max} rows was left behind")
+                self._failed = error("OUT_OF_RESOURCES", f"cannot buffer an unread result of more than {rows_max} rows")
         except FaunaError as failed:
             self._failed = failed
         self.sequence = sequence

@@ -39,7 +39,7 @@ def _check_version(connection: apsw.Connection, path: Path) -> None:
     version = connection.execute("SELECT value FROM fauna_meta WHERE key = 'format'").get
     if version == FORMAT_VERSION or version is None:
         return
-    written = f"'{path}' was written by {{}} version of FaunaDB (format {version}; this one knows {FORMAT_VERSION})"
+    written = f"'{path}' was written by {{}} version of FaunaDB (format {version}; this version supports format {FORMAT_VERSION})"
     if isinstance(version, int) and version < FORMAT_VERSION:
         raise StartError(written.format("an older"), "start that version, dump with mariadb-dump, and load the dump here")
     raise StartError(written.format("a newer"), "install that version, or give another data directory")

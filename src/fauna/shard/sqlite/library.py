@@ -24,24 +24,25 @@ def unusable(version: str) -> str:
     """Return why this version of SQLite cannot be used, or '' if it can."""
     if _parts(version) >= _STARTS_FROM:
         return ""
-    return f"SQLite {version} is too old: 3.50.3 is the first that reports row changes"
+    return f"SQLite {version} is too old: 3.50.3 or later is required to capture row changes"
 
 
 def unsound(version: str) -> str:
     """Return the risk to data with a usable version, or '' if there is none."""
     if _parts(version) < _SOUND_FROM:
         return (
-            f"SQLite {version} can, though rarely, damage a database when a commit meets two checkpoints of its log "
+            f"SQLite {version} can, in rare cases, corrupt a database when a commit coincides with two WAL "
+            "checkpoints "
             "(https://sqlite.org/wal.html#walresetbug, fixed in 3.51.3)"
         )
-    return f"SQLite {version} was withdrawn by its makers" if _parts(version) == _WITHDRAWN else ""
+    return f"SQLite {version} was withdrawn by its developers" if _parts(version) == _WITHDRAWN else ""
 
 
 def must_encrypt() -> None:
     """Raise StartError if this version would leave part of an encrypted database unencrypted on disk."""
     found = apsw.mc_version.split()[-1] if hasattr(apsw, "mc_version") else ""
     if not found or _parts(found) < _SEALS_FROM:
-        raise StartError(f"encryption needs SQLite3 Multiple Ciphers 2.6, this is {found or 'SQLite without it'}", ENCRYPTS)
+        raise StartError(f"encryption needs SQLite3 Multiple Ciphers 2.6, but found {found or 'plain SQLite'}", ENCRYPTS)
 
 
 def _parts(version: str) -> tuple[int, ...]:

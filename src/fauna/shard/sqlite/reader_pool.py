@@ -91,7 +91,7 @@ class StreamRows:
         try:
             rows += self._read(rows_max)
             if self._cursor is not None:
-                self._failed = error("OUT_OF_RESOURCES", f"an open result of more than {rows_max} rows was left behind")
+                self._failed = error("OUT_OF_RESOURCES", f"cannot buffer an unread result of more than {rows_max} rows")
         except FaunaError as failed:
             self._failed = failed
         self.close()

@@ -103,7 +103,7 @@ def _range(binder: Binder, key: Typed, descending: bool, bound: ast.FrameBound) 
     kind = key.type.kind
     if kind is Kind.DECIMAL:
         if key.type.wide:
-            raise unsupported("RANGE with a distance from a DECIMAL of more than 18 digits")
+            raise unsupported("a RANGE frame with an offset on a DECIMAL of more than 18 digits")
         distance = distance.scaleb(runtime_scale(key))
     elif kind in INTEGERS or kind in (Kind.YEAR, Kind.BIT):
         # MariaDB rounds the value at which the frame ends, with halves away from zero.

@@ -93,8 +93,10 @@ def must_not_have(what: str, nodes: Sequence[Typed]) -> None:
 
 def error_of(what: str) -> SqlError:
     if what in _EQUALITIES:
-        return unsupported("a comparison of a hash with another hash, or of one that a UNION, a subquery or a function gives")
-    return unsupported(f"a HASHED column in {what}; it can be compared by = with a text")
+        return unsupported(
+            "comparing a hash with another hash, or comparing a hash returned by a UNION, a subquery or a function"
+        )
+    return unsupported(f"a HASHED column in {what}; it can only be compared with a string, using =")
 
 
 def check_call(name: str, node: Typed) -> Typed:
@@ -184,7 +186,7 @@ def _advice(column: ColumnRef) -> str:
     if not any(index.unique and index.kind != "PRIMARY" for index in table.indexes):
         names = [each.name for each in table.columns if each.sql_type.kind in CHARS and not each.secret]
         if names:
-            missing = f"{name} has no unique key by which a user is found, such as UNIQUE ({quote_name(names[0])})"
+            missing = f"{name} has no unique key to look up a user by, such as UNIQUE ({quote_name(names[0])})"
             return f"{missing}; add one, and a condition on it"
     if not unique:
         return f"{name} has no unique key; add one, and a condition on it"

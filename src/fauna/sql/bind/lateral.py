@@ -89,4 +89,4 @@ def check_reach(join: JoinSource, earlier: set[str]) -> None:
     if not isinstance(nest, JoinSource) or not has_lateral(nest) or join.kind == "INNER" and is_associative(nest):
         return
     if not earlier.isdisjoint(sources_read(nest)):
-        raise unsupported("LATERAL or JSON_TABLE in a nested outer join that names a table outside of that join")
+        raise unsupported("LATERAL or JSON_TABLE in a nested outer join that refers to a table outside that join")

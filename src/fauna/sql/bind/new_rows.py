@@ -240,7 +240,7 @@ def checked_changes(context: BindContext, source: TableSource, sets: list[tuple[
         if asked is not None:  # before each value: the engine chooses their order, and an error could quote a hidden row
             sets = [(column, value if is_on_update(value) else refusing(asked, value, table, CHANGE)) for column, value in sets]
     if spread_of(context.catalog, table) and has_query(sets[0][1]):
-        raise unsupported("with several shards, ON DUPLICATE KEY UPDATE under a row policy with a subquery")
+        raise unsupported("ON DUPLICATE KEY UPDATE under a row policy with a subquery, with several shards")
     return sets
 
 

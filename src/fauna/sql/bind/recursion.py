@@ -76,7 +76,7 @@ def in_binding_order(with_: ast.With) -> list[ast.Cte]:
     try:
         return [names[name] for name in TopologicalSorter(reads).static_order()]
     except CycleError:
-        raise unsupported("common table expressions that read each other") from None
+        raise unsupported("mutually recursive common table expressions") from None
 
 
 def bind_recursive(
@@ -105,7 +105,7 @@ def bind_recursive(
         if len(step.outputs) != len(outputs):
             raise error("WRONG_NUMBER_OF_COLUMNS_IN_SELECT")
         plain = [o.expr for o, s in zip(step.outputs, outputs, strict=True) if output_form(s) != HASH]
-        must_not_have("a recursive query whose first member has no hash there", plain)
+        must_not_have("a recursive query whose anchor member has no hash in that column", plain)
         pairs = zip(step.outputs, outputs, strict=True)
         converted = tuple(replace(o, expr=_of_seed(binder.context, o.expr, s)) for o, s in pairs)
         step = _with_boxes(_one_deeper(replace(step, outputs=converted), sql_name), boxed, sql_name, outputs)

@@ -94,7 +94,7 @@ class _Reader:
 
     def _items(self, depth: int) -> Items:
         if depth > NESTED_MAX:
-            raise unsupported(f"a search with more than {NESTED_MAX} parentheses in one another")
+            raise unsupported(f"a full-text search with parentheses nested more than {NESTED_MAX} deep")
         items = Items()
         while (found := self._next()) not in ("", ")", "@"):
             prefix = self._take() if found in PREFIXES else ""

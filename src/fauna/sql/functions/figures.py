@@ -59,7 +59,7 @@ class _Reader:
 
     def _unpack(self, form: str, size: int) -> tuple[Any, ...]:
         if self.position + size > len(self._data):
-            raise ValueError("it ends early")
+            raise ValueError("the geometry is truncated")
         self.position += size
         return struct.unpack_from(self._order + form, self._data, self.position - size)
 
@@ -76,14 +76,14 @@ class _Reader:
         self._order = "<" if order else ">"
         kind = self._count()
         if order > 1 or not POINT <= kind <= COLLECTION or depth > DEPTH_MAX:
-            raise ValueError("no geometry")
+            raise ValueError("invalid geometry")
         if kind <= LINE:
             return Figure(kind, self._unpack("dd", 16) if kind == POINT else self._line())
         if kind == POLYGON:
             return Figure(kind, [self._line() for _ in range(self._count())])
         members = [self.figure(depth + 1) for _ in range(self._count())]
         if kind != COLLECTION and any(member.kind != kind - POLYGON for member in members):
-            raise ValueError("a member of another kind")
+            raise ValueError("a member of the collection has the wrong geometry type")
         return Figure(kind, members)
 
 

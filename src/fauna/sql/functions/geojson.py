@@ -55,7 +55,7 @@ def _from_geojson(text: str, option: int = 1, srid: int = 0) -> bytes | None:
 
 def _read(tree: Any, depth: int) -> Figure:
     if depth >= DEPTH_MAX:
-        raise ValueError("too deep")
+        raise ValueError("the GeoJSON is nested too deeply")
     if tree["type"] == "Feature":
         return _read(tree["geometry"], depth + 1)
     members = {"FeatureCollection": "features", "GeometryCollection": "geometries"}.get(tree["type"])
@@ -66,7 +66,7 @@ def _read(tree: Any, depth: int) -> Figure:
 
 def _figure(kind: int, coordinates: Any) -> Figure:
     if not isinstance(coordinates, list) or not coordinates:
-        raise ValueError("no coordinates")
+        raise ValueError("invalid coordinates")
     if kind <= LINE:
         return Figure(kind, _point(coordinates) if kind == POINT else [_point(each) for each in coordinates])
     return Figure(kind, [_ring(each) if kind == POLYGON else _figure(kind - POLYGON, each) for each in coordinates])
@@ -76,7 +76,7 @@ def _point(numbers: Any) -> Point:
     """A third coordinate is left out."""
     x, y = numbers[:2]
     if not (math.isfinite(x) and math.isfinite(y)):
-        raise ValueError("no number")
+        raise ValueError("a coordinate is not a number")
     return float(x), float(y)
 
 

@@ -31,7 +31,7 @@ class LockRegistry:
                 owner, times = self._held.get(key, (connection_id, 0))
                 if owner == connection_id:
                     if times == 0 and len(self._held) >= LOCKS_MAX:
-                        raise error("OUT_OF_RESOURCES", "too many locks of GET_LOCK()")
+                        raise error("OUT_OF_RESOURCES", "too many locks are held with GET_LOCK()")
                     self._held[key] = (connection_id, times + 1)
                     return True
                 left = POLL_S if deadline is None else deadline - time.monotonic()

@@ -181,7 +181,7 @@ class _PathParser:
             return lambda node, place, size: place == wanted
         self._nesting += 1
         if self._nesting > _NESTING_MAX:
-            raise unsupported("an XPath expression that is nested so deeply")
+            raise unsupported("an XPath expression that is nested this deeply")
         select = None if self._accept("position()") else self._union()
         self._nesting -= 1
         test = _TESTS.get(self._accept(*_TESTS))

@@ -92,7 +92,7 @@ def _uv_set(name: str, value: Any, key: str) -> Any:
 def _routine(schema: str, name: str, text: str, signature: str, *values: Any) -> Any:
     function = current().session.function
     if function is None:
-        raise unsupported("a stored function here")
+        raise unsupported("a stored function in this context")
     return function(schema, name, text, signature, values)
 
 
@@ -190,7 +190,9 @@ def _refuse_row(schema: str, table: str, what: str) -> Any:
 
 
 def _refuse_auto(schema: str, table: str) -> Any:
-    raise unsupported(f"a row policy that asks for the AUTO_INCREMENT value of a new row of {schema}.{table}; give one")
+    raise unsupported(
+        f"a row policy that reads the AUTO_INCREMENT value of a new row of {schema}.{table}; specify the value explicitly"
+    )
 
 
 def _declared(value: Any, word: str, schema: str, table: str, column: str) -> Any:

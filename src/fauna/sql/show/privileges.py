@@ -14,7 +14,7 @@ PRIVILEGES: Final[list[Row]] = [
     ("Create temporary tables", "Databases", "To use CREATE TEMPORARY TABLE"),
     ("Create view", "Tables", "To create new views"),
     ("Create user", "Server Admin", "To create new users"),
-    ("Decrypt", "Tables", "To see hashes and secrets as they are"),
+    ("Decrypt", "Tables", "To see hashes and encrypted values unmasked"),
     ("Delete", "Tables", "To delete existing rows"),
     ("Delete history", "Tables", "To delete versioning table historical rows"),
     ("Drop", "Databases,Tables", "To drop databases, tables, and views"),

@@ -124,11 +124,11 @@ def test_rewritten_history_is_named(session: Session, chains: list[ListChain], n
     rewritten.fill(20)
     chains[0] = rewritten
     for call in (f"proof(3, 0, NULL, {quoted(kept)})", f"consistency({quoted(kept)})"):
-        with pytest.raises(SqlError, match="the first 9 blocks of shard 0 are not those of the earlier checkpoint"):
+        with pytest.raises(SqlError, match="the first 9 blocks of shard 0 do not match the earlier checkpoint"):
             ask(session, f"CALL fauna.{call}")
     assert json.loads(document(session, "proof(3)"))["tree_size"] == 21  # for a new one: what was kept does not fit
     chains[0] = ListChain(0, node.checkpoints.database).fill(2)
-    with pytest.raises(SqlError, match="the checkpoint has 9 blocks of shard 0, the chain has 2"):
+    with pytest.raises(SqlError, match="the checkpoint has 9 blocks of shard 0, but the chain has only 2"):
         ask(session, f"CALL fauna.proof(1, 0, NULL, {quoted(kept)})")
 
 
@@ -152,13 +152,13 @@ def test_what_cannot_be_asked(session: Session, chains: list[ListChain], tmp_pat
         ("proof(0)", 1105, "shard 0 has no block 0; its latest block is 9"),
         ("proof(10)", 1105, "shard 0 has no block 10; its latest block is 9"),
         ("proof(1, 2)", 1105, "There is no shard 2"),
-        ("proof(1, 1, 2)", 1105, "has no change 2, it has 2"),
+        ("proof(1, 1, 2)", 1105, "has no change 2: it has only 2"),
         (f"proof(1, 0, 0, {quoted(str(file))})", 1105, "must be given as its JSON text"),
         (f"consistency({quoted(str(file))})", 1105, "must be given as its JSON text"),
         ("consistency('{}')", 1105, "a checkpoint has no field 'type'"),
         (f"consistency({quoted(kept.replace('1, ', '2, '))})", 1105, "version 2"),
-        (f"consistency({quoted(elsewhere)})", 1105, "the checkpoint is of database"),
-        (f"proof(1, 0, 0, {quoted(elsewhere)})", 1105, "the checkpoint is of database"),
+        (f"consistency({quoted(elsewhere)})", 1105, "the checkpoint belongs to database"),
+        (f"proof(1, 0, 0, {quoted(elsewhere)})", 1105, "the checkpoint belongs to database"),
     ]:
         with pytest.raises(SqlError, match=message) as caught:
             ask(session, f"CALL fauna.{call}")
@@ -189,7 +189,7 @@ def test_the_table_of_checkpoints(session: Session, chains: list[ListChain], nod
 def test_a_damaged_file_of_checkpoints_is_said(session: Session, chains: list[ListChain], tmp_path: Path) -> None:
     (tmp_path / "data" / FILE).mkdir()
     for statement in ("SELECT * FROM fauna.checkpoints", "CALL fauna.checkpoint()"):
-        with pytest.raises(SqlError, match="checkpoints.jsonl' cannot be read"):
+        with pytest.raises(SqlError, match="cannot read '.*checkpoints.jsonl'"):
             ask(session, statement)
 
 
@@ -223,6 +223,6 @@ def test_the_schedule_goes_where_the_settings_say(tmp_path: Path) -> None:
 
 def test_a_target_that_cannot_be_used_stops_the_start(tmp_path: Path) -> None:
     settings: dict[str, Any] = {"data": tmp_path / "data", "checkpoint_target": "https://host/", "checkpoint_ca": "missing.pem"}
-    with pytest.raises(StartError, match="checkpoint_target: the certificate authority 'missing.pem' cannot be read"):
+    with pytest.raises(StartError, match="checkpoint_target: cannot read the certificate authority 'missing.pem'"):
         Instance.open(tmp_path / "data", Settings(**settings))
     Instance.open(tmp_path / "data").close()

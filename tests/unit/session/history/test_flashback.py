@@ -101,11 +101,11 @@ def test_a_table_that_cannot_go_back(node: Instance, session: Session) -> None:
     then = now(node)
     ask(session, "ALTER TABLE t ADD COLUMN w INT")
     refused(session, f"FLASHBACK TABLE t TO TIMESTAMP '{then}'", 1235, "before the definition of d.t was changed")
-    refused(session, f"FLASHBACK TABLE u TO TIMESTAMP '{early}'", 1525, "there was no table d.u then")
-    refused(session, "FLASHBACK TABLE t TO TIMESTAMP '2001-01-01 00:00:00'", 1525, "the first block is of")
+    refused(session, f"FLASHBACK TABLE u TO TIMESTAMP '{early}'", 1525, "table d.u did not exist at that time")
+    refused(session, "FLASHBACK TABLE t TO TIMESTAMP '2001-01-01 00:00:00'", 1525, "the history begins at")
     refused(session, "FLASHBACK TABLE t TO TIMESTAMP '2037-01-01 00:00:00'", 1525, "in the future")
     refused(session, "FLASHBACK TABLE x TO TIMESTAMP NOW()", 1146, "doesn't exist")
-    refused(session, "FLASHBACK TABLE t TO TIMESTAMP 'soon'", 1525, "a time is expected")
+    refused(session, "FLASHBACK TABLE t TO TIMESTAMP 'soon'", 1525, "expected a date and time")
     refused(session, "FLASHBACK TABLE t", 1064, "syntax")
 
 

@@ -156,7 +156,7 @@ def test_the_past_before_the_limit_is_error_1525_also_in_a_plan_that_is_there(se
     pruned(session)
     for _ in range(2):
         problem = refused(session, query.format(early))
-        assert problem.errno == 1525 and "is kept from" in problem.message
+        assert problem.errno == 1525 and "is kept only from" in problem.message
         assert ask(session, query.format(late)) == [(8,)]
     assert refused(session, f"SELECT * FROM log FOR SYSTEM_TIME AS OF '{early}' WHERE id = 1").errno == 1525
     assert refused(session, f"FLASHBACK TABLE log TO TIMESTAMP '{early}'").errno == 1525

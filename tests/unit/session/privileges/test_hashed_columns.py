@@ -197,7 +197,7 @@ def test_asked_last(users: Session) -> None:
     assert rows(users, joined) == rows(users, joined + " AND o.id < 3") == [("n150",)]
     assert run_on(users, "UPDATE users SET name = 'found' WHERE password = 'x' AND name LIKE 'n15%'").affected_rows == 1
     for text in ("SELECT 1 FROM users WHERE password = 'x'", "DELETE FROM users WHERE password = 'x' AND id > 1"):
-        with pytest.raises(SqlError, match="more than 100 rows.*no unique key by which a user is found, such as UNIQUE .`name`."):
+        with pytest.raises(SqlError, match="more than 100 rows.*no unique key to look up a user by, such as UNIQUE .`name`."):
             run_on(users, text)
     run_on(users, "ALTER TABLE users ADD UNIQUE (name)")
     with pytest.raises(SqlError, match="add a condition on `id` or `name` of `users`"):
@@ -209,7 +209,7 @@ def test_asked_last(users: Session) -> None:
 
 def test_a_hash_from_a_dump(users: Session) -> None:
     given = hash_of("x", CHEAP)
-    with pytest.raises(SqlError, match="is a hash already") as caught:
+    with pytest.raises(SqlError, match="is already a hash") as caught:
         run_on(users, f"INSERT INTO users (name, password) VALUES ('a', '{given}')")
     assert given not in caught.value.message
     run_on(users, "SET sql_mode = 'NO_AUTO_VALUE_ON_ZERO'")
@@ -302,7 +302,7 @@ def test_texts_that_others_see(users: Session) -> None:
     ],
 )
 def test_refused(users: Session, text: str) -> None:
-    with pytest.raises(SqlError, match="HASHED|comparison of a hash") as caught:
+    with pytest.raises(SqlError, match="HASHED|comparing a hash") as caught:
         run_on(users, text)
     assert caught.value.errno == 1235
 

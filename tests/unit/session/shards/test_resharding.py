@@ -184,10 +184,10 @@ def test_serializable_does_not_miss_what_comes_after_a_move(node: Instance, sess
 def test_one_reshard_at_a_time_and_none_to_nowhere(node: Instance, session: Session) -> None:
     before = node.storage.catalog.slots
     for call, problem in [
-        ("shards_move('0-9', 2)", "There is no shard 2: they are numbered from 0 to 1"),
-        ("shards_move('9-0', 1)", "There are no slots 9-0"),
+        ("shards_move('0-9', 2)", "There is no shard 2: shards are numbered from 0 to 1"),
+        ("shards_move('9-0', 1)", "Invalid slot range 9-0"),
         ("shards_split(-1)", "There is no shard -1"),
-        ("shards_add(0)", "0 shards cannot be added"),
+        ("shards_add(0)", "Cannot add 0 shards"),
         ("shards_add('x')", "fauna.shards_add expects a number, not 'x'"),
         ("shards_stop()", "No slots are being moved"),
     ]:
@@ -198,7 +198,7 @@ def test_one_reshard_at_a_time_and_none_to_nowhere(node: Instance, session: Sess
     ask(blocker, "START TRANSACTION")
     ask(blocker, "UPDATE user SET n = 1")  # of many rows: it keeps the write locks
     reshard(session, "shards_add(1)", wait=False)
-    with pytest.raises(SqlError, match="Slots are being moved already"):
+    with pytest.raises(SqlError, match="Slots are already being moved"):
         ask(session, "CALL fauna.shards_split(0)")
     ask(session, "CALL fauna.shards_stop()")
     ask(blocker, "ROLLBACK")

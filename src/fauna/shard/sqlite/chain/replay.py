@@ -82,7 +82,7 @@ class Applying:
         self._connection = shard.writer.handle.connection
         self._tables = tables
         if self._writer.sealer is None:
-            raise DoesNotFit(f"'{shard.path}' keeps no chain")
+            raise DoesNotFit(f"'{shard.path}' has no hash chain")
         self._sealer: Sealer = self._writer.sealer
         self.changed: set[str] = set()
         self._branch = locked(shard)
@@ -110,7 +110,7 @@ class Applying:
                 raise
             run(f"RELEASE {_BLOCK}")
         except (apsw.ConstraintError, apsw.SQLError) as problem:
-            raise DoesNotFit(f"{self._named(header)}: what it changes cannot be done here: {problem}") from None
+            raise DoesNotFit(f"{self._named(header)}: cannot apply the block's changes: {problem}") from None
         except apsw.Error as failed:
             raise translate(failed) from None
         except (Malformed, _Misfit) as problem:
@@ -142,23 +142,24 @@ class Applying:
         height, time_us = self._sealer.latest
         previous = self._sealer.previous()
         if header.shard != self._shard.number:
-            raise _Misfit(f"it is of shard {header.shard}, this is shard {self._shard.number}")
+            raise _Misfit(f"the block belongs to shard {header.shard}, not to shard {self._shard.number}")
         if header.height != height + 1:
-            raise _Misfit(f"block {height + 1} was expected")
+            raise _Misfit(f"expected block {height + 1}")
         if header.previous != previous:
             raise _Misfit(
-                f"it follows a block with the hash {header.previous.hex()}, here the last one has {previous.hex()}: "
-                "it is of another history"
+                f"the block follows hash {header.previous.hex()}, but the last local block has hash "
+                f"{previous.hex()}: "
+                "the histories differ"
             )
         if header.time_us <= time_us:
-            raise _Misfit("it is not later than the block before")
+            raise _Misfit("the block's time is not later than that of the previous block")
         frontier = Frontier()
         for change in changes():
             if change[:1] == bytes([PRUNED]):
-                raise _Misfit("retention has removed changes of it: it can be verified, and not applied any more")
+                raise _Misfit("retention has removed some of the block's changes, so it can be verified but no longer applied")
             frontier.add(leaf_hash(change))
         if frontier.size != header.changes or frontier.root() != header.root:
-            raise _Misfit("its changes are not those that its header was made for")
+            raise _Misfit("the block's changes do not match its header")
 
     # -- changes
 
@@ -214,7 +215,7 @@ class Applying:
     def _define(self, change: Change) -> None:
         if change.kind == SCHEMA:
             if DDL.match(change.statement) is None:
-                raise _Misfit(f"it has a schema change that is not a DDL statement: {change.statement[:100]}")
+                raise _Misfit(f"the block has a schema change that is not a DDL statement: {change.statement[:100]}")
             self._tables.clear()
             self._writer.shapes.forget()
             self._connection.execute(change.statement)
@@ -230,7 +231,7 @@ class Applying:
         table = self._tables.get(name)
         if table is None:
             if not self._is_there(name):
-                raise _Misfit(f"it changes table {name}, which is not there")
+                raise _Misfit(f"the block changes table {name}, which does not exist")
             table = self._tables[name] = _Table(self._connection, name)
         return table
 
@@ -288,9 +289,9 @@ class _Table:
         """Check that the row has the change's old values."""
         found = self._run(self._select, self._key(change, change.row_before)).fetchall()
         if not found:
-            raise _Misfit(f"table {self._name}, row {change.key}: it is not there, {change.row_before} was expected")
+            raise _Misfit(f"table {self._name}, row {change.key}: expected {change.row_before}, but the row does not exist")
         if encode_row(found[0]) != change.before:
-            raise _Misfit(f"table {self._name}, row {change.key}: it is {found[0]}, {change.row_before} was expected")
+            raise _Misfit(f"table {self._name}, row {change.key}: expected {change.row_before}, found {found[0]}")
 
     def delete(self, change: Change) -> None:
         self._run(self._delete, self._key(change, change.row_before))
@@ -305,5 +306,7 @@ class _Table:
     def _values(self, change: Change) -> tuple[Stored, ...]:
         row, _ = decode_row(change.after)
         if len(row) != self._columns:
-            raise _Misfit(f"table {self._name}, row {change.key}: it has {len(row)} columns, the table has {self._columns}")
+            raise _Misfit(
+                f"table {self._name}, row {change.key}: the row has {len(row)} columns, but the table has {self._columns}"
+            )
         return tuple(row[i] for i in self._written)

@@ -121,7 +121,7 @@ class WalCheckpointer:
             try:
                 self._move()
             except Exception:  # noqa: BLE001 (logged: without this thread the log would fill the disk)
-                _LOG.exception("the write-ahead log could not be moved into the database file by a checkpoint")
+                _LOG.exception("cannot checkpoint the write-ahead log into the database file")
 
     def _move(self) -> None:
         moved_before = self._moved_pages
