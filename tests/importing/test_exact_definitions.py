@@ -40,7 +40,7 @@ def check_live_import(server: Server, tmp_path: Path, capsys: pytest.CaptureFixt
         server.query("DROP DATABASE IF EXISTS exact")
     report = json.loads(capsys.readouterr().out)
     assert not report["left_out"]
-    for note in ("the member 'c?' of the column `i`", "t.v: the error value", "t.w: values may lose"):
+    for note in ("the member 'c?' of the column `i`", "t.v: the invalid ENUM value", "t.w: SET values may lose"):
         assert note in "\n".join(report["notes"])
     with database.connect(path=tmp_path / "data", database="exact") as db:
         db.execute("INSERT INTO t (id, i, s) VALUES (2, '😀', '😎')")

@@ -33,7 +33,7 @@ def test_random_bytes_are_taken_as_they_are(tmp_path: Path) -> None:
     ("file", "text", "command", "said"),
     [
         ("/nowhere/master.key", "", "", "cannot read the master key in '/nowhere/master.key': No such file"),
-        ("", "short", "", "has 5 bytes: 32 random bytes"),
+        ("", "short", "", "has 5 bytes: at least 32 random bytes"),
         ("", "", "no-such-program x", "cannot run master_key_command: No such file"),
         ("", "", "sh -c 'echo sealed >&2; echo secret; exit 3'", "exit code 3: sealed"),
         ("", "", "echo 'open", "cannot parse master_key_command"),

@@ -197,7 +197,7 @@ def test_asked_last(users: Session) -> None:
     assert rows(users, joined) == rows(users, joined + " AND o.id < 3") == [("n150",)]
     assert run_on(users, "UPDATE users SET name = 'found' WHERE password = 'x' AND name LIKE 'n15%'").affected_rows == 1
     for text in ("SELECT 1 FROM users WHERE password = 'x'", "DELETE FROM users WHERE password = 'x' AND id > 1"):
-        with pytest.raises(SqlError, match="more than 100 rows.*no unique key to look up a user by, such as UNIQUE .`name`."):
+        with pytest.raises(SqlError, match="More than 100 rows.*no unique key to look up a user by, such as UNIQUE .`name`."):
             run_on(users, text)
     run_on(users, "ALTER TABLE users ADD UNIQUE (name)")
     with pytest.raises(SqlError, match="add a condition on `id` or `name` of `users`"):
