@@ -1,4 +1,4 @@
-"""What all tests share: one MariaDB and one FaunaDB for the whole session, started when first asked for.
+"""Shared fixtures: one MariaDB and one FaunaDB server for the whole session, started on first use.
 
 Several processes may run tests at the same time (pytest-xdist), each with those servers of its own.
 
@@ -31,7 +31,7 @@ LONG_MAX_S = 7200
 STARTUP = str(Path(__file__).with_name("startup"))
 FORK_SERVER = pytest.StashKey[ForkServer]()
 
-# The same examples each time: a failure is the change's.  HYPOTHESIS_PROFILE=default looks for new ones.
+# Fixed examples, so that a failure is caused by the change under test.  HYPOTHESIS_PROFILE=default looks for new ones.
 hypothesis.settings.register_profile("repeatable", derandomize=True)
 hypothesis.settings.load_profile(os.environ.get("HYPOTHESIS_PROFILE", "repeatable"))
 
@@ -93,7 +93,7 @@ def start_statistics_thread() -> Iterator[Callable[[StatisticsGatherer], None]]:
 
 @pytest.fixture
 def silent_port() -> Iterator[int]:
-    """A port of this machine that nobody else can take, and nobody answers on."""
+    """A reserved loopback port on which nothing listens."""
     with socket.socket() as reserved:
         reserved.bind(("127.0.0.1", 0))
         yield reserved.getsockname()[1]
@@ -120,7 +120,7 @@ def pytest_runtest_protocol(item: pytest.Item) -> Iterator[None]:
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """What runs on the real MariaDB is marked `oracle`; what is long has time, on a busy machine too."""
+    """Mark the tests that use the real MariaDB as `oracle`, and give long tests a generous time limit."""
     for item in items:
         if item.get_closest_marker("long"):
             item.add_marker(pytest.mark.timeout(LONG_MAX_S), append=False)

@@ -10,16 +10,16 @@ PASSWORD = "a long password"
 
 @pytest.fixture
 def owner(server):
-    """Runs a statement as `own`, who holds everything on the database `lent_1` and on `gift\\_%`, and nothing on `closed`."""
-    with server.database("lent_1"), server.database("closed"):
+    """Runs a statement as `own`, who holds everything on the database `shop_1` and on `gift\\_%`, and nothing on `closed`."""
+    with server.database("shop_1"), server.database("closed"):
         for sql in (
             f"CREATE OR REPLACE USER own IDENTIFIED BY '{PASSWORD}', friend IDENTIFIED BY '{PASSWORD}'",
-            "GRANT ALL ON `lent\\_1`.* TO own WITH GRANT OPTION",
+            "GRANT ALL ON `shop\\_1`.* TO own WITH GRANT OPTION",
             "GRANT SELECT ON `gift\\_%`.* TO own WITH GRANT OPTION",
             "CREATE TABLE closed.t (s TEXT)",
         ):
             server.query(sql)
-        yield lambda sql: server.query(sql, user="own", password=PASSWORD, database="lent_1")
+        yield lambda sql: server.query(sql, user="own", password=PASSWORD, database="shop_1")
         server.query("DROP USER own, friend")
 
 
@@ -33,15 +33,15 @@ def errno_of(run, sql):
 
 def test_what_a_definers_procedure_creates_is_the_definers(server, owner):
     owner("CREATE PROCEDURE make() CREATE VIEW made AS SELECT 1 AS a")
-    server.query("CALL lent_1.make()")
-    assert server.query("SELECT DEFINER FROM information_schema.VIEWS WHERE TABLE_SCHEMA = 'lent_1'") == (("own@%",),)
+    server.query("CALL shop_1.make()")
+    assert server.query("SELECT DEFINER FROM information_schema.VIEWS WHERE TABLE_SCHEMA = 'shop_1'") == (("own@%",),)
 
 
 def test_an_invoker_function_in_a_view_has_the_rights_of_the_views_definer(server, owner):
     owner("CREATE FUNCTION peek() RETURNS INT SQL SECURITY INVOKER RETURN (SELECT COUNT(*) FROM closed.t)")
     owner("CREATE VIEW own_view AS SELECT peek() AS n")
-    assert errno_of(server.query, "SELECT * FROM lent_1.own_view") == 1356
-    server.query("CREATE VIEW lent_1.root_view AS SELECT lent_1.peek() AS n")
+    assert errno_of(server.query, "SELECT * FROM shop_1.own_view") == 1356
+    server.query("CREATE VIEW shop_1.root_view AS SELECT shop_1.peek() AS n")
     assert owner("SELECT * FROM root_view") == ((0,),)
 
 

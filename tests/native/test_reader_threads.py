@@ -24,7 +24,7 @@ from tests.native.conversation import CLOSED, Client
 from tests.unit.wire.raw_client import ServerError
 
 pytestmark = pytest.mark.skipif(native.compiled() is None, reason="the C of fauna.native is not compiled")
-BY_KEY = "SELECT n FROM lent.t WHERE id = ?"
+BY_KEY = "SELECT n FROM offload.t WHERE id = ?"
 ROWS = 3000
 
 
@@ -35,9 +35,9 @@ def running():
 
 
 def fill(server):
-    server.query("CREATE OR REPLACE DATABASE lent")
-    server.query("CREATE TABLE lent.t (id INT PRIMARY KEY, n BIGINT NOT NULL, wide VARCHAR(1000))")
-    server.query(f"INSERT INTO lent.t SELECT seq, 0, REPEAT('x', 1000) FROM lent.seq_1_to_{ROWS}")
+    server.query("CREATE OR REPLACE DATABASE offload")
+    server.query("CREATE TABLE offload.t (id INT PRIMARY KEY, n BIGINT NOT NULL, wide VARCHAR(1000))")
+    server.query(f"INSERT INTO offload.t SELECT seq, 0, REPEAT('x', 1000) FROM offload.seq_1_to_{ROWS}")
     return server
 
 
@@ -95,7 +95,7 @@ class Asker(Client):
                 self.run(argument)
             if status(self.server, OFFLOADED) > before:
                 return self
-        raise AssertionError("it is never lent")
+        raise AssertionError("the socket was never offloaded")
 
 
 def test_short_offloads_make_the_next_one_rarer():
@@ -135,10 +135,12 @@ def test_every_statement_is_counted(server):
 
 @pytest.mark.parametrize("end", ["", ";"])
 def test_texts_of_an_ordinary_driver(server, end):
-    server.query("UPDATE lent.t SET n = id")
-    server.query("CREATE TABLE lent.names (name VARCHAR(9) PRIMARY KEY, n INT) SELECT CONCAT('é', id) AS name, n FROM lent.t")
+    server.query("UPDATE offload.t SET n = id")
+    server.query(
+        "CREATE TABLE offload.names (name VARCHAR(9) PRIMARY KEY, n INT) SELECT CONCAT('é', id) AS name, n FROM offload.t"
+    )
     before = [status(server, name) for name in (OFFLOADED, "Com_stmt_execute")]
-    with server.connect(database="lent", autocommit=True) as connection, connection.cursor() as cursor:
+    with server.connect(database="offload", autocommit=True) as connection, connection.cursor() as cursor:
         for key in range(1, 101):
             cursor.execute(f"SELECT n FROM t WHERE id = %s LIMIT 21{end}", (key,))
             assert cursor.fetchall() == ((key,),)
@@ -146,13 +148,13 @@ def test_texts_of_an_ordinary_driver(server, end):
             assert cursor.fetchall() == ((key,),)
         assert status(server, OFFLOADED) > before[0] + 100
         assert status(server, "Com_stmt_execute") == before[1]
-        server.query("ALTER TABLE lent.t MODIFY n VARCHAR(9)")
+        server.query("ALTER TABLE offload.t MODIFY n VARCHAR(9)")
         cursor.execute(f"SELECT n FROM t WHERE id = 5 LIMIT 21{end}")
         assert cursor.fetchall() == (("5",),)
 
 
 def test_found_rows_are_those_of_the_last_statement(server):
-    with Asker(server, "SELECT id FROM lent.t WHERE id <= ?").offloaded() as asker:
+    with Asker(server, "SELECT id FROM offload.t WHERE id <= ?").offloaded() as asker:
         assert len(asker.run(123)) == 123
         assert b"\x03123\x02-1" in asker.text("SELECT FOUND_ROWS(), ROW_COUNT()")
 
@@ -161,7 +163,7 @@ def test_a_commit_is_seen_at_once(server):
     with Asker(server).offloaded() as asker, server.connect(autocommit=True) as writer:
         before = status(server, OFFLOADED)
         for turn in range(1, 51):
-            writer.query("UPDATE lent.t SET n = n + 1" + ("" if turn % 10 == 0 else " WHERE id = 1"))
+            writer.query("UPDATE offload.t SET n = n + 1" + ("" if turn % 10 == 0 else " WHERE id = 1"))
             assert asker.n() == turn
         assert status(server, OFFLOADED) > before
 
@@ -173,7 +175,7 @@ def test_what_one_has_seen_all_see(server):
     def write():
         with server.connect(autocommit=True) as writer:
             while not enough.is_set():
-                writer.query("UPDATE lent.t SET n = n + 1")
+                writer.query("UPDATE offload.t SET n = n + 1")
 
     with Asker(server).offloaded() as one, Asker(server).offloaded() as other, server.connect(autocommit=True) as plain:
         with ThreadPoolExecutor(1) as thread, plain.cursor() as cursor:
@@ -181,7 +183,7 @@ def test_what_one_has_seen_all_see(server):
             try:
                 while seen[-1] < 20 and not writing.done():
                     seen += [one.n(), other.n(ROWS)]
-                    cursor.execute("SELECT n FROM lent.t WHERE id = 7")
+                    cursor.execute("SELECT n FROM offload.t WHERE id = 7")
                     seen.append(cursor.fetchone()[0])
             finally:
                 enough.set()
@@ -194,7 +196,7 @@ def test_a_transaction_keeps_its_snapshot(server):
         with Asker(server).offloaded() as asker:
             asker.text(begin)
             first = asker.n()
-            server.query("UPDATE lent.t SET n = n + 1 WHERE id = 1")
+            server.query("UPDATE offload.t SET n = n + 1 WHERE id = 1")
             assert {asker.n() for _ in range(100)} == {first}
             asker.text("COMMIT")
             assert asker.n() == first + 1
@@ -202,7 +204,7 @@ def test_a_transaction_keeps_its_snapshot(server):
 
 @pytest.mark.parametrize(
     ("change", "errno"),
-    [("DROP TABLE lent.t", 1146), ("RENAME TABLE lent.t TO lent.u", 1146), ("ALTER TABLE lent.t DROP n", 1054)],
+    [("DROP TABLE offload.t", 1146), ("RENAME TABLE offload.t TO offload.u", 1146), ("ALTER TABLE offload.t DROP n", 1054)],
 )
 def test_a_definition_is_seen_at_once(server, change, errno):
     with Asker(server).offloaded() as asker:
@@ -214,8 +216,8 @@ def test_a_definition_is_seen_at_once(server, change, errno):
 
 def test_another_table_under_the_name(server):
     with Asker(server).offloaded() as asker:
-        server.query("CREATE TABLE lent.u (id INT PRIMARY KEY, n BIGINT NOT NULL) SELECT 1 AS id, 77 AS n")
-        server.query("RENAME TABLE lent.t TO lent.old, lent.u TO lent.t")
+        server.query("CREATE TABLE offload.u (id INT PRIMARY KEY, n BIGINT NOT NULL) SELECT 1 AS id, 77 AS n")
+        server.query("RENAME TABLE offload.t TO offload.old, offload.u TO offload.t")
         assert asker.n() == 77
         assert asker.offloaded().n() == 77
 
@@ -223,7 +225,7 @@ def test_another_table_under_the_name(server):
 @contextlib.contextmanager
 def as_reader(server):
     server.query("CREATE OR REPLACE USER reader IDENTIFIED BY 'of these tests'")
-    server.query("GRANT SELECT ON lent.t TO reader")
+    server.query("GRANT SELECT ON offload.t TO reader")
     user, password = server.user, server.password
     server.user, server.password = "reader", "of these tests"
     try:
@@ -236,7 +238,7 @@ def as_reader(server):
 
 def test_a_right_that_is_revoked(server):
     with as_reader(server) as asker:
-        server.query("REVOKE SELECT ON lent.t FROM reader")
+        server.query("REVOKE SELECT ON offload.t FROM reader")
         with pytest.raises(ServerError) as raised:
             asker.n()
         assert raised.value.errno == 1142
@@ -244,9 +246,9 @@ def test_a_right_that_is_revoked(server):
 
 def test_a_row_policy_that_is_new(server):
     with as_reader(server) as asker:
-        server.query("CREATE POLICY some ON lent.t USING (id > 1)")
+        server.query("CREATE POLICY some ON offload.t USING (id > 1)")
         asker.offloaded()
-        server.query("ALTER TABLE lent.t ENABLE ROW LEVEL SECURITY")
+        server.query("ALTER TABLE offload.t ENABLE ROW LEVEL SECURITY")
         assert {len(asker.run(1)) for _ in range(100)} == {0}
 
 
@@ -257,8 +259,8 @@ def test_bytes_that_are_no_text_are_left_to_the_loop(server, text):
             payload = b"\x17" + self.number + b"\0\1\0\0\0" + b"\0\1\xfd\0" + bytes([len(argument)]) + argument
             return struct.pack("<I", len(payload)) + payload
 
-    server.query("CREATE TABLE lent.names (name VARCHAR(9) PRIMARY KEY) SELECT 'Zoë😀' AS name")
-    with Texts(server, "SELECT name FROM lent.names WHERE name = ?").offloaded("ZOE😀".encode()) as asker:
+    server.query("CREATE TABLE offload.names (name VARCHAR(9) PRIMARY KEY) SELECT 'Zoë😀' AS name")
+    with Texts(server, "SELECT name FROM offload.names WHERE name = ?").offloaded("ZOE😀".encode()) as asker:
         assert asker.run("zoé😀".encode()) == [b"\x08" + "Zoë😀".encode()]
         before = status(server, OFFLOADED)
         assert asker.run(text) == []
@@ -275,15 +277,15 @@ def test_kill(server):
 
 
 def test_what_is_too_much_for_a_thread(server):
-    with Asker(server, "SELECT wide FROM lent.t WHERE id <= ?") as asker:
+    with Asker(server, "SELECT wide FROM offload.t WHERE id <= ?") as asker:
         for rows in (400, 501, ROWS):  # too many bytes, and rows
             assert len(asker.offloaded().run(rows)) == rows
-    with Asker(server, "SELECT COUNT(*) FROM lent.t a JOIN lent.t b ON b.id <= a.id WHERE a.id <= ?").offloaded() as asker:
+    with Asker(server, "SELECT COUNT(*) FROM offload.t a JOIN offload.t b ON b.id <= a.id WHERE a.id <= ?").offloaded() as asker:
         assert asker.n(2000) == 2000 * 2001 // 2
 
 
 def test_commands_that_come_together_or_in_pieces(server):
-    with Asker(server, "SELECT id FROM lent.t WHERE id = ?").offloaded() as asker:
+    with Asker(server, "SELECT id FROM offload.t WHERE id = ?").offloaded() as asker:
         asker.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         asker.socket.sendall(b"".join(asker.packet(key) for key in range(1, 2001)))
         assert [asker.answer() for _ in range(2000)] == [[struct.pack("<I", key)] for key in range(1, 2001)]
@@ -294,11 +296,11 @@ def test_commands_that_come_together_or_in_pieces(server):
 
 def test_a_client_that_does_not_read(server):
     """Commands are sent one by one until the client's socket is full; no other client is blocked."""
-    with Asker(server, "SELECT wide FROM lent.t WHERE id <= ?").offloaded() as asker, server.connect() as other:
+    with Asker(server, "SELECT wide FROM offload.t WHERE id <= ?").offloaded() as asker, server.connect() as other:
         asker.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         for rows in range(150, 250):
             asker.socket.sendall(asker.packet(rows))
-            other.query("SELECT COUNT(*) FROM lent.t WHERE n = 0")
+            other.query("SELECT COUNT(*) FROM offload.t WHERE n = 0")
         assert [len(asker.answer()) for _ in range(100)] == list(range(150, 250))
 
 
@@ -345,7 +347,7 @@ def test_the_log_is_started_over_and_the_server_ends(tmp_path):
     with faunadb.start(data=tmp_path / "data") as server, Asker(fill(server)).offloaded() as asker:
         with server.connect(autocommit=True) as writer:
             for turn in range(60):  # 200 MB in all
-                writer.query(f"UPDATE lent.t SET wide = REPEAT('{turn % 10}', 1000), n = n + 1")
+                writer.query(f"UPDATE offload.t SET wide = REPEAT('{turn % 10}', 1000), n = n + 1")
                 assert turn > 5 or asker.n() == turn + 1
         assert max(log.stat().st_size for log in (tmp_path / "data").glob("*-wal")) < 150 << 20
         asker.offloaded()
@@ -355,7 +357,7 @@ def test_the_log_is_started_over_and_the_server_ends(tmp_path):
 
 def test_a_further_shard(tmp_path):
     with faunadb.start(data=tmp_path / "data") as server:
-        fill(server).query("UPDATE lent.t SET n = id")
+        fill(server).query("UPDATE offload.t SET n = id")
         with Asker(server).offloaded() as asker:
             server.query("CALL fauna.shards_add(1)")
             assert [asker.n(key) for key in range(1, 200)] == list(range(1, 200))

@@ -50,7 +50,7 @@ class Tls:
 
 
 class Line:
-    """client, server: the far ends of what is lent"""
+    """Socket pairs for an offloaded connection. client, server: their far ends."""
 
     def __init__(self, tls=None, *, deprecate_eof=True, allowed_s=WAIT_S):
         library = native.compiled()

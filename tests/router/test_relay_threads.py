@@ -110,7 +110,7 @@ class Asker(Client):
             if self.relayed() - before >= WORTH_IT * len(rounds):
                 ask(STREAK_MIN + 2)
                 return self
-        raise AssertionError("it is never lent")
+        raise AssertionError("the socket was never offloaded")
 
 
 def runs_there(group, part):
@@ -219,7 +219,7 @@ def test_the_transaction_of_a_client_that_has_gone_is_rolled_back(group):
 class TestThePrimaryIsLost:
     def replace(self, group):
         group.slam()
-        until(lambda: not group.backend.open, "the door is open")
+        until(lambda: not group.backend.open, "the proxy is still open")
         group.open_again()
 
     def test_in_a_transaction(self, group):

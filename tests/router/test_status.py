@@ -75,7 +75,7 @@ def test_who_may_not_see_all_rows_is_not_told_how_many_were_read(group, cursor):
 def test_without_a_primary_it_answers(group, cursor):
     before = status(cursor, "GLOBAL")
     group.slam()
-    until(lambda: not group.backend.open, "the door is open")
+    until(lambda: not group.backend.open, "the proxy is still open")
     try:
         assert gained(before, status(cursor, "GLOBAL"), "Questions", "Innodb_buffer_pool_read_requests") == [1, 0]
     finally:

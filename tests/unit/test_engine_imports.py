@@ -8,8 +8,8 @@ ENGINE = "shard.sqlite"
 MAY_IMPORT_IT = {
     "shard.sqlite": "it is the engine",
     "execute.engine": "opens it, with the functions and collations of ours that SQLite calls back",
-    "backup": "copies its files, and makes them anew",
-    "rekeying": "writes its files anew",
+    "backup": "copies its files, and rebuilds them",
+    "rekeying": "rewrites its files",
     "verification": "reads its files as they are, at rest too",
     "follow.file_copies": "copies a shard's file for a follower",
     "follow.first_copy": "completes a file that was copied",

@@ -262,7 +262,7 @@ class Pool:
         self._wait_s = wait_s
         self._free: list[Database] = []
         self._places = asyncio.Semaphore(size)
-        self._keeper: Database | None = None  # keeps an in-memory database alive
+        self._anchor: Database | None = None  # keeps an in-memory database alive
         self._closed = False
 
     @asynccontextmanager
@@ -290,8 +290,8 @@ class Pool:
             self._places.release()
 
     async def _open(self) -> Database:
-        if self._in_memory and self._keeper is None:
-            self._keeper = await connect(self._uri, **self._options)
+        if self._in_memory and self._anchor is None:
+            self._anchor = await connect(self._uri, **self._options)
         return await connect(self._uri, **self._options)
 
     async def _give_back(self, connection: Database) -> None:
@@ -310,9 +310,9 @@ class Pool:
         self._closed = True
         while self._free:
             await self._free.pop().close()
-        keeper, self._keeper = self._keeper, None
-        if keeper is not None:
-            await keeper.close()
+        anchor, self._anchor = self._anchor, None
+        if anchor is not None:
+            await anchor.close()
 
     async def __aenter__(self) -> Pool:
         return self

@@ -95,8 +95,8 @@ def pool(uri: str | None = None, *, size: int = 10, wait_s: float = 30.0, **opti
     if str(options.get("path")) != NAME:
         return Pool(lambda: connect(uri, **options), size, wait_s)
     options["path"] = new_name()
-    keeper = connect(uri, **options)
-    return Pool(lambda: connect(uri, **options), size, wait_s, keeper.close)
+    anchor = connect(uri, **options)
+    return Pool(lambda: connect(uri, **options), size, wait_s, anchor.close)
 
 
 def open_link(

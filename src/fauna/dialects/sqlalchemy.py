@@ -143,16 +143,16 @@ class SharedMemory:
 
     def __init__(self) -> None:
         self.name = new_name()
-        self._keeper: Connection | None = None
+        self._anchor: Connection | None = None
 
     def keep(self, options: dict[str, Any]) -> None:
-        if self._keeper is None:
-            self._keeper = connect(**{**options, "path": self.name})
+        if self._anchor is None:
+            self._anchor = connect(**{**options, "path": self.name})
 
     def forget(self) -> None:
-        keeper, self._keeper = self._keeper, None
-        if keeper is not None:
-            keeper.close()
+        anchor, self._anchor = self._anchor, None
+        if anchor is not None:
+            anchor.close()
 
 
 def _forget_memory(engine: Engine) -> None:

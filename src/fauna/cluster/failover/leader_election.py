@@ -51,7 +51,7 @@ class LeaderLease:
         self._changed = threading.Condition(self._lock)
         self._closed = threading.Event()
         for work in (self._renewing, self._confirming, self._watching):
-            threading.Thread(target=work, name=f"mandate {work.__name__}", daemon=True).start()
+            threading.Thread(target=work, name=f"leader lease {work.__name__}", daemon=True).start()
 
     @property
     def until_s(self) -> float:

@@ -23,7 +23,6 @@ from fauna.cluster.local.processes import Process, read_processes, write_process
 from fauna.cluster.local.programs import LOG_NAME, Program
 from fauna.errors import StartError
 
-NAME: Final = "keeper"
 _LOCK: Final = "LOCK"
 _PASSWORD: Final = "FAUNADB_ROOT_PASSWORD"
 # A program that dies within this time of starting has a problem that will not go away at once.
