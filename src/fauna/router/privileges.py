@@ -185,7 +185,7 @@ class PrivilegeChecker:
         named = [node for node in walk(statement) if isinstance(node, ast.TableName)]
         if "information_schema" in {(each.schema or session.database or "").lower() for each in named}:
             raise unsupported(
-                "information_schema together with other tables, on a cluster, for an account that cannot see everything"
+                "combining information_schema with other tables on a cluster, unless the account can see all objects"
             )
         if isinstance(statement, ast.Explain):
             may_explain(session, self._bind(statement.statement).requirements)
@@ -224,7 +224,7 @@ class PrivilegeChecker:
         session = self._session
         must_hold(session, tuple(KINDS[type(statement)].requirements(session, statement)))
         if isinstance(statement, _RUN_THERE) and session.security.granted_privileges is not None:
-            raise unsupported("CREATE or ALTER of triggers and events by an account without all privileges, on a cluster")
+            raise unsupported("CREATE or ALTER of triggers and events on a cluster, unless the account has all privileges")
         if isinstance(statement, ast.CreateView):
             self._bind(ast.QueryStatement(statement.query), may_name)
         elif isinstance(statement, ast.CreateTable) and statement.query is not None:
@@ -277,7 +277,7 @@ class PrivilegeChecker:
             self._must_run_called(statement)
             return
         if isinstance(innermost(statement), (ast.PrepareStatement, ast.ExecuteStatement, ast.ExecuteImmediate)):
-            raise unsupported("dynamic SQL in a procedure on a cluster, for an account without all privileges")
+            raise unsupported("dynamic SQL in a procedure on a cluster, unless the account has all privileges")
         self._must_hold(statement)
         if self._is_secured(statement):
             raise unsupported("a procedure on tables with row policies that apply to its definer, on a cluster")

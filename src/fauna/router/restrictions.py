@@ -64,7 +64,7 @@ def check(session: Session, statement: ast.Statement, *, hashed: bool, in_routin
     elif isinstance(statement, ast.CreateProcedure) and statement.kind == "FUNCTION":
         _must_not_look_built_in(statement.procedure.name)
     if in_routine and (isinstance(statement, _CHANGING_NAMES) or _renames_view(session, statement)):
-        raise unsupported("creating or renaming a view in a routine of an account without all privileges, on a cluster")
+        raise unsupported("creating or renaming a view in a routine on a cluster, unless the account has all privileges")
 
 
 def check_several(session: Session, statements: Sequence[tuple[Route, str]]) -> None:
@@ -101,7 +101,7 @@ def must_hide_nothing(session: Session) -> None:
     """Check a statement into which policies were written: the server would take a temporary table for one that they read."""
     for key in session.temporaries.by_name:
         if session.storage.catalog.relation(*key) is not None:
-            raise unsupported(f"row policies while a temporary table has the name of the table {key[1]}, on a cluster")
+            raise unsupported(f"row policies on a cluster while a temporary table shadows the table {key[1]}")
 
 
 def _must_not_hide(session: Session, key: tuple[str, str], *, untracked: bool) -> None:
@@ -113,7 +113,9 @@ def _must_not_hide(session: Session, key: tuple[str, str], *, untracked: bool) -
         return
     is_guarded = untracked or RowConditions(session, matches={}).hold_on(real) or _has_hashes(real)
     if is_guarded or any(lacks(session, RequiredPrivilege(privilege, *key)) for privilege in _OF_A_WHOLE_TABLE):
-        raise unsupported(f"a temporary table with the name of the table {key[1]}, for this account, on a cluster")
+        raise unsupported(
+            f"a temporary table that shadows the table {key[1]} on a cluster when the account has restricted access"
+        )
 
 
 def _has_hashes(relation: object) -> bool:
@@ -136,7 +138,7 @@ def _renames_view(session: Session, statement: ast.Statement) -> bool:
 
 def _check_alteration(session: Session, statement: ast.AlterTable | ast.RenameTable, *, may_be_temporary: bool) -> None:
     if any(may_be_temporary or _key(session, name) in session.temporaries.by_name for name in renamed_tables(statement)):
-        raise unsupported("renaming a temporary table, for an account without all privileges, on a cluster")
+        raise unsupported("renaming a temporary table on a cluster, unless the account has all privileges")
     if isinstance(statement, ast.AlterTable):
         moved = [each.table for each in statement.actions if isinstance(each, (ExchangePartition, TableToPartition))]
         for table in _tables(session, [statement.table, *moved]):
@@ -172,14 +174,14 @@ def _must_not_depend_on_with_scope(session: Session, statement: ast.Statement) -
             if isinstance(name, ast.TableName) and name.schema is None and name.name.lower() in outer and session.database:
                 key = _key(session, name)
                 if lacks(session, RequiredPrivilege("SELECT", *key)) or session.catalog.relation(*key) is not None:
-                    raise unsupported(f"the WITH query {name.name} under another WITH, for this account, on a cluster")
+                    raise unsupported(f"the nested WITH query {name.name} on a cluster when the account has restricted access")
 
 
 def _must_not_list_through_views(session: Session, tree: object, schema: str, *, restricted: bool) -> None:
     """Refuse views on the data node's unfiltered information_schema if the reading account is `restricted`."""
     for name in [each.table for each in walk(tree) if isinstance(each, ast.NamedTable)]:
         if restricted and (name.schema or schema).lower() == "information_schema":
-            raise unsupported("a view on information_schema for an account without all privileges, on a cluster")
+            raise unsupported("a view on information_schema on a cluster, unless the account has all privileges")
         view = session.catalog.relation(name.schema or schema, name.name)
         if isinstance(view, View):
             of_definer = session.instance.accounts.acl.definer_privileges(view.definer) is not None

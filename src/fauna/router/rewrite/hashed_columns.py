@@ -187,9 +187,7 @@ class HashedText:
             )
         must_hide = isinstance(top, ast.Select) and not self._may_see(tables)
         if getattr(top, "returning", ()) and not self._may_see(tables):
-            raise unsupported(
-                "RETURNING from a table with HASHED columns, on a cluster, for an account that cannot see the hashes"
-            )
+            raise unsupported("RETURNING from a table with HASHED columns on a cluster, unless the account may see the hashes")
         for each in found:
             if each.literal.index is None:
                 raise unsupported("this kind of string literal for a HASHED column, on a cluster")

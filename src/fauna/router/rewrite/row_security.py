@@ -110,7 +110,7 @@ class SecuredText:
         if self._session.variables.values["character_set_client"] != "utf8mb4" and not all(
             edit.text.isascii() for edit in self._edits
         ):
-            raise unsupported("row policies with names outside of ASCII, for a client that does not use utf8mb4, on a cluster")
+            raise unsupported("row policies with non-ASCII names on a cluster, unless the client uses utf8mb4")
         self._keep_column_names()
         text, end = "", 0
         for edit in sorted(self._edits, key=lambda each: each[:2]):  # those at one place in the order in which they were made

@@ -60,7 +60,7 @@ class StoredDefinitions(PrivilegeChecker):
         if not isinstance(statement, (ast.CreateView, ast.CreateProcedure)) or self._has_other_definer(statement):
             return text
         if any(isinstance(each, ast.SetForStatement) and _sets_mode(each) for each in walk(outer)):
-            raise unsupported("SET STATEMENT sql_mode in a view or routine of an account without all privileges, on a cluster")
+            raise unsupported("SET STATEMENT sql_mode in a view or routine on a cluster, unless the account has all privileges")
         with self._checking(text):
             if isinstance(statement, ast.CreateProcedure):
                 return text if self._may_run(statement) else _disabled(text, statement.text)
