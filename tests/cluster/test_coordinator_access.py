@@ -233,7 +233,7 @@ def test_zookeeper_lets_in_by_sasl(zookeeper: tuple[int, int], tls: Path) -> Non
 @pytest.mark.parametrize(
     ("address", "problem"),
     [
-        ("etcd://a:secret@h/shop?caa=x", "no option 'caa'; there are ca, cert, key, password-file, login"),
+        ("etcd://a:secret@h/shop?caa=x", "no option 'caa'; the options are ca, cert, key, password-file, login"),
         ("etcd://a@h/shop", "a user and a password"),
         ("etcd://:secret@h/shop", "a user and a password"),
         ("etcd://a:secret@h/", "'etcd://h/' lacks the cluster's name"),

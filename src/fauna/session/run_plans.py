@@ -294,6 +294,8 @@ def _into(session: State, plan: QueryPlan, rows: Rows) -> Result:
     else:
         session.diagnostics.context.warn("SP_FETCH_NO_DATA")
     session.diagnostics.row_count = len(listed)
+    if plan.count is None:
+        session.diagnostics.found_rows = len(listed)
     warnings = session.diagnostics.context.warnings_count
     return Result(warnings=warnings, status=session.status, durable=durable).after(len(listed))
 

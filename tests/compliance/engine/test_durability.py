@@ -221,16 +221,16 @@ class TestDiskFull:
         from fauna.errors import SqlError
         from fauna.shard.data_directory import DataDirectory
         from fauna.shard.sqlite.shard import SqliteShard
-        from fauna.shard.shard import Isolation, Terms
+        from fauna.shard.shard import Isolation, TransactionOptions
         shard = SqliteShard(DataDirectory(sys.argv[1]))
-        branch = shard.begin(Terms(Isolation.READ_COMMITTED))
+        branch = shard.begin(TransactionOptions(Isolation.READ_COMMITTED))
         branch.statements.execute_ddl([("CREATE TABLE t1 (c0 INTEGER PRIMARY KEY, c1 TEXT) STRICT", ())])
         branch.commit().wait()
         resource.setrlimit(resource.RLIMIT_FSIZE, (1_000_000, resource.RLIM_INFINITY))
         done = 0
         try:
             while done < 10_000:
-                branch = shard.begin(Terms(Isolation.READ_COMMITTED))
+                branch = shard.begin(TransactionOptions(Isolation.READ_COMMITTED))
                 branch.statements.write("INSERT INTO t1 VALUES (?, ?)", (done, "x" * 1000))
                 branch.commit().wait()
                 done += 1
@@ -240,7 +240,7 @@ class TestDiskFull:
         [(count,)] = shard.autocommit_query("SELECT count(*) FROM t1", (), inline=True)
         print(count == done, done > 10, flush=True)
         resource.setrlimit(resource.RLIMIT_FSIZE, (resource.RLIM_INFINITY, resource.RLIM_INFINITY))
-        branch = shard.begin(Terms(Isolation.READ_COMMITTED))
+        branch = shard.begin(TransactionOptions(Isolation.READ_COMMITTED))
         branch.statements.write("INSERT INTO t1 VALUES (?, ?)", (done, "x" * 1000))
         branch.commit().wait()
         [(count,)] = shard.autocommit_query("SELECT count(*) FROM t1", (), inline=True)

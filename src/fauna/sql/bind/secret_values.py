@@ -77,10 +77,15 @@ def check_conditions(context: BindContext, rows: BoundQuery, target: Table | Non
     A mask would otherwise decide: `DELETE … WHERE n IS NULL` would delete every row. `target` is a table whose columns `rows`
     may name although it is no row source."""
     if context.needed.has_secrets() or target is not None and any(column.is_encrypted for column in target.columns):
-        scope = _Rows(None, lambda each: each.is_encrypted)
-        scope.tested = []
-        _origins(rows, scope)
-        _require(context, _all(scope.tested))
+        _require(context, _tested_in(rows))
+
+
+def _tested_in(query: BoundQuery) -> Found:
+    """Return the ENCRYPTED columns whose masks would decide the query's rows, or the result of a test in it."""
+    rows = _Rows(None, lambda each: each.is_encrypted)
+    rows.tested = []
+    _origins(query, rows)
+    return _all(rows.tested)
 
 
 def check_result(context: BindContext, query: BoundQuery, *, into: bool) -> None:
@@ -89,7 +94,7 @@ def check_result(context: BindContext, query: BoundQuery, *, into: bool) -> None
     if not context.needed.has_secrets():
         return
     rows = _Rows(None, lambda each: each.is_encrypted)
-    found = _all(_origins(query, rows))
+    found = _all([*_origins(query, rows), _tested_in(query)])
     context.needed.outputs = tuple(
         [RequiredPrivilege(DECRYPT, *name[:2], name[2:]) for name, table in found.items() if not table.temporary]
     )
@@ -165,6 +170,8 @@ def _add(source: Source, rows: _Rows) -> None:
         _test([source.on], rows)
     elif isinstance(source, DerivedSource) and source.unpacked:
         (packed,) = _origins(source.query, rows)
+        if rows.tested is not None:  # the number of rows depends on the value, as with JSON_TABLE
+            rows.tested.append(packed)
         rows.columns[source.alias] = {f"k{number}": packed for number in range(1, source.unpacked + 1)}
     elif isinstance(source, DerivedSource):
         found = _origins(source.query, rows)
@@ -189,6 +196,8 @@ def _of(node: Typed, rows: _Rows) -> Found:
         return _of_subquery(node, rows)
     if not isinstance(node, (Op, AggregateOp)):
         return _NOTHING
+    if isinstance(node, AggregateOp):
+        _test([key.expr or node.args[key.position - 1] for key in node.order_by], rows)
     if isinstance(node.operation, _TESTS) or node.type is BOOL_TYPE:
         if rows.tested is not None:
             _test(_masked_operands(node), rows)
