@@ -80,13 +80,13 @@ class Settings:
     http: bool = _setting(True, "on/off", "serve HTTPS on http_port in addition to the MySQL protocol")
     http_port: int = _setting(8443, "port", "port for HTTPS; 0 picks a free one", low=0, high=65_535)
     shards: int = _setting(
-        0, "shards", "number of shards of a new data directory; 0 means 1, or the current number for an existing directory",
+        0, "shards", "number of shards of a new data directory; with 0, a new directory gets one and an existing one is kept",
         low=0, high=1024,
     )  # fmt: skip
     chain: bool = _setting(
         True,
         "on/off",
-        "record every commit in a hash chain, which history and proofs need; fixed when the data directory is created",
+        "record every commit in a hash-linked log, which history and proofs need; cannot be changed for an existing directory",
     )
 
     retention_interval: int = _setting(
@@ -122,10 +122,10 @@ class Settings:
         10, "seconds", "how long a client may take to log in", low=2, high=DAY_S, variable="connect_timeout"
     )
     wait_timeout: int = _setting(
-        28_800, "seconds", "how long a connection may be idle", low=1, high=365 * DAY_S, variable="wait_timeout"
+        28_800, "seconds", "idle time after which a connection is closed", low=1, high=365 * DAY_S, variable="wait_timeout"
     )
     interactive_timeout: int = _setting(
-        28_800, "seconds", "how long the connection of an interactive client may be idle",
+        28_800, "seconds", "idle time after which an interactive client's connection is closed",
         low=1, high=365 * DAY_S, variable="interactive_timeout",
     )  # fmt: skip
     innodb_ft_min_token_size: int = _setting(
@@ -144,7 +144,7 @@ class Settings:
         2, "characters", "n-gram length of FULLTEXT keys WITH PARSER ngram", low=1, high=10, variable="ngram_token_size"
     )
     net_read_timeout: int = _setting(
-        30, "seconds", "how long a client may pause inside a packet it sends", low=1, high=DAY_S, variable="net_read_timeout"
+        30, "seconds", "timeout for a client that stalls while sending a packet", low=1, high=DAY_S, variable="net_read_timeout"
     )
     net_write_timeout: int = _setting(
         60, "seconds", "how long a client may leave a result unread", low=1, high=DAY_S, variable="net_write_timeout"
@@ -156,8 +156,9 @@ class Settings:
         low=1, high=DAY_S, variable="innodb_lock_wait_timeout",
     )  # fmt: skip
     innodb_snapshot_isolation: bool = _setting(
-        True, "on/off", "at REPEATABLE READ, fail with error 1213 when writing or locking a row that has changed since the "
-        "snapshot; off: use the row's latest version, as MySQL does", variable="innodb_snapshot_isolation",
+        True, "on/off", "prevent lost updates at REPEATABLE READ: writing or locking a row that has changed since the "
+        "transaction's snapshot is error 1213; off: use the row's latest version, as MySQL does",
+        variable="innodb_snapshot_isolation",
     )  # fmt: skip
     max_statement_time: float = _setting(
         0.0, "seconds", "how long a statement may run before error 1969; 0 means no limit",
@@ -180,8 +181,8 @@ class Settings:
     reader_connections_max: int = _setting(
         64,
         "connections",
-        "read connections kept open per shard, with 2 MiB of cache each; extra ones, with 128 KiB, are opened "
-        "while more transactions are reading",
+        "size of each shard's pool of internal read connections, which use 2 MiB of cache each. Readers beyond this number "
+        "get a temporary connection with a 128 KiB cache",
         low=2,
         high=4096,
     )
@@ -190,7 +191,9 @@ class Settings:
 
     # backup
     archive_target: str = _setting(
-        "", "directory", "backup directory that the server updates automatically (docs/guide/backup.md); empty: none"
+        "",
+        "directory",
+        "backup directory that the server updates automatically (docs/guide/backup.md); empty: no automatic backup",
     )
     archive_interval: int = _setting(60, "seconds", "how often the server updates archive_target", low=1, high=365 * DAY_S)
     backup_key_file: str = _setting("", "file", "default key file for encrypting backups, with at least 32 random bytes")
@@ -210,8 +213,8 @@ class Settings:
 
     # security
     argon2_memory: int = _setting(
-        19_456, "KiB", "Argon2 memory per hash of a HASHED column, which an attacker also pays per guess. With 2 passes, the "
-        "default is OWASP's minimum. Up to half of the processors compute hashes at once",
+        19_456, "KiB", "memory used to hash one value of a HASHED column; more memory makes guessing passwords costlier. "
+        "The default is OWASP's minimum for 2 passes. Up to half of the processors compute hashes at once",
         low=8192, high=262_144,
     )  # fmt: skip
     argon2_passes: int = _setting(
@@ -225,8 +228,7 @@ class Settings:
     tls_ca: str = _setting(
         "",
         "file",
-        "certificate authority for client certificates, in PEM format, so that accounts can require one; empty: "
-        "none is requested",
+        "certificate authority that verifies client certificates, in PEM format; empty: clients are not asked for a certificate",
     )
     require_secure_transport: bool = _setting(
         False, "on/off", "refuse clients without TLS; always on when listening on a non-loopback address",
@@ -269,7 +271,7 @@ class Settings:
         variable="server_audit_query_log_limit",
     )  # fmt: skip
     audit_retention: str = _setting(
-        "90 days", "time", "how long audit records are kept, in the format of SYSTEM_VERSIONING_RETENTION; empty: forever"
+        "90 days", "time", "how long audit records are kept, such as '1 year' (as in SYSTEM_VERSIONING_RETENTION); empty: forever"
     )
 
     # keys
@@ -288,7 +290,7 @@ class Settings:
         "", "path or URL", "destination of checkpoints: a directory, a file (one line each) or an https:// URL; empty: none"
     )
     checkpoint_ca: str = _setting(
-        "", "file", "certificate authority of an https checkpoint_target, in PEM format; empty: the system's"
+        "", "file", "certificate authority of an https checkpoint_target, in PEM format; empty: use the system's authorities"
     )
 
     # the log

@@ -54,7 +54,10 @@ def configure(parser: argparse.ArgumentParser) -> None:
     )
     parser.add_argument("--full", action="store_true", help="take a full backup instead of an incremental one")
     parser.add_argument(
-        "--scratch", metavar="DIR", type=Path, help="with verify: directory in which to unpack copies, one at a time"
+        "--scratch",
+        metavar="DIR",
+        type=Path,
+        help="with verify: temporary directory for unpacking the backup's full copies, one at a time",
     )
     parser.add_argument("--restore", action="store_true", help="with verify: also restore into --scratch and check every row")
     add_secret(parser)

@@ -69,7 +69,9 @@ def configure(parser: argparse.ArgumentParser) -> None:
         if name in ("kill", "pause"):
             action.add_argument("name", metavar="NAME", help="node name as shown by status, or `primary`")
             action.add_argument(
-                "--machine", action="store_true", help="include the data node's agent, to simulate a machine failure"
+                "--machine",
+                action="store_true",
+                help="also affect the FaunaDB process that runs the node's MariaDB server, to simulate a machine failure",
             )
         if name in ("switchover", "resume"):
             action.add_argument("name", metavar="NAME", nargs="?", help=_OPTIONAL[name])
@@ -81,7 +83,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
             )
         if name == "remove-node":
             action.add_argument("name", metavar="NAME", help="data node name as shown by status")
-            action.add_argument("--dead", action="store_true", help="the node is down and will never come back")
+            action.add_argument("--dead", action="store_true", help="remove a node that is down and will never come back")
 
 
 _ANYWHERE: Final = ("status", "switchover", "remove-node", "resume", "check", "upgrade")
@@ -93,7 +95,11 @@ _OPTIONAL: Final = {
 
 def _configure_up(action: argparse.ArgumentParser) -> None:
     action.add_argument(
-        "--shards", type=int, default=1, metavar="N", help="number of replica groups; this release supports only 1 [1]"
+        "--shards",
+        type=int,
+        default=1,
+        metavar="N",
+        help="number of shards; this release supports only one shard in a cluster [1]",
     )
     action.add_argument("--nodes", type=int, default=3, metavar="N", help="number of data nodes, each with a MariaDB server [3]")
     action.add_argument("--coordinator", choices=list(SERVICES), help="coordination service [whichever is installed]")

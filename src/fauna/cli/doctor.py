@@ -84,7 +84,9 @@ class Finding:
 
 def configure(parser: argparse.ArgumentParser) -> None:
     add_settings(parser)
-    parser.add_argument("--skip-keys", action="store_true", help="do not read the tables to check their keys")
+    parser.add_argument(
+        "--skip-keys", action="store_true", help="skip the check of unique and foreign keys, which reads the tables"
+    )
     parser.add_argument("--json", action="store_true", help="print one JSON document")
 
 

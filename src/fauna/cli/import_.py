@@ -59,7 +59,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--add", action="store_true", help="allow importing into a table or database that is not empty")
     parser.add_argument("--skip-bad", action="store_true", help="skip input that cannot be read, instead of stopping")
     parser.add_argument("--primary-key", metavar="COLUMNS", default="",
-                        help="primary key of a new table, as comma-separated columns; NAME=auto adds a column")  # fmt: skip
+                        help="comma-separated key columns of a new table; NAME=auto adds an auto-increment column")  # fmt: skip
     parser.add_argument("--round", action="store_true",
                         help="round or truncate values to fit an existing table's columns, instead of stopping")  # fmt: skip
     text = parser.add_argument_group("input format (detected unless given)")
@@ -83,12 +83,17 @@ def configure(parser: argparse.ArgumentParser) -> None:
                       help="column type: text, number, date, time, boolean, a MySQL type, or skip (repeatable)")  # fmt: skip
     text.add_argument("--sheet", metavar="NAME", help="workbook sheet to import [the first visible sheet with a table]")
     text.add_argument(
-        "--rows", metavar="MEMBER", help="member of the JSON object that contains the rows; use . to import the object as one row"
+        "--rows", metavar="MEMBER", help="JSON key whose value holds the rows; use . to import the whole object as one row"
     )
     text.add_argument("--skip-lines", metavar="N,N-N", default="", help="line numbers and ranges to skip, such as 3,7-9")
-    text.add_argument("--sums", action="store_true", default=None, help="import rows of totals or units as ordinary rows")
+    text.add_argument(
+        "--sums",
+        action="store_true",
+        default=None,
+        help="import a row that looks like totals or units as data, instead of stopping",
+    )
     text.add_argument("--formulas", action="store_true",
-                      help="keep an apostrophe that precedes text resembling a spreadsheet formula")  # fmt: skip
+                      help="do not remove the apostrophe from escaped spreadsheet formulas, such as '=A1")  # fmt: skip
     parser.add_argument("--json", action="store_true", help="print a summary as one JSON document")
     add_connection(parser)
 

@@ -24,7 +24,12 @@ _PORT: Final = 4306
 def configure(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--name", required=True, help="node name, unique within the cluster")
     parser.add_argument("--data", required=True, type=Path, metavar="DIRECTORY", help="this node's own data directory")
-    parser.add_argument("--cluster", required=True, metavar="URI", help="zookeeper://host:port,…/name or etcd://host:port,…/name")
+    parser.add_argument(
+        "--cluster",
+        required=True,
+        metavar="URI",
+        help="the cluster to join: zookeeper://host:port,…/name or etcd://host:port,…/name",
+    )
     parser.add_argument(
         "--certificates",
         required=True,
@@ -35,8 +40,12 @@ def configure(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--host", default="127.0.0.1", metavar="ADDRESS", help="address at which the other nodes reach this one [127.0.0.1]"
     )
-    parser.add_argument("--port", type=int, default=_PORT, help=f"port for query nodes and other agents [{_PORT}]")
-    parser.add_argument("--server-port", type=int, metavar="PORT", help="port for the other nodes' MariaDB servers [--port + 1]")
+    parser.add_argument(
+        "--port", type=int, default=_PORT, help=f"port on which query nodes and other data nodes reach this node [{_PORT}]"
+    )
+    parser.add_argument(
+        "--server-port", type=int, metavar="PORT", help="port to which the other nodes' MariaDB servers connect [--port + 1]"
+    )
     parser.add_argument(
         "--failovers-max",
         type=int,
@@ -45,7 +54,9 @@ def configure(parser: argparse.ArgumentParser) -> None:
         help="failovers allowed per hour; after that, failover pauses until `faunadb cluster resume` [10]",
     )
     parser.add_argument(
-        "--found", action="store_true", help="bootstrap the group from this node after the coordinator lost its data"
+        "--found",
+        action="store_true",
+        help="re-create the cluster with this node as primary, after the coordinator has lost its data",
     )
     parser.add_argument(
         "--reader",

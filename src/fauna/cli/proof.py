@@ -32,10 +32,8 @@ def configure(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--checkpoint", metavar="FILE", help="checkpoint to prove against [the latest one that covers the block]")
     parser.add_argument("--public-key", metavar="KEY", help="with verify: trusted public key, as a PEM file or 64 hex digits")
     parser.add_argument("--json", action="store_true", help="with verify: print one JSON document")
-    parser.add_argument("what", help="height of the block to prove, or the subcommand 'verify' or 'consistency'")
-    parser.add_argument(
-        "files", nargs="*", help="the proof and checkpoint files for 'verify', or the checkpoint file for 'consistency'"
-    )
+    parser.add_argument("what", help="number (height) of the block to prove, or the subcommand 'verify' or 'consistency'")
+    parser.add_argument("files", nargs="*", help="input files: 'verify' takes PROOF CHECKPOINT; 'consistency' takes CHECKPOINT")
 
 
 def run(args: argparse.Namespace) -> int:

@@ -54,11 +54,13 @@ def configure(parser: argparse.ArgumentParser) -> None:
         "--shredded",
         metavar="FILE",
         type=Path,
-        help="list of destroyed encryption keys to apply, if newer than the list in the backup",
+        help="a newer shredded-keys.json, so that rows erased by fauna.shred after the backup stay erased",
     )
     add_secret(parser)
     parser.add_argument(
-        "--reset-root-password", action="store_true", help=f"set root's password to {ROOT_PASSWORD}, or generate one"
+        "--reset-root-password",
+        action="store_true",
+        help=f"set root's password from the variable {ROOT_PASSWORD}; if it is unset, generate a password",
     )
     parser.add_argument("--json", action="store_true", help="print one JSON document when done")
 

@@ -35,7 +35,9 @@ def configure(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--to", type=int, metavar="SHARD", help="with move: the destination shard")
     parser.add_argument("action", nargs="?", default="status", choices=("status", "add", "move", "split", "stop"))
     parser.add_argument(
-        "what", nargs="?", help="number of shards for 'add', slots such as 0-99,200 for 'move', or the shard number for 'split'"
+        "what",
+        nargs="?",
+        help="'add' takes the number of new shards; 'move' takes slots, such as 0-99,200; 'split' takes a shard number",
     )
 
 

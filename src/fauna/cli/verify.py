@@ -28,7 +28,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--data", "--path", metavar="DIRECTORY", help="the data directory [faunadb-data]")
     parser.add_argument("--config", type=Path, metavar="FILE", help="settings file (default: faunadb.toml if it exists)")
     parser.add_argument("--checkpoint", action="append", default=[], metavar="FILE",
-                        help="check that history was only appended to since this saved checkpoint (repeatable)")  # fmt: skip
+                        help="check that the history up to this saved checkpoint was not rewritten (repeatable)")  # fmt: skip
     parser.add_argument("--public-key", metavar="KEY", help="trusted public key for checkpoints, as a PEM file or 64 hex digits")
     parser.add_argument("--table", default="", metavar="DATABASE.TABLE", help="check only the rows of this table")
     parser.add_argument("--processes", type=int, metavar="N", help="number of worker processes [one per core]")

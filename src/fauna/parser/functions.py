@@ -329,7 +329,7 @@ def _separator(p: Stream) -> str:
         return p.string()
     value = p.advance().value
     if not isinstance(value, bytes) or not value.isascii():
-        raise unsupported("a SEPARATOR of bytes that are not ASCII; write it as a string")
+        raise unsupported("a non-ASCII hex or bit literal as the SEPARATOR of GROUP_CONCAT (use a quoted string)")
     return value.decode()
 
 

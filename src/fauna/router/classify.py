@@ -196,7 +196,9 @@ def _inner(statement: Any, database: str) -> Route:
         must_be_client_settable(setting.name)
     route = route_of(statement.statement, database)
     if route.way in (RouteKind.SET, RouteKind.USE, RouteKind.NAMED, RouteKind.KILL, RouteKind.POLICY):
-        raise unsupported("SET STATEMENT before SET, USE, KILL, dynamic SQL and policies, on a cluster")
+        raise unsupported(
+            "SET STATEMENT for this statement on a cluster (it cannot apply to SET, USE, KILL, dynamic SQL or policy statements)"
+        )
     return route
 
 

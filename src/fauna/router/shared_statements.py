@@ -81,7 +81,9 @@ class SharedStatements:
         changes = assigned(statement)
         if any(for_next):
             if not all(for_next) or not changes.known_here:
-                raise unsupported("SET @@tx_isolation or @@tx_read_only with other settings or from a table, on a cluster")
+                raise unsupported(
+                    "this SET on a cluster (set @@tx_isolation or @@tx_read_only to a constant, in a separate statement)"
+                )
             return await self._set_next_transaction(text)
         if session.security.granted_privileges is not None and _reads_only_system_tables(statement):
             changes = changes._replace(known_here=True)  # the session here knows what the account may see
@@ -128,7 +130,9 @@ class SharedStatements:
         self._statements.permission.must_evaluate(values_of(statement))
         names = [*changes.settings, *changes.once]
         if any(isinstance(item, ast.SetNames) for item in statement.items) or any(name_there(name) is None for name in names):
-            raise unsupported("SET NAMES or a query node's own setting together with a subquery or stored function, on a cluster")
+            raise unsupported(
+                "this SET on a cluster (move the assignments that use a subquery or stored function to a separate statement)"
+            )
         must_hold(self._session, [requirement for name in names for requirement in required_to_set(name, of_server=False)])
 
     async def _adopt_settings(self, names: Sequence[str]) -> None:

@@ -72,7 +72,8 @@ def recover(shards: Sequence[Shard], time_of: Callable[[int], int] = lambda numb
             continue
         if count != first - 1:
             raise StartError(
-                f"shard {number} has run {count} DDL statements, but the first shard has run {first}",
+                f"the shard files are from different points in time: shard {number} has recorded {count} schema "
+                f"changes, but shard 0 has recorded {first}",
                 "restore all shards from one backup",
             )
         saved = read_script(_read_one(shards[0], "SELECT script FROM definition_script"))

@@ -232,8 +232,8 @@ class HashedText:
         outer = any(isinstance(each, ast.Join) and each.kind != "INNER" for each in walk(top.source, without=(ast.Query,)))
         if asked.node.op != "=" or outer or all(each is not asked.node for each in _conjuncts(top.where)):
             raise unsupported(
-                "comparing a HASHED column other than by AND … = 'string', on a cluster, for an account that cannot "
-                "see the hashes"
+                "this comparison of a HASHED column on a cluster (without the DECRYPT privilege, use column = "
+                "'string' in WHERE, with no OR, NOT or outer join)"
             )
         column = asked.column.parts
         owners = [

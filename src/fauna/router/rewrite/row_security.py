@@ -302,7 +302,10 @@ class SecuredText:
         row.
         """
         if sum(each is table for each in self._relations_under(statement, self._database)) > 1:
-            raise unsupported("an UPDATE that must be checked against a row policy and also reads its table, on a cluster")
+            raise unsupported(
+                "this UPDATE on a cluster (a row policy must check the new rows, so the statement cannot also "
+                "read the updated table)"
+            )
 
     def _relations_under(self, tree: object, schema: str) -> Iterator[object]:
         for name in walk(tree):

@@ -83,7 +83,9 @@ class StoredDefinitions(PrivilegeChecker):
         statement = ast.QueryStatement(query)
         self._must_hold(statement)
         if self._is_secured(statement):
-            raise unsupported("a view on a table with row policies or HASHED columns that apply to its creator, on a cluster")
+            raise unsupported(
+                "this view on a cluster (it reads a table whose row policies or HASHED columns restrict your account)"
+            )
 
     def _may_write(self, query: ast.Query, schema: str) -> bool:
         """Tell whether the account may make every change that an updatable view with this query can pass on."""
@@ -110,7 +112,10 @@ class StoredDefinitions(PrivilegeChecker):
             if isinstance(self._session.catalog.relation(*key), View):
                 self._must_read_whole(_all_of(name))
                 if not self._passes_no_more(*key):
-                    raise unsupported("renaming a view whose tables its definer may not write, on a cluster; create it again")
+                    raise unsupported(
+                        "renaming this view on a cluster (its definer lacks write privileges on its tables; create it "
+                        "under the new name)"
+                    )
 
     # --- routines ----------------------------------------------------------------------------------------------------------
 
@@ -166,7 +171,9 @@ class StoredDefinitions(PrivilegeChecker):
             if isinstance(name, ast.TableName) and isinstance(statement, (ast.Insert, ast.Update, ast.Delete)):
                 key = self._key(name)
                 if not self._passes_no_more(*key):
-                    raise unsupported("writing through a view whose tables its definer may not write")
+                    raise unsupported(
+                        "writing through this view (its definer needs INSERT, UPDATE and DELETE on the view's tables)"
+                    )
                 yield from [RequiredPrivilege(privilege, *key) for privilege in _privileges_to_write(statement)]
 
     def _must_read_by_name(self, name: ast.TableName) -> None:

@@ -27,7 +27,9 @@ def must_lock(
         view = catalog.relation(database or schema, name)
         if isinstance(view, View) and view.updatable and view.algorithm != "TEMPTABLE":
             if is_materialised(Named(view.schema, view.name)):
-                raise unsupported("a locking read through a view whose creator may not write its tables, on a cluster")
+                raise unsupported(
+                    "a locking read through this view on a cluster (the view's creator lacks write privileges on its tables)"
+                )
             statement = parse(view.text)
             if isinstance(statement, ast.QueryStatement) and isinstance(statement.query, ast.Select):
                 must_lock(catalog, _sources(statement.query), view.schema, is_materialised)

@@ -165,7 +165,9 @@ def _in_the_way(context: BindContext, table: Table, given: Given) -> Typed | Non
         if index.unique:
             names = [part.column.lower() for part in index.parts]
             if any(part.length is not None for part in index.parts) or any(name not in values for name in names):
-                raise unsupported("REPLACE under row policies with a unique key on a column prefix or a generated column")
+                raise unsupported(
+                    "REPLACE into this table (it has both row policies and a unique key on a column prefix or generated column)"
+                )
             if not any(_is_new_number(values[name]) for name in names):
                 keys.append(all_of([compare(context, "=", by_name[name], values[name]) for name in names]))
     if not keys or not asked:
@@ -240,7 +242,10 @@ def checked_changes(context: BindContext, source: TableSource, sets: list[tuple[
         if asked is not None:  # before each value: the engine chooses their order, and an error could quote a hidden row
             sets = [(column, value if is_on_update(value) else refusing(asked, value, table, CHANGE)) for column, value in sets]
     if spread_of(context.catalog, table) and has_query(sets[0][1]):
-        raise unsupported("ON DUPLICATE KEY UPDATE under a row policy with a subquery, with several shards")
+        raise unsupported(
+            "ON DUPLICATE KEY UPDATE on a sharded table whose row policy contains a subquery (use separate "
+            "INSERT and UPDATE statements)"
+        )
     return sets
 
 
