@@ -83,18 +83,18 @@ TESTED_IN = {
     "drivers/test_accounts.py": "max_password_errors",
     "drivers/test_character_sets.py": "session_track_schema session_track_system_variables",
     "drivers/test_limits.py": "interactive_timeout max_prepared_stmt_count",
-    "relay/test_status.py": "read_from",
-    "scripts/sql/fulltext/elsewhere.test": "ft_boolean_syntax innodb_ft_user_stopword_table",
+    "router/test_replica_reads.py": "read_from",
+    "golden/sql/fulltext/elsewhere.test": "ft_boolean_syntax innodb_ft_user_stopword_table",
     "unit/session/security/test_masked_values.py": "mask_secrets",
     "unit/session/test_audit_rules.py": "server_audit_logging server_audit_events server_audit_excl_users "
     "server_audit_incl_users server_audit_incl_tables server_audit_query_log_limit",
     "unit/session/test_full_text.py": "innodb_ft_server_stopword_table",
-    "unit/session/test_time_travel.py": "system_versioning_asof",
+    "unit/session/history/test_time_travel.py": "system_versioning_asof",
     "unit/session/test_triggers.py": "event_scheduler",
     "unit/session/test_xa.py": "innodb_lock_wait_timeout",
     "unit/wire/test_flow.py": "net_read_timeout net_write_timeout wait_timeout",
     "generators/test_conflicts.py": "innodb_snapshot_isolation",
-    "scripts/sql/transactions/lock_tables.test": "lock_wait_timeout",
+    "golden/sql/transactions/lock_tables.test": "lock_wait_timeout",
     "drivers/test_settings_take_effect.py": "read_only max_connections connect_timeout idle_transaction_timeout local_infile "
     "character_set_database collation_database",
 }

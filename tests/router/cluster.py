@@ -41,10 +41,11 @@ class Cluster:
     def _run(self, work):  # type: ignore[no-untyped-def]
         return asyncio.run_coroutine_threadsafe(work, self._loop).result(30)
 
-    def publish(self, state: State) -> None:
+    def publish(self, state: State, *, with_replica: bool = False) -> None:
+        """Publish the group. Its replica, if any, is the same server, reached by other connections."""
         self._epoch += 1
         member = Member(f"127.0.0.1:{self._port}", f"127.0.0.1:{self.server.port}")
-        group = Group("test", self._epoch, state, "node1", 1, {"node1": member})
+        group = Group("test", self._epoch, state, "node1", 1, dict.fromkeys(["node1", "node2"][: 1 + with_replica], member))
         written = self.directory / "group.new"
         written.write_bytes(group.to_json())
         written.rename(self.directory / "group")

@@ -65,3 +65,11 @@ def test_rights_hold(group: Cluster, statement: str) -> None:
     assert ask(group, "SELECT a FROM open_", user="joe")[0] == 200
     status, [problem] = ask(group, statement, user="joe")
     assert (status, problem["error"]["errno"]) == (403, 1142)
+
+
+def test_expressions_of_long_text_bits_and_points(group: Cluster) -> None:
+    ask(group, "CREATE TABLE t (b BIT(10), x TEXT, j JSON)")
+    ask(group, """INSERT INTO t VALUES (513, 'a', '{"a": 1}')""")
+    status, [_, row, _] = ask(group, "SELECT b, MAX(b), UPPER(x), JSON_EXTRACT(j, '$.a'), @unset, ST_AsText(POINT(1, 2)) FROM t")
+    assert (status, row) == (200, [513, 513, "A", 1, None, "POINT(1 2)"])
+    assert ask(group, "SELECT POINT(0, 0)")[1][1] == ["AAAAAAEBAAAAAAAAAAAAAAAAAAAAAAAAAA=="]

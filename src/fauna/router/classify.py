@@ -15,6 +15,7 @@ from fauna.parser.ast.events import AlterEvent, CreateEvent
 from fauna.parser.ast.partitions import PartitionToTable, TableToPartition
 from fauna.parser.ast.routines import AlterRoutine, Compound, GetDiagnostics
 from fauna.parser.ast.triggers import CreateTrigger
+from fauna.parser.query import counts_found_rows
 from fauna.router.backend.session import COMMIT, DDL, READ, ROLLBACK, WRITE, Command
 from fauna.router.references import StatementReferences
 from fauna.router.set_statement import must_be_client_settable
@@ -44,6 +45,19 @@ class RouteKind(Enum):
     POLICY = "policy"
 
 
+class ReadAt(Enum):
+    """The server that runs a statement if the client has asked for replica reads.
+
+    PRIMARY   the default, because a replica has none of the session's variables, locks or insert id
+    REPLICA   a query that depends only on tables and settings
+    PREVIOUS  a query about the previous statement, which only the server that ran it can answer
+    """
+
+    PRIMARY = "primary"
+    REPLICA = "replica"
+    PREVIOUS = "previous"
+
+
 @dataclass(frozen=True, slots=True)
 class Route:
     """The route of a statement.
@@ -59,6 +73,7 @@ class Route:
     locks      the relations that it reads with a locking clause, in the same form
     secured    row policies apply to its tables for this client; see `rewrite.row_security`
     counted    the SHOW STATUS counters of its statements
+    read_at    where it runs with replica reads
     """
 
     way: RouteKind
@@ -72,6 +87,7 @@ class Route:
     locks: tuple[tuple[str | None, str], ...] = ()
     secured: bool = False
     counted: tuple[str, ...] = ()
+    read_at: ReadAt = ReadAt.PRIMARY
     after: bool = field(init=False, default=False)
 
     def __post_init__(self) -> None:
@@ -150,8 +166,14 @@ def _query(statement: ast.Statement, database: str) -> Route:
     takes = (_LOCKS,) if "RELEASE_ALL_LOCKS" in used.calls else ()
     writes = used.takes_values or used.calls_stored
     if not (leaves or takes or writes or used.assigned):
-        return _READS
+        return replace(_READS, read_at=_read_at(statement, used))
     return Route(RouteKind.BACKEND, WRITE if writes else READ, tuple(used.assigned), leaves, takes)
+
+
+def _read_at(statement: ast.Statement, used: StatementReferences) -> ReadAt:
+    if not isinstance(statement, ast.QueryStatement) or used.reads_session_state or counts_found_rows(statement.query):
+        return ReadAt.PRIMARY
+    return ReadAt.PREVIOUS if used.reads_diagnostics else ReadAt.REPLICA
 
 
 def _schemas(used: StatementReferences, database: str) -> tuple[set[str], set[str]]:

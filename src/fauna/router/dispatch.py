@@ -26,7 +26,7 @@ def dispatch(statements: RouterSession, shared: SharedStatements, route: Route, 
         return shared.run(text)
     statements.count(route)
     if statements.reads_replicas and statements.wants_replica(route):
-        return statements.at_replica(text)
+        return statements.at_replica(route, text)
     if route.secured:
         return _secured(statements, route, text)
     if route.written:

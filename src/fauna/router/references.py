@@ -23,6 +23,7 @@ _VARIABLES_OF_THE_SERVER_SESSION: Final = frozenset({
     "autocommit", "last_insert_id", "identity", "insert_id", "in_transaction", "warning_count", "error_count", "rand_seed1",
     "rand_seed2", "timestamp",
 })  # fmt: skip
+_DIAGNOSTICS: Final = frozenset({"FOUND_ROWS", "ROW_COUNT", "warning_count", "error_count"})
 # Functions for replication, the binary log or the server's files.
 _STEERING: Final = frozenset({
     "MASTER_POS_WAIT", "MASTER_GTID_WAIT", "BINLOG_GTID_POS", "WSREP_LAST_WRITTEN_GTID", "WSREP_LAST_SEEN_GTID",
@@ -95,6 +96,17 @@ class StatementReferences:
     def asks_for_node(self) -> bool:
         """Return whether the statement reads a system variable that differs or is missing on the data node."""
         return self._of_all or bool(self.variables - KNOWN_THERE)
+
+    @property
+    def reads_diagnostics(self) -> bool:
+        """Return whether the statement asks about the outcome of the previous one."""
+        return bool((self.calls | self.variables) & _DIAGNOSTICS)
+
+    @property
+    def reads_session_state(self) -> bool:
+        """Return whether the statement reads other state that only the session's connection to the primary has."""
+        named = self.calls & _OF_THE_SERVER_SESSION | self.variables & _VARIABLES_OF_THE_SERVER_SESSION
+        return self.reads_assigned or bool(named - _DIAGNOSTICS - {"SLEEP", "BENCHMARK"})
 
     @property
     def needs_server(self) -> bool:

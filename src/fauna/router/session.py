@@ -24,7 +24,7 @@ from fauna.router.backend.replicas import Replicas
 from fauna.router.backend.session import AUTOCOMMIT, IN_TRANSACTION, READ, BackendSession, Command
 from fauna.router.backend.text_rows import Row, rows_of
 from fauna.router.backend.user_variables import backend_user_variables
-from fauna.router.classify import HERE, Route, RouteKind, innermost
+from fauna.router.classify import HERE, ReadAt, Route, RouteKind, innermost
 from fauna.router.metadata.global_variables import GroupSettings
 from fauna.router.metadata.kills import Kills
 from fauna.router.metadata.routine_ddl import Effects, RoutineDdl
@@ -55,7 +55,7 @@ from fauna.sqltypes import CHARS, SqlType, Stored
 log = logging.getLogger("fauna")
 # Settings that every backend session gets first, regardless of the server's defaults.
 _FIRST: Final = (NAMES, "sql_mode", "time_zone", "innodb_snapshot_isolation")
-_ALL_READS: Final = Route(RouteKind.BACKEND)
+_ALL_READS: Final = Route(RouteKind.BACKEND, read_at=ReadAt.PREVIOUS)
 _OF_TRANSACTIONS: Final = IN_TRANSACTION | AUTOCOMMIT
 _UTF8: Final = ("utf8mb4", "utf8mb3")
 _SYNTAX: Final = 1064
@@ -121,6 +121,7 @@ class RouterSession:
         self._stopping: asyncio.Task[None] | None = None
         self._replicas = shared.replicas
         self._reader: BackendSession | None = None  # at a replica
+        self._at_replica = self._previous_at_replica = False  # where the current and the previous statement ran
         self._routes = shared.routes
         self.definitions = shared.definitions
         self._row_views = shared.row_views
@@ -267,18 +268,24 @@ class RouterSession:
             return None
 
     def wants_replica(self, route: Route) -> bool:
-        """Return whether a replica should answer: only a plain read outside a transaction, whose snapshot is on the primary."""
+        """Return whether a replica should answer: only a plain read outside a transaction, whose snapshot is on the primary,
+        in a session that has no state there which a replica would lack."""
+        if route.read_at is ReadAt.PREVIOUS:
+            return self._previous_at_replica and route.is_plain
+        state = self.server.remembered
         return (
-            route.way is RouteKind.BACKEND and route.command is READ and not (route.after or route.written or route.secured)
+            route.read_at is ReadAt.REPLICA and route.is_plain and not (state.lost or state.called)
             and self.server.status & _OF_TRANSACTIONS == AUTOCOMMIT
         )  # fmt: skip
 
-    async def at_replica(self, text: str) -> Forward:
+    async def at_replica(self, route: Route, text: str) -> Forward:
         if self._reader is None or self._reader.ended or self._reader.remembered.settings != self.server.remembered.settings:
             self.leave_replica()
             self._reader = self._replicas.session(self.server)
-        ready = await self._replicas.ready(self._reader)
-        return Forward(_ALL_READS, text, self._reader if ready else None)
+        # Waiting for the replica is a statement too, which would replace the previous statement's diagnostics.
+        is_connected = route.read_at is ReadAt.PREVIOUS and self._reader.backend is not None
+        self._at_replica = is_connected or await self._replicas.ready(self._reader)
+        return Forward(_ALL_READS, text, self._reader if self._at_replica else None)
 
     def leave_replica(self) -> None:
         """End the replica session, whose state is outdated or no longer needed."""
@@ -288,6 +295,7 @@ class RouterSession:
 
     def begin_statement(self, text: str) -> None:
         """Run the prologue for a statement. `end_statement` or `hand_to_session` must follow."""
+        self._previous_at_replica, self._at_replica = self._at_replica, False
         lifecycle.begin(self.session, text, (), True, time(), True)
 
     def end_statement(self) -> None:
@@ -405,6 +413,7 @@ class RouterSession:
         """Record a statement's effects before the client gets the end of its reply."""
         backend = self.server.backend
         done = backend is not None and not backend.end.error
+        self.server.remembered.called |= bool(route.calls)
         try:
             for each in self.session.split(text) if route.defines else ():
                 await asyncio.to_thread(self._announce_ddl, each, done=done)

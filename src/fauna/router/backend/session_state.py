@@ -82,6 +82,7 @@ class BackendSessionState:
     variables  the assignment of each user variable, by name
     named      statements of PREPARE, by name: their text as a literal, and the database in which they were prepared
     lost       state that cannot be restored (temporary tables, locks), by its description in errors
+    called     a procedure has run, which may have changed settings or created temporary tables unnoticed
     """
 
     database: str | None = None
@@ -91,12 +92,14 @@ class BackendSessionState:
     named: dict[str, tuple[str, str | None]] = field(default_factory=dict)
     lost: dict[str, None] = field(default_factory=dict)
     insert_id: int = 0
+    called: bool = False
 
     def clear(self) -> None:
         """Reset everything except the database."""
         for each in (self.settings, self.variables, self.prepared, self.named, self.lost):
             each.clear()
         self.insert_id = 0
+        self.called = False
 
     @property
     def stays(self) -> bool:

@@ -19,7 +19,11 @@ from fauna.wire.protocol import (
     COLUMN_TYPES,
     ENUM_FLAG,
     MYSQL_TYPE_BLOB,
+    MYSQL_TYPE_GEOMETRY,
+    MYSQL_TYPE_LONG_BLOB,
+    MYSQL_TYPE_MEDIUM_BLOB,
     MYSQL_TYPE_STRING,
+    MYSQL_TYPE_TINY_BLOB,
     MYSQL_TYPE_VAR_STRING,
     SET_FLAG,
 )
@@ -80,11 +84,13 @@ def _column(packet: bytes, extended: bool) -> tuple[ResultColumn, Callable[[byte
     for _ in range(4):  # catalog, schema, table and its own name
         reader.lenenc()
     name = reader.lenenc().decode("utf-8", "replace")
-    reader.lenenc()
+    is_expression = not reader.lenenc()
     is_json = extended and _is_json(Reader(reader.lenenc()))
     reader.take(1)
     charset, length, code, flags = reader.integer(2), reader.integer(4), reader.integer(1), reader.integer(2)
     form, sql_type, convert = _form(code, flags, length, binary=charset == BINARY_COLLATION_ID)
+    if is_expression and convert is _bits:
+        convert = _bits_of_expression
     return ResultColumn(name, sql_type, form="json" if is_json else form), convert
 
 
@@ -97,6 +103,10 @@ def _is_json(reader: Reader) -> bool:
 
 
 def _form(code: int, flags: int, length: int, *, binary: bool) -> tuple[str, SqlType, Callable[[bytes], Any]]:
+    if code == MYSQL_TYPE_GEOMETRY:
+        return "geometry", _BYTES, bytes
+    if code in (MYSQL_TYPE_TINY_BLOB, MYSQL_TYPE_MEDIUM_BLOB, MYSQL_TYPE_LONG_BLOB):  # the types of long expressions
+        code = MYSQL_TYPE_BLOB
     if code in (MYSQL_TYPE_BLOB, MYSQL_TYPE_STRING, MYSQL_TYPE_VAR_STRING):
         if flags & (ENUM_FLAG | SET_FLAG):
             return "enum" if flags & ENUM_FLAG else "set", _TEXT, bytes.decode
@@ -124,3 +134,8 @@ def _word(code: int, length: int, *, binary: bool) -> str:
 
 def _bits(value: bytes) -> int:
     return int.from_bytes(value, "big")
+
+
+def _bits_of_expression(value: bytes) -> int:
+    """Convert a BIT expression, which MariaDB usually sends as decimal digits, unlike a BIT column."""
+    return int(value) if value.isdigit() else _bits(value)
