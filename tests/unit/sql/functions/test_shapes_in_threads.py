@@ -10,11 +10,11 @@ import pytest
 PROGRAM = """
 import struct
 from concurrent.futures import ThreadPoolExecutor
-from fauna.sql.functions import shapes
+from fauna.sql.functions import spatial_relations
 
 point = struct.pack("<IBIdd", 0, 1, 1, 3.0, 4.0)
 with ThreadPoolExecutor(8) as threads:
-    print(set(threads.map(lambda _: shapes._shape(point) is not None, range(64))))
+    print(set(threads.map(lambda _: spatial_relations._shape(point) is not None, range(64))))
 """
 
 
