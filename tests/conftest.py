@@ -9,6 +9,7 @@ Without MariaDB those halves are skipped, and the summary says so.
 from __future__ import annotations
 
 import contextlib
+import gc
 import os
 import socket
 import sys
@@ -117,6 +118,12 @@ def pytest_runtest_protocol(item: pytest.Item) -> Iterator[None]:
     starts = forked_starts(item.config.stash[FORK_SERVER]) if forks else contextlib.nullcontext()
     with machine(alone=item.get_closest_marker("alone") is not None), starts:
         return (yield)
+
+
+def pytest_collection_finish() -> None:
+    """Exempt the collected tests from garbage collection, which would otherwise scan them again and again."""
+    gc.collect()
+    gc.freeze()
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:

@@ -177,6 +177,7 @@ def test_what_is_damaged_is_refused_by_name(bank: Bank, tmp_path: Path) -> None:
         take(bank.nodes, source)
 
 
+@pytest.mark.long
 def test_where_the_binlog_is_gone_a_copy_takes_its_place(bank: Bank, tmp_path: Path) -> None:
     take(bank.nodes, tmp_path / "b")
     bank.nodes.open(members=3)

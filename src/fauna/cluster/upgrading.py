@@ -43,7 +43,7 @@ def upgrade(cluster: ClusterTarget, names: Sequence[str], tell: Tell) -> None:
                     )
                 target = min(others, key=lambda each: (each.lag_ms, each.name)).name
                 switch_over(coordinator, target, _SWITCHOVER_S_MAX)
-                tell(f"{target} leads")
+                tell(f"{target} is the primary")
             tell(f"{name} runs {_restart(cluster, coordinator, name)}")
 
 
