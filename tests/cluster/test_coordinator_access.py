@@ -233,12 +233,18 @@ def test_zookeeper_lets_in_by_sasl(zookeeper: tuple[int, int], tls: Path) -> Non
 @pytest.mark.parametrize(
     ("address", "problem"),
     [
-        ("etcd://a:secret@h/shop?caa=x", "no option 'caa'; the options are ca, cert, key, password-file, login"),
+        (
+            "etcd://a:secret@h/shop?caa=x",
+            "unknown option 'caa' in the coordinator address; valid options are ca, cert, key, password-file, login",
+        ),
         ("etcd://a@h/shop", "a user and a password"),
         ("etcd://:secret@h/shop", "a user and a password"),
         ("etcd://a:secret@h/", "'etcd://h/' lacks the cluster's name"),
         ("etcd://a:secret@h:x/shop", "'etcd://h:x/shop': 'h:x' is not a valid host:port"),
-        ("zookeeper://a:secret@h/shop?login=kerberos", "login=digest or login=sasl, not 'kerberos'"),
+        (
+            "zookeeper://a:secret@h/shop?login=kerberos",
+            "invalid login 'kerberos' in the coordinator address: expected login=digest or login=sasl",
+        ),
         ("etcd://h/shop?key=x", "with a key also needs its certificate"),
     ],
 )

@@ -59,10 +59,14 @@ class FenceState:
                 _READ_ONLY, "HY000", "this node is not serving clients now: ask the coordinator for the current primary"
             )
         if epoch != self.epoch:
-            raise SqlError(_CLOSED, "70100", f"the group is in epoch {self.epoch}, not {epoch}: reload it from the coordinator")
-        if catalog != self.catalog:
             raise SqlError(
                 _CLOSED,
                 "70100",
                 f"the replica group is in epoch {self.epoch}, not {epoch}: reload the group from the coordinator",
+            )
+        if catalog != self.catalog:
+            raise SqlError(
+                _CLOSED,
+                "70100",
+                f"the replica group has catalog version {self.catalog}, not {catalog}: plan the statement again",
             )
