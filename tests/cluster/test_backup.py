@@ -131,7 +131,7 @@ def test_it_has_all_that_was_acknowledged_and_any_moment_since(bank: Bank, tmp_p
         assert audit(nodes) >= after
     with restored(bank, tmp_path / "b", moment_us) as nodes:
         assert before <= audit(nodes) < after
-    with pytest.raises(BackupError, match="does not cover that time: it covers"):
+    with pytest.raises(BackupError, match="does not cover that time: the backup covers"):
         restore(tmp_path / "b", tmp_path / "new", SECRET, first.at_us - 1, unwatched)
 
 
