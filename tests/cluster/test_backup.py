@@ -212,7 +212,7 @@ def test_where_it_cannot_be_taken_nothing_changes(bank: Bank, tmp_path: Path) ->
     with contextlib.closing(LocalCoordinator(tmp_path / "other")) as other:
         other.compare_and_set(GROUP, None, replace(group, cluster="another").to_json())
         nodes = Nodes(bank.nodes.directory, other)
-        with pytest.raises(BackupError, match="is a backup of cluster .* this is cluster another"):
+        with pytest.raises(BackupError, match=r"is a backup of cluster .*, not of this cluster \(another\)"):
             take(nodes, tmp_path / "b")
     assert stored is not None
     (tmp_path / "photos").mkdir()
