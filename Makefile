@@ -38,7 +38,7 @@ serve: .venv/.sources ## run a server (DATA=directory PORT=number)
 test: .venv/.tests .venv/.compiled ## run every test except the long ones
 	$(PYTEST) $(PARALLEL) -m "not long" $(ARGS)
 
-test-quick: .venv/.tests .venv/.sources ## run the quick unit tests and the golden scripts, without compiling
+test-quick: .venv/.tests .venv/.sources ## run the unit tests and golden scripts that are quick, without compiling
 	$(PYTEST) $(PARALLEL) -m "not long" --quick $(QUICK) $(ARGS)
 
 test-long: .venv/.tests .venv/.compiled ## also run the long tests: compliance suites, crashes, fuzzing, other server releases

@@ -1,6 +1,6 @@
 """A pytest plugin that records test durations, and uses them to schedule the run and to select the quick tests.
 
-durations.json holds the seconds of every test file and the names of the slow test functions. `make durations` rewrites it.
+durations.json holds the seconds of every test file and the ids of the slow tests. `make durations` rewrites it.
 A test that the file does not know counts as quick.
 """
 
@@ -13,8 +13,10 @@ from pathlib import Path
 import pytest
 
 RECORD = Path(__file__).with_name("durations.json")
+QUICK = ("tests/unit/", "tests/golden/test_scripts.py")
+"""The paths that `make test-quick` runs."""
 SLOW_S = 0.5
-"""A test function is slow if its cases take this long on average, fixtures included."""
+"""A test is slow if it takes this long, fixtures included."""
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
@@ -34,33 +36,27 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
         items.sort(key=lambda item: -recorded["files"].get(file_of(item.nodeid), 0))
     if config.getoption("--quick"):
         slow = set(recorded["slow"])
-        config.hook.pytest_deselected(items=[item for item in items if function_of(item.nodeid) in slow])
-        items[:] = [item for item in items if function_of(item.nodeid) not in slow]
+        config.hook.pytest_deselected(items=[item for item in items if item.nodeid in slow])
+        items[:] = [item for item in items if item.nodeid not in slow]
 
 
 def file_of(test: str) -> str:
     return test.partition("::")[0]
 
 
-def function_of(test: str) -> str:
-    return test.partition("[")[0]
-
-
 class Recorder:
     def __init__(self) -> None:
         self._seconds: Counter[str] = Counter()
-        self._cases: Counter[str] = Counter()
 
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
-        self._seconds[function_of(report.nodeid)] += report.duration
-        self._cases[function_of(report.nodeid)] += report.when == "setup"
+        self._seconds[report.nodeid] += report.duration
 
     def pytest_sessionfinish(self) -> None:
         files: Counter[str] = Counter()
-        for function, seconds in self._seconds.items():
-            files[file_of(function)] += seconds
+        for test, seconds in self._seconds.items():
+            files[file_of(test)] += seconds
         record = {
             "files": {name: round(seconds) for name, seconds in sorted(files.items()) if seconds >= 1},
-            "slow": sorted(name for name, seconds in self._seconds.items() if seconds >= SLOW_S * self._cases[name]),
+            "slow": sorted(name for name, seconds in self._seconds.items() if seconds >= SLOW_S and name.startswith(QUICK)),
         }
         RECORD.write_text(json.dumps(record, indent=1) + "\n", encoding="utf-8")

@@ -52,7 +52,10 @@ def measured(tmp_path_factory: pytest.TempPathFactory) -> Iterator[tuple[Instanc
 def make(session: Session, first: int, last: int) -> None:
     for number in range(first, last):
         parent = f", FOREIGN KEY (v) REFERENCES t{number - 1} (id)" if number else ""
-        run_on(session, f"CREATE TABLE t{number} (id INT PRIMARY KEY AUTO_INCREMENT, v INT CHECK (v > 0), KEY (v){parent})")
+        run_on(
+            session,
+            f"CREATE TABLE IF NOT EXISTS t{number} (id INT PRIMARY KEY AUTO_INCREMENT, v INT CHECK (v > 0), KEY (v){parent})",
+        )
 
 
 def test_one_table_among_many(measured: tuple[Instance, Meter, Session]) -> None:
@@ -87,6 +90,7 @@ def test_sizes_are_told_without_reading_the_table(measured: tuple[Instance, Mete
 def test_a_definition_costs_the_next_question_nothing(measured: tuple[Instance, Meter, Session]) -> None:
     """A connection to the file would first parse all definitions again."""
     _, meter, session = measured
+    make(session, 0, MANY)
     for question in ("SELECT DATABASE()", f"SELECT COLUMN_NAME FROM information_schema.COLUMNS WHERE {HERE}"):
         ask(session, question)
         run_on(session, "CREATE OR REPLACE TABLE fresh (id INT PRIMARY KEY)")
@@ -95,6 +99,7 @@ def test_a_definition_costs_the_next_question_nothing(measured: tuple[Instance, 
 
 def test_a_column_that_is_not_looked_at_is_not_worked_out(measured: tuple[Instance, Meter, Session]) -> None:
     _, meter, session = measured
+    make(session, 0, MANY)
     works = []
     for column in ("ENGINE", "AUTO_INCREMENT"):
         question = f"SELECT {column} FROM information_schema.TABLES WHERE TABLE_SCHEMA = 'many'"
