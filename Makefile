@@ -11,7 +11,7 @@ PIP := $(BIN)/python -m pip install --quiet --disable-pip-version-check
 QUIETLY := tools/quietly.sh
 PYTEST := $(BIN)/python -m pytest
 # Three workers for two processors, because tests spend a third of their time waiting for servers. The tests of a file stay
-# in one worker, because they share its servers. tests/durations.py puts the longest files first.
+# in one worker, because they share its servers. Files run in name order, so the short unit tests come last.
 PROCESSORS := $(shell getconf _NPROCESSORS_ONLN 2>/dev/null || echo 2)
 PARALLEL := --numprocesses $(shell expr $(PROCESSORS) '*' 3 / 2) --maxprocesses 8 --dist loadfile --no-loadscope-reorder
 # The tests start hundreds of servers: without bytecode each would compile all modules again.

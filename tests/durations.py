@@ -1,4 +1,4 @@
-"""A pytest plugin that records test durations, and uses them to schedule the run and to select the quick tests.
+"""A pytest plugin that records test durations, and uses them to select the quick tests.
 
 durations.json holds the seconds of every test file and the ids of the slow tests. `make durations` rewrites it.
 A test that the file does not know counts as quick.
@@ -30,12 +30,8 @@ def pytest_configure(config: pytest.Config) -> None:
 
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Put the longest files first, so that no worker starts one when the others are about to finish."""
-    recorded = json.loads(RECORD.read_text(encoding="utf-8"))
-    if hasattr(config, "workerinput"):
-        items.sort(key=lambda item: -recorded["files"].get(file_of(item.nodeid), 0))
     if config.getoption("--quick"):
-        slow = set(recorded["slow"])
+        slow = set(json.loads(RECORD.read_text(encoding="utf-8"))["slow"])
         config.hook.pytest_deselected(items=[item for item in items if item.nodeid in slow])
         items[:] = [item for item in items if item.nodeid not in slow]
 
