@@ -105,7 +105,7 @@ class StatementReferences:
     @property
     def reads_session_state(self) -> bool:
         """Return whether the statement reads other state that only the session's connection to the primary has."""
-        named = self.calls & _OF_THE_SERVER_SESSION | self.variables & _VARIABLES_OF_THE_SERVER_SESSION
+        named = (self.calls & _OF_THE_SERVER_SESSION) | (self.variables & _VARIABLES_OF_THE_SERVER_SESSION)
         return self.reads_assigned or bool(named - _DIAGNOSTICS - {"SLEEP", "BENCHMARK"})
 
     @property

@@ -55,7 +55,9 @@ from fauna.sqltypes import CHARS, SqlType, Stored
 log = logging.getLogger("fauna")
 # Settings that every backend session gets first, regardless of the server's defaults.
 _FIRST: Final = (NAMES, "sql_mode", "time_zone", "innodb_snapshot_isolation")
-_ALL_READS: Final = Route(RouteKind.BACKEND, read_at=ReadAt.PREVIOUS)
+_PLAIN_READ: Final = Route(RouteKind.BACKEND)
+_DIAGNOSTICS_READ: Final = Route(RouteKind.BACKEND, read_at=ReadAt.PREVIOUS)
+"""The route of SHOW WARNINGS and SHOW ERRORS after a statement that ran on a data node."""
 _OF_TRANSACTIONS: Final = IN_TRANSACTION | AUTOCOMMIT
 _UTF8: Final = ("utf8mb4", "utf8mb3")
 _SYNTAX: Final = 1064
@@ -268,8 +270,10 @@ class RouterSession:
             return None
 
     def wants_replica(self, route: Route) -> bool:
-        """Return whether a replica should answer: only a plain read outside a transaction, whose snapshot is on the primary,
-        in a session that has no state there which a replica would lack."""
+        """Return whether a replica should run the statement.
+
+        A replica runs only plain reads outside transactions, and only while the session has no temporary tables or locks and
+        has called no procedure. A query for diagnostics follows the previous statement."""
         if route.read_at is ReadAt.PREVIOUS:
             return self._previous_at_replica and route.is_plain
         state = self.server.remembered
@@ -285,7 +289,7 @@ class RouterSession:
         # Waiting for the replica is a statement too, which would replace the previous statement's diagnostics.
         is_connected = route.read_at is ReadAt.PREVIOUS and self._reader.backend is not None
         self._at_replica = is_connected or await self._replicas.ready(self._reader)
-        return Forward(_ALL_READS, text, self._reader if self._at_replica else None)
+        return Forward(_PLAIN_READ, text, self._reader if self._at_replica else None)
 
     def leave_replica(self) -> None:
         """End the replica session, whose state is outdated or no longer needed."""
@@ -323,7 +327,7 @@ class RouterSession:
 
     def go_there(self) -> None:
         """Note that the data node runs the statement, so that an interrupt stops it there."""
-        self._last = _ALL_READS
+        self._last = _DIAGNOSTICS_READ
         self.session.watch.stop_waiting = self._stop
 
     def _stop(self) -> None:

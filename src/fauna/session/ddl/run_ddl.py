@@ -280,7 +280,7 @@ def _fill(session: State, transaction: Transaction, plan: DdlPlan) -> int:
     context = bind_context(session, SlotTypes())
     context.catalog = plan.catalog if plan.commits else catalog
     binder = InsertBinder(context, plan.fill)  # targets the new table, even if a temporary one hides it
-    # The query reads what a name meant before: a new temporary table does not hide its own source.
+    # The query sees only the temporary tables that already exist, so the new one does not hide a source of the same name.
     earlier = {name: table for name, table in plan.temporaries.items() if name in session.temporaries.by_name}
     context.catalog = plan.catalog.with_temporaries(earlier)
     context.statement, context.locking.collects = plan.fill, True
