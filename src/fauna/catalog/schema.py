@@ -153,6 +153,8 @@ class Table:
     rowid_column          the column that is the SQLite rowid (a one-column integer primary key), if the rowid is not hidden
     shard_key, placement  as declared; `placement.placement_of` returns the effective placement.  `shard_key` holds the
                           columns of PARTITION BY KEY, and is empty for the default (the primary key).
+    row_key               on a cluster, MariaDB's table has the hidden key column `mariadb.ROW_KEY`
+    native                on a cluster, MariaDB's SHOW CREATE TABLE if only MariaDB understands it; the rest is an approximation
     """
 
     schema: str
@@ -177,6 +179,8 @@ class Table:
     row_security: RowSecurity = RowSecurity()
     triggers: Triggers = ()
     partitioning: Partitioning | None = None
+    row_key: bool = False
+    native: str = ""
     by_name: Mapping[str, Column] = field(default_factory=dict, compare=False, repr=False)
 
     def __post_init__(self) -> None:
@@ -241,6 +245,8 @@ class View:
     updatable: bool = True  # by its form: rows of it are rows of base tables
     character_set_client: str = ""  # the creator's setting; '' in older catalogs
     collation_connection: str = ""  # the collation of its literals
+    on_server: bool = False  # on a cluster, MariaDB has it too; see `mariadb.is_on_server`
+    native: str = ""  # on a cluster, MariaDB's text of the query if only MariaDB understands it
 
 
 @dataclass(frozen=True, slots=True)
@@ -310,6 +316,7 @@ class Procedure:
     database_collation: str = ""  # at creation time
     returns: Parameter | None = None
     altered: str = ""  # UTC; '': never
+    native: bool = False  # on a cluster, only MariaDB understands the body, and runs it
 
     @property
     def kind(self) -> OneOf["PROCEDURE", "FUNCTION"]:

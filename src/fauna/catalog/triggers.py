@@ -16,6 +16,7 @@ class Trigger:
     lead, table, tail  the definition as written: from TRIGGER to the table's name, that name, and from there to the body
     body               the body text, parsed at each run under the sql_mode of its creation
     created            in UTC, with hundredths of a second
+    native             on a cluster, MariaDB fires it and sessions do not
     """
 
     name: str
@@ -31,6 +32,7 @@ class Trigger:
     character_set_client: str = ""
     collation_connection: str = ""
     database_collation: str = ""
+    native: bool = False
 
     @property
     def definition(self) -> str:
@@ -43,14 +45,15 @@ Triggers = tuple[Trigger, ...]
 
 
 def of(triggers: Triggers, time: Time, event: RowEvent) -> Triggers:
-    return tuple([each for each in triggers if each.time == time and each.event == event])
+    """Return the triggers that a session fires at this time and event."""
+    return tuple([each for each in triggers if each.time == time and each.event == event and not each.native])
 
 
 def in_turn(triggers: Triggers) -> Iterator[tuple[int, Trigger]]:
     """Yield the triggers in listing order, each with its number among those of the same time and event."""
     for event in ("INSERT", "UPDATE", "DELETE"):
         for time in ("BEFORE", "AFTER"):
-            yield from enumerate(of(triggers, time, event), 1)
+            yield from enumerate([each for each in triggers if each.time == time and each.event == event], 1)
 
 
 def on_table(triggers: Iterable[Trigger], name: str) -> Triggers:

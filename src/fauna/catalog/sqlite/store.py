@@ -13,7 +13,8 @@ carries `format`; a newer one than FORMAT is refused, so that an older program d
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
+from dataclasses import replace
 from typing import Any, Final
 from typing import Literal as OneOf
 
@@ -46,6 +47,8 @@ from fauna.sqltypes import Kind, SqlType, Stored
 FORMAT: Final = 1
 ACCOUNT: Final = "account"
 ROLE: Final = "role"
+Entry = tuple[str, str, str, str | None]
+"""A stored definition: its kind, database, name and JSON text.  In a list of changes, the text of a deleted one is None."""
 
 SYSTEM_TABLES: Final[tuple[ScriptLine, ...]] = (
     (
@@ -82,45 +85,54 @@ def save_statements(old: Catalog, new: Catalog) -> tuple[ScriptLine, ...]:
     """Return the statements that change the stored catalog from `old` to `new`."""
     if old is new:
         return ()
-    script: list[ScriptLine] = []
+    script: list[ScriptLine] = [
+        (_DELETE, (kind, schema, name)) if definition is None else (_SAVE, (kind, schema, name, definition))
+        for kind, schema, name, definition in changed_entries(old, new)
+    ]
+    return (*script, ("UPDATE catalog_meta SET version = ?, next_id = ?", (new.version, new.next_id)))
+
+
+def changed_entries(old: Catalog, new: Catalog) -> list[Entry]:
+    """Return the entries that differ between two catalogs, the deleted ones first."""
+    return [*_deleted_entries(old, new), *_saved_entries(old, new)]
+
+
+def _deleted_entries(old: Catalog, new: Catalog) -> Iterator[Entry]:
     for name, database in old.databases.items():
         after = new.databases.get(name)
         if after is database:
             continue
         if after is None:
-            script.append((_DELETE, ("database", name, "")))
+            yield "database", name, "", None
         for kind in _ROUTINES:
             left = after.routines(kind) if after is not None else {}
-            script += [(_DELETE, (kind.lower(), name, key)) for key in database.routines(kind) if key not in left]
-        script += [(_DELETE, ("event", name, key)) for key in database.events if after is None or key not in after.events]
+            yield from [(kind.lower(), name, key, None) for key in database.routines(kind) if key not in left]
+        yield from [("event", name, key, None) for key in database.events if after is None or key not in after.events]
     for relation in difference.lost(old, new):
         now = new.relation(relation.schema, relation.name)
         if now is None or _kind(now) != _kind(relation):
-            script.append((_DELETE, (_kind(relation), relation.schema, relation.name)))
+            yield _kind(relation), relation.schema, relation.name, None
+
+
+def _saved_entries(old: Catalog, new: Catalog) -> Iterator[Entry]:
     for name, database in new.databases.items():
         before = old.databases.get(name)
         if before is database:
             continue
         if before is None or _database_json(before) != _database_json(database):
-            script.append((_SAVE, ("database", name, "", _dump(_database_json(database)))))
-        script += [
-            (_SAVE, (kind.lower(), name, key, _dump(_procedure_json(procedure))))
-            for kind in _ROUTINES
-            for key, procedure in database.routines(kind).items()
-            if before is None or before.routines(kind).get(key) != procedure
-        ]
-        script += [
-            (_SAVE, ("event", name, key, _dump(events.saved(event))))
-            for key, event in database.events.items()
-            if before is None or before.events.get(key) != event
-        ]
+            yield "database", name, "", _dump(_database_json(database))
+        for kind in _ROUTINES:
+            for key, procedure in database.routines(kind).items():
+                if before is None or before.routines(kind).get(key) != procedure:
+                    yield kind.lower(), name, key, _dump(_procedure_json(procedure))
+        for key, event in database.events.items():
+            if before is None or before.events.get(key) != event:
+                yield "event", name, key, _dump(events.saved(event))
     for relation in difference.made(old, new):
         if old.relation(relation.schema, relation.name) != relation:
-            script.append((_SAVE, (_kind(relation), relation.schema, relation.name, _dump(_relation_json(relation)))))
+            yield _kind(relation), relation.schema, relation.name, _dump(_relation_json(relation))
     if old.slots != new.slots:
-        script.append((_SAVE, ("slots", "", "", _dump(new.slots.to_json()))))
-    script.append(("UPDATE catalog_meta SET version = ?, next_id = ?", (new.version, new.next_id)))
-    return tuple(script)
+        yield "slots", "", "", _dump(new.slots.to_json())
 
 
 def _kind(relation: Relation) -> str:
@@ -142,7 +154,7 @@ def _relation_json(relation: Relation) -> dict[str, Any]:
     if isinstance(relation, View):
         return {
             **_fields(relation, ("text", "check_option", "algorithm", "security", "definer", "updatable")),
-            **_brief(relation, ("character_set_client", "collation_connection")),
+            **_brief(relation, ("character_set_client", "collation_connection", "on_server", "native")),
             "columns": list(relation.columns),
             "result_columns": [_column_json(column) for column in relation.result_columns],
         }
@@ -174,7 +186,7 @@ _PROCEDURE_FIELDS: Final = (
     "deterministic",
     "data_access",
 )
-_PROCEDURE_SURROUNDINGS: Final = ("character_set_client", "collation_connection", "database_collation", "altered")
+_PROCEDURE_SURROUNDINGS: Final = ("character_set_client", "collation_connection", "database_collation", "altered", "native")
 _TABLE_FIELDS: Final = ("id", "collation", "comment", "engine", "placement", "next_column", "created", "row_format")
 _COLUMN_FIELDS: Final = (
     "name",
@@ -208,7 +220,7 @@ def _brief(value: object, names: Iterable[str]) -> dict[str, Any]:
 def _table_json(table: Table) -> dict[str, Any]:
     return {
         **_fields(table, _TABLE_FIELDS),
-        **_brief(table, ("retention", "origin", "dropped_secrets")),
+        **_brief(table, ("retention", "origin", "dropped_secrets", "row_key", "native")),
         **policies.saved(table.row_security),
         **triggers.saved(table.triggers),
         **partitioning.saved(table.partitioning),
@@ -291,6 +303,42 @@ def load(meta: tuple[int, int], rows: Iterable[tuple[str, str, str, str]]) -> Ca
         for name, (saved, of_database) in databases.items()
     }
     return Catalog(meta[0], meta[1], made, slots)
+
+
+def with_entries(catalog: Catalog, entries: Iterable[Entry]) -> Catalog:
+    """Apply changed entries, in any order.  Unchanged objects keep their identity, and the version stays."""
+    version = catalog.version
+    for kind, schema, name, definition in sorted(entries, key=_turn):
+        saved = _parsed(kind, schema, name, definition) if definition is not None else None
+        database = catalog.database(schema)
+        if kind == "slots":
+            catalog = catalog.with_slots(SlotMap.from_json(saved) if saved is not None else ONE_SHARD)
+        elif kind == "database" and saved is not None:
+            catalog = catalog.with_database(replace(database or Database(schema), **{"generation": 0, **saved}))
+        elif database is None:
+            continue
+        elif kind == "database":
+            catalog = catalog.without_database(schema)
+        elif kind in ("procedure", "function", "event"):
+            catalog = catalog.with_database(_with_program(database, kind, name, saved))
+        elif saved is not None:
+            catalog = catalog.with_relation(_relation(kind, schema, name, saved))
+        elif name in database.relations and _kind(database.relations[name]) == kind:
+            catalog = catalog.without_relation(schema, name)
+    return replace(catalog, version=version)
+
+
+def _turn(entry: Entry) -> tuple[bool, bool]:
+    """Sort deletions first, and databases before their objects."""
+    return entry[3] is not None, entry[0] != "database"
+
+
+def _with_program(database: Database, kind: str, name: str, saved: dict[str, Any] | None) -> Database:
+    programs = {key: each for key, each in getattr(database, f"{kind}s").items() if key != name}
+    if saved is not None:
+        programs[name] = events.loaded(database.name, saved) if kind == "event" else _procedure(database.name, saved)
+    changes: dict[str, Any] = {f"{kind}s": programs}
+    return replace(database, **changes)
 
 
 def load_table(schema: str, name: str, definition: str) -> Table:

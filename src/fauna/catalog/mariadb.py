@@ -1,0 +1,63 @@
+"""The form in which the MariaDB servers of a cluster hold the catalog's objects."""
+
+from __future__ import annotations
+
+from functools import lru_cache
+from typing import Final
+
+from fauna.catalog.collation_revisions import public_name
+from fauna.catalog.schema import Catalog, Table, View
+from fauna.parser import ast, parse
+from fauna.parser.trees import walk
+from fauna.sqltypes import BLOBS, TEXTS, Kind
+
+SHARED: Final = "fauna_cluster"
+"""The internal database of agents and query nodes in the replica group."""
+ROW_KEY: Final = "fauna_row"
+"""The invisible BINARY(16) key column of a table with `row_key`.  MariaDB fills it, and `Table.columns` does not list it."""
+SUBSTITUTE_COLLATIONS: Final = {
+    "utf8mb4_0900_ai_ci": "utf8mb4_unicode_520_nopad_ci",
+    "utf8mb4_0900_as_ci": "utf8mb4_uca1400_nopad_as_ci",
+    "utf8mb4_0900_as_cs": "utf8mb4_uca1400_nopad_as_cs",
+    "utf8mb4_0900_bin": "utf8mb4_nopad_bin",
+}
+"""Collations that MariaDB 10.11 lacks, each with an equivalent."""
+_LONG: Final = TEXTS | BLOBS | {Kind.JSON}
+
+
+def server_collation(collation: str) -> str:
+    """Return MariaDB's name for a collation of the catalog."""
+    name = public_name(collation)
+    return SUBSTITUTE_COLLATIONS.get(name, name)
+
+
+def needs_row_key(table: Table) -> bool:
+    """Tell whether a replica would have no unique key by which to find a changed row."""
+    if table.primary_key is not None or table.column(ROW_KEY) is not None:
+        return False
+    for index in table.indexes:
+        parts = [(part, table.by_name[part.column.lower()]) for part in index.parts]
+        if index.unique and not any(each.nullable or part.length or each.sql_type.kind in _LONG for part, each in parts):
+            return False
+    return True
+
+
+def is_on_server(catalog: Catalog, view: View) -> bool:
+    """Tell whether MariaDB has this view and all views below it.
+
+    MariaDB's copy applies no privileges, row policies or masks: the caller checks the base tables as for any statement."""
+    seen: set[tuple[str, str]] = set()
+    waiting = [view]
+    while waiting:
+        view = waiting.pop()
+        if not view.on_server:
+            return False
+        names = set() if view.native else {(schema or view.schema, name) for schema, name in _relations_in(view.text)} - seen
+        seen |= names
+        waiting += [each for name in names if isinstance(each := catalog.without_temporaries().relation(*name), View)]
+    return True
+
+
+@lru_cache(maxsize=1024)
+def _relations_in(query: str) -> frozenset[tuple[str | None, str]]:
+    return frozenset([(node.schema, node.name) for node in walk(parse(query)) if isinstance(node, ast.TableName)])
