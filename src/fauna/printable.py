@@ -5,8 +5,10 @@ Names, values and error messages come from users.  Written raw, they could move 
 
 from __future__ import annotations
 
+import json
 import logging
 import re
+import time
 from typing import Final
 
 _INVISIBLE: Final = r"\x7f-\x9f\u2028\u2029\u202a-\u202e\u2066-\u2069"
@@ -46,8 +48,20 @@ class LogFormatter(logging.Formatter):
         return "\n    ".join([printable(line) for line in super().format(record).split("\n")])
 
 
-def start_logging(level: int | str, layout: str) -> None:
-    """Send the process's log to standard error, unless logging is configured already."""
+class JsonLogFormatter(logging.Formatter):
+    """A formatter that writes each record as one line of JSON. A record adds keys with `extra={"fields": {…}}`."""
+
+    def format(self, record: logging.LogRecord) -> str:
+        moment = f"{time.strftime('%Y-%m-%dT%H:%M:%S', time.gmtime(record.created))}.{int(record.msecs):03d}Z"
+        entry = {"time": moment, "level": record.levelname.lower(), "logger": record.name, "message": record.getMessage()}
+        entry |= getattr(record, "fields", {})
+        if record.exc_info:
+            entry["exception"] = self.formatException(record.exc_info)
+        return printable_json(json.dumps(entry, default=str))
+
+
+def start_logging(level: int | str, layout: str, log_format: str = "text") -> None:
+    """Send the process's log to standard error, unless logging is configured already. `layout` applies to the text format."""
     handler = logging.StreamHandler()
-    handler.setFormatter(LogFormatter(layout))
+    handler.setFormatter(JsonLogFormatter() if log_format == "json" else LogFormatter(layout))
     logging.basicConfig(level=level, handlers=[handler])

@@ -297,6 +297,7 @@ class Settings:
     log_level: str = _setting(
         "info", "level", "lowest severity that is logged to standard error", choices=("debug", "info", "warning", "error")
     )
+    log_format: str = _setting("text", "format", "format of the log; json writes one object per line", choices=("text", "json"))
 
     @property
     def key(self) -> KeySource:

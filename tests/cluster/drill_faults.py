@@ -81,7 +81,7 @@ def is_whole(nodes: Iterable[dict[str, Any]]) -> bool:
         all(node["state"] == "up" for node in nodes)
         and sorted(node["role"] for node in data) == ["primary", "replica", "replica"]
         and len({node["epoch"] for node in data}) == 1
-        and all(node["lag_ms"] == 0 for node in data)
+        and all(node["lag_ms"] is not None and node["lag_ms"] < 1000 for node in data)
     )
 
 

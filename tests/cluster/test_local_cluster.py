@@ -53,6 +53,10 @@ def written(cluster: LocalCluster, value: int) -> None:
     until(is_done, "no write is acknowledged")
 
 
+def role_changes(cluster: LocalCluster, kind: str) -> list[str]:
+    return [each["message"] for each in json.loads(cluster.run("status", "--json"))["role_changes"] if each["kind"] == kind]
+
+
 def test_it_outlives_its_primary(cluster: LocalCluster) -> None:
     nodes = cluster.nodes()
     assert sorted(node["kind"] for node in nodes.values()) == ["coordinator"] * 3 + ["data"] * 3 + ["query"]
@@ -62,9 +66,19 @@ def test_it_outlives_its_primary(cluster: LocalCluster) -> None:
     written(cluster, 1)
     assert str(nodes[former]["pid"]) in cluster.run("kill", "primary")
     written(cluster, 2)
-    assert cluster.primary() != former
-    cluster.run("kill", cluster.primary(), "--machine")
+    second = cluster.primary()
+    assert second != former
+    until(lambda: f"{former} now replicates from {second} because" in cluster.run("status"), "the reattach is not listed")
+    assert not [name for name in nodes if name.startswith("node") and "WARNING" in (cluster.directory / name / "log").read_text()]
+    cluster.run("kill", second, "--machine")
     written(cluster, 3)
+    assert role_changes(cluster, "resignation")[0] == f"{former} resigned as primary because its MariaDB server is not running."
+    assert role_changes(cluster, "promotion")[:2] == [
+        f"{former} became the primary because it created the group.",
+        f"{second} became the primary because the previous primary, {former}, resigned.",
+    ]
+    assert len(role_changes(cluster, "clone")) >= 2
+    assert f"{second} was killed by signal 9" in (cluster.directory / "log").read_text()
     with cluster.connect() as connection, connection.cursor() as cursor:
         cursor.execute("SELECT id FROM shop.orders ORDER BY id")
         assert cursor.fetchall() == ((1,), (2,), (3,))
@@ -76,6 +90,9 @@ def test_its_nodes_come_and_go(cluster: LocalCluster) -> None:
     other = next(name for name, node in cluster.nodes().items() if node["role"] == "replica")
     assert f"{other} is the primary" in cluster.run("switchover", other)
     assert cluster.primary() == other
+    assert role_changes(cluster, "switchover") == [
+        f"{leads} handed the leader lease to {other} because an operator requested a switchover."
+    ]
     added = cluster.run("add-node").split()[0]
     assert cluster.nodes()[added]["role"] == "replica"
     assert "omit --dead" in cluster.run("remove-node", leads, "--dead", succeeds=False)

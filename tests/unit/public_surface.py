@@ -35,7 +35,7 @@ from fauna.catalog import events, partitioning, policies, schema, slot_map, trig
 from fauna.catalog.sqlite import store
 from fauna.changes import event as change_event
 from fauna.cli import doctor
-from fauna.cluster import identity, peer_client, peer_handlers, status, topology
+from fauna.cluster import identity, peer_client, peer_handlers, role_changes, status, topology
 from fauna.cluster.local import local_cluster
 from fauna.cluster.mariadb import backup_sender
 from fauna.cluster.proxy import listener
@@ -315,6 +315,7 @@ SERIALIZED_CLASSES: dict[str, Any] = {
     "stored cluster backup file": cluster_manifest.File,
     "stored cluster.json program": local_cluster.Program,
     "json cluster status": status.NodeStatus,
+    "json cluster status role change": role_changes.RoleChange,
     "json doctor": doctor.Finding,
     "json verify finding": findings.Finding,
     "json verify shard": findings.ShardReport,
@@ -330,7 +331,7 @@ SERIALIZING_MODULES: dict[str, tuple[ModuleType, ...]] = {
     "stored cluster.json": (local_cluster,),
     "stored node.json": (identity,),
     "stored resharding": (goal,),
-    "coordinator": (topology, etcd, registration),
+    "coordinator": (topology, etcd, registration, role_changes),
     "agent protocol": (listener, backend_connection, peer_client, peer_handlers, backup_sender),
     "change event": (change_event,),
     "http json": (messages, query, routes),

@@ -43,7 +43,7 @@ LAYERS = """
     parser
     parser.ast
     result sqltypes metrics encryption errors settings clock printable progress directories ticket operating_system long_strings
-    bounded_cache
+    bounded_cache background
 """
 LAYER_OF = {name: number for number, line in enumerate(LAYERS.split("\n")) for name in line.split()}
 

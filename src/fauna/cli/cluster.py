@@ -1,7 +1,7 @@
 """Run a trial cluster on this machine (MariaDB data nodes, a coordinator and a query node), or manage a cluster.
 
   faunadb cluster up                   start it in ./faunadb-cluster and wait until it accepts writes
-  faunadb cluster status               show each node's state; on a terminal, refresh until Ctrl-C
+  faunadb cluster status               show each node's state and the latest role changes; refreshes on a terminal
   faunadb cluster kill primary         send SIGKILL to a node's server; with --machine, to its agent too
   faunadb cluster pause node1          suspend a node's server; `resume node1` continues it
   faunadb cluster switchover [node2]   make another node the primary; writes pause briefly and none is lost
@@ -26,7 +26,9 @@ import argparse
 import contextlib
 import json
 import os
+import shutil
 import sys
+import textwrap
 import time
 from collections.abc import Callable
 from dataclasses import asdict
@@ -36,13 +38,16 @@ from typing import Final
 from fauna.cli.backup_options import add_secret
 from fauna.cli.cluster_target import cluster_target_of
 from fauna.cluster.local.local_cluster import AUTHORITY, FILE_NAME, SERVICES, LocalCluster
+from fauna.cluster.role_changes import RoleChange
 from fauna.errors import FaunaError, StartError
 from fauna.operating_system import require_linux
+from fauna.printable import printable
 
 _DATA: Final = "faunadb-cluster"
 _CERTIFICATES: Final = "faunadb-certificates"
 _PRIMARY: Final = "primary"
 _LOOK_S: Final = 0.5
+_ROLE_CHANGES_SHOWN: Final = 10
 _SWITCHOVER_S_MAX: Final = 30.0
 _TAKEOVER_S_MAX: Final = 15.0
 
@@ -170,14 +175,21 @@ def _up_from_backup(args: argparse.Namespace) -> int:
 def _status(args: argparse.Namespace) -> int:
     cluster = cluster_target_of(args)
     if args.json:
-        print(json.dumps({"nodes": [asdict(node) for node in cluster.statuses()]}, indent=1))
+        nodes = cluster.statuses()
+        changes = cluster.role_changes(nodes)
+        listed = [asdict(change) for change in changes] if changes is not None else None
+        print(json.dumps({"nodes": [asdict(node) for node in nodes], "role_changes": listed}, indent=1))
         return 0
     shown = 0
     while True:
-        lines = _picture([asdict(node) for node in cluster.statuses()], _ELSEWHERE if args.cluster else _COLUMNS)
+        nodes = cluster.statuses()
+        lines = _picture([asdict(node) for node in nodes], _ELSEWHERE if args.cluster else _COLUMNS)
+        lines += ["", *_history(cluster.role_changes(nodes))]
         if not sys.stdout.isatty():
             print("\n".join(lines))
             return 0
+        width = shutil.get_terminal_size().columns - 1  # the terminal must not wrap a line, or the cursor returns too little
+        lines = [part for line in lines for part in textwrap.wrap(line, width, subsequent_indent="    ") or [""]]
         up = f"\x1b[{shown}A" if shown else ""
         print(up + "".join(f"\x1b[K{line}\n" for line in lines) + "\x1b[J", end="", flush=True)
         shown = len(lines)
@@ -192,6 +204,14 @@ def _picture(nodes: list[dict[str, object]], columns: tuple[str, ...]) -> list[s
     rows = [columns, *(tuple("-" if node[column] is None else str(node[column]) for column in columns) for node in nodes)]
     widths = [max(len(row[place]) for row in rows) for place in range(len(_COLUMNS))]
     return ["  ".join(text.ljust(width) for text, width in zip(row, widths, strict=True)).rstrip() for row in rows]
+
+
+def _history(changes: list[RoleChange] | None) -> list[str]:
+    if changes is None:
+        return ["The role changes are not available, because the coordinator does not answer."]
+    latest = changes[-_ROLE_CHANGES_SHOWN:]
+    heading = f"Role changes (UTC){f', the last {len(latest)} of {len(changes)}; --json lists all' if latest != changes else ''}:"
+    return [heading, *(f"{each.time[:-1].replace('T', ' ')}  {printable(each.message)}" for each in latest)]
 
 
 def _kill(args: argparse.Namespace) -> int:

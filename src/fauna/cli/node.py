@@ -11,10 +11,12 @@ from __future__ import annotations
 
 import argparse
 import logging
+import os
 import signal
 from pathlib import Path
 from typing import Final
 
+from fauna import background
 from fauna.operating_system import require_linux
 from fauna.printable import start_logging
 
@@ -63,6 +65,12 @@ def configure(parser: argparse.ArgumentParser) -> None:
         action="store_true",
         help="run a non-voting replica: it serves reads, but never acknowledges commits or becomes primary",
     )
+    parser.add_argument(
+        "--log-format",
+        choices=("text", "json"),
+        default=os.environ.get("FAUNADB_LOG_FORMAT", "text"),
+        help="format of the log; json writes one object per line [FAUNADB_LOG_FORMAT, or text]",
+    )
 
 
 def run(args: argparse.Namespace) -> int:
@@ -70,7 +78,8 @@ def run(args: argparse.Namespace) -> int:
     from fauna.cluster.data_node import DataNode, NodeOptions
     from fauna.coordinator.addresses import open_coordinator
 
-    start_logging(logging.INFO, "%(asctime)s %(levelname)s %(message)s")
+    start_logging(logging.INFO, "%(asctime)s %(levelname)s %(message)s", args.log_format)
+    background.supervise()
     options = NodeOptions(
         args.name,
         args.data,

@@ -11,6 +11,8 @@ from collections.abc import Callable, Iterable
 from dataclasses import replace
 from typing import Final
 
+from fauna import background
+from fauna.cluster.failover import narration
 from fauna.cluster.failover.decide import Action, Do, View, after_resigning, decide, is_complete
 from fauna.cluster.failover.fence import FenceState
 from fauna.cluster.failover.gtid import first_of, position_of
@@ -19,10 +21,12 @@ from fauna.cluster.failover.leader_election import LEASE_S, LeaderLease
 from fauna.cluster.failover.observer import Node, Observer
 from fauna.cluster.failover.topology_watcher import TopologyWatcher
 from fauna.cluster.mariadb.clone import RESTORED, pieces, replace_with
+from fauna.cluster.mariadb.lag import CAUGHT_UP_MS
 from fauna.cluster.mariadb.server import Server
 from fauna.cluster.mariadb.sql import InDoubt
 from fauna.cluster.peer_client import Peers
 from fauna.cluster.peer_handlers import PeerHandlers, Promises, replica_user
+from fauna.cluster.role_changes import RoleChanges
 from fauna.cluster.topology import Group, State
 from fauna.coordinator.protocol import Coordinator
 from fauna.errors import FaunaError
@@ -36,7 +40,6 @@ _ACKNOWLEDGED_S_MAX: Final = 5.0
 _FENCED_S_MAX: Final = 30.0
 _DRAINED_S_MAX: Final = 2.0
 _STATUS_S_MAX: Final = 2.0
-_BEHIND_MS_MAX: Final = 1000
 _COPY_IDLE_S_MAX: Final = 60.0
 _HOUR_S: Final = 3600
 
@@ -47,6 +50,7 @@ class Agent:
         self.server = server
         self.fence_state = fence_state
         self.promises = Promises()
+        self.role_changes = RoleChanges(coordinator, node.name)
         self.end_sessions: Callable[[], None] = lambda: None
         self.dismiss_sessions: Callable[[], None] = lambda: None
         self.is_quiet: Callable[[], bool] = lambda: True
@@ -60,13 +64,14 @@ class Agent:
             node.name,
             fence_state.extend,
             lambda epoch: _all_confirm(peers, self._observer.others(), epoch),
-            self.shut,
+            self._lease_expired,
         )
         self.handlers = PeerHandlers(
-            server, fence_state, self.promises, lambda: self.leader_lease.epoch > 0, self._is_complete, self.stop
+            server, fence_state, self.promises, lambda: self.leader_lease.epoch > 0, self._is_complete, self.stop, self._changed
         )
         self._stopping = False
         self._failed: tuple[Action | None, str] = None, ""  # the last action and its error
+        self._logged = ""
 
     # ── control loop ──
 
@@ -93,10 +98,14 @@ class Agent:
         self._wake.clear()
 
     def _leave(self) -> None:
+        background.begin_shutdown()
+        if self.leader_lease.epoch:
+            self._report(Action(Do.RESIGN, why="its agent was told to stop" if self._stopping else "its agent has failed"))
         self.shut()
         self._resign()
         self.leader_lease.close()
         self.server.process.stop()
+        self.role_changes.close()
         self._heartbeat.end()
         self._watcher.close()
         self._peers.close()
@@ -104,8 +113,10 @@ class Agent:
     def _do(self, action: Action) -> None:
         """Perform an action. Repeated failures with the same cause are logged once."""
         known, self._failed = self._failed, (action, "")
-        if known[0] != action or not known[1]:
-            log.info("%s: %s %s", self.node.name, action.do.name.lower(), action.of)
+        if action.do in narration.REPORTED_BEFORE:
+            self._report(action)
+        else:
+            self._log_once(narration.step(self.node.name, action))
         try:
             getattr(self, f"_{action.do.name.lower()}")(action.of)
         except FaunaError as problem:
@@ -113,14 +124,37 @@ class Agent:
             if self._failed != known:
                 log.warning("%s: %s failed: %s", self.node.name, action.do.name.lower(), problem)
             if self.leader_lease.epoch and action.do is not Do.RESIGN:
-                self._fail()
+                self._fail(f"the step '{action.do.name.lower()}' failed: {problem}")
             self._pause(_IDLE_S)
+        else:
+            if action.do not in narration.REPORTED_BEFORE:
+                self._report(action)
 
-    def _fail(self) -> None:
+    def _fail(self, why: str) -> None:
         """Abandon the takeover after a failed step. The last primary has the most data, so it keeps trying."""
         self._observer.fenced = 0, {}
         if self._observer.group is not None and self._observer.group.primary != self.node.name:
+            self._report(Action(Do.RESIGN, why=why))
             self._resign()
+
+    # ── reporting ──
+
+    def _log_once(self, sentence: str) -> None:
+        """Log a step unless it repeats the previous one."""
+        if sentence != self._logged:
+            log.info("%s", sentence)
+        self._logged = sentence
+
+    def _report(self, action: Action) -> None:
+        """Record the action if it changes this node's role."""
+        change = narration.role_change(self.node.name, self._observer.group, action)
+        if change is not None:
+            self._changed(*change, action.why)
+
+    def _changed(self, kind: str, happened: str, why: str) -> None:
+        group = self._observer.group
+        self._logged = ""
+        self.role_changes.record(kind, max(self.promises.seen, group.epoch if group is not None else 0), happened, why)
 
     # ── observation ──
 
@@ -174,7 +208,8 @@ class Agent:
 
     def _register(self, _: str) -> None:
         assert self._observer.group is not None
-        if self.server.lag_ms() == 0:
+        lag_ms = self.server.lag_ms()
+        if lag_ms is not None and lag_ms < CAUGHT_UP_MS:
             self._observer.publish(self._observer.group.with_member(self.node.name, self.node.member))
         else:
             self._pause(_IDLE_S)
@@ -199,6 +234,11 @@ class Agent:
         self.server.shut()
 
     _shut = shut
+
+    def _lease_expired(self) -> None:
+        self.shut()
+        why = "its leader lease expired: the agent was suspended, or neither the coordinator nor all voters answered"
+        self._report(Action(Do.SHUT, why=why))
 
     def _acquire_lease(self, _: str) -> None:
         if self.promises.may_acquire_lease():
@@ -230,11 +270,10 @@ class Agent:
         answers = self._peers.ask_all(self._observer.others(), {"ask": "fence", "epoch": epoch}, _FENCED_S_MAX, enough)
         fenced = {name: int(answer["position"]) for name, answer in answers.items() if isinstance(answer, dict)}
         self._observer.fenced = epoch, {**fenced, me: own.result()}
-        missing = [f"{name}: {answer}" for name, answer in answers.items() if not isinstance(answer, dict)]
-        if missing:
-            log.warning("%s: fencing is incomplete: %s", me, "; ".join(missing))
+        missing = "; ".join(f"{name}: {answer}" for name, answer in answers.items() if not isinstance(answer, dict))
         if not is_complete(self._observer.group, self._observer.fenced[1]):
-            self._fail()
+            log.warning("%s cannot take over, because too few voters could be fenced: %s", me, missing)
+            self._fail(f"too few voters could be fenced: {missing}")
             self._pause(_IDLE_S)
 
     def _catch_up(self, other: str) -> None:
@@ -242,6 +281,7 @@ class Agent:
         self._follow(other)
         if not self.server.sql.wait_for(self._observer.fenced[1][other], _FENCED_S_MAX):
             self.server.failed = True
+            self.server.failure = f"its server could not catch up with {other}"
             raise FaunaError(
                 f"this server cannot catch up with '{other}', which has newer transactions; this server will be cloned again"
             )
@@ -303,8 +343,10 @@ class Agent:
         """Hand over to a replica that is alive and not lagging. Running commands get time to finish; new ones are refused."""
         assert self._observer.group is not None
         behind_ms = self._peers.ask(self._observer.group.members[to].address, {"status": True}, _STATUS_S_MAX)["lag_ms"]
-        if behind_ms is None or behind_ms > _BEHIND_MS_MAX:
-            log.info("%s: %s is %s ms behind, and has to catch up first", self.node.name, to, behind_ms)
+        if behind_ms is None or behind_ms > CAUGHT_UP_MS:
+            log.info(
+                "The switchover waits for %s, which %s.", to, f"is {behind_ms} ms behind" if behind_ms else "is not replicating"
+            )
             self._pause(_IDLE_S)
             return
         self.fence_state.draining = True
@@ -313,6 +355,7 @@ class Agent:
             time.sleep(_BUSY_S / 10)
         time.sleep(_BUSY_S)  # let results that have started to arrive finish
         self.dismiss_sessions()
+        self._changed("switchover", f"handed the leader lease to {to}", "an operator requested a switchover")
         self._resign()
 
     # ── coordinator and peers ──

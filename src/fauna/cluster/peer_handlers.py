@@ -85,6 +85,7 @@ class PeerHandlers:
     is_primary  returns whether this node holds the lease, in which case it refuses other nodes' commands
     complete    returns whether its server also has every acknowledged commit
     leave       shuts the agent down cleanly
+    changed     records a role change: its kind, what this node did, and why
     """
 
     def __init__(
@@ -95,6 +96,7 @@ class PeerHandlers:
         is_primary: Callable[[], bool],
         complete: Callable[[], bool],
         leave: Callable[[], None],
+        changed: Callable[[str, str, str], None],
     ) -> None:
         self._server = server
         self._fence_state = fence_state
@@ -102,6 +104,7 @@ class PeerHandlers:
         self._is_primary = is_primary
         self._complete = complete
         self._leave = leave
+        self._changed = changed
 
     def __call__(self, question: Reply) -> Reply:
         if "status" in question:
@@ -153,7 +156,9 @@ class PeerHandlers:
         if self._is_primary():
             raise Refused("this node is the primary")
         self._promises.obey(node, int(question["epoch"]))
-        return {"position": self.fence()}
+        position = self.fence()
+        self._changed("fencing", "stopped acknowledging commits", f"{node} is taking over as primary")
+        return {"position": position}
 
     def fence(self) -> int:
         with _LockedServer(self._server) as server:
@@ -166,7 +171,8 @@ class PeerHandlers:
     def _follow(self, node: str, question: Reply) -> Reply:
         self._promises.obey(node, int(question["epoch"]))
         with _LockedServer(self._server) as server:
-            server.follow(str(question["address"]), str(question["user"]))
+            if server.follow(str(question["address"]), str(question["user"])):
+                self._changed("reattach", f"now replicates from {node}", "that node is taking over as primary")
         return {}
 
     def _restart(self, node: str, question: Reply) -> Reply:

@@ -14,6 +14,7 @@ from typing import Any, Final
 
 from fauna.cluster.admin import group_of
 from fauna.cluster.peer_client import Peers
+from fauna.cluster.role_changes import RoleChange, read_role_changes
 from fauna.cluster.tls import client_context
 from fauna.cluster.topology import Member, host_and_port, node_lease, query_lease
 from fauna.coordinator.addresses import CoordinatorAddress
@@ -136,3 +137,14 @@ class ClusterTarget:
     coordinator: CoordinatorAddress
     certificates: Path
     statuses: Callable[[], list[NodeStatus]]
+
+    def role_changes(self, nodes: list[NodeStatus]) -> list[RoleChange] | None:
+        """Return the stored role changes, or None if the coordinator does not answer or `nodes` shows it without a quorum."""
+        members = [node.state == "up" for node in nodes if node.kind == "coordinator"]
+        if 2 * sum(members) <= len(members):
+            return None
+        try:
+            with contextlib.closing(self.coordinator.open()) as coordinator:
+                return read_role_changes(coordinator)
+        except FaunaError:
+            return None

@@ -8,6 +8,7 @@ from contextlib import closing
 from typing import Final
 
 from fauna.cluster.admin import group_of, switch_over
+from fauna.cluster.mariadb.lag import CAUGHT_UP_MS
 from fauna.cluster.peer_client import Peers
 from fauna.cluster.status import ClusterTarget, NodeStatus
 from fauna.cluster.tls import client_context
@@ -88,6 +89,6 @@ def _wait_until_healthy(cluster: ClusterTarget) -> dict[str, NodeStatus]:
 def _problem(node: NodeStatus) -> str:
     if node.state != "up":
         return f"is {node.state}"
-    if node.role == "replica" and node.lag_ms != 0:
+    if node.role == "replica" and (node.lag_ms is None or node.lag_ms >= CAUGHT_UP_MS):
         return "is not replicating" if node.lag_ms is None else f"is {node.lag_ms} ms behind"
     return ""

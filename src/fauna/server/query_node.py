@@ -12,6 +12,8 @@ import ssl
 
 import uvloop
 
+from fauna import background
+from fauna.cluster.topology import host_and_port
 from fauna.coordinator.protocol import Coordinator
 from fauna.errors import FaunaError
 from fauna.router.backend.discovery import Primary
@@ -32,7 +34,7 @@ from fauna.router.rewrite.row_views import RowViews
 from fauna.router.route_cache import Routes
 from fauna.router.session import RouterSession, Shared
 from fauna.server.standalone import Backend, describe_ports, first_start, prepare_process, start_web
-from fauna.serving.ports import Ports
+from fauna.serving.ports import Ports, advertised_address
 from fauna.session.client_info import ClientInfo
 from fauna.session.instance.instance import Instance
 from fauna.session.privileges.visible_changes import VisibleChanges
@@ -118,12 +120,17 @@ async def _serve(
     for number in (signal.SIGTERM, signal.SIGINT):
         asyncio.get_running_loop().add_signal_handler(number, stopping.set)
     watch = Watch(control, pool, accounts, globals_, definitions, kills)
-    presence = Registration(coordinator, name, f"{settings.host}:{server.port}")
+    members = primary.group.members.values() if primary.group is not None else ()
+    address = await asyncio.to_thread(
+        advertised_address, settings.host, server.port, [host_and_port(member.address) for member in members]
+    )
+    presence = Registration(coordinator, name, address)
     works = (presence.run(), pool.close_former_primary(), pool.reclaim_idle(), watch.run())
-    going_on = [asyncio.create_task(work) for work in works]
+    going_on = [background.start_task(work, work.__qualname__) for work in works]
     where = describe_ports(settings.host, server, web)
     print(f"faunadb {SERVER_VERSION}: ready for connections on {where}, query node {name}", flush=True)
     await stopping.wait()
+    background.begin_shutdown()
     await asyncio.gather(server.shutdown(), *([web.shutdown()] if web is not None else []))
     for task in going_on:
         task.cancel()

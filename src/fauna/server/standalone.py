@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING, Any
 
 import uvloop
 
+from fauna import background
 from fauna.access.accounts import new_password
 from fauna.access.acl import StoredAccount
 from fauna.access.change_stream_privileges import required_for_stream
@@ -182,8 +183,9 @@ def follow(settings: Settings, address: Address) -> int:
 
 
 def prepare_process(settings: Settings) -> None:
-    """Set up logging and resource limits for a server process."""
-    start_logging(settings.log_level.upper(), "%(asctime)s %(levelname)s %(name)s: %(message)s")
+    """Set up logging, supervision and resource limits for a server process."""
+    start_logging(settings.log_level.upper(), "%(asctime)s %(levelname)s %(name)s: %(message)s", settings.log_format)
+    background.supervise()
     raise_open_files_limit()
     pin_mmap_threshold()
     allow_deep_calls()
@@ -245,6 +247,7 @@ async def _serve(instance: Instance, settings: Settings, ports: Ports, failed: l
         instance.follower.stop_serving = stop_from_anywhere
     print(f"faunadb {SERVER_VERSION}: ready for connections on {where}, data in {settings.data}", flush=True)
     await stopping.wait()
+    background.begin_shutdown()
     instance.storage.growth.close()  # wake the clients that wait for new blocks
     await asyncio.gather(server.shutdown(), *([web.shutdown()] if web is not None else []))
 

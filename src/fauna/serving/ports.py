@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import socket
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 from typing import Final
 
@@ -75,3 +76,21 @@ class Ports:
         self.mysql.close()
         if self.https is not None:
             self.https.close()
+
+
+def advertised_address(host: str, port: int, peers: Iterable[tuple[str, int]]) -> str:
+    """Return the host:port at which others reach a listener. For a wildcard, that is the local address of a route to a peer."""
+    if host in ("", "0.0.0.0", "::"):
+        family = {"0.0.0.0": socket.AF_INET, "::": socket.AF_INET6}.get(host, socket.AF_UNSPEC)
+        host = next(filter(None, (_source_address(peer, family) for peer in peers)), socket.gethostname())
+    return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
+
+
+def _source_address(peer: tuple[str, int], family: int) -> str:
+    """Return the local address of the route to a peer, or "". Connecting a datagram socket sends nothing."""
+    with contextlib.suppress(OSError):
+        found, kind, _, _, address = socket.getaddrinfo(*peer, family, socket.SOCK_DGRAM)[0]
+        with socket.socket(found, kind) as probe:
+            probe.connect(address)
+            return str(probe.getsockname()[0])
+    return ""

@@ -40,6 +40,7 @@ class Server:
     follows    the member that it replicates from
     failed     its history prevents replicating from that member; it needs a new clone or another source
     listeners  the number of replicas that would acknowledge its commits
+    problem    why it is not able or has failed, as a clause for the log
     """
 
     installed: bool = True
@@ -50,6 +51,7 @@ class Server:
     follows: str | None = None
     failed: bool = False
     listeners: int = 0
+    problem: str = ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -121,18 +123,22 @@ class Do(Enum):
 
 @dataclass(frozen=True, slots=True)
 class Action:
+    """An agent's next step. `of` is the other node involved, and `why` is the reason, as a clause that follows "because"."""
+
     do: Do
     of: str = ""
+    why: str = field(default="", compare=False)
 
 
 WAIT: Final = Action(Do.WAIT)
+_NO_DATA: Final = "its data files are missing or incomplete"
 
 
 def decide(view: View, now_s: float) -> Action:
     if view.lease:
         return _with_lease(view, now_s)
     if view.server.writable:
-        return Action(Do.SHUT)
+        return Action(Do.SHUT, why="it no longer holds the leader lease")
     if _may_acquire_lease(view, now_s):
         return Action(Do.ACQUIRE_LEASE)
     return _without_lease(view)
@@ -146,15 +152,16 @@ def _with_lease(view: View, now_s: float) -> Action:
     if group is None:
         return Action(Do.BOOTSTRAP)
     if view.me not in group.voters:
-        return Action(Do.RESIGN)
+        return Action(Do.RESIGN, why="it is no longer a voting member of the group")
     if view.moved:
         return Action(Do.MOVE)
     if not server.running and server.installed and group.primary == view.me and view.began != view.lease:
         return Action(Do.START_LEADING)
     if not server.running or not server.able:
-        return Action(Do.RESIGN)  # another node can take over before this server recovers
+        # Another node can take over before this server recovers.
+        return Action(Do.RESIGN, why=server.problem if server.running else "its MariaDB server is not running")
     if view.began != view.lease and server.position >= first_of(view.lease):
-        return Action(Do.RESIGN)  # the epoch's first commit was not acknowledged in time; retry in a new epoch
+        return Action(Do.RESIGN, why="no replica acknowledged the first commit of its epoch in time")  # it retries in a new one
     if group.primary == view.me and group.state is State.OPEN and server.writable:
         return _leading(view, group, now_s)
     return _taking_over(view, group)
@@ -162,15 +169,15 @@ def _with_lease(view: View, now_s: float) -> Action:
 
 def _leading(view: View, group: Group, now_s: float) -> Action:
     if view.others_live and now_s >= view.alone_since_s + CUT_OFF_S:
-        return Action(Do.RESIGN)
+        return Action(Do.RESIGN, why=f"no replica has acknowledged a commit for {CUT_OFF_S:g} s, although their agents are alive")
     if view.began != view.lease:
         return Action(Do.BEGIN)  # the lease expired and was reacquired, with no other primary in between
     if group.epoch != view.lease:
         return Action(Do.OPEN)
     if group.candidate is not None and group.candidate != view.me and group.candidate in group.voters:
-        return Action(Do.SWITCHOVER, group.candidate)
+        return Action(Do.SWITCHOVER, group.candidate, "an operator requested it")
     if group.alone != (now_s >= view.alone_since_s + ALONE_S):
-        return Action(Do.TELL_ALONE)
+        return Action(Do.TELL_ALONE, why=f"{'a' if group.alone else 'no'} replica is acknowledging commits now")
     return WAIT
 
 
@@ -183,13 +190,27 @@ def _taking_over(view: View, group: Group) -> Action:
         furthest = max(view.fenced, key=lambda name: (view.fenced[name], name == view.me))
         if view.fenced[furthest] > view.server.position:
             # If the history here has diverged from that of the most advanced node, that node must take over.
-            return Action(Do.RESIGN) if view.server.failed else Action(Do.CATCH_UP, furthest)
+            if view.server.failed:
+                return Action(Do.RESIGN, why=f"it cannot replicate the newer transactions of {furthest}")
+            return Action(Do.CATCH_UP, furthest)
         # Nodes that have come back are told again; a node that cannot replicate clones this server first.
         attached = view.attached == view.lease and view.server.listeners
         return Action(Do.BEGIN) if attached else Action(Do.ATTACH)
     if group.epoch != view.lease:
-        return Action(Do.DECIDING)
+        return Action(Do.DECIDING, why=_why_promoted(view.me, group))
     return Action(Do.OPEN) if view.server.writable else Action(Do.ALLOW)
+
+
+def _why_promoted(me: str, group: Group) -> str:
+    if not group.epoch:
+        return "it created the group"
+    if group.primary == me:
+        return "it was the last primary and no other node took over"
+    if group.candidate == me:
+        return f"an operator requested a switchover from {group.primary}"
+    if group.state is State.CLOSED:
+        return f"the previous primary, {group.primary}, resigned"
+    return f"the leader lease of {group.primary} expired: that node died, froze or lost its connection to the coordinator"
 
 
 def is_complete(group: Group, fenced: Mapping[str, int]) -> bool:
@@ -229,7 +250,7 @@ def _without_lease(view: View) -> Action:
     leader = view.holder if view.holder in group.members and view.holder != view.me else None
     if not server.installed or server.failed:
         if leader is not None:
-            return Action(Do.CLONE, leader)
+            return Action(Do.CLONE, leader, server.problem if server.installed else _NO_DATA)
         # Without a primary, the server must run to report its position, or no node may be able to tell that it has every
         # commit.
         return Action(Do.START) if server.installed and not server.running else WAIT
@@ -238,7 +259,7 @@ def _without_lease(view: View) -> Action:
     if not server.running:
         return Action(Do.START)
     if leader == group.primary and group.state is not State.CLOSED and server.follows != leader:
-        return Action(Do.FOLLOW, leader)
+        return Action(Do.FOLLOW, leader, "its server was not replicating from the current primary")
     return WAIT
 
 
@@ -246,4 +267,4 @@ def _joining(group: Group, server: Server) -> Action:
     assert group.primary is not None
     if server.installed and server.running and server.follows == group.primary:
         return Action(Do.REGISTER)
-    return Action(Do.CLONE, group.primary)
+    return Action(Do.CLONE, group.primary, "it is joining the group")

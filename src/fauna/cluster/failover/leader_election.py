@@ -131,5 +131,4 @@ class LeaderLease:
                     self._changed.wait(left_s)
                     continue
                 self._lease = None
-            log.warning("leader lease expired; fencing this server")
             self._ended()

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import contextlib
 import fcntl
+import logging
 import os
 import select
 import signal
@@ -18,11 +19,14 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import IO, Final
 
+from fauna import background
 from fauna.cluster.local.local_cluster import LocalCluster
 from fauna.cluster.local.processes import Process, read_processes, write_processes
 from fauna.cluster.local.programs import LOG_NAME, Program
 from fauna.errors import StartError
+from fauna.printable import start_logging
 
+log = logging.getLogger("fauna")
 _LOCK: Final = "LOCK"
 _PASSWORD: Final = "FAUNADB_ROOT_PASSWORD"
 # A program that dies within this time of starting has a problem that will not go away at once.
@@ -76,6 +80,9 @@ class Supervisor:
                 del self._kept[name]
                 delay_s = _DELAY_S_MIN if now_s - kept.started_s > _STEADY_S else min(2 * kept.delay_s, _DELAY_S_MAX)
                 self._late[name] = now_s + delay_s, delay_s
+                status = kept.process.returncode
+                how = f"was killed by signal {-status}" if status < 0 else f"exited with status {status}"
+                log.warning("%s %s and is restarted in %.1f s; see %s", name, how, delay_s, self._directory / name / LOG_NAME)
         self._stop([name for name in self._kept if name not in wanted])
         for name, program in wanted.items():
             at_s, delay_s = self._late.get(name, (0.0, _DELAY_S_MIN))
@@ -105,10 +112,10 @@ def start_supervisor(directory: Path, password: str) -> None:
     """Start the supervisor in the background unless it is running. `password` is root's, for a new cluster."""
     if supervisor_of(directory) is not None:
         return
-    with open(directory / LOG_NAME, "ab") as log:
+    with open(directory / LOG_NAME, "ab") as output:
         subprocess.Popen(
             [sys.executable, "-P", "-m", "fauna.cluster.local.supervisor", str(directory.absolute())], stdin=subprocess.DEVNULL,
-            stdout=log, stderr=log, start_new_session=True, env={**os.environ, _PASSWORD: password},
+            stdout=output, stderr=output, start_new_session=True, env={**os.environ, _PASSWORD: password},
         )  # fmt: skip
 
 
@@ -152,6 +159,8 @@ def _lock(directory: Path) -> IO[str]:
 
 
 def main(directory: Path) -> None:
+    start_logging(logging.INFO, "%(asctime)s %(levelname)s %(message)s", os.environ.get("FAUNADB_LOG_FORMAT", "text"))
+    background.supervise()
     with _lock(directory):
         Supervisor(directory).run()
 

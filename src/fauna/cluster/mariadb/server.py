@@ -10,6 +10,7 @@ from typing import Any, Final
 from fauna.cluster.failover import decide
 from fauna.cluster.failover.gtid import position_of
 from fauna.cluster.mariadb.clone import POSITION_FILE
+from fauna.cluster.mariadb.lag import ReplicationLag
 from fauna.cluster.mariadb.process import START_S_MAX, Place, ServerProcess
 from fauna.cluster.mariadb.relay_logs import apply_relay_logs
 from fauna.cluster.mariadb.settings import differences
@@ -26,6 +27,8 @@ PULSE_S: Final = 1.0
 COMMIT_S_MAX: Final = 3.0
 UNHEARD_S: Final = 1.0
 _UNREACHABLE_POSITION: Final = 1236  # the primary's binlog lacks this server's last transaction
+_DISK_FULL: Final = f"its disk has less than {ROOM_BYTES_MIN >> 20} MiB free"
+_CANNOT_COMMIT: Final = f"its server has not completed a test commit for {COMMIT_S_MAX:g} s"
 
 
 class Server:
@@ -37,6 +40,8 @@ class Server:
         self.hands = threading.RLock()
         self.writable = False
         self.failed = False
+        self.failure = "its history prevents it from replicating"  # why it has `failed`, as a clause for the log
+        self._lag = ReplicationLag()
         self._was_full = False
         self._tried_s = self._committed_s = 0.0
         self._heard = 0, 0.0  # the count of acknowledged commits, and when it last rose or no commit was waiting
@@ -51,7 +56,8 @@ class Server:
             self.process.start(is_primary=is_primary)
             try:
                 self._wait_until_it_is_whole()
-            except FaunaError:
+            except FaunaError as problem:
+                self.failure = f"its server could not be started: {problem}"
                 # If it kept running it would be told to replicate, which deletes the unapplied relay logs.
                 self.process.kill()
                 self.failed = True
@@ -107,23 +113,27 @@ class Server:
         room = self.has_room()
         if not self.process.running:
             installed = self.process.is_installed
-            return decide.Server(installed, running=False, able=not installed or room, failed=self.failed)
+            return decide.Server(installed, running=False, able=not installed or room, failed=self.failed, problem=self.failure)
         try:
             status = self.sql.replication()
-            position = position_of(*self.sql.positions(), status.get("Gtid_IO_Pos"))
+            applied = position_of(*self.sql.positions())
+            position = max(applied, position_of(status.get("Gtid_IO_Pos")))
+            self._lag.note(status, applied)
             listeners = self._listeners()
             able = room and (not self.writable or self._can_commit(listeners))
-        except ServerFailed:
+        except ServerFailed as problem:
             if room and self._was_full:
                 self.process.kill()  # MariaDB waits a full minute before it checks for free space again
             self._was_full = not room
-            return decide.Server(able=False, writable=self.writable, failed=self.failed)
+            silent = f"its server does not answer ({problem})" if room else _DISK_FULL
+            return decide.Server(able=False, writable=self.writable, failed=self.failed, problem=silent)
         self._was_full = not room
         if status.get("Last_IO_Errno") == _UNREACHABLE_POSITION or status.get("Last_SQL_Errno"):
             self.failed = True
+            self.failure = f"its server cannot replicate: {status.get('Last_SQL_Error') or status.get('Last_IO_Error')}"
         return decide.Server(
             able=able, writable=self.writable, position=position, follows=_followed(status, names), failed=self.failed,
-            listeners=listeners,
+            listeners=listeners, problem=self.failure if able else _CANNOT_COMMIT if room else _DISK_FULL,
         )  # fmt: skip
 
     def _can_commit(self, listeners: int) -> bool:
@@ -158,24 +168,25 @@ class Server:
 
     def lag_ms(self) -> int | None:
         """Return the replication lag, or None if the server is not replicating or the lag is unknown."""
-        behind = self.sql.replication().get("Seconds_Behind_Master")
-        return None if behind is None else int(behind) * 1000
+        status = self.sql.replication()
+        return self._lag.note(status, position_of(*self.sql.positions()))
 
     # ── replication ──
 
-    def follow(self, address: str, user: str) -> None:
-        """Replicate from `address`, unless the server already does."""
+    def follow(self, address: str, user: str) -> bool:
+        """Replicate from `address`. Return False if the server already does."""
         there = host_and_port(address)
         with self.hands:
             place = self.process.place
             certificates = self.process.run_as.seen(place.readable_certificates) if place.certificates is not None else ""
             status = self.sql.replication()
             if _followed(status, {there: address}) is not None and not status["Last_IO_Errno"]:
-                return
+                return False
             if status:
                 self.sql.stop_receiving()  # otherwise the received changes would be deleted
             self.failed = False
             self.sql.follow(*there, user, certificates)
+            return True
 
 
 def _followed(status: dict[str, Any], names: dict[tuple[str, int], str]) -> str | None:

@@ -6,6 +6,7 @@ import asyncio
 import logging
 from typing import Final
 
+from fauna import background
 from fauna.cluster.topology import GROUP, Group
 from fauna.coordinator.protocol import Coordinator
 
@@ -32,7 +33,7 @@ class Primary:
         """Start watching, and return after the first read, even if there is no group yet."""
         self._end_watch = await asyncio.to_thread(self._coordinator.watch, GROUP, self._tell)
         await self._read()
-        self._watching = self._loop.create_task(self._watch())
+        self._watching = background.start_task(self._watch(), "topology watcher")
 
     async def close(self) -> None:
         if self._watching is not None:

@@ -1,0 +1,59 @@
+"""Fail-fast supervision of background threads and asyncio tasks.
+
+A server without its lease renewer, poller or committer still accepts connections, but no longer keeps its promises. The process
+therefore exits at once, and its service manager restarts it. An exit without cleanup is as safe as SIGKILL, whereas a clean
+shutdown may wait forever for the task that has died.
+
+Only FaunaDB's own processes call `supervise`. In an application that embeds FaunaDB, a failure is only logged.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import os
+import threading
+from collections.abc import Coroutine
+from typing import Any, Final
+
+log = logging.getLogger("fauna")
+EXIT_STATUS: Final = 70  # EX_SOFTWARE
+_supervised = threading.Event()
+
+
+def supervise() -> None:
+    """From now on, end the process when any thread or a task from `start_task` fails."""
+    _supervised.set()
+    threading.excepthook = _thread_failed
+
+
+def begin_shutdown() -> None:
+    """Only log failures from now on, so that they cannot interrupt a clean shutdown."""
+    _supervised.clear()
+
+
+def start_task(work: Coroutine[Any, Any, None], name: str) -> asyncio.Task[None]:
+    """Start a task that must run until it is cancelled. Returning counts as a failure."""
+    task = asyncio.create_task(work, name=name)
+    task.add_done_callback(_task_ended)
+    return task
+
+
+def _task_ended(task: asyncio.Task[None]) -> None:
+    if not task.cancelled():
+        _died(f"task '{task.get_name()}'", task.exception())
+
+
+def _thread_failed(failure: threading.ExceptHookArgs) -> None:
+    _died(f"thread '{failure.thread.name if failure.thread is not None else 'unknown'}'", failure.exc_value)
+
+
+def _died(what: str, problem: BaseException | None) -> None:
+    how = f"failed with {type(problem).__name__}: {problem}" if problem is not None else "ended unexpectedly"
+    if not _supervised.is_set():
+        log.error("the background %s %s", what, how, exc_info=problem)
+        return
+    try:
+        log.critical("the background %s %s; this process exits with status %d", what, how, EXIT_STATUS, exc_info=problem)
+    finally:
+        os._exit(EXIT_STATUS)
