@@ -1,15 +1,20 @@
-"""A minimal stand-in for an agent's proxy: it logs in to one MariaDB server and copies bytes in both directions."""
+"""A stand-in for an agent: it logs in to one MariaDB server over TCP, and leaves the connection to the proxy's own sessions."""
 
 from __future__ import annotations
 
 import asyncio
 import json
+import socket
 import ssl
-from typing import Any
+from typing import Any, cast
 
+import pymysql
 from pymysql._auth import scramble_native_password
 
 from fauna.access.passwords import MYSQL_NATIVE_PASSWORD
+from fauna.cluster.failover.fence import FenceState
+from fauna.cluster.proxy.sessions import ProxySessions
+from fauna.cluster.proxy.tls_connection import accepted
 from fauna.wire.framing import frame
 
 CLIENT_LONG_PASSWORD = 1
@@ -17,7 +22,13 @@ ALWAYS = 1 << 9 | 1 << 13 | 1 << 15 | 1 << 16 | 1 << 17 | 1 << 18 | 1 << 19 | 1 
 
 
 class TestBackend:
-    """server  host, port, user and password of MariaDB; open: whether it lets anybody in; silent: as if its machine were gone"""
+    """A proxy whose fence is always open.
+
+    server          host, port, user and password of MariaDB
+    open            it admits connections
+    silent          it does not answer greetings, as if its machine were gone
+    takes_commands  False: it behaves like a proxy of a release without proxy commands
+    """
 
     __test__ = False
 
@@ -25,67 +36,81 @@ class TestBackend:
         self.server = server
         self.open = True
         self.silent = False
-        self.lines: set[asyncio.StreamWriter] = set()
+        self.takes_commands = True
         self.hellos: list[dict[str, Any]] = []
+        fence_state = FenceState()
+        fence_state.open_for(1, 0, is_primary=True, until_s=float("inf"))
+        self.sessions = ProxySessions(fence_state, lambda connection: asyncio.to_thread(self._kill, connection))
         self._tls = tls
 
     async def listen(self, port: int = 0) -> int:
-        self._listening = await asyncio.start_server(self._come, "127.0.0.1", port, ssl=self._tls)
+        def protocol() -> asyncio.Protocol:
+            return accepted(_Greeting(self), self._tls) if self._tls else _Greeting(self)
+
+        self._listening = await asyncio.get_running_loop().create_server(protocol, "127.0.0.1", port)
         return int(self._listening.sockets[0].getsockname()[1])
 
     def slam(self) -> None:
         """Close all connections and refuse new ones, as when the server dies."""
         self.open = False
-        for line in list(self.lines):
-            line.transport.abort()
+        self.sessions.end()
 
-    async def _come(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-        if self.silent:
-            await reader.read()
-        hello = json.loads(await reader.readline())
+    async def admit(self, client: asyncio.Transport, hello: dict[str, Any]) -> None:
         self.hellos.append(hello)
         if not self.open:
-            writer.write(json.dumps({"error": [1290, "HY000", "this server does not lead"]}).encode() + b"\n")
-            writer.close()
+            client.write(json.dumps({"error": [1290, "HY000", "this server does not lead"]}).encode() + b"\n")
+            client.close()
             return
-        there, back, greeting = await self._log_in(int(hello.get("capabilities", 0)))
-        writer.write(json.dumps(greeting).encode() + b"\n")
-        self.lines |= {writer, back}
-        await asyncio.gather(_copy(reader, back), _copy(there, writer))
-        self.lines -= {writer, back}
+        server, greeting = await asyncio.to_thread(self._log_in, int(hello.get("capabilities", 0)))
+        takes_commands = self.takes_commands and bool(hello.get("commands"))
+        session = await self.sessions.attach(server, greeting["connection"], takes_commands=takes_commands)
+        session.start(client, json.dumps(greeting | ({"commands": True} if takes_commands else {})).encode() + b"\n")
 
-    async def _log_in(self, wanted: int) -> tuple[asyncio.StreamReader, asyncio.StreamWriter, dict[str, Any]]:
+    def _kill(self, connection: int) -> None:
         host, port, user, password = self.server
-        reader, writer = await asyncio.open_connection(host, port)
-        greeting = await _packet(reader)
+        with pymysql.connect(host=host, port=port, user=user, password=password, ssl_disabled=True) as killer:
+            try:
+                killer.query(f"KILL QUERY {connection}")
+            except pymysql.MySQLError as problem:
+                assert problem.args[0] == 1094, problem
+
+    def _log_in(self, wanted: int) -> tuple[socket.socket, dict[str, Any]]:
+        host, port, user, password = self.server
+        server = socket.create_connection((host, port))
+        greeting = _packet(server)
         version, _, rest = greeting[1:].partition(b"\0")
         nonce = rest[4:12] + rest[31:43]
         there = int.from_bytes(rest[13:15] + rest[18:20], "little") | int.from_bytes(rest[27:31], "little") << 32
         capabilities = (wanted | ALWAYS) & there & ~CLIENT_LONG_PASSWORD
         answer = scramble_native_password(password.encode(), nonce)
-        writer.write(frame(
+        server.sendall(frame(
             (capabilities & 0xFFFFFFFF).to_bytes(4, "little") + (1 << 30).to_bytes(4, "little") + b"\x2d" + bytes(19)
             + (capabilities >> 32).to_bytes(4, "little") + user.encode() + b"\0" + bytes([len(answer)]) + answer
             + MYSQL_NATIVE_PASSWORD.encode() + b"\0", 1,
         ))  # fmt: skip
-        reply = await _packet(reader)
+        reply = _packet(server)
         assert reply[0] == 0, reply
-        return reader, writer, {
+        server.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        return server, {
             "capabilities": capabilities, "connection": int.from_bytes(rest[:4], "little"), "version": version.decode(),
         }  # fmt: skip
 
 
-async def _packet(reader: asyncio.StreamReader) -> bytes:
-    head = await reader.readexactly(4)
-    return await reader.readexactly(int.from_bytes(head[:3], "little"))
+class _Greeting(asyncio.Protocol):
+    def __init__(self, backend: TestBackend) -> None:
+        self._backend = backend
+        self._silent = backend.silent
+        self._line = b""
+
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        self._transport = cast(asyncio.Transport, transport)
+
+    def data_received(self, data: bytes) -> None:
+        self._line += data
+        if b"\n" in data and not self._silent:
+            self._admitting = asyncio.ensure_future(self._backend.admit(self._transport, json.loads(self._line)))
 
 
-async def _copy(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-    try:
-        while data := await reader.read(1 << 16):
-            writer.write(data)
-            await writer.drain()
-    except OSError:
-        pass
-    finally:
-        writer.close()
+def _packet(server: socket.socket) -> bytes:
+    head = server.recv(4, socket.MSG_WAITALL)
+    return server.recv(int.from_bytes(head[:3], "little"), socket.MSG_WAITALL)

@@ -14,7 +14,7 @@ from tests.router.test_statements import run
 
 def connections(group: Cluster) -> int:
     """Count the query node's backend connections."""
-    return len(group.backend.lines) // 2
+    return len(group.backend.sessions.by_connection)
 
 
 def test_idle_clients_share_the_pool(group: Cluster) -> None:

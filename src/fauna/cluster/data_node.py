@@ -22,9 +22,11 @@ from fauna.cluster.mariadb.settings import FILE_NAME, must_be_safe
 from fauna.cluster.peer_client import Peers
 from fauna.cluster.proxy.kill import end_statement
 from fauna.cluster.proxy.listener import Proxy
+from fauna.cluster.proxy.stored_version import stored_catalog_version
 from fauna.cluster.tls import client_context, server_context
 from fauna.cluster.topology import Member
 from fauna.coordinator.protocol import Coordinator
+from fauna.operating_system import raise_open_files_limit
 
 FAILOVERS_MAX: Final = 10
 _THREADS: Final = 32
@@ -75,13 +77,15 @@ class DataNode:
         self._threads = ThreadPoolExecutor(_THREADS, "proxy")
         kill = partial(end_statement, server.sql)
         self._proxy = Proxy(
-            fence_state, self.agent.handlers, self.agent.handlers.copy, kill, lambda: server.process.socket, self._threads
-        )
+            fence_state, self.agent.handlers, self.agent.handlers.copy, kill, lambda: server.process.socket,
+            partial(stored_catalog_version, server.sql), self._threads,
+        )  # fmt: skip
         self._tls = server_context(options.certificates)
         self._loop = uvloop.new_event_loop()
 
     def run(self) -> None:
         """Run until the agent is stopped. The server process ends when the calling thread does."""
+        raise_open_files_limit()  # each session has two sockets
         self._loop.run_until_complete(self._proxy.open(self._options.host, self._options.port, self._tls))
         serving = threading.Thread(target=self._loop.run_forever, name="proxy", daemon=True)
         serving.start()

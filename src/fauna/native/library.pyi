@@ -130,6 +130,31 @@ class TlsRecords:
 
 def with_records(wrap: Callable[[], ssl.SSLObject], /) -> tuple[ssl.SSLObject, TlsRecords | None]: ...
 
+OFFLOADS_MAX: int
+
+class ProxyFence:
+    def set(self, open_until_s: float, draining: bool, /) -> None: ...
+    def set_catalog_version(self, version: int, /) -> None: ...
+
+class ProxyOffload:
+    def is_over(self) -> bool: ...
+    def is_answered(self) -> bool: ...
+    def take_back(self) -> tuple[tuple[int, bool, bool, bool, int, int], tuple[bytes, bytes, bytes, bytes]]: ...
+
+class ProxyThread:
+    def offload_socket(
+        self,
+        socket: tuple[int, TlsRecords | None, Notifier, int],
+        generations: tuple[()],
+        server: int,
+        fence: ProxyFence,
+        takes_commands: bool,
+        position: tuple[int, bool, bool, bool, int, int],
+        /,
+    ) -> ProxyOffload | None: ...
+    def offloads(self) -> int: ...
+    def close(self) -> None: ...
+
 class RelayOffload:
     """A socket pair offloaded to a relay thread; see `fauna.router.relay_threads`."""
 

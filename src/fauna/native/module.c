@@ -60,6 +60,7 @@ static int (*const parts[])(PyObject *) = {
     add_change_capture,
     add_plain_replies,
     add_progress,
+    add_proxy_threads,
     add_queries,
     add_read_transactions,
     add_reader_threads,

@@ -59,6 +59,7 @@ int add_values(PyObject *module);
 int add_read_transactions(PyObject *module);
 int add_reader_threads(PyObject *module);
 int add_plain_replies(PyObject *module);
+int add_proxy_threads(PyObject *module);
 int add_relay_threads(PyObject *module);
 int add_tls_records(PyObject *module);
 int add_senders(PyObject *module);

@@ -60,8 +60,7 @@ Received receive(Line *self, Room *room, size_t bytes_max, Buffer *plain) {
   return IS_THE_LOOPS;
 }
 
-/* Keep bytes for the event loop. If memory runs out they are lost, so the connection is shut down. */
-static void keep_for_loop(const Line *line, Buffer *kept, const unsigned char *bytes, size_t size) {
+void keep_for_loop(const Line *line, Buffer *kept, const unsigned char *bytes, size_t size) {
   if (size) buffer_put(kept, bytes, size);
   if (kept->failed) shutdown(line->socket, SHUT_RDWR);
 }

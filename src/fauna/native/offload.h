@@ -66,6 +66,9 @@ typedef enum { NOTHING_YET, HAS_COME, IS_THE_LOOPS } Received;
 /* Append received bytes to `plain`. IS_THE_LOOPS: the connection is closed or broken, which the event loop will also see. */
 Received receive(Line *self, Room *room, size_t bytes_max, Buffer *plain);
 
+/* Keep bytes for the event loop. If memory runs out they are lost, so the connection is shut down. */
+void keep_for_loop(const Line *line, Buffer *kept, const unsigned char *bytes, size_t size);
+
 /* Send bytes. Return 0 if the connection is broken or the socket did not accept all of them. */
 int is_sent(Line *self, Room *room, const unsigned char *bytes, size_t size);
 

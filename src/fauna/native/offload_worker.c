@@ -11,6 +11,11 @@ static int is_polled(OffloadWorker *self, int descriptor, int known_by) {
   return epoll_ctl(self->poll, EPOLL_CTL_ADD, descriptor, &event) == 0;
 }
 
+int poll_for(OffloadWorker *self, const Offload *offload, const Line *line, uint32_t events) {
+  struct epoll_event event = {events, {.u32 = (uint32_t)(2 * offload->slot + (line == &offload->server))}};
+  return epoll_ctl(self->poll, EPOLL_CTL_MOD, line->socket, &event) == 0;
+}
+
 /* Requires the lock. */
 static void end_offload(OffloadWorker *self, Offload *offload) {
   if (offload->is_over) return;

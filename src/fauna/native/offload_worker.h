@@ -12,7 +12,7 @@ enum { OFFLOADS_MAX = 256 };
 
 typedef struct OffloadWorker OffloadWorker;
 
-/* Called in the thread when this connection of the offload may be readable. Returns 0 to end the offload. */
+/* Called in the thread when this connection of the offload may be ready. Returns 0 to end the offload. */
 typedef int (*Serve)(OffloadWorker *self, Offload *offload, Line *line);
 
 /* Called at least once when the offload is over, in any thread and without the GIL. */
@@ -40,6 +40,10 @@ int begin_worker(OffloadWorker *self, Serve serve, Leave leave);
 
 /* Steal the reference to the offload and return it, or None if the thread accepts no more. */
 PyObject *accept_socket(OffloadWorker *self, Offload *offload);
+
+/* Change the epoll events for which a line is served, initially EPOLLIN. Only `serve` may call this. Return 0 on failure, as
+   when the offload is being taken back. */
+int poll_for(OffloadWorker *self, const Offload *offload, const Line *line, uint32_t events);
 
 /* Wait until the thread no longer uses the offload. Return 0 with an exception set on failure. */
 int take_back(Offload *offload);

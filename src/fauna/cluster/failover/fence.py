@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import threading
+from collections.abc import Callable
 from typing import Final
 
 from fauna.errors import SqlError
@@ -24,29 +25,53 @@ class FenceState:
     draining        running commands finish, and new ones are not forwarded
     """
 
-    __slots__ = ("_lock", "catalog", "draining", "epoch", "is_primary", "open_until_s")
+    __slots__ = ("_draining", "_lock", "_mirror", "catalog", "epoch", "is_primary", "open_until_s")
 
     def __init__(self) -> None:
         self.open_until_s = 0.0
         self.epoch = 0
         self.catalog = 0
         self.is_primary = False
-        self.draining = False
+        self._draining = False
+        self._mirror: Callable[[float, bool], None] | None = None
         self._lock = threading.Lock()  # taken by writers only; the proxy reads without it
 
     def open_for(self, epoch: int, catalog: int, *, is_primary: bool, until_s: float) -> None:
         with self._lock:
             self.epoch, self.catalog, self.is_primary, self.open_until_s = epoch, catalog, is_primary, until_s
+            self._changed()
 
     def extend(self, until_s: float) -> None:
         """Extend the primary's deadline. A closed fence stays closed."""
         with self._lock:
             if self.is_primary and self.open_until_s:
                 self.open_until_s = until_s
+                self._changed()
 
     def shut(self) -> None:
         with self._lock:
-            self.open_until_s, self.is_primary, self.draining = 0.0, False, False
+            self.open_until_s, self.is_primary, self._draining = 0.0, False, False
+            self._changed()
+
+    @property
+    def draining(self) -> bool:
+        return self._draining
+
+    @draining.setter
+    def draining(self, draining: bool) -> None:
+        with self._lock:
+            self._draining = draining
+            self._changed()
+
+    def mirror_to(self, mirror: Callable[[float, bool], None]) -> None:
+        """Pass `open_until_s` and `draining` to `mirror`, now and as part of each change, for threads without the GIL."""
+        with self._lock:
+            self._mirror = mirror
+            self._changed()
+
+    def _changed(self) -> None:
+        if self._mirror is not None:
+            self._mirror(self.open_until_s, self._draining)
 
     @property
     def open(self) -> bool:

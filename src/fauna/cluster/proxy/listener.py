@@ -1,7 +1,7 @@
 """The proxy's listener: the only route to the MariaDB server, for query nodes and other agents.
 
 Both present a certificate of the cluster and send one line of JSON. A query node gets one line in reply and is then connected
-to the server, already logged in. An agent's line is a request (`ask`), and the reply ends the connection.
+to the server, already logged in (`sessions`). An agent's line is a request (`ask`), and the reply ends the connection.
 """
 
 from __future__ import annotations
@@ -11,20 +11,22 @@ import json
 import logging
 import ssl
 from collections.abc import Callable, Iterator
-from concurrent.futures import Executor
+from concurrent.futures import Executor, ThreadPoolExecutor
 from typing import Any, Final, cast
 
-from fauna.cluster.failover.fence import NOT_DONE, FenceState
+from fauna.cluster.failover.fence import FenceState
 from fauna.cluster.proxy.keepalive import enable_keepalive
-from fauna.cluster.proxy.kill import killed_by
 from fauna.cluster.proxy.server_login import log_in
+from fauna.cluster.proxy.sessions import ProxySessions
 from fauna.cluster.proxy.tls_connection import accepted
-from fauna.errors import FaunaError, SqlError, error
+from fauna.errors import FaunaError, SqlError
 
 log = logging.getLogger("fauna")
 _LINE_BYTES_MAX: Final = 64 * 1024
 _HELLO_S_MAX: Final = 10.0
-_LAST_WORD_S: Final = 5.0
+_BACKLOG: Final = 4096
+_LOGIN_THREADS: Final = 4
+_KILL_THREADS: Final = 16
 
 Reply = dict[str, Any]
 
@@ -32,10 +34,11 @@ Reply = dict[str, Any]
 class Proxy:
     """The proxy of a data node. It runs on one event loop.
 
-    ask     handles an agent's request; called in a thread
-    copy    streams the server's files for a new member or a backup; called in a thread
-    kill    kills the statement on a server connection; called in a thread
-    socket  returns the path of the server's socket
+    ask             handles an agent's request; called in one of `threads`, which no query node can occupy
+    copy            streams the server's files for a new member or a backup; called likewise
+    kill            kills the statement on a server connection; called in a thread
+    server_socket   returns the path of the server's socket
+    stored_version  returns the catalog version that the server has; called in a thread
     """
 
     def __init__(
@@ -45,60 +48,85 @@ class Proxy:
         copy: Callable[[Reply], Iterator[bytes]],
         kill: Callable[[int], None],
         server_socket: Callable[[], str],
+        stored_version: Callable[[], int],
         threads: Executor,
     ) -> None:
         self.fence_state = fence_state
         self.ask = ask
         self.copy = copy
-        self.kill = kill
-        self.server_socket = server_socket
         self.threads = threads
-        self.sessions: set[ProxyConnection] = set()
+        self.sessions = ProxySessions(fence_state, self._kill_in_thread)
+        self._kill = kill
+        self._server_socket = server_socket
+        self._stored_version = stored_version
+        self._logins = ThreadPoolExecutor(_LOGIN_THREADS, "login")
+        self._kills = ThreadPoolExecutor(_KILL_THREADS, "kill")
+        self._version_epoch = -1  # the epoch in which the stored catalog version was read last
+        self._reading_version = asyncio.Lock()
         self._listening: asyncio.Server | None = None
 
     async def open(self, host: str, port: int, tls: ssl.SSLContext) -> None:
         self._listening = await asyncio.get_running_loop().create_server(
-            lambda: accepted(ProxyConnection(self), tls), host, port, backlog=512
+            lambda: accepted(ProxyConnection(self), tls), host, port, backlog=_BACKLOG
         )
+
+    async def admit(self, client: asyncio.Transport, hello: Reply) -> None:
+        """Connect a query node to the server and answer its greeting; raise FaunaError if it is refused."""
+        epoch, catalog, takes_commands = int(hello["epoch"]), int(hello["catalog"]), bool(hello.get("commands"))
+        self.fence_state.check_admission(epoch, catalog)
+        await self._read_stored_version(epoch)
+        login = await asyncio.get_running_loop().run_in_executor(
+            self._logins, log_in, self._server_socket(), int(hello.get("capabilities", 0))
+        )
+        session = await self.sessions.attach(login.socket, login.connection, takes_commands=takes_commands)
+        try:
+            self.fence_state.check_admission(epoch, catalog)
+        except SqlError:
+            session.end()
+            raise
+        answer = {"capabilities": login.capabilities, "connection": login.connection, "version": login.version,
+                  "role": "primary" if self.fence_state.is_primary else "replica", "commands": takes_commands}  # fmt: skip
+        session.start(client, _line(answer))
+
+    async def _read_stored_version(self, epoch: int) -> None:
+        """Read the catalog version before a primary's first session of an epoch. Query nodes report all later changes."""
+        async with self._reading_version:
+            if self.fence_state.is_primary and self._version_epoch != epoch:
+                stored = await asyncio.get_running_loop().run_in_executor(self._logins, self._stored_version)
+                self.sessions.raise_catalog_version(stored)
+                self._version_epoch = epoch
+
+    async def _kill_in_thread(self, connection: int) -> None:
+        await asyncio.get_running_loop().run_in_executor(self._kills, self._kill, connection)
 
     @property
     def quiet(self) -> bool:
         """Return whether no forwarded command is waiting for its result."""
-        return all(client.answered for client in list(self.sessions))
+        return self.sessions.quiet
 
     def dismiss_sessions(self) -> None:
         """Close the sessions that are not waiting for a result."""
-        for client in list(self.sessions):
-            if client.answered:
-                client.dismiss()
+        self.sessions.dismiss()
 
     def end_sessions(self) -> None:
         """Abort all sessions at once; pending results are lost."""
-        for client in list(self.sessions):
-            client.end()
+        self.sessions.end()
 
     def close(self) -> None:
         if self._listening is not None:
             self._listening.close()
-        self.end_sessions()
+        self.sessions.close()
+        self._logins.shutdown(wait=False, cancel_futures=True)
+        self._kills.shutdown(wait=False, cancel_futures=True)
 
 
 class ProxyConnection(asyncio.Protocol):
-    """A connection to the proxy. With `inner` set, it is a query node's backend connection.
-
-    answered  the server has begun to answer the last command, so the next data is a new command or a requested file
-    over      the server's side was closed cleanly
-    """
+    """A connection to the proxy, until it becomes a session or its request is answered."""
 
     def __init__(self, proxy: Proxy) -> None:
         self.transport: asyncio.Transport
-        self.inner: Inner | None = None
-        self.answered = True
-        self.connection = 0
         self._proxy = proxy
-        self._fence_state = proxy.fence_state
         self._line = b""
-        self.over = False
         self._greeting: asyncio.Task[None] | None = None
         self._writable = asyncio.Event()
         self._writable.set()
@@ -109,16 +137,6 @@ class ProxyConnection(asyncio.Protocol):
         self._too_late = asyncio.get_running_loop().call_later(_HELLO_S_MAX, self.transport.abort)
 
     def data_received(self, data: bytes) -> None:
-        if self.inner is not None:
-            if self._fence_state.open and not (self.over or self._fence_state.draining):
-                if data[5:6] in _MAY_KILL and data[4:5] == b"\x03" and (killed := killed_by(data[5:])) is not None:
-                    self._killing = asyncio.get_running_loop().create_task(self._kill(*killed))
-                    return
-                self.answered = False
-                self.inner.transport.write(data)
-            else:
-                self._refuse(data)
-            return
         self._line += data
         if self._greeting is not None or len(self._line) > _LINE_BYTES_MAX:
             self.transport.abort()  # the peer sent more before the reply, or its line is too long
@@ -132,42 +150,19 @@ class ProxyConnection(asyncio.Protocol):
             if "copy" in hello or "backup" in hello:
                 await self._send_copy(hello)
                 return
-            if "ask" in hello or "status" in hello:
-                answer = await asyncio.get_running_loop().run_in_executor(self._proxy.threads, self._proxy.ask, hello)
-            else:
-                answer = await self._let_in(hello)
+            if "ask" not in hello and "status" not in hello:
+                await self._proxy.admit(self.transport, hello)
+                return
+            answer = await asyncio.get_running_loop().run_in_executor(self._proxy.threads, self._proxy.ask, hello)
         except SqlError as refused:
             answer = {"error": [refused.errno, refused.sqlstate, refused.message]}
         except FaunaError as problem:
             answer = {"error": [1105, "HY000", str(problem)]}
         except (ValueError, TypeError, KeyError, AttributeError) as problem:
             answer = {"error": [1043, "08S01", f"invalid greeting for a data node's proxy: {problem!r}"]}
-        if self.transport.is_closing():
-            return
-        self.transport.write(json.dumps(answer).encode() + b"\n")
-        if self.inner is None:
+        if not self.transport.is_closing():
+            self.transport.write(_line(answer))
             self.transport.close()
-        else:
-            self.inner.transport.resume_reading()
-
-    async def _kill(self, connection: int, ends: bool) -> None:
-        """Kill a statement, withholding its result until the result can be trusted."""
-        session = next((client for client in self._proxy.sessions if client.connection == connection), None)
-        if session is None or session.inner is None:
-            self.transport.write(_error(error("NO_SUCH_THREAD", connection)))
-            return
-        session.inner.transport.pause_reading()
-        try:
-            await asyncio.get_running_loop().run_in_executor(self._proxy.threads, self._proxy.kill, connection)
-        except FaunaError as problem:
-            session.end()
-            self.transport.write(_error(SqlError(1105, "HY000", str(problem))))
-            return
-        if ends:
-            session.end()
-        elif not session.inner.transport.is_closing():
-            session.inner.transport.resume_reading()
-        self.transport.write(_OK)
 
     async def _send_copy(self, hello: Reply) -> None:
         """Send a copy as fast as the peer reads it. After a failure, the final piece is missing."""
@@ -184,100 +179,16 @@ class ProxyConnection(asyncio.Protocol):
             await loop.run_in_executor(threads, copy.close)  # type: ignore[attr-defined]
             self.transport.close()
 
-    async def _let_in(self, hello: Reply) -> Reply:
-        loop, fence_state = asyncio.get_running_loop(), self._fence_state
-        fence_state.check_admission(int(hello["epoch"]), int(hello["catalog"]))
-        login = await loop.run_in_executor(
-            self._proxy.threads, log_in, self._proxy.server_socket(), int(hello.get("capabilities", 0))
-        )
-        _, inner = await loop.create_unix_connection(lambda: Inner(self), sock=login.socket)
-        if self.transport.is_closing() or not fence_state.open:
-            inner.transport.abort()
-            fence_state.check_admission(int(hello["epoch"]), int(hello["catalog"]))
-        self.inner = inner
-        self.connection = login.connection
-        self._proxy.sessions.add(self)
-        return {"capabilities": login.capabilities, "connection": login.connection, "version": login.version,
-                "role": "primary" if fence_state.is_primary else "replica"}  # fmt: skip
-
-    def _refuse(self, data: bytes) -> None:
-        """Answer a new command with NOT_DONE. Data that continues a command is lost with that command."""
-        if self.answered and data[3:4] == b"\0":
-            self.transport.write(_NOT_DONE)
-            if self.over:
-                self.transport.close()
-        elif self._fence_state.open and not self.over:  # while it drains
-            assert self.inner is not None
-            self.inner.transport.write(data)
-        else:
-            self.transport.abort()
-
-    def end(self) -> None:
-        """Abort the connection at once; a pending result is lost."""
-        self._proxy.sessions.discard(self)
-        self.transport.abort()
-        if self.inner is not None:
-            self.inner.transport.abort()
-
-    def dismiss(self) -> None:
-        """Close an idle session. A command that it has just sent is answered with NOT_DONE."""
-        assert self.inner is not None
-        self._proxy.sessions.discard(self)
-        self.over = True
-        self.inner.transport.abort()
-        self._too_late = asyncio.get_running_loop().call_later(_LAST_WORD_S, self.transport.abort)
-
     def connection_lost(self, exc: Exception | None) -> None:
         self._too_late.cancel()
-        self.end()
+        self._writable.set()
 
     def pause_writing(self) -> None:
         self._writable.clear()
-        if self.inner is not None:
-            self.inner.transport.pause_reading()
 
     def resume_writing(self) -> None:
         self._writable.set()
-        if self.inner is not None:
-            self.inner.transport.resume_reading()
 
 
-class Inner(asyncio.Protocol):
-    """The server's side of a query node's connection."""
-
-    def __init__(self, client: ProxyConnection) -> None:
-        self.transport: asyncio.Transport
-        self._guest = client
-        self._fence_state = client._fence_state
-
-    def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        self.transport = cast(asyncio.Transport, transport)
-        self.transport.pause_reading()  # until the query node has received the greeting's reply
-
-    def data_received(self, data: bytes) -> None:
-        if self._fence_state.open:  # results are fenced too: a delayed one may be stale
-            self._guest.answered = True
-            self._guest.transport.write(data)
-        else:
-            self._guest.end()
-
-    def connection_lost(self, exc: Exception | None) -> None:
-        if not self._guest.over:
-            self._guest.transport.close()
-
-    def pause_writing(self) -> None:
-        self._guest.transport.pause_reading()
-
-    def resume_writing(self) -> None:
-        self._guest.transport.resume_reading()
-
-
-def _error(problem: SqlError) -> bytes:
-    """Encode an error as the MySQL packet that answers a command."""
-    payload = b"\xff" + problem.errno.to_bytes(2, "little") + b"#" + problem.sqlstate.encode() + problem.message.encode()
-    return len(payload).to_bytes(3, "little") + b"\1" + payload
-
-
-_NOT_DONE: Final = _error(SqlError(NOT_DONE, "HY000", "another node is about to become primary: the command was not executed"))
-_OK: Final = b"\x07\0\0\1\0\0\0\2\0\0\0"
-_MAY_KILL: Final = b"Kk \t\r\n"
+def _line(answer: Reply) -> bytes:
+    return json.dumps(answer).encode() + b"\n"

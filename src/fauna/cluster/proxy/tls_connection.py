@@ -44,6 +44,15 @@ def beneath(transport: Any) -> asyncio.Transport:
     return cast(asyncio.Transport, transport._socket if isinstance(transport, TlsConnection) else transport)
 
 
+def idle_socket(transport: Any) -> tuple[int, Any] | None:
+    """Return the descriptor and its `TlsRecords` (None without TLS) if a thread in C can take them and no output is pending."""
+    socket = beneath(transport)
+    records = transport.records if isinstance(transport, TlsConnection) else None
+    if transport.is_closing() or socket.is_closing() or socket.get_write_buffer_size():
+        return None
+    return None if records is None and socket is not transport else (socket.get_extra_info("socket").fileno(), records)
+
+
 class TlsConnection(asyncio.Protocol):
     """A TLS layer that is the socket's protocol and the transport of `inner`, which starts after the handshake.
 
@@ -155,6 +164,9 @@ class TlsConnection(asyncio.Protocol):
             assert self._socket is not None
             self._tls.write(data)
             self._socket.write(self._out.read())
+
+    def set_protocol(self, inner: asyncio.Protocol) -> None:
+        self._inner = inner
 
     def writelines(self, pieces: Any) -> None:
         self.write(b"".join(pieces))

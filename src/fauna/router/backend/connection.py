@@ -1,7 +1,7 @@
 """A backend connection to a data node's proxy: commands out, replies in, as bytes.
 
 The agent has already logged in to its MariaDB server.  After one line of JSON in each direction, the connection speaks
-MySQL's command phase.
+MySQL's command phase, extended by the proxy's own commands (`fauna.cluster.proxy.protocol`).
 """
 
 from __future__ import annotations
@@ -12,12 +12,14 @@ import ssl
 from collections.abc import Callable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any, Final, Protocol, cast
 
+from fauna.cluster.proxy import protocol
 from fauna.cluster.proxy.keepalive import enable_keepalive
-from fauna.cluster.proxy.tls_connection import TlsConnection, beneath, connect
+from fauna.cluster.proxy.protocol import UNCHECKED
+from fauna.cluster.proxy.tls_connection import beneath, connect, idle_socket
 from fauna.cluster.tls import shown
 from fauna.cluster.topology import host_and_port
 from fauna.errors import SqlError
-from fauna.router.backend.response_parser import DONE, FIRST, PACKET_BYTES_MAX, ResponseParser
+from fauna.router.backend.response_parser import DONE, FILE_WANTED, FIRST, PACKET_BYTES_MAX, ResponseParser
 from fauna.router.backend.text_rows import Row, error_in, rows_of
 
 if TYPE_CHECKING:
@@ -26,6 +28,8 @@ if TYPE_CHECKING:
 CLIENT_DEPRECATE_EOF: Final = 1 << 24
 _GREETING_BYTES_MAX: Final = 64 * 1024
 _COM_QUERY: Final = b"\x03"
+NOT_FORWARDED: Final = 3
+"""The verdict, besides those of `ResponseParser.feed`, that the proxy has answered with its catalog version."""
 
 
 class BackendClosed(Exception):
@@ -40,7 +44,7 @@ class Reader(Protocol):
     """The receiver of the reply to the last command."""
 
     def reply(self, data: bytes, verdict: int) -> None:
-        """Receive part of the reply.  `verdict` is the result of `ResponseParser.feed`."""
+        """Receive part of the reply.  `verdict` is the result of `ResponseParser.feed`, or NOT_FORWARDED."""
         ...
 
     def backend_closed(self) -> None:
@@ -59,6 +63,8 @@ class BackendConnection(asyncio.Protocol):
     used           it has served a session and must be reset before the next
     owner          the session that uses it; notified when it closes, like `reader`
     address        the proxy's address
+    proxy_version  the catalog version that the proxy reported for the last command, or 0: either it has not forwarded the
+                   command, or the version rose before the reply began
     """
 
     def __init__(self, hello: dict[str, Any]) -> None:
@@ -75,7 +81,11 @@ class BackendConnection(asyncio.Protocol):
         self.owner: Reader | None = None
         self.address = ""
         self.transport: asyncio.Transport
-        self._hello = json.dumps(hello).encode() + b"\n"
+        self.proxy_version = 0
+        self._takes_commands = False  # the proxy is of a release that has commands of its own
+        self._version = UNCHECKED  # to which the proxy ties this connection's commands
+        self._reply_start: bytes | None = None  # what has arrived while the reply may still begin with a notice
+        self._hello = json.dumps({**hello, "commands": True}).encode() + b"\n"
         self._early = b""
         self._greeted: asyncio.Future[None] = asyncio.get_running_loop().create_future()
 
@@ -106,11 +116,30 @@ class BackendConnection(asyncio.Protocol):
     def data_received(self, data: bytes) -> None:
         reader = self.reader
         if reader is not None:
-            reader.reply(data, self.end.feed(data))
+            if self._reply_start is not None and not (data := self._after_notice(reader, self._reply_start + data)):
+                return
+            verdict = self.end.feed(data)
+            if verdict == FILE_WANTED and self._takes_commands:
+                self.transport.write(protocol.command(protocol.FILE_FOLLOWS))
+            reader.reply(data, verdict)
         elif not self.open:
             self._greet(data)
         else:  # an unsolicited packet means that the server is closing
             self.close()
+
+    def _after_notice(self, reader: Reader, data: bytes) -> bytes:
+        """Process any notice at the start of a reply, and return the server's bytes."""
+        self._reply_start = None
+        if data[3:4] == b"\1" or not protocol.may_be_notice(data):
+            return data
+        if len(data) < protocol.NOTICE_BYTES:
+            self._reply_start = data
+            return b""
+        kind, self.proxy_version = protocol.read_notice(data)
+        if kind == protocol.OVERTAKEN:
+            return data[protocol.NOTICE_BYTES :]
+        reader.reply(b"", NOT_FORWARDED)
+        return b""
 
     def _greet(self, data: bytes) -> None:
         self._early += data
@@ -124,6 +153,7 @@ class BackendConnection(asyncio.Protocol):
                 raise BackendRefused(int(errno), str(sqlstate), str(text))
             self.capabilities = int(answer["capabilities"])
             self.connection_id = int(answer["connection"])
+            self._takes_commands = bool(answer.get("commands"))
             if rest:
                 raise ValueError
         except BackendRefused as refused:
@@ -160,14 +190,13 @@ class BackendConnection(asyncio.Protocol):
 
     # --- relay thread offload ---
 
+    def is_tied_to(self, version: int) -> bool:
+        """Return whether the proxy checks the commands of a relay thread, which states no version, against this one."""
+        return version == self._version or not self._takes_commands
+
     def idle_socket(self) -> tuple[int, TlsRecords | None] | None:
         """Return the socket and its TLS state if a relay thread can take them and no output is pending."""
-        line: Any = self.transport
-        socket = beneath(line)
-        records = line.records if isinstance(line, TlsConnection) else None
-        if line.is_closing() or socket.is_closing() or socket.get_write_buffer_size() or (records is None and socket is not line):
-            return None
-        return socket.get_extra_info("socket").fileno(), records
+        return idle_socket(self.transport)
 
     def go_on(self, unsent: bytes, reply: bytes) -> None:
         """Resume after a relay thread: write its `unsent` bytes, and process the `reply` bytes that it has read."""
@@ -190,7 +219,7 @@ class BackendConnection(asyncio.Protocol):
         return bool(self.capabilities & CLIENT_DEPRECATE_EOF)
 
     async def command(self, payload: bytes, kind: int = FIRST) -> bytes:
-        """Send a command and return its complete reply."""
+        """Send a command that is exempt from the catalog version check, and return its complete reply."""
         if not self.open:
             raise BackendClosed("the data node has closed the connection")
         reply = _Collected()
@@ -203,15 +232,29 @@ class BackendConnection(asyncio.Protocol):
         self.reader = None
         return whole
 
+    async def raise_catalog_version(self, version: int) -> int | None:
+        """Raise the proxy's catalog version to at least `version`, which must be stored, and return the proxy's version.
+
+        Return None if the proxy is of a release that checks none.  Raise BackendClosed if it is fenced or does not reply."""
+        if not self._takes_commands:
+            return None
+        if await self.command(protocol.command(protocol.RAISE_VERSION, version)[4:]):
+            self.close()
+            raise BackendClosed("the data node is not serving clients now")
+        return self.proxy_version
+
     async def must(self, payload: bytes) -> None:
         """Send a command that returns OK; raise SqlError if it fails."""
         reply = await self.command(payload)
         if self.end.error:
             raise error_in(reply[4:])
 
-    def send(self, payload: bytes, reader: Reader, kind: int) -> None:
-        """Send a command.  `kind` is the type of its reply's first packet, as in `response_parser`."""
+    def send(self, payload: bytes, reader: Reader, kind: int, version: int = UNCHECKED) -> None:
+        """Send a command that is tied to a catalog version.  `kind` is as in `ResponseParser.begin`."""
         self.expect(reader, kind)
+        if version != self._version and self._takes_commands:
+            self._version = version
+            self.transport.write(protocol.command(protocol.USE_VERSION, version))
         self.tell(payload)
 
     def expect(self, reader: Reader, kind: int) -> None:
@@ -221,6 +264,8 @@ class BackendConnection(asyncio.Protocol):
             asyncio.get_running_loop().call_soon(self.reader.backend_closed)
         self.reader = reader
         self.end.begin(kind)
+        self.proxy_version = 0
+        self._reply_start = b"" if self._takes_commands else None
 
     def tell(self, payload: bytes) -> None:
         """Send a command without expecting a reply."""
@@ -251,7 +296,7 @@ class _Collected:
 
     def reply(self, data: bytes, verdict: int) -> None:
         self._pieces.append(data)
-        if verdict == DONE and not self.whole.done():
+        if verdict in (DONE, NOT_FORWARDED) and not self.whole.done():
             self.whole.set_result(b"".join(self._pieces))
 
     def backend_closed(self) -> None:
