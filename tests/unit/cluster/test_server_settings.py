@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from fauna.cluster.mariadb.settings import SAFE, differences, must_be_safe
+from fauna.cluster.mariadb.settings import DEFAULTS, SAFE, defaults, differences, must_be_safe
 from fauna.errors import StartError
 
 
@@ -50,3 +50,15 @@ def test_sizes_and_our_own_values_are_taken(tmp_path: Path) -> None:
 def test_a_running_server_is_asked_too() -> None:
     assert differences(dict(SAFE) | {"port": "3306"}) == []
     assert differences({"sync_binlog": "0"}) == ["sync_binlog=0, not 1"]
+
+
+def test_the_operators_file_overrides_defaults_in_any_spelling(tmp_path: Path) -> None:
+    file = tmp_path / "mariadb.cnf"
+    assert len(defaults(file)) == len(DEFAULTS)
+    everything = set(defaults(file))
+    file.write_text(
+        "[client]\nmax_allowed_packet=1G\n[mariadb]\nloose-max-connections=300\nexpire_logs_days=30\nslave-parallel-workers=0\n"
+        "max_binlog_cache=2G\nmax_user_connections=0\n"
+    )
+    left_out = {option.removeprefix("--loose-").split("=")[0] for option in everything - set(defaults(file))}
+    assert left_out == {"max-connections", "binlog-expire-logs-seconds", "slave-parallel-threads", "max-binlog-cache-size"}

@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Final
 
 from fauna.cluster.mariadb.run_as import RunAs
-from fauna.cluster.mariadb.settings import FILE_NAME, must_be_safe, options
+from fauna.cluster.mariadb.settings import FILE_NAME, defaults, must_be_safe, options
 from fauna.cluster.prerequisites import explained
 from fauna.cluster.proxy.server_login import USER
 from fauna.errors import StartError
@@ -147,7 +147,7 @@ class ServerProcess:
             f"--secure-file-priv={seen(files)}",
             f"--bind-address={place.host}", f"--port={place.port}", f"--server-id={place.server_id}",
             *([f"--init-file={seen(first)}"] if first.exists() else ()),
-            *self._tls(), *options(acknowledges=place.acknowledges),
+            *self._tls(), *defaults(own), *options(acknowledges=place.acknowledges),
         ]  # fmt: skip
 
     def _tls(self) -> list[str]:

@@ -37,6 +37,15 @@ def apply_relay_logs(process: ServerProcess, sql: ServerSql) -> None:
 
 def apply_logs(process: ServerProcess, position: str, files: Sequence[str], *options: str) -> None:
     """Apply log files from a GTID on. `files` are paths as the server's programs see them; `options` go to mariadb-binlog."""
+    # mariadb-binlog turns all row events of a statement into one BINLOG statement, which may exceed the clients' packet limit.
+    sql = ServerSql(lambda: process.socket)
+    configured = sql.run("SELECT @@GLOBAL.max_allowed_packet AS size")[0]["size"]
+    sql.run(f"SET GLOBAL max_allowed_packet = {_PACKET_BYTES_MAX}")
+    _replay(process, position, files, options)
+    sql.run(f"SET GLOBAL max_allowed_packet = {configured}")
+
+
+def _replay(process: ServerProcess, position: str, files: Sequence[str], options: Sequence[str]) -> None:
     start = [f"--start-position={position}"] if position else []
     read = subprocess.Popen(
         process.run_as.command("mariadb-binlog", "--no-defaults", *options, *start, *files), cwd=process.place.data,

@@ -1,4 +1,4 @@
-"""The MariaDB settings that FaunaDB enforces, and the operator settings that it refuses.
+"""The MariaDB settings that FaunaDB enforces, its defaults for others, and the operator settings that it refuses.
 
 The enforced settings protect acknowledged commits. They come last on the command line, so they override any file. A
 conflicting setting is still refused by name, so that the operator does not rely on a setting that has no effect.
@@ -7,7 +7,7 @@ conflicting setting is still refused by name, so that the operator does not rely
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Final
 
@@ -35,6 +35,20 @@ SAFE: Final[Mapping[str, str]] = {
     "slave_exec_mode": "STRICT",
     "relay_log_purge": "ON",
 }
+# The operator's file overrides these. `limits` adjusts the connection and transaction limits on the running server.
+DEFAULTS: Final[Mapping[str, str]] = {
+    "max_connections": "2500",  # two query nodes with a transaction for each of their 1,200 clients
+    "max_allowed_packet": "64M",
+    "max_binlog_cache_size": "512M",  # the largest transaction; other commits wait while a replica receives it
+    "binlog_row_event_max_size": "1M",  # a replica syncs its relay log after each event
+    "binlog_expire_logs_seconds": str(10 * 24 * 3600),  # a weekly incremental backup may be three days late
+    "max_binlog_size": "256M",  # files expire whole, and only when a new one is started
+    "slave_connections_needed_for_purge": "0",  # otherwise the replicas of newer servers never expire their binlogs
+    "slave_parallel_threads": "4",
+    "slave_parallel_mode": "optimistic",
+    "max_user_connections": "100000",  # MariaDB refuses to change this at run time if it starts as 0
+}
+_SYNONYMS: Final = {"expire_logs_days": "binlog_expire_logs_seconds", "slave_parallel_workers": "slave_parallel_threads"}
 _NETWORK: Final = "the agent sets it, because all access goes through the agent's proxy"
 _ROLE: Final = "the agent decides which server is primary and which are replicas"
 _HOLES: Final = "replicas would lack rows that the primary has acknowledged"
@@ -61,18 +75,31 @@ _SAME: Final = {"1": "ON", "TRUE": "ON", "YES": "ON", "0": "OFF", "FALSE": "OFF"
 
 def must_be_safe(file: Path) -> None:
     """Raise StartError, with the reason, for the first setting in the operator's file that would endanger data."""
+    for name, value, where in _settings_in(file):
+        _must_be_safe(name, value, where)
+
+
+def defaults(file: Path) -> list[str]:
+    """Return command-line options for the defaults that the operator's file, if it exists, does not override."""
+    own = [name for name, value, _ in _settings_in(file) if (name, value) != ("max_user_connections", "0")]
+    overridden = {_SYNONYMS.get(known, known) for known in (*DEFAULTS, *_SYNONYMS) if any(_means(name, known) for name in own)}
+    return [f"--loose-{name.replace('_', '-')}={value}" for name, value in DEFAULTS.items() if name not in overridden]
+
+
+def _settings_in(file: Path) -> Iterator[tuple[str, str, str]]:
+    """Yield the name, value and location of each server setting in an option file."""
     section = ""
-    for number, line in enumerate(file.read_text("utf-8", "replace").splitlines(), 1):
-        line = line.split("#", 1)[0].strip()
+    for number, line in enumerate(file.read_text("utf-8", "replace").splitlines() if file.exists() else (), 1):
+        line, where = line.split("#", 1)[0].strip(), f"{file}, line {number}"
         if line.startswith("["):
             section = line.strip("[]").lower()
         elif line.startswith("!"):
-            raise StartError(f"{file}, line {number}: {line.split()[0]} is not allowed", "put all settings in this file")
+            raise StartError(f"{where}: {line.split()[0]} is not allowed", "put all settings in this file")
         elif line and not line.startswith(";") and re.sub(r"-[\d.]+$", "", section) in _SECTIONS:
-            _must_be_safe(line, f"{file}, line {number}")
+            yield *_setting(line, where), where
 
 
-def _must_be_safe(line: str, where: str) -> None:
+def _setting(line: str, where: str) -> tuple[str, str]:
     option = _OPTION.match(line)
     if option is None:
         raise StartError(f"{where}: '{line[:60]}' is not a valid setting")
@@ -82,12 +109,20 @@ def _must_be_safe(line: str, where: str) -> None:
     for prefix in ("skip_", "disable_", "enable_"):
         if name not in REFUSED and name.startswith(prefix):
             name, value = name.removeprefix(prefix), "ON" if prefix == "enable_" else "OFF"
-    # MariaDB accepts a prefix of an option's name, so prefixes are checked too.
+    return name, value
+
+
+def _means(name: str, known: str) -> bool:
+    """Return whether `name` selects the option `known`. MariaDB accepts a prefix of an option's name."""
+    return known == name or len(name) > 5 and known.startswith(name)
+
+
+def _must_be_safe(name: str, value: str, where: str) -> None:
     for known, why in REFUSED.items():
-        if known == name or len(name) > 5 and known.startswith(name):
+        if _means(name, known):
             raise StartError(f"{where}: the setting {known} is not allowed: {why}", "remove that line")
     for known, safe in SAFE.items():
-        if (known == name or len(name) > 5 and known.startswith(name)) and _plain(value) != _plain(safe):
+        if _means(name, known) and _plain(value) != _plain(safe):
             raise StartError(
                 f"{where}: {known}={value} is not allowed: acknowledged commits could be lost", f"the required value is {safe}"
             )

@@ -1,4 +1,4 @@
-"""The agent's SQL commands to its server. Each call opens its own connection, as root, over the Unix socket.
+"""The agent's SQL commands to its server. They run as root over the Unix socket, on connections that stay open.
 
 Replication is MariaDB's own, with GTIDs in one domain. Two rules prevent data loss. Received changes are applied before any
 replication thread starts, because starting one deletes them. A primary whose commits may be waiting is stopped only with
@@ -8,14 +8,17 @@ SIGKILL.
 from __future__ import annotations
 
 import contextlib
+import select
 import time
-from collections.abc import Callable, Iterator
+from collections import deque
+from collections.abc import Callable
 from typing import Any, Final, NamedTuple
 
 import pymysql  # type: ignore[import-untyped]
 import pymysql.cursors  # type: ignore[import-untyped]
 
 from fauna.cluster.failover.gtid import first_of, furthest, position_of
+from fauna.cluster.proxy.server_login import USER
 from fauna.cluster.tls import CA, CERTIFICATE, KEY
 from fauna.errors import FaunaError
 
@@ -23,6 +26,9 @@ ANSWER_S_MAX: Final = 2.0
 THREADS_S_MAX: Final = 30.0  # replication threads finish their current work before they stop
 APPLY_S_MAX: Final = 600.0
 _STEP_S: Final = 0.02
+_IDLE_MAX: Final = 4
+_UNLIMITED: Final = 1 << 62
+_STATELESS: Final = ("SELECT ", "SHOW ", "REPLACE ", "SET GLOBAL ", "KILL ")  # these leave no session state
 _FILES: Final = {"CA": CA, "CERT": CERTIFICATE, "KEY": KEY}
 
 
@@ -48,28 +54,52 @@ class Acknowledgements(NamedTuple):
 
 
 class ServerSql:
-    def __init__(self, socket: Callable[[], str]) -> None:
-        self._socket = socket
+    """The agent's SQL client. Any thread may use it.
 
-    @contextlib.contextmanager
-    def connected(self, answer_s_max: float = ANSWER_S_MAX) -> Iterator[Any]:
-        """Yield a cursor that returns rows as dictionaries. Any failure is raised as `ServerFailed`."""
+    transaction_bytes_max  the size limit of a transaction while the server is primary
+    """
+
+    def __init__(self, socket: Callable[[], str]) -> None:
+        self.transaction_bytes_max = _UNLIMITED
+        self._socket = socket
+        self._idle: deque[Any] = deque()
+
+    def run(self, *statements: str, answer_s_max: float = ANSWER_S_MAX) -> list[dict[str, Any]]:
+        """Run the statements on one connection and return the rows of the last. Any failure is raised as `ServerFailed`."""
         try:
-            connection = pymysql.connect(
-                unix_socket=self._socket(), user="root", autocommit=True, connect_timeout=ANSWER_S_MAX, ssl_disabled=True,
-                read_timeout=answer_s_max, write_timeout=answer_s_max, cursorclass=pymysql.cursors.DictCursor,
-            )  # fmt: skip
-            with contextlib.closing(connection), connection.cursor() as cursor:
-                yield cursor
+            with contextlib.ExitStack() as closing:
+                connection = self._idle_connection() or self._connect()
+                closing.callback(connection.close)
+                connection._read_timeout = connection._write_timeout = answer_s_max
+                with connection.cursor() as cursor:
+                    for statement in statements:
+                        cursor.execute(statement)
+                    rows = list(cursor.fetchall())
+                if len(self._idle) < _IDLE_MAX and all(each.startswith(_STATELESS) for each in statements):
+                    closing.pop_all()
+                    self._idle.append(connection)
+                return rows
         except (pymysql.Error, OSError) as problem:
             raise ServerFailed(f"MariaDB error: {problem}") from None
 
-    def run(self, *statements: str, answer_s_max: float = ANSWER_S_MAX) -> list[dict[str, Any]]:
-        """Run the statements on one connection and return the rows of the last."""
-        with self.connected(answer_s_max) as cursor:
-            for statement in statements:
-                cursor.execute(statement)
-            return list(cursor.fetchall())
+    def _connect(self) -> Any:
+        return pymysql.connect(
+            unix_socket=self._socket(), user="root", autocommit=True, connect_timeout=ANSWER_S_MAX, ssl_disabled=True,
+            read_timeout=ANSWER_S_MAX, write_timeout=ANSWER_S_MAX, cursorclass=pymysql.cursors.DictCursor,
+        )  # fmt: skip
+
+    def _idle_connection(self) -> Any:
+        """Return an idle connection, or None. One with input pending was closed by a server that has ended since."""
+        while True:
+            try:
+                connection = self._idle.pop()
+            except IndexError:
+                return None
+            pending = select.poll()
+            pending.register(connection._sock, select.POLLIN)
+            if not pending.poll(0):
+                return connection
+            connection.close()
 
     def answers(self) -> bool:
         try:
@@ -110,6 +140,11 @@ class ServerSql:
             time.sleep(_STEP_S)
         return applied
 
+    def end_reads(self) -> None:
+        """Close the clients' connections if the server is a replica, since a long read blocks the replay of DDL."""
+        if self.replication():
+            self.run(f"KILL CONNECTION USER {USER}")
+
     def follow(self, host: str, port: int, user: str, certificates: str) -> None:
         """Replicate from another server, starting at the current position. All changes received earlier must be applied."""
         logged, applied = self.positions()
@@ -123,6 +158,7 @@ class ServerSql:
             "STOP SLAVE",
             "RESET SLAVE ALL",
             "SET GLOBAL rpl_semi_sync_master_enabled = OFF",
+            f"SET GLOBAL max_binlog_cache_size = {_UNLIMITED}",
             f"SET GLOBAL gtid_slave_pos = '{furthest(logged, applied)}'",
             f"CHANGE MASTER TO {', '.join(f'MASTER_{name} = {value}' for name, value in source.items())}",
             "START SLAVE",
@@ -167,7 +203,12 @@ class ServerSql:
         return Acknowledgements(*[int(found[f"Rpl_semi_sync_master_{name}"]) for name in names])
 
     def allow_writes(self) -> None:
-        self.run("SET GLOBAL read_only = OFF")
+        self.run(f"SET GLOBAL max_binlog_cache_size = {self.transaction_bytes_max}", "SET GLOBAL read_only = OFF")
+
+    def defer_transaction_limit(self) -> None:
+        """Lift the configured limit on transactions until `allow_writes`: a replica must apply whatever a primary committed."""
+        self.transaction_bytes_max = int(self.run("SELECT @@max_binlog_cache_size AS size")[0]["size"])
+        self.run(f"SET GLOBAL max_binlog_cache_size = {_UNLIMITED}")
 
     def refuse_writes(self, wait_s: float) -> bool:
         """Set read_only and return whether that finished in time. It waits for commits, which wait for a replica."""
