@@ -518,6 +518,18 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
         "HY000",
         "Cannot write, because no replica is acknowledging commits; run faunadb cluster status for details",
     ),
+    "PRIMARY_FULL": (
+        1040,
+        "08004",
+        "Too many connections: no connection to the primary became free within {:g} s, and the statement was not executed; "
+        "keep fewer transactions open, or raise max_connections in mariadb.cnf on the data nodes",
+    ),
+    "TRANSACTION_TOO_LARGE": (
+        1197,
+        "HY000",
+        "The transaction is too large to replicate, and the statement is rolled back; commit in smaller batches, or raise "
+        "max_binlog_cache_size in mariadb.cnf on the data nodes (the default is 512 MB of row changes)",
+    ),
     "NO_PRIMARY": (1429, "HY000", "Unable to connect to the primary of the cluster: {}"),
     "MALFORMED_COMMUNICATION_PACKET": (1835, "HY000", "Malformed communication packet: {}"),
     "ILLEGAL_PARAMETER_DATA_TYPES": (4078, "HY000", "Illegal parameter data types {} and {} for operation '{}'"),

@@ -76,6 +76,7 @@ class Group:
     candidate  the target of a pending switchover
     failovers  the times of the automatic failovers in the last hour, in UTC seconds
     alone      no replica acknowledges the primary's commits, so writes are refused instead of waiting
+    throttle   while the replicas lag, writers pause for this multiple of the time that they spend writing; otherwise 0
     paused     after too many failovers, only the last primary may be elected until `faunadb cluster resume`
     """
 
@@ -89,6 +90,7 @@ class Group:
     failovers: tuple[int, ...] = ()
     paused: bool = False
     alone: bool = False
+    throttle: int = 0
 
     @property
     def voters(self) -> frozenset[str]:
@@ -110,7 +112,7 @@ class Group:
         content = {
             "format": FORMAT, "cluster": self.cluster, "epoch": self.epoch, "state": self.state.value, "primary": self.primary,
             "catalog": self.catalog, "wanted": self.candidate, "failovers": list(self.failovers), "paused": self.paused,
-            "alone": self.alone,
+            "alone": self.alone, "throttle": self.throttle,
             "members": {name: {"door": member.address, "replication": member.replication, "reader": member.reader}
                         for name, member in self.members.items()},
         }  # fmt: skip
@@ -142,4 +144,5 @@ class Group:
             failovers=tuple(int(time_s) for time_s in content.get("failovers", ())),
             paused=bool(content.get("paused", False)),
             alone=bool(content.get("alone", False)),
+            throttle=int(content.get("throttle", 0)),
         )  # fmt: skip

@@ -3,6 +3,9 @@
 A session keeps its last connection, so that continuing costs nothing.  When all are taken, the least recently used one goes
 to another session, unless its owner has a transaction or state that ties it to the connection.  Session settings are then
 restored on the next connection.
+
+The server's capacity bounds the pools of all query nodes together (`capacity`).  A command that finds no connection waits in
+a queue, and gets error 1040 after `wait_s`.
 """
 
 from __future__ import annotations
@@ -13,21 +16,28 @@ import logging
 import ssl
 from collections import deque
 from collections.abc import Callable, Coroutine
+from itertools import islice
 from typing import Final, Protocol
 
 from fauna.cluster.topology import Group
 from fauna.errors import SqlError, error
+from fauna.router.backend.capacity import TOO_MANY_CONNECTIONS, Capacity
 from fauna.router.backend.connection import BackendClosed, BackendConnection, BackendRefused
 from fauna.router.backend.response_parser import PREPARED
 from fauna.router.backend.session import BackendSession
+from fauna.router.backend.throttle import Throttle
 from fauna.router.relay_threads import RelayThreads
 
 log = logging.getLogger("fauna")
 _COM_INIT_DB: Final = b"\x02"
 _COM_RESET_CONNECTION: Final = b"\x1f"
+_NO_SUCH_DATABASE: Final = frozenset({1044, 1049, 1102})  # access denied, unknown, invalid name
+_ALL_IN_USE: Final = "all connections are in use"
+_NO_PRIMARY: Final = "no primary has been elected yet"
 _LOOK_S: Final = 60.0
 _IDLE_S: Final = 10.0
 _AGAIN_S: Final = 0.2  # between attempts to connect to a primary that refuses
+_STALLED_S: Final = 0.2  # the pool grows when long statements have occupied all shared connections for this long
 
 
 class Leader(Protocol):
@@ -46,9 +56,10 @@ class Leader(Protocol):
 class Pool:
     """A pool of backend connections.
 
-    shared_max  the connection limit, including this node's own but not those of sessions that need a dedicated one
+    shared_max  the number of shared connections, including this node's own; the pool exceeds it only while all are busy
     wait_s      how long a command waits for a primary and for a free connection
-    waiting     the waiting commands
+    waiting     the command at the head of the queue, if it is waiting
+    throttle    delays writes while the replicas lag
     written     grows with each command that may have changed data; `threads` count their own
     threads     relay threads, which may take a session's connection while no other session needs it
     current     this node's accounts are up to date; otherwise commands wait
@@ -60,6 +71,10 @@ class Pool:
         self.current = True
         self.written = 0
         self.threads = RelayThreads()
+        self.throttle = Throttle(lambda: primary.group.throttle if primary.group is not None else 0, primary.changed)
+        self._capacity = Capacity()
+        self._turn = asyncio.Lock()  # the queue: its holder is the next to get a connection
+        self._served_s = 0.0  # when a command last got an existing connection
         self._again_current = asyncio.Event()
         self._primary = primary
         self._node = node
@@ -82,12 +97,31 @@ class Pool:
         group = self._primary.group
         return group is not None and group.alone
 
+    @property
+    def is_connected(self) -> bool:
+        """Return whether this node has any open connection to the primary."""
+        return bool(self._made)
+
     def has_spare(self, besides: BackendSession) -> bool:
         owners = self._backends.values()
-        return self._has_room() or any(owner is None or owner is not besides and owner.can_share for owner in owners)
+        return self._has_room() or any(owner is None or owner is not besides and self._can_spare(owner) for owner in owners)
+
+    def _can_spare(self, owner: BackendSession) -> bool:
+        """Return whether the session would give up its connection. Prepared statements keep one only if the server has plenty."""
+        return owner.can_leave if self._capacity.crowded else owner.can_share
+
+    def _is_shared(self, owner: BackendSession | None) -> bool:
+        if owner is None:
+            return True
+        state = owner.remembered
+        return not owner.in_transaction and (state.can_be_set_again if self._capacity.crowded else not state.stays)
 
     def _has_room(self) -> bool:
-        return self._shared() + self._opening < self.shared_max
+        """Return whether there are fewer than `shared_max` shared connections, and the server would take another."""
+        room = self.shared_max - self._opening - (len(self._made) - len(self._backends))
+        if room <= 0 or self._capacity.full or not self._capacity.has_files(len(self._made) + self._opening):
+            return False
+        return sum(1 for _ in islice(filter(self._is_shared, self._backends.values()), room)) < room
 
     def _recall(self) -> None:
         """Take all connections back from relay threads."""
@@ -123,12 +157,14 @@ class Pool:
             session.go_on(backend)
 
     async def _backend_for(self, session: BackendSession) -> BackendConnection:
+        if session.writes:
+            await self.throttle.wait(session.pace)
         deadline = self._loop.time() + self.wait_s
-        reason = "no primary has been elected yet"
+        reason = _NO_PRIMARY
         while True:
             left = deadline - self._loop.time()
             if left <= 0:
-                raise error("NO_PRIMARY", reason)
+                raise error("PRIMARY_FULL", self.wait_s) if reason is _ALL_IN_USE else error("NO_PRIMARY", reason)
             if not self.current:
                 reason = "the accounts cannot be read from the primary"
                 await self._until_current(left)
@@ -136,14 +172,13 @@ class Pool:
             if session.backend is not None and session.backend.open:
                 return session.backend
             if self._primary.address is None:
+                reason = _NO_PRIMARY if reason is _ALL_IN_USE else reason
                 await self._primary.changed(left)
                 continue
-            if not self.has_spare(session):
-                self._recall()
             try:
-                backend = self._free(session) or await self._opened(session, left)
+                backend = await self._acquire(session, deadline)
                 if backend is None:
-                    reason = "all connections are in use"
+                    reason = _ALL_IN_USE
                     continue
                 try:
                     await self._prepare(backend, session)
@@ -157,6 +192,54 @@ class Pool:
                 reason = str(problem)
             self._primary.look()
             await self._primary.changed(min(left, _AGAIN_S))
+
+    async def _acquire(self, session: BackendSession, deadline: float) -> BackendConnection | None:
+        """Queue for a connection until the deadline; return None if there is none yet."""
+        queued_s = self._loop.time()
+        try:
+            async with asyncio.timeout_at(deadline):
+                async with self._turn:
+                    backend = await self._at_head(session, queued_s)
+                if backend is not None or not self.current:
+                    return backend
+                return await self._opened(session)
+        except TimeoutError:
+            if self._backends or self._capacity.full:
+                return None
+            raise BackendClosed(f"the data node at {self._primary.address} does not respond") from None
+
+    async def _at_head(self, session: BackendSession, queued_s: float) -> BackendConnection | None:
+        """Wait at the head of the queue for a connection; return None once the session may leave it to open one."""
+        while self.current:
+            if not self.has_spare(session):
+                self._recall()
+            if (backend := self._free(session)) is not None:
+                self._served_s = self._loop.time()
+                return backend
+            if not self._may_open(queued_s):
+                await self._until_free()
+            elif not self._capacity.full:
+                break
+            elif (backend := await self._opened(session)) is not None:  # a refusal must not cost the session its place
+                return backend
+        return None
+
+    def _may_open(self, queued_s: float) -> bool:
+        capacity, now_s = self._capacity, self._loop.time()
+        if not capacity.has_files(len(self._made) + self._opening):
+            return False
+        if capacity.full:
+            return not self._opening and capacity.may_try_again()
+        return self._has_room() or self._opening < self.shared_max and now_s >= max(queued_s, self._served_s) + _STALLED_S
+
+    async def _until_free(self) -> None:
+        """Wait until a command ends or a connection closes, or until it is time to try opening one."""
+        free = self._loop.create_future()
+        self.waiting.append(free)
+        try:
+            await asyncio.wait([free], timeout=_STALLED_S)
+        finally:
+            self.waiting.clear()
 
     async def _until_current(self, left_s: float) -> None:
         with contextlib.suppress(TimeoutError):
@@ -191,7 +274,7 @@ class Pool:
     def _taken(self) -> BackendConnection | None:
         """Take a connection from a session that can continue on another, preferring those not recently used."""
         for backend, owner in [*self._backends.items()] * 2:
-            if owner is not None and owner.can_share:
+            if owner is not None and self._can_spare(owner):
                 if owner.recent:
                     owner.recent = False
                 else:
@@ -204,33 +287,30 @@ class Pool:
         self._made.discard(backend)
         backend.close()
 
-    def _shared(self) -> int:
-        """Return the number of shared connections, including those outside the pool."""
-        shared = sum(
-            owner is None or not owner.remembered.stays and not owner.in_transaction for owner in self._backends.values()
-        )
-        return shared + len(self._made) - len(self._backends)
-
     def _given(self, backend: BackendConnection, session: BackendSession) -> BackendConnection:
         self._backends.pop(backend, None)
         self._backends[backend] = session
         return backend
 
-    async def _opened(self, session: BackendSession, left_s: float) -> BackendConnection | None:
-        """Open a new connection; if the pool is full, wait for another session's command to end and return None."""
-        if not self._has_room():
-            free = self._loop.create_future()
-            self.waiting.append(free)
-            with contextlib.suppress(TimeoutError):
-                async with asyncio.timeout(min(left_s, _AGAIN_S)):
-                    await free
-            return None
+    async def _opened(self, session: BackendSession) -> BackendConnection | None:
+        """Open a new connection; return None if the server has no room for it."""
         self._opening += 1
         try:
             backend = await self.connect(session.capabilities)
+        except BackendRefused as refused:
+            if refused.errno not in TOO_MANY_CONNECTIONS:
+                raise
+            self._capacity.note_full()
+            return None
         finally:
             self._opening -= 1
-        return self._given(backend, session)
+        admitted = False
+        try:
+            admitted = await self._capacity.admits(backend)
+        finally:
+            if not admitted:
+                self._drop(backend)
+        return self._given(backend, session) if admitted else None
 
     async def connect(self, capabilities: int) -> BackendConnection:
         """Open a connection outside the pool."""
@@ -276,6 +356,7 @@ class Pool:
             await asyncio.sleep(_IDLE_S)
             for backend, owner in [*self._backends.items()]:
                 if len(self._made) <= self.shared_max:
+                    self._capacity.crowded = self._capacity.full = False  # the next new connection tells
                     break
                 if owner is None:
                     if backend not in self._cleaning:
@@ -299,10 +380,8 @@ class Pool:
         if remembered.database is not None:
             if backend.database == remembered.database:  # the server may have stale data about the current database
                 await backend.must(_COM_INIT_DB + b"information_schema")
-            try:
-                await backend.must(_COM_INIT_DB + remembered.database.encode())
-                backend.database = remembered.database
-            except SqlError:  # the database was dropped, so the session has none, as on one server
+                backend.database = "information_schema"
+            if not await _enter(backend, remembered.database):  # it was dropped, so the session has none, as on one server
                 remembered.database = None
         for statement in remembered.statements():
             await backend.ask(statement)
@@ -357,7 +436,9 @@ async def _enter(backend: BackendConnection, database: str | None) -> bool:
     if database is not None and database != backend.database:
         try:
             await backend.must(_COM_INIT_DB + database.encode())
-        except SqlError:
+        except SqlError as problem:
+            if problem.errno not in _NO_SUCH_DATABASE:
+                raise
             return False
         backend.database = database
     return True

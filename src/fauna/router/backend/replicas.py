@@ -1,7 +1,8 @@
 """Replica reads, enabled by SET read_from = 'replica'.
 
 A replica serves a read once it has applied everything that the primary had committed when this node last acknowledged a
-write, so clients of this node read their own writes.  If no replica responds in time, the primary serves the read.
+write, so clients of this node read their own writes.  If no replica responds in time, or the connection to it is lost, the
+primary serves the read.
 """
 
 from __future__ import annotations
@@ -9,12 +10,13 @@ from __future__ import annotations
 import asyncio
 import random
 import ssl
+from collections.abc import Callable
 from typing import Final
 
 from fauna.cluster.topology import Group, State
 from fauna.errors import FaunaError
 from fauna.parser.deparse import quote_string
-from fauna.router.backend.connection import BackendClosed
+from fauna.router.backend.connection import BackendClosed, BackendConnection
 from fauna.router.backend.discovery import Primary
 from fauna.router.backend.pool import Pool
 from fauna.router.backend.session import READ, BackendSession
@@ -46,6 +48,45 @@ class AnyReplica:
         return random.choice(backends) if backends else None
 
 
+class ReplicaSession(BackendSession):
+    """A client's session on a replica.  A read runs only on the connection that has waited for `position`.
+
+    Another connection may lead to a replica that is further behind, so a read that has lost its own goes to the primary.
+    """
+
+    def __init__(self, replicas: Pool, on_primary: BackendSession) -> None:
+        super().__init__(replicas, on_primary.capabilities)
+        self._on_primary = on_primary
+        self._is_waiting = False
+
+    async def wait_for(self, position: str) -> bool:
+        """Return whether the replica reaches the position in time."""
+        asked = f"SELECT MASTER_GTID_WAIT({quote_string(position)}, {WAIT_S})"
+        self._is_waiting = True
+        try:
+            reply = await self.whole(b"\x03" + asked.encode(), READ)
+        finally:
+            self._is_waiting = False
+        if rows_of(reply, self.deprecate_eof)[0][0] != "0":
+            return False
+        self.position = position
+        return True
+
+    def go_on(self, backend: BackendConnection) -> None:
+        self.position = ""
+        super().go_on(backend)
+
+    def _run_again(self) -> None:
+        if self._is_waiting:
+            super()._run_again()
+        else:
+            self.running = False
+            self._on_primary.run(self._payload, self._command, self._client)
+
+    def pause(self) -> Callable[[], None]:
+        return super().pause() if self.running else self._on_primary.pause()
+
+
 class Replicas:
     """The replica reads of a query node.  `position` is the primary's position that a replica must have applied."""
 
@@ -55,10 +96,11 @@ class Replicas:
         self._there = Pool(AnyReplica(primary), node, tls, pool.shared_max, WAIT_S)
         self._position = ""
         self._written = -1
+        self._reclaiming = asyncio.create_task(self._there.reclaim_idle())
 
     def session(self, of: BackendSession) -> BackendSession:
         """Return a replica session with the current state of `of`."""
-        found = BackendSession(self._there, of.capabilities)
+        found = ReplicaSession(self._there, of)
         mine = of.remembered
         found.remembered = BackendSessionState(mine.database, dict(mine.settings), dict(mine.variables))
         return found
@@ -70,12 +112,8 @@ class Replicas:
                 position = await self._wanted()
                 if session.position == position and session.backend is not None:
                     return True
-                asked = f"SELECT MASTER_GTID_WAIT({quote_string(position)}, {WAIT_S})"
-                reply = await session.whole(b"\x03" + asked.encode(), READ)
-                if rows_of(reply, session.deprecate_eof)[0][0] != "0":
-                    return False
-                session.position = position
-                return True
+                assert isinstance(session, ReplicaSession)
+                return await session.wait_for(position)
         except (FaunaError, BackendClosed, TimeoutError):
             return False
 
@@ -87,4 +125,5 @@ class Replicas:
         return self._position
 
     async def close(self) -> None:
+        self._reclaiming.cancel()
         await self._there.close()

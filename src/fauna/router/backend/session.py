@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Sequence, Sized
+from time import monotonic
 from typing import TYPE_CHECKING, Final, NamedTuple, Protocol
 
 from fauna import native
@@ -13,6 +14,7 @@ from fauna.result.offload import OffloadedSocket
 from fauna.router.backend.connection import BackendConnection
 from fauna.router.backend.response_parser import DONE, FILE_WANTED, FIRST
 from fauna.router.backend.session_state import BackendSessionState, Prepared
+from fauna.router.backend.throttle import Throttle, WritePace
 from fauna.router.relay_threads import Left, Relayed, RelayThreads
 from fauna.router.rewrite.key_errors import OF_KEYS, with_last
 from fauna.wire.protocol import MARIADB_CLIENT_EXTENDED_METADATA
@@ -23,6 +25,7 @@ if TYPE_CHECKING:
 IN_TRANSACTION: Final = 1
 AUTOCOMMIT: Final = 2
 _RECORD_HAS_CHANGED: Final = 1020
+_TRANS_CACHE_FULL: Final = 1197
 _NAMING: Final = OF_KEYS | {1369}
 _OF_PREPARED: Final = frozenset({0x17, 0x1A, 0x1C, 0xFA})  # COM_STMT_EXECUTE, RESET, FETCH, BULK_EXECUTE
 
@@ -74,6 +77,7 @@ class BackendSource(Protocol):
 
     written: int
     threads: RelayThreads
+    throttle: Throttle
 
     def have(self, session: BackendSession) -> None:
         """Obtain a connection with the session's state restored, then call its `go_on` or `refused`."""
@@ -114,6 +118,7 @@ class BackendSession:
     running     a command is in progress
     killed      that command was killed on the server
     position    on a replica, the position that it has waited for
+    pace        the time that its writes have taken, for the throttle
     telling     rewrites an error that names tables for the client
     """
 
@@ -124,12 +129,15 @@ class BackendSession:
         self.recent = False
         self.killed = False
         self.position = ""
+        self.pace = WritePace()
         self.telling: Callable[[bytes, int], bytes] = _everything
         self._backends = backends
         self._client: Client
         self._payload = b""
         self._command = READ
         self.running = False
+        self._queued = False  # the command waits in the pool and has not been sent
+        self._began_s = 0.0  # when it was sent, unless it is a read
         self._begun = False  # the client has a part of the reply
         self._transaction_lost = False  # these two losses are not yet reported
         self._state_lost: dict[str, None] = {}
@@ -139,6 +147,11 @@ class BackendSession:
     @property
     def in_transaction(self) -> bool:
         return self.backend is not None and bool(self.backend.end.status & IN_TRANSACTION)
+
+    @property
+    def writes(self) -> bool:
+        """Return whether the current command may change rows."""
+        return self._command.writes
 
     @property
     def can_share(self) -> bool:
@@ -196,7 +209,8 @@ class BackendSession:
             self.refused(error("NO_REPLICA"))
             return
         backend = self.backend
-        if backend is not None and backend.open and self._backends.current and not self._state_lost:
+        is_throttled = command.writes and self._backends.throttle.pause_s(self.pace)
+        if backend is not None and backend.open and self._backends.current and not (self._state_lost or is_throttled):
             self.recent = True
             if payload[0] in _OF_PREPARED:
                 self._send_prepared(backend)
@@ -211,6 +225,8 @@ class BackendSession:
         self._command = command
         self.running = True
         self._begun = False
+        if command is not READ:
+            self._began_s = monotonic()
 
     def _run_again(self) -> None:
         """Run the command on another connection, after reporting once what was lost with the previous one.
@@ -219,6 +235,7 @@ class BackendSession:
         """
         transaction_lost, self._transaction_lost = self._transaction_lost, False
         if self._command.undoes or not (transaction_lost or self._state_lost):
+            self._queued = True
             self._backends.have(self)
         elif transaction_lost:
             self.refused(error("TRANSACTION_LOST"))
@@ -232,6 +249,12 @@ class BackendSession:
             self._backends.give_back(backend)
             return
         self.backend = backend
+        self._queued, self._began_s = False, monotonic()
+        if self._command.undoes:
+            self._transaction_lost = False
+        elif self._transaction_lost or self._state_lost:  # the previous connection was lost while the command waited
+            self._run_again()
+            return
         if self._payload[0] in _OF_PREPARED:
             self._send_prepared(backend)
         else:
@@ -247,7 +270,7 @@ class BackendSession:
 
     def refused(self, problem: Exception) -> None:
         """Fail the command because no connection is available."""
-        self.running = False
+        self.running = self._queued = False
         if not self._ended:
             self._client.fail(problem)
 
@@ -257,7 +280,7 @@ class BackendSession:
     def can_offload(self) -> bool:
         backends, backend = self._backends, self.backend
         is_idle = backend is not None and backend.open and self._is_at_rest and not self.killed and not self._state_lost
-        return is_idle and backends.current and not backends.alone and backends.has_spare(self)
+        return is_idle and backends.current and not (backends.alone or backends.throttle.factor()) and backends.has_spare(self)
 
     def offload_socket(
         self,
@@ -312,6 +335,8 @@ class BackendSession:
                 data = self._failed(backend, data)
             if self._command is not READ:
                 self._backends.written += 1
+                if self._command.writes or self.pace.open_s:
+                    self._backends.throttle.charge(self.pace, self._began_s, in_transaction=self.in_transaction)
             if self._backends.waiting:
                 self._backends.wake()
             self._client.answer(data, last=True)
@@ -327,6 +352,8 @@ class BackendSession:
         if backend.end.error == _RECORD_HAS_CHANGED:
             backend.end.status &= ~IN_TRANSACTION
             return with_last(reply, reply.rindex(b"\xff\xfc\x03#"), error("SNAPSHOT_CONFLICT"))
+        if backend.end.error == _TRANS_CACHE_FULL and b"max_binlog_cache_size" in reply:
+            return with_last(reply, reply.rindex(b"\xff\xad\x04#"), error("TRANSACTION_TOO_LARGE"))
         return self.telling(reply, backend.end.error) if backend.end.error in _NAMING else reply
 
     def _run_elsewhere(self, backend: BackendConnection) -> None:
@@ -342,7 +369,7 @@ class BackendSession:
         if self._ended or backend is None:
             return
         in_transaction = self._note_losses(backend)
-        if not self.running:
+        if not self.running or self._queued:
             return
         command = self._command
         kept_at_once = command.writes and not in_transaction and bool(backend.end.status & AUTOCOMMIT)

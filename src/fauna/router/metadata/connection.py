@@ -15,9 +15,13 @@ _AGAIN_S: Final = 0.1
 
 
 class ControlConnection:
-    """The control connection.  It runs one statement at a time on the event loop; other threads use `ask_from_thread`."""
+    """The control connection.  It runs one statement at a time on the event loop; other threads use `ask_from_thread`.
+
+    packet_bytes_max  the primary's max_allowed_packet
+    """
 
     def __init__(self, pool: Pool) -> None:
+        self.packet_bytes_max = 0
         self._pool = pool
         self._loop = asyncio.get_running_loop()
         self._one = asyncio.Lock()
@@ -37,6 +41,7 @@ class ControlConnection:
             try:
                 backend = await self._pool.connect(CLIENT_DEPRECATE_EOF)
                 await backend.ask("SET lock_wait_timeout = 1")  # a client may have locked the table being queried
+                self.packet_bytes_max = int((await backend.ask("SELECT @@max_allowed_packet"))[0][0] or 0)
                 return backend
             except (BackendClosed, BackendRefused) as problem:
                 if self._loop.time() > deadline:

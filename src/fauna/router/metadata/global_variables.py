@@ -6,12 +6,14 @@ import json
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
+from fauna.errors import unsupported
 from fauna.parser.deparse import quote_string
 from fauna.router.metadata.connection import ControlConnection
 from fauna.router.metadata.schema_tracker import SHARED
 from fauna.session.variables import VARIABLES, GlobalVariables
 
 SETTINGS: Final = f"{SHARED}.settings"
+_PACKET: Final = "max_allowed_packet"
 _MADE: Final = (
     f"CREATE TABLE IF NOT EXISTS {SETTINGS} (name VARCHAR(64) PRIMARY KEY, number BIGINT NOT NULL, value LONGTEXT NOT NULL) "
     "CHARACTER SET utf8mb4 COLLATE utf8mb4_bin"
@@ -30,6 +32,8 @@ class GroupSettings:
         self.of_sessions: tuple[str, ...] = ()
         self._control = control
         self._variables = variables
+        self._packet_bytes: int = variables.values[_PACKET]  # as configured; the primary's limit may be lower
+        self._primary_packet_bytes = 0
 
     async def start(self) -> None:
         if not await self._control.ask(f"SHOW TABLES IN {SHARED} LIKE 'settings'"):
@@ -37,11 +41,13 @@ class GroupSettings:
         await self.take(-1)
 
     async def take(self, number: int) -> None:
-        """Load the shared values, unless version `number` is already known."""
-        if number == self.number:
+        """Load the shared values, unless version `number` and the primary's packet limit are already known."""
+        if number == self.number and self._primary_packet_bytes == self._control.packet_bytes_max:
             return
         found = await self._control.ask(f"SELECT name, number, value FROM {SETTINGS}")
-        self._variables.values |= {name or "": json.loads(value or "null") for name, _, value in found}
+        values: dict[str, Any] = {name or "": json.loads(value or "null") for name, _, value in found}
+        self._primary_packet_bytes = self._control.packet_bytes_max
+        self._variables.values |= values | {_PACKET: min(values.get(_PACKET, self._packet_bytes), self._primary_packet_bytes)}
         self.of_sessions = tuple([name for name, *_ in found if name and VARIABLES[name].scope == "both"])
         self.number = sum([int(times or 0) for _, times, _ in found])
 
@@ -50,6 +56,7 @@ class GroupSettings:
         values = [(quote_string(name), quote_string(json.dumps(self._variables.values[name]))) for name in names]
         rows = ", ".join([f"({name}, 1, {value})" for name, value in values])
         try:
+            self._must_fit_primary()
             await self._control.ask(
                 f"INSERT INTO {SETTINGS} VALUES {rows} ON DUPLICATE KEY UPDATE number = number + 1, value = VALUES(value)"
             )
@@ -57,3 +64,8 @@ class GroupSettings:
             self._variables.values = dict(before)
             raise
         await self.take(-1)
+
+    def _must_fit_primary(self) -> None:
+        limit = self._control.packet_bytes_max
+        if self._variables.values[_PACKET] > limit:
+            raise unsupported(f"SET GLOBAL {_PACKET} above the data nodes' {limit} bytes (raise it in their mariadb.cnf first)")
