@@ -54,6 +54,19 @@ class Cluster:
         """The primary dies."""
         self._loop.call_soon_threadsafe(self.backend.slam)
 
+    def raise_catalog_version(self) -> int:
+        """Store the next catalog version and give it to the proxy, as another query node does after DDL."""
+        table = "fauna_cluster.catalog_version"
+        self.server.query(f"CREATE TABLE IF NOT EXISTS {table} (version BIGINT NOT NULL) SELECT 0 AS version")
+        self.server.query(f"UPDATE {table} SET version = version + 1")
+        [[version]] = self.server.query(f"SELECT version FROM {table}")
+
+        async def raised() -> None:
+            self.backend.sessions.raise_catalog_version(version)
+
+        self._run(raised())
+        return int(version)
+
     def open_again(self) -> None:
         """Another one leads."""
         self.backend.open = True

@@ -10,6 +10,7 @@ static struct {
   int (*get_ex_new_index)(int kind, long number, void *given, NewObject *made, void *copied, void *freed);
   int (*read)(void *ssl, void *bytes, int size);
   int (*write)(void *ssl, const void *bytes, int size);
+  int (*has_pending)(const void *ssl);
   int (*get_error)(const void *ssl, int result);
   void *(*get_rbio)(const void *ssl);
   void *(*get_wbio)(const void *ssl);
@@ -39,8 +40,10 @@ int seal_records(TlsRecords *self, const unsigned char *bytes, size_t size, Buff
 }
 
 int open_records(TlsRecords *self, const unsigned char *records, size_t size, Buffer *plain) {
-  int goes_on = openssl.bio_write(openssl.get_rbio(self->ssl), records, (int)size) == (int)size;
-  for (int got = 1; goes_on && got > 0;) {
+  void *in = openssl.get_rbio(self->ssl);
+  int goes_on = openssl.bio_write(in, records, (int)size) == (int)size;
+  /* A read that finds no record is costly, so it is avoided when all input is used up. */
+  for (int got = 1; goes_on && got > 0 && (openssl.bio_pending(in) || openssl.has_pending(self->ssl));) {
     unsigned char *room = buffer_room(plain, RECORD_BYTES_MAX);
     got = room == NULL ? 0 : openssl.read(self->ssl, room, RECORD_BYTES_MAX);
     if (got > 0) plain->size += (size_t)got;
@@ -70,6 +73,7 @@ static int has(void *loaded, const char *name, void *function) { return (*(void 
 static int has_functions(void *loaded) {
   return loaded != NULL && has(loaded, "CRYPTO_get_ex_new_index", &openssl.get_ex_new_index) && has(loaded, "SSL_read", &openssl.read) &&
          has(loaded, "SSL_write", &openssl.write) && has(loaded, "SSL_get_error", &openssl.get_error) &&
+         has(loaded, "SSL_has_pending", &openssl.has_pending) &&
          has(loaded, "SSL_get_rbio", &openssl.get_rbio) && has(loaded, "SSL_get_wbio", &openssl.get_wbio) &&
          has(loaded, "BIO_read", &openssl.bio_read) && has(loaded, "BIO_write", &openssl.bio_write) &&
          has(loaded, "BIO_ctrl_pending", &openssl.bio_pending) && has(loaded, "ERR_clear_error", &openssl.clear_error);

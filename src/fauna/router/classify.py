@@ -98,6 +98,11 @@ class Route:
         """Return whether the statement is forwarded unchanged and needs no follow-up work."""
         return self.way is RouteKind.BACKEND and not (self.after or self.written or self.secured)
 
+    @property
+    def is_repeatable(self) -> bool:
+        """Return whether the statement is a read that changes nothing, not even in its session."""
+        return self.read_at is ReadAt.REPLICA
+
 
 HERE: Final = Route(RouteKind.HERE)
 STATUS: Final = Route(RouteKind.HERE)

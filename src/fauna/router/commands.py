@@ -11,10 +11,12 @@ from dataclasses import replace
 from functools import partial
 from typing import Any, Final
 
+from fauna.errors import SqlError
+from fauna.router.backend.catalog_version import StaleCatalog, may_be_stale
 from fauna.router.backend.response_parser import ROWS
 from fauna.router.backend.session import BackendSession, Command
 from fauna.router.classify import Route, RouteKind
-from fauna.router.dispatch import dispatch
+from fauna.router.dispatch import confirmed, dispatch
 from fauna.router.offload import CommandOffloader
 from fauna.router.prepared import RouterPrepared
 from fauna.router.session import Forward, RouterSession
@@ -28,6 +30,7 @@ from fauna.wire.connection import Connection
 from fauna.wire.framing import frame
 
 _FIELDS: Final = Route(RouteKind.BACKEND, Command(ROWS))
+_Handler = Callable[[bytes], None]
 
 
 class RouterCommands(CommandPhase):
@@ -43,6 +46,7 @@ class RouterCommands(CommandPhase):
         self._relayed_prepared = RouterPrepared(self._prepared, statements, self._charsets, self.forward, self._await)
         self._offloaded = CommandOffloader(connection, statements, self._relayed_prepared, self._charsets, self._adopt)
         self._after: tuple[Route, str] | None = None  # a command that needs follow-up work
+        self._attempt: tuple[_Handler, bytes, int] | None = None  # the current command, should it have to be routed again
         self._task: asyncio.Task[bytes | Forward | None] | None = None
 
     def _function(self, command: int) -> Callable[[bytes], None]:
@@ -63,12 +67,43 @@ class RouterCommands(CommandPhase):
         if command == protocol.COM_FIELD_LIST:  # the data node checks no privileges, and the account's may change later
             security = self._statements.session.security
             is_free = security.granted_privileges is None and not security.restricted
-            return relayed[command] if is_free else self._simple.com_field_list
+            return partial(self._route, relayed[command]) if is_free else self._simple.com_field_list
         function = relayed.get(command)
         if function is None:
             return super()._function(command)
+        if command not in (protocol.COM_STMT_SEND_LONG_DATA, protocol.COM_STMT_CLOSE):
+            function = partial(self._route, function)
         self._used[command] = function
         return function
+
+    # --- the catalog version check (`backend.catalog_version`) ---
+
+    def _route(self, handler: _Handler, payload: bytes, attempt: int = 0) -> None:
+        """Run a command's handler under the catalog version that is loaded now."""
+        self._attempt = handler, payload, attempt
+        self._server.begin_routing(attempt)
+        try:
+            handler(payload)
+        except SqlError as problem:
+            if not (may_be_stale(problem) and self._server.is_unconfirmed):
+                raise
+            self._await(self._fail_confirmed(problem), payload)
+
+    async def _fail_confirmed(self, problem: SqlError) -> None:
+        await self._server.confirm_catalog()
+        raise problem
+
+    def _route_again(self, stale: StaleCatalog) -> None:
+        """Reload the catalog, and then start the command again."""
+        self._after = None
+        self._task = self.reply.workers.loop.create_task(self._server.catalog.catch_up(stale.version))
+        self._task.add_done_callback(partial(self._awaited, self._reloaded))
+
+    def _reloaded(self, task: asyncio.Task[bytes | Forward | None]) -> None:
+        task.result()
+        assert self._attempt is not None
+        handler, payload, attempt = self._attempt
+        self._route(handler, payload, attempt + 1)
 
     # --- texts -------------------------------------------------------------------------------------------------------
 
@@ -107,7 +142,7 @@ class RouterCommands(CommandPhase):
 
     def _com_init_db(self, payload: bytes) -> None:
         self._statements.session.must_be_free()
-        self._await(self._shared.use(self._charsets.decoded(payload[1:])), payload)
+        self._await(confirmed(self._statements, partial(self._shared.use, self._charsets.decoded(payload[1:]))), payload)
 
     def _com_process_kill(self, payload: bytes) -> None:
         self._statements.session.must_be_free()
@@ -124,9 +159,9 @@ class RouterCommands(CommandPhase):
             self._offloaded.forwarded(payload)
         self.reply.begin_wait()
         self._answering = server or self._server
-        self._answering.run(payload, route.command, self)
+        self._answering.run(payload, route.command, self, route.is_repeatable)
 
-    def _adopt(self, payload: bytes, command: Command) -> None:
+    def _adopt(self, payload: bytes, route: Route) -> None:
         """Take over a command that a relay thread has sent."""
         is_text = payload[0] == protocol.COM_QUERY
         text = self._charsets.decoded(payload[1:]) if is_text else self._relayed_prepared.text_of(payload)
@@ -135,7 +170,8 @@ class RouterCommands(CommandPhase):
         self.reply.sequence = 1
         self.reply.begin_wait()
         self._answering = self._server
-        self._server.adopt(payload, command, self)
+        self._attempt = self._com_query if is_text else self._relayed_prepared.com_stmt_execute, payload, 0
+        self._server.adopt(payload, route.command, self, route.is_repeatable)
 
     def _await(self, work: Coroutine[Any, Any, bytes | Forward | None], payload: bytes) -> None:
         """Run work that needs several backend commands.  It returns the reply, a command to forward, or None for the local
@@ -143,12 +179,15 @@ class RouterCommands(CommandPhase):
         """
         self.reply.begin_wait()
         self._task = self.reply.workers.loop.create_task(work)
-        self._task.add_done_callback(partial(self._awaited, payload))
+        self._task.add_done_callback(partial(self._awaited, partial(self._tell, payload)))
 
-    def _awaited(self, payload: bytes, task: asyncio.Task[bytes | Forward | None]) -> None:
+    def _awaited(self, then: Callable[..., None], task: asyncio.Task[bytes | Forward | None]) -> None:
         self._task = None
         if not task.cancelled() and not self._connection.lost:
-            self.reply.resume(self._tell, payload, task)
+            if isinstance(problem := task.exception(), StaleCatalog):
+                self._route_again(problem)
+            else:
+                self.reply.resume(then, task)
 
     def _tell(self, payload: bytes, task: asyncio.Task[bytes | Forward | None]) -> None:
         found = task.result()
@@ -196,10 +235,17 @@ class RouterCommands(CommandPhase):
 
     def fail(self, problem: Exception) -> None:
         if self._is_defining and self._connection.lost:
-            self._note_unheard(b"")
+            if isinstance(problem, StaleCatalog):  # the statement has not run
+                self._end_session()
+            else:
+                self._note_unheard(b"")
             return
         self._after = None
-        if not self._connection.lost:
+        if self._connection.lost:
+            return
+        if isinstance(problem, StaleCatalog):
+            self._route_again(problem)
+        else:
             self.reply.fail(problem)
 
     def break_off(self) -> None:

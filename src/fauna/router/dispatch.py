@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Coroutine
+from collections.abc import Callable, Coroutine
+from functools import partial
 from typing import Any
 
 from fauna.router.classify import STATUS, Route, RouteKind
@@ -21,17 +22,31 @@ def dispatch(statements: RouterSession, shared: SharedStatements, route: Route, 
     if way is RouteKind.HERE:
         if route.command.commits and statements.server.in_transaction:
             return shared.commit()
-        return statements.status.refresh() if route is STATUS else None
+        if route is STATUS:
+            return statements.status.refresh()
+        return statements.server.confirm_catalog() if statements.server.is_unconfirmed else None
     if way is not RouteKind.BACKEND and way is not RouteKind.LISTS:
-        return shared.run(text)
+        return confirmed(statements, partial(shared.run, text))
     statements.count(route)
     if statements.reads_replicas and statements.wants_replica(route):
-        return statements.at_replica(route, text)
+        return _at_replica(statements, route, text)
     if route.secured:
         return _secured(statements, route, text)
     if route.written:
         return Forward(route, statements.written(text), None, text)
     return Forward(route, text, None, "")
+
+
+async def confirmed(statements: RouterSession, work: Callable[[], Pending]) -> bytes | Forward | None:
+    """Check the catalog version before work that changes the local session, which a refused command could not undo."""
+    await statements.server.confirm_catalog()
+    return await work()
+
+
+async def _at_replica(statements: RouterSession, route: Route, text: str) -> Forward:
+    """Route a replica read.  Only the primary's proxy knows the catalog version."""
+    await statements.server.confirm_catalog()
+    return Forward(route, text) if statements.server.is_unconfirmed else await statements.at_replica(route, text)
 
 
 async def _secured(statements: RouterSession, route: Route, text: str) -> Forward:

@@ -10,8 +10,10 @@ from collections.abc import Coroutine
 from dataclasses import dataclass
 from typing import Any, Final, TypeVar
 
+from fauna.errors import SqlError
 from fauna.parser.lexer import tokenize
 from fauna.result import LocalInfile, Result
+from fauna.router.backend.catalog_version import StaleCatalog, may_be_stale
 from fauna.router.backend.text_results import result_of
 from fauna.router.dispatch import dispatch
 from fauna.router.session import Forward, RouterSession
@@ -73,19 +75,34 @@ class RouterHttpSession:
 
     async def _run(self, text: str) -> bytes | None:
         """Return the data node's reply, or None if the local session must answer."""
+        self._statements.begin_statement(text)
+        attempt = 0
+        try:
+            while True:
+                self._server.begin_routing(attempt)
+                try:
+                    return await self._attempt(text)
+                except StaleCatalog as stale:
+                    await self._server.catalog.catch_up(stale.version)
+                attempt += 1
+        finally:
+            self._statements.end_statement()
+
+    async def _attempt(self, text: str) -> bytes | None:
         statements = self._statements
-        statements.begin_statement(text)
         try:
             route, text = statements.routed(text, several=False)
-            step = dispatch(statements, self._shared, route, text)
-            found = step if step is None or isinstance(step, Forward) else await step
-            if isinstance(found, Forward):
-                return await self._forward(found, text)
-            if found is None:
-                statements.hand_to_session()
-            return found
-        finally:
-            statements.end_statement()
+        except SqlError as problem:
+            if may_be_stale(problem):
+                await self._server.confirm_catalog()
+            raise
+        step = dispatch(statements, self._shared, route, text)
+        found = step if step is None or isinstance(step, Forward) else await step
+        if isinstance(found, Forward):
+            return await self._forward(found, text)
+        if found is None:
+            statements.hand_to_session()
+        return found
 
     async def _forward(self, found: Forward, text: str) -> bytes:
         statements, server = self._statements, found.server or self._server

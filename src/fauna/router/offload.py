@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING, Final
 from fauna.parser.normalize import normalize
 from fauna.parser.text_template import text_template
 from fauna.result.offload import OffloadedSocket
-from fauna.router.backend.session import READ, Command
+from fauna.router.backend.session import READ
 from fauna.router.classify import Route
 from fauna.router.prepared import RouterPrepared
 from fauna.router.relay_threads import NOT_UNDER_WAY, Left, Relayed
@@ -31,7 +31,7 @@ OFFLOADED_MAX: Final = 64
 """The limit on offloaded prepared statements, and separately on text digests."""
 RECENT_MAX: Final = 32
 PAYLOAD_BYTES_MAX: Final = 4096
-Adopt = Callable[[bytes, Command], None]
+Adopt = Callable[[bytes, Route], None]
 """A callback that continues a command sent by a relay thread."""
 
 
@@ -158,6 +158,6 @@ class _Offload:
                 self._server.remembered.prepared[statement.number].types = types
         if left.under_way != NOT_UNDER_WAY:
             self._count(left.under_way, 1)
-            self._adopt(left.payload, self._offloaded[left.under_way][1].command)
+            self._adopt(left.payload, self._offloaded[left.under_way][1])
         self._server.taken_back(left)
         return left.unsent, left.unanswered

@@ -149,6 +149,7 @@ class RouterPrepared:
         """Execute with the arguments substituted, so that this node can hash and compare values for HASHED columns."""
         if payload[0] != protocol.COM_STMT_EXECUTE:
             raise unsupported("bulk operations on tables with HASHED columns, on a cluster")
+        await self._server.confirm_catalog()  # a refusal would come after the long data is used up
         prepared, filled = self._prepared[number], self._filled[number]
         for part in prepared.long_data:
             filled.add_long_data(int.from_bytes(part[5:7], "little"), part[7:], _LONG_DATA_MAX)

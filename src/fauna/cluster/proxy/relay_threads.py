@@ -37,7 +37,7 @@ class Leftover(NamedTuple):
 
 
 class ProxyThreads:
-    """The relay threads of a proxy: up to one for each processor, and more if those are full. Only the event loop uses it.
+    """The relay threads of a proxy: up to one for two processors, and more if those are full. Only the event loop uses it.
 
     are_available  False without the native library
     """
@@ -46,7 +46,7 @@ class ProxyThreads:
         self._library: Any = native.compiled()
         self.are_available = self._library is not None
         self._threads: list[ProxyThread] = []
-        self._threads_max = threads_max()
+        self._threads_max = (threads_max() + 1) // 2  # the server needs the other processors, and fewer threads sleep less often
         self._recalls: dict[ProxyOffload, Callable[[], None]] = {}
         self._loop: asyncio.AbstractEventLoop | None = None  # set once it watches the notifier
         if self._library is not None:

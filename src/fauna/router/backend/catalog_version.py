@@ -19,6 +19,8 @@ CHECKED_ATTEMPTS: Final = 3
 """The number of attempts at a statement that are checked. Each reload covers all changes from before the statement began, so the
 next attempt is correct without a check, and continuous DDL cannot starve the statement."""
 _AGAIN_S: Final = 0.1
+# Access denied, and an unknown database, column, table or routine.
+_OF_THE_CATALOG: Final = frozenset({1044, 1142, 1143, 1227, 1370, 1049, 1054, 1146, 1305})
 
 
 class StaleCatalog(SqlError):
@@ -31,6 +33,11 @@ class StaleCatalog(SqlError):
         told = error("TABLE_DEF_CHANGED")
         super().__init__(told.errno, told.sqlstate, told.message)
         self.version = version
+
+
+def may_be_stale(problem: SqlError) -> bool:
+    """Return whether routing may have failed only because the node has not loaded a DDL statement or GRANT yet."""
+    return problem.errno in _OF_THE_CATALOG
 
 
 class CatalogVersion:
@@ -61,7 +68,7 @@ class CatalogVersion:
             if self._is_behind(version):
                 try:
                     await self.reload()
-                except BackendClosed:  # the next attempt waits for the new primary
+                except BackendClosed:  # a second reload waits for the new primary
                     await self.reload()
         if self._is_behind(version):
             raise error("TABLE_DEF_CHANGED")

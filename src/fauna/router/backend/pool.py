@@ -22,6 +22,7 @@ from typing import Final, Protocol
 from fauna.cluster.topology import Group
 from fauna.errors import SqlError, error
 from fauna.router.backend.capacity import TOO_MANY_CONNECTIONS, Capacity
+from fauna.router.backend.catalog_version import CatalogVersion
 from fauna.router.backend.connection import BackendClosed, BackendConnection, BackendRefused
 from fauna.router.backend.response_parser import PREPARED
 from fauna.router.backend.session import BackendSession
@@ -59,6 +60,7 @@ class Pool:
     shared_max  the number of shared connections, including this node's own; the pool exceeds it only while all are busy
     wait_s      how long a command waits for a primary and for a free connection
     waiting     the command at the head of the queue, if it is waiting
+    catalog     the catalog version to which commands are tied
     throttle    delays writes while the replicas lag
     written     grows with each command that may have changed data; `threads` count their own
     threads     relay threads, which may take a session's connection while no other session needs it
@@ -71,6 +73,7 @@ class Pool:
         self.current = True
         self.written = 0
         self.threads = RelayThreads()
+        self.catalog = CatalogVersion(lambda: self.connect(0), wait_s)
         self.throttle = Throttle(lambda: primary.group.throttle if primary.group is not None else 0, primary.changed)
         self._capacity = Capacity()
         self._turn = asyncio.Lock()  # the queue: its holder is the next to get a connection
@@ -424,6 +427,7 @@ class Pool:
     async def close(self) -> None:
         self._recall()
         self.threads.close()
+        self.catalog.close()
         for task in list(self._tasks):
             task.cancel()
         for backend in list(self._backends):

@@ -9,9 +9,11 @@ from typing import TYPE_CHECKING, Final, NamedTuple, Protocol
 
 from fauna import native
 from fauna.cluster.failover.fence import NOT_DONE
-from fauna.errors import error
+from fauna.cluster.proxy.protocol import UNCHECKED
+from fauna.errors import SqlError, error
 from fauna.result.offload import OffloadedSocket
-from fauna.router.backend.connection import BackendConnection
+from fauna.router.backend.catalog_version import CatalogVersion, StaleCatalog
+from fauna.router.backend.connection import NOT_FORWARDED, BackendConnection
 from fauna.router.backend.response_parser import DONE, FILE_WANTED, FIRST
 from fauna.router.backend.session_state import BackendSessionState, Prepared
 from fauna.router.backend.throttle import Throttle, WritePace
@@ -26,6 +28,8 @@ IN_TRANSACTION: Final = 1
 AUTOCOMMIT: Final = 2
 _RECORD_HAS_CHANGED: Final = 1020
 _TRANS_CACHE_FULL: Final = 1197
+_CONFIRM_S_MAX: Final = 1.0
+_COM_STMT_RESET: Final = b"\x1a"
 _NAMING: Final = OF_KEYS | {1369}
 _OF_PREPARED: Final = frozenset({0x17, 0x1A, 0x1C, 0xFA})  # COM_STMT_EXECUTE, RESET, FETCH, BULK_EXECUTE
 
@@ -78,6 +82,7 @@ class BackendSource(Protocol):
     written: int
     threads: RelayThreads
     throttle: Throttle
+    catalog: CatalogVersion
 
     def have(self, session: BackendSession) -> None:
         """Obtain a connection with the session's state restored, then call its `go_on` or `refused`."""
@@ -88,6 +93,11 @@ class BackendSource(Protocol):
     @property
     def current(self) -> bool:
         """Return whether commands may be sent on an open connection immediately."""
+        ...
+
+    @property
+    def is_connected(self) -> bool:
+        """Return whether this node has any open connection to the primary."""
         ...
 
     @property
@@ -131,7 +141,12 @@ class BackendSession:
         self.position = ""
         self.pace = WritePace()
         self.telling: Callable[[bytes, int], bytes] = _everything
+        self.catalog = backends.catalog
         self._backends = backends
+        self._catalog_version = UNCHECKED  # of the current statement, until the proxy has accepted it
+        self._may_route_again = True  # the statement has changed nothing at this node
+        self._repeatable = False  # the command has no effect, so its reply may be discarded
+        self._stale: SqlError | None = None  # the failure that replaces the reply that is being read
         self._client: Client
         self._payload = b""
         self._command = READ
@@ -202,9 +217,12 @@ class BackendSession:
     def ended(self) -> bool:
         return self._ended
 
-    def run(self, payload: bytes, command: Command, client: Client) -> None:
-        """Send a command, now or when a connection is available; `client` receives the reply."""
-        self._begin(payload, command, client)
+    def run(self, payload: bytes, command: Command, client: Client, repeatable: bool = False) -> None:
+        """Send a command, now or when a connection is available; `client` receives the reply.
+
+        repeatable: the command has no effect, so it fails with StaleCatalog also if the catalog changes while it runs. That
+        does not apply in a transaction, where the reply could be the error that has rolled the transaction back."""
+        self._begin(payload, command, client, repeatable)
         if command.writes and self._backends.alone:
             self.refused(error("NO_REPLICA"))
             return
@@ -212,14 +230,12 @@ class BackendSession:
         is_throttled = command.writes and self._backends.throttle.pause_s(self.pace)
         if backend is not None and backend.open and self._backends.current and not (self._state_lost or is_throttled):
             self.recent = True
-            if payload[0] in _OF_PREPARED:
-                self._send_prepared(backend)
-            else:
-                backend.send(payload, self, command.kind)
+            self._send(backend)
         else:
             self._run_again()
 
-    def _begin(self, payload: bytes, command: Command, client: Client) -> None:
+    def _begin(self, payload: bytes, command: Command, client: Client, repeatable: bool) -> None:
+        self._repeatable = repeatable and not self.in_transaction
         self._payload = payload
         self._client = client
         self._command = command
@@ -255,24 +271,79 @@ class BackendSession:
         elif self._transaction_lost or self._state_lost:  # the previous connection was lost while the command waited
             self._run_again()
             return
-        if self._payload[0] in _OF_PREPARED:
-            self._send_prepared(backend)
-        else:
-            backend.send(self._payload, self, self._command.kind)
+        self._send(backend)
 
-    def _send_prepared(self, backend: BackendConnection) -> None:
-        """Send a prepared statement command, translating the client's statement id."""
-        payload = self._payload
-        prepared = self.remembered.prepared[int.from_bytes(payload[1:5], "little")]
-        for part in prepared.long_data:
-            backend.tell(prepared.for_server(part))
-        backend.send(prepared.for_server(payload), self, self._command.kind)
+    def _send(self, backend: BackendConnection) -> None:
+        """Send the command, translating the client's id of a prepared statement."""
+        payload, command = self._payload, self._command
+        if payload[0] in _OF_PREPARED:
+            prepared = self._prepared
+            for part in prepared.long_data:
+                backend.tell(prepared.for_server(part))
+            payload = prepared.for_server(payload)
+        backend.send(payload, self, command.kind, UNCHECKED if command.undoes else self._catalog_version)
+
+    @property
+    def _prepared(self) -> Prepared:
+        return self.remembered.prepared[int.from_bytes(self._payload[1:5], "little")]
 
     def refused(self, problem: Exception) -> None:
         """Fail the command because no connection is available."""
         self.running = self._queued = False
         if not self._ended:
             self._client.fail(problem)
+
+    # --- the catalog version check ---
+
+    def begin_routing(self, attempt: int = 0) -> None:
+        """Tie a statement to the loaded catalog version.  Call this before routing it, and again after each StaleCatalog."""
+        self._catalog_version = self.catalog.for_attempt(attempt)
+        self._may_route_again = True
+
+    @property
+    def is_unconfirmed(self) -> bool:
+        """Return whether the current statement may have been routed with an outdated catalog."""
+        return self._catalog_version != UNCHECKED
+
+    async def confirm_catalog(self) -> None:
+        """Check the statement's catalog version without a command, before work that cannot be repeated; raise StaleCatalog.
+
+        Without a primary the statement stays unconfirmed, so that the node still answers what needs none."""
+        if not self.is_unconfirmed:
+            return
+        self._may_route_again = False
+        try:
+            async with asyncio.timeout(_CONFIRM_S_MAX if self._backends.is_connected else 0):
+                current = await self.catalog.at_proxy()
+        except (TimeoutError, SqlError):
+            return
+        if self._catalog_version < current:
+            raise StaleCatalog(current)
+        self._catalog_version = UNCHECKED
+
+    def _discards(self, backend: BackendConnection, verdict: int) -> bool:
+        """Handle a part of a reply after the proxy has reported a newer catalog; return whether it is discarded."""
+        if self._stale is None:
+            if verdict != NOT_FORWARDED and (self._begun or self.killed or not self._repeatable):
+                return False
+            self._stale = StaleCatalog(backend.proxy_version) if self._may_route_again else error("TABLE_DEF_CHANGED")
+            if self._payload[0] in _OF_PREPARED:
+                self._prepared.told = self._prepared.executed = False
+                if verdict == NOT_FORWARDED and self._prepared.long_data:  # the server has it, and will get it again
+                    backend.reader = None
+                    backend.send(_COM_STMT_RESET + self._prepared.there.to_bytes(4, "little"), self, FIRST)
+                    return True
+        if verdict in (DONE, NOT_FORWARDED):
+            backend.reader = None
+            self._fail_as_stale()
+        return True
+
+    def _fail_as_stale(self) -> None:
+        assert self._stale is not None
+        problem = error("QUERY_INTERRUPTED") if self.killed else self._stale
+        self._stale, self.killed = None, False
+        self._backends.wake()
+        self.refused(problem)
 
     # --- relay thread offload ---
 
@@ -291,6 +362,8 @@ class BackendSession:
     ) -> RelayOffload | None:
         """Offload the connection and the client's socket to a relay thread.  `recall` ends the offload."""
         assert self.backend is not None
+        if self.backend._takes_commands and self.backend._version != self.catalog.for_attempt(0):
+            return None  # a relay thread states no version of its own
         offload = self._backends.threads.offload_socket(socket, generations, self.backend, statements)
         if offload is not None:
             self.backend.transport.pause_reading()
@@ -302,10 +375,12 @@ class BackendSession:
         if self._recall is not None:
             self._recall()
 
-    def adopt(self, payload: bytes, command: Command, client: Client) -> None:
+    def adopt(self, payload: bytes, command: Command, client: Client, repeatable: bool) -> None:
         """Take over a command that the relay thread has sent; the client has received none of the reply."""
         assert self.backend is not None
-        self._begin(payload, command, client)
+        self._begin(payload, command, client, repeatable)
+        self._catalog_version = self.backend._version
+        self._may_route_again = True
         self.backend.expect(self, command.kind)
 
     def taken_back(self, left: Left) -> None:
@@ -323,14 +398,17 @@ class BackendSession:
     # --- the reply -----------------------------------------------------------------------------------------------------
 
     def reply(self, data: bytes, verdict: int) -> None:
+        backend = self.backend
+        assert backend is not None
+        if (backend.proxy_version or self._stale is not None) and self._discards(backend, verdict):
+            return
         if verdict == DONE:
-            backend = self.backend
-            assert backend is not None
             backend.reader = None
             if backend.end.error == NOT_DONE:
                 self._run_elsewhere(backend)
                 return
             self.running = False
+            self._catalog_version = UNCHECKED  # the statement's further commands must not be refused
             if backend.end.error:
                 data = self._failed(backend, data)
             if self._command is not READ:
@@ -373,7 +451,9 @@ class BackendSession:
             return
         command = self._command
         kept_at_once = command.writes and not in_transaction and bool(backend.end.status & AUTOCOMMIT)
-        if self._begun:
+        if self._stale is not None:
+            self._fail_as_stale()
+        elif self._begun:
             self.running = False
             self._client.break_off()
         elif kept_at_once or command.commits and (in_transaction or command.writes):
