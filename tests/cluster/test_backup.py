@@ -11,6 +11,7 @@ import time
 from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
+from types import SimpleNamespace
 from typing import Any
 
 import pymysql
@@ -22,10 +23,14 @@ from fauna.backup.cluster.restore import restore
 from fauna.backup.errors import BackupError, Damaged
 from fauna.backup.progress import Step, unwatched
 from fauna.backup.secrets import passphrase
+from fauna.cli.cluster_data_check import examine_data
+from fauna.cli.doctor import Finding
 from fauna.cluster.peer_client import Peers
+from fauna.cluster.status import ClusterTarget, asked
 from fauna.cluster.tls import client_context
 from fauna.cluster.topology import GROUP
 from fauna.coordinator.local import LocalCoordinator
+from fauna.progress import Progress
 from tests.cluster.replica_group import Nodes, three_nodes, until
 from tests.cluster.test_replica_group import pytestmark  # noqa: F401
 from tests.server.worker import Worker
@@ -115,6 +120,35 @@ def audit(nodes: Nodes) -> set[int]:
         assert sql.run("CALL bank.total()")
         assert sql.run("SELECT * FROM bank.poor") is not None
     return {int(row["n"]) for row in sql.run("SELECT n FROM bank.log")}
+
+
+def test_the_nodes_are_compared_under_write_load(bank: Bank) -> None:
+    def findings() -> list[Finding]:
+        nodes, group = bank.nodes, bank.nodes.group()
+        assert group is not None
+        certificates = nodes.directory / "certificates" / "query"
+        with contextlib.closing(Peers("status", client_context(certificates))) as peers:
+            statuses = [asked(name, member.address, peers) for name, member in group.members.items()]
+        shared = SimpleNamespace(read=nodes.coordinator.read, leases=nodes.coordinator.leases, close=lambda: None)
+        target = ClusterTarget(SimpleNamespace(open=lambda: shared), certificates, lambda: statuses)  # type: ignore[arg-type]
+        return list(examine_data(target, statuses, 60, Progress("check", quiet=True)))
+
+    primary = bank.nodes.open(members=3)
+    replica = min(bank.nodes.running.keys() - {primary})
+    with bank.nodes.client() as client:
+        client.query("CREATE DATABASE odd")
+        client.query("CREATE TABLE odd.keyless (a INT, b BLOB, place POINT, v DOUBLE AS (RAND()) VIRTUAL)")
+        client.query("INSERT INTO odd.keyless (a, place) VALUES (1, POINT(1, 2))")
+    found = until(lambda: len(found := findings()) == 3 and found, what="all nodes are compared")
+    assert [(each.check, each.state) for each in found] == [("connections", "ok"), ("keys", "warning"), ("consistency", "ok")]
+    assert found[1].rows == ("table `odd`.`keyless`",)
+    changes = ("SET sql_log_bin = 0", "UPDATE odd.keyless SET b = ''", "CREATE VIEW odd.extra AS SELECT 1")
+    bank.nodes.server(replica).sql.run(*changes)
+    [wrong] = until(lambda: [each for each in findings() if each.state == "wrong"], what="the difference is found")
+    assert [row.partition(": ")[0] for row in wrong.rows] == ["table `odd`.`extra`", "table `odd`.`keyless`"]
+    assert f"the rows on {replica} (1 rows) differ from those on {primary}" in wrong.rows[1]
+    with bank.nodes.client() as client:
+        client.query("DROP DATABASE odd")
 
 
 def test_it_has_all_that_was_acknowledged_and_any_moment_since(bank: Bank, tmp_path: Path) -> None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import argparse
 import os
+from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Final
 
@@ -11,10 +12,12 @@ from fauna.backup.progress import Step, Watcher
 from fauna.backup.runner import secret_of
 from fauna.backup.secrets import Secret
 from fauna.cli.serve import add_key
+from fauna.errors import StartError
 from fauna.progress import Progress, shown_bytes
 from fauna.settings import with_key
 
 PASSPHRASE: Final = "FAUNADB_BACKUP_PASSPHRASE"
+TO_TIME_HELP: Final = "restore to this time: YYYY-MM-DD HH:MM:SS[.ffffff][+HH:MM], UTC by default"
 
 
 def add_secret(parser: argparse.ArgumentParser) -> None:
@@ -45,3 +48,13 @@ def progress_watcher(progress: Progress) -> Watcher:
         progress(step.done / step.total if step.total else 0.0, what)
 
     return tell
+
+
+def time_us_of(text: str) -> int:
+    """Return the value of --to-time in microseconds since 1970; raise StartError if it is invalid."""
+    try:
+        moment = datetime.fromisoformat(text)
+        since = (moment if moment.tzinfo is not None else moment.replace(tzinfo=UTC)) - datetime(1970, 1, 1, tzinfo=UTC)
+    except (ValueError, OverflowError):
+        raise StartError(f"invalid --to-time {text!r}: expected YYYY-MM-DD HH:MM:SS, such as '2026-12-01 09:30:00'") from None
+    return since // timedelta(microseconds=1)

@@ -9,7 +9,7 @@
   faunadb cluster add-node             add a data node; with --reader, a non-voting replica that only serves reads
   faunadb cluster remove-node node3    remove a data node permanently; use --dead if it will never come back
   faunadb cluster resume               re-enable automatic failover after too many failovers paused it
-  faunadb cluster check                report risks to the data or to the next failover, with advice
+  faunadb cluster check                compare the nodes' data, and report risks to the next failover, with advice
   faunadb cluster down                 stop the cluster; `up` restarts it with the same data
   faunadb cluster certificates a b c   generate TLS certificates for nodes on several machines
 
@@ -35,18 +35,20 @@ from dataclasses import asdict
 from pathlib import Path
 from typing import Final
 
-from fauna.cli.backup_options import add_secret
+from fauna.cli.backup_options import TO_TIME_HELP, add_secret, time_us_of
 from fauna.cli.cluster_target import cluster_target_of
 from fauna.cluster.local.local_cluster import AUTHORITY, FILE_NAME, SERVICES, LocalCluster
 from fauna.cluster.role_changes import RoleChange
 from fauna.errors import FaunaError, StartError
 from fauna.operating_system import require_linux
 from fauna.printable import printable
+from fauna.progress import Progress
 
 _DATA: Final = "faunadb-cluster"
 _CERTIFICATES: Final = "faunadb-certificates"
 _PRIMARY: Final = "primary"
 _LOOK_S: Final = 0.5
+_COMPARE_S_MAX: Final = 86_400
 _ROLE_CHANGES_SHOWN: Final = 10
 _SWITCHOVER_S_MAX: Final = 30.0
 _TAKEOVER_S_MAX: Final = 15.0
@@ -71,6 +73,14 @@ def configure(parser: argparse.ArgumentParser) -> None:
             action.add_argument("names", nargs="+", metavar="NAME", help="node name, as given to `faunadb node --name`")
         if name in ("status", "check"):
             action.add_argument("--json", action="store_true", help="print one JSON document")
+        if name == "check":
+            action.add_argument(
+                "--compare-seconds",
+                type=int,
+                default=60,
+                metavar="N",
+                help="time limit for comparing the nodes' rows, smallest tables first; 0 skips the comparison of the nodes [60]",
+            )
         if name in ("kill", "pause"):
             action.add_argument("name", metavar="NAME", help="node name as shown by status, or `primary`")
             action.add_argument(
@@ -112,6 +122,7 @@ def _configure_up(action: argparse.ArgumentParser) -> None:
     action.add_argument(
         "--from-backup", type=Path, metavar="SRC", help="initialize the cluster from a cluster backup taken with `faunadb backup`"
     )
+    action.add_argument("--to-time", metavar="TIME", help=f"with --from-backup, {TO_TIME_HELP}")
     add_secret(action)
 
 
@@ -130,6 +141,8 @@ def _up(args: argparse.Namespace) -> int:
         raise StartError("a cluster needs a replica that acknowledges commits", "use --nodes 2 or more, or `faunadb serve`")
     if args.from_backup is not None:
         return _up_from_backup(args)
+    if args.to_time is not None:
+        raise StartError("--to-time needs a backup to restore", "give its directory with --from-backup")
     is_new = not (args.data / FILE_NAME).exists()
     if is_new:
         cluster = LocalCluster.make(args.data, args.nodes, args.coordinator or "", args.port)
@@ -153,14 +166,14 @@ def _up_from_backup(args: argparse.Namespace) -> int:
     from fauna.backup.cluster.new_cluster import fill, start_and_add_nodes
     from fauna.cli.backup_options import given_secret, progress_watcher
     from fauna.cluster.local.starting import start
-    from fauna.progress import Progress
 
     if (args.data / FILE_NAME).exists():
         raise StartError(f"{args.data} already contains a cluster", "give another directory with --data")
+    at_us = time_us_of(args.to_time) if args.to_time is not None else None
     tell, progress = _steps(), Progress("restore", quiet=not sys.stderr.isatty())
     cluster = LocalCluster.make(args.data, 1, args.coordinator or "", args.port)
     try:
-        fill(cluster, args.from_backup, given_secret(args), progress_watcher(progress))
+        fill(cluster, args.from_backup, given_secret(args), at_us, progress_watcher(progress))
     finally:
         progress.end()
     tell("restored the backup to the first data node")
@@ -331,7 +344,10 @@ def _check(args: argparse.Namespace) -> int:
     from fauna.cli.cluster_check import examine
     from fauna.cli.doctor import show
 
-    return show(list(examine(cluster_target_of(args), None if args.cluster else LocalCluster.load(args.data))), as_json=args.json)
+    if not 0 <= args.compare_seconds <= _COMPARE_S_MAX:
+        raise StartError(f"--compare-seconds must be from 0 to {_COMPARE_S_MAX}, not {args.compare_seconds}")
+    cluster, local = cluster_target_of(args), None if args.cluster else LocalCluster.load(args.data)
+    return show(list(examine(cluster, local, args.compare_seconds, Progress("check", quiet=args.json))), as_json=args.json)
 
 
 def _certificates(args: argparse.Namespace) -> int:

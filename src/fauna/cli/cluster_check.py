@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import Final
 
 from fauna.access.tls_files import problem_of
+from fauna.cli.cluster_data_check import examine_data
 from fauna.cli.doctor import FREE_MIN_BYTES, Finding, data_node_findings
 from fauna.cluster.local.local_cluster import LocalCluster
 from fauna.cluster.mariadb.settings import FILE_NAME, must_be_safe
@@ -15,14 +16,17 @@ from fauna.cluster.status import ClusterTarget, NodeStatus
 from fauna.cluster.tls import CERTIFICATE
 from fauna.cluster.topology import GROUP, Group, State
 from fauna.errors import FaunaError, StartError
-from fauna.progress import shown_bytes
+from fauna.progress import Progress, shown_bytes
 
 _LAG_MS_MAX: Final = 10_000
 _CLOCK_MS_MAX: Final = 500
 
 
-def examine(cluster: ClusterTarget, local: LocalCluster | None) -> Iterator[Finding]:
-    """Run every check independently, so that one failure does not hide another. `local` is set for a cluster on this machine."""
+def examine(cluster: ClusterTarget, local: LocalCluster | None, compare_s: float, progress: Progress) -> Iterator[Finding]:
+    """Run every check independently, so that one failure does not hide another.
+
+    `local` is set for a cluster on this machine. `compare_s` limits the time for table checksums.
+    """
     nodes = cluster.statuses()
     yield _coordinator(nodes)
     yield from _group(cluster, nodes)
@@ -41,6 +45,7 @@ def examine(cluster: ClusterTarget, local: LocalCluster | None) -> Iterator[Find
     yield _versions(nodes)
     yield _clocks(nodes)
     yield _space(nodes)
+    yield from examine_data(cluster, nodes, compare_s, progress)
 
 
 def _versions(nodes: list[NodeStatus]) -> Finding:

@@ -24,12 +24,12 @@ import re
 import sys
 import time
 from dataclasses import replace
-from datetime import UTC, datetime
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from fauna.backup.manifest import shown_utc
-from fauna.cli.backup_options import add_secret, given_secret, progress_watcher
+from fauna.cli.backup_options import TO_TIME_HELP, add_secret, given_secret, progress_watcher, time_us_of
+from fauna.errors import StartError
 from fauna.progress import Progress
 from fauna.settings import with_key
 
@@ -39,16 +39,13 @@ if TYPE_CHECKING:
 
 ROOT_PASSWORD: Final = "FAUNADB_ROOT_PASSWORD"
 _BLOCK: Final = re.compile(r"(\d{1,4}):(\d{1,18})", re.ASCII)
-_EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
 
 
 def configure(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("source", metavar="SRC", type=Path, help="the backup directory")
     parser.add_argument("--data", "--path", metavar="DIR", type=Path, required=True, help="the data directory to create")
     until = parser.add_mutually_exclusive_group()
-    until.add_argument(
-        "--to-time", metavar="TIME", help="restore to this time: YYYY-MM-DD HH:MM:SS[.ffffff][+HH:MM], UTC by default"
-    )
+    until.add_argument("--to-time", metavar="TIME", help=TO_TIME_HELP)
     until.add_argument("--to-block", metavar="SHARD:HEIGHT", help="restore up to and including this block")
     parser.add_argument(
         "--shredded",
@@ -169,15 +166,8 @@ def _until(args: argparse.Namespace) -> Until | None:
         return AtBlock(int(found[1]), int(found[2]))
     if args.to_time is not None:
         try:
-            moment = datetime.fromisoformat(args.to_time)
-            moment = moment if moment.tzinfo is not None else moment.replace(tzinfo=UTC)
-            since = moment - _EPOCH
-        except (ValueError, OverflowError):
-            print(
-                f"faunadb restore: invalid --to-time {args.to_time!r}: expected YYYY-MM-DD HH:MM:SS, such as "
-                "'2026-12-01 09:30:00'",
-                file=sys.stderr,
-            )
+            return AtTime(time_us_of(args.to_time))
+        except StartError as problem:
+            print(f"faunadb restore: {problem}", file=sys.stderr)
             return None
-        return AtTime((since.days * 86_400 + since.seconds) * 1_000_000 + since.microseconds)
     return Latest()

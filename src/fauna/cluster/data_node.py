@@ -13,13 +13,14 @@ from typing import Final
 import uvloop
 
 from fauna.cluster.agent import Agent
+from fauna.cluster.consistency.inspector import Inspector
 from fauna.cluster.failover.fence import FenceState
 from fauna.cluster.failover.observer import Node
 from fauna.cluster.identity import NodeIdentity
 from fauna.cluster.mariadb.process import Place
 from fauna.cluster.mariadb.server import Server
 from fauna.cluster.mariadb.settings import FILE_NAME, must_be_safe
-from fauna.cluster.peer_client import Peers
+from fauna.cluster.peer_client import Peers, Reply
 from fauna.cluster.proxy.kill import end_statement
 from fauna.cluster.proxy.listener import Proxy
 from fauna.cluster.proxy.stored_version import stored_catalog_version
@@ -73,11 +74,12 @@ class DataNode:
             Node(options.name, member, options.failovers_max, node_identity), server, coordinator, fence_state, peers
         )
         self._options = options
+        self._inspector = Inspector(server.sql)
         self._identity = node_identity
         self._threads = ThreadPoolExecutor(_THREADS, "proxy")
         kill = partial(end_statement, server.sql)
         self._proxy = Proxy(
-            fence_state, self.agent.handlers, self.agent.handlers.copy, kill, lambda: server.process.socket,
+            fence_state, self._answer, self.agent.handlers.copy, kill, lambda: server.process.socket,
             partial(stored_catalog_version, server.sql), self._threads,
         )  # fmt: skip
         self._tls = server_context(options.certificates)
@@ -100,6 +102,10 @@ class DataNode:
             serving.join()
             self._threads.shutdown(wait=False, cancel_futures=True)
             self._identity.close()
+
+    def _answer(self, question: Reply) -> Reply:
+        """Answer a request from another agent or from an operator's command."""
+        return self._inspector(question) if question.get("ask") == "inspect" else self.agent.handlers(question)
 
     def _call(self, do: object) -> None:
         self._loop.call_soon_threadsafe(do)  # type: ignore[arg-type]

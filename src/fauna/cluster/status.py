@@ -22,6 +22,7 @@ from fauna.coordinator.protocol import Coordinator
 from fauna.errors import FaunaError
 
 ANSWER_S_MAX: Final = 1.5
+NEARLY_FULL: Final = 0.8  # the share of a connection limit from which `cluster check` warns
 _CONNECT_S_MAX: Final = 1.0
 _THREADS: Final = 16
 
@@ -39,6 +40,7 @@ class NodeStatus:
     free_bytes  the free disk space of a responding data node
     host        the node's host
     problem     the reason why it does not respond
+    http_port   in a local cluster, the port of its health checks and metrics
     """
 
     name: str
@@ -55,6 +57,7 @@ class NodeStatus:
     free_bytes: int | None = None
     host: str = "127.0.0.1"
     problem: str = ""
+    http_port: int | None = None
 
 
 def asked(name: str, address: str, peers: Peers) -> NodeStatus:

@@ -21,10 +21,10 @@ from fauna.errors import StartError
 _MADE_S_MAX: Final = 120.0
 
 
-def fill(cluster: LocalCluster, source: Path, secret: Secret | None, watcher: Watcher) -> None:
-    """Restore into a new one-node cluster that has never run. If that fails, remove the cluster."""
+def fill(cluster: LocalCluster, source: Path, secret: Secret | None, at_us: int | None, watcher: Watcher) -> None:
+    """Restore into a new one-node cluster that has never run, up to `at_us` if it is given. If that fails, remove the cluster."""
     try:
-        restore(source, cluster.directory / "node1" / "data", secret, None, watcher)
+        restore(source, cluster.directory / "node1" / "data", secret, at_us, watcher)
     except BaseException:
         shutil.rmtree(cluster.directory)
         raise

@@ -68,7 +68,7 @@ class ServerSql:
         """Run the statements on one connection and return the rows of the last. Any failure is raised as `ServerFailed`."""
         try:
             with contextlib.ExitStack() as closing:
-                connection = self._idle_connection() or self._connect()
+                connection = self._idle_connection() or self.connect()
                 closing.callback(connection.close)
                 connection._read_timeout = connection._write_timeout = answer_s_max
                 with connection.cursor() as cursor:
@@ -82,7 +82,8 @@ class ServerSql:
         except (pymysql.Error, OSError) as problem:
             raise ServerFailed(f"MariaDB error: {problem}") from None
 
-    def _connect(self) -> Any:
+    def connect(self) -> Any:
+        """Open a connection that the caller owns."""
         return pymysql.connect(
             unix_socket=self._socket(), user="root", autocommit=True, connect_timeout=ANSWER_S_MAX, ssl_disabled=True,
             read_timeout=ANSWER_S_MAX, write_timeout=ANSWER_S_MAX, cursorclass=pymysql.cursors.DictCursor,
