@@ -59,7 +59,9 @@ MODULES = [
     session/next_transaction session/plan_cache session/plan_scope session/prepared_statement session/prepared_statements
     session/privileges/security_context session/reading session/run_plans session/sequences session/session
     session/session_values session/state session/state_changes session/statement session/statements/dispatch
-    session/statements/transaction session/statements/xa session/temporary_tables session/transactions session/variables
+    session/statements/transaction session/statements/xa
+    session/status/digests session/status/statement_timing metrics/latency
+    session/temporary_tables session/transactions session/variables
     shard/conflict shard/deadlines shard/interrupt shard/keyed_change shard/memory_rows shard/row_locks shard/sqlite/branch
     shard/sqlite/chain/block_sealer shard/sqlite/chain/blocks shard/sqlite/chain/captured shard/sqlite/chain/netting
     shard/sqlite/chain/rows_to_read shard/sqlite/chain/sealed_tables shard/sqlite/connection shard/sqlite/fastpath_reader

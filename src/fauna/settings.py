@@ -298,6 +298,12 @@ class Settings:
         "info", "level", "lowest severity that is logged to standard error", choices=("debug", "info", "warning", "error")
     )
     log_format: str = _setting("text", "format", "format of the log; json writes one object per line", choices=("text", "json"))
+    slow_query_log: bool = _setting(
+        False, "on/off", "log each statement that takes at least long_query_time, without its literals", variable="slow_query_log"
+    )
+    long_query_time: float = _setting(
+        10.0, "seconds", "duration from which a statement counts as slow", low=0, high=31_536_000, variable="long_query_time"
+    )
 
     @property
     def key(self) -> KeySource:

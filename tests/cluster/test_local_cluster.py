@@ -15,6 +15,7 @@ import pytest
 
 from tests.harness import faunadb
 from tests.harness.local_cluster import LocalCluster, until
+from tests.harness.monitoring import health, scrape
 from tests.harness.server import free_port
 
 COORDINATOR = "etcd"
@@ -131,6 +132,8 @@ def test_one_that_stands_still_is_seen_and_goes_on(cluster: LocalCluster) -> Non
     replica = next(name for name, node in cluster.nodes().items() if node["role"] == "replica")
     cluster.run("pause", replica)
     assert cluster.nodes()[replica]["state"] == "silent"
+    port = cluster.nodes()[replica]["http_port"]
+    assert (health(port, "/healthz")[0], health(port)[0]) == (200, 503)
     assert f"warning  {replica}: the node is silent" in cluster.run("check")
     cluster.run("resume", replica)
     assert cluster.nodes()[replica]["state"] == "up"
@@ -154,6 +157,9 @@ def test_it_is_kept_from_another_machine_too(cluster: LocalCluster) -> None:
     assert f"{replica} is the primary" in cluster.run("switchover", replica, *there)
     assert "failover is already enabled" in cluster.run("resume", *there)
     assert "wrong" not in cluster.run("check", *there)
+    metrics = scrape(here[replica]["http_port"])
+    assert metrics["faunadb_node_primary"] == metrics["faunadb_ready"] == 1
+    assert metrics['faunadb_node_role_changes_total{kind="promotion"}'] >= 1
 
 
 def test_who_does_not_belong_to_it_is_refused(cluster: LocalCluster, tmp_path: Path) -> None:
@@ -218,6 +224,7 @@ def test_mistakes_are_named(cluster: LocalCluster, tmp_path: Path) -> None:
     assert "there is no cluster in" in elsewhere.run("status", succeeds=False)
     assert "one shard" in elsewhere.run("up", "--shards", "2", succeeds=False)
     assert "1 to 9 data nodes" in elsewhere.run("up", "--nodes", "0", succeeds=False)
+    assert "--to-time needs a backup" in elsewhere.run("up", "--to-time", "2026-12-01", succeeds=False)
     assert "needs a replica" in elsewhere.run("up", "--nodes", "1", succeeds=False)
     (tmp_path / "photo").touch()
     assert "is not empty and does not contain a cluster" in LocalCluster(tmp_path).run("up", succeeds=False)

@@ -83,6 +83,7 @@ TESTED_IN = {
     "drivers/test_accounts.py": "max_password_errors",
     "drivers/test_character_sets.py": "session_track_schema session_track_system_variables",
     "drivers/test_limits.py": "interactive_timeout max_prepared_stmt_count",
+    "server/test_monitoring.py": "slow_query_log",
     "router/test_replica_reads.py": "read_from",
     "golden/sql/fulltext/elsewhere.test": "ft_boolean_syntax innodb_ft_user_stopword_table",
     "unit/session/security/test_masked_values.py": "mask_secrets",
@@ -104,7 +105,13 @@ REFUSED = {
     "session_track_transaction_info": "STATE", "sql_auto_is_null": 1, "standard_compliant_cte": 0,
     "updatable_views_with_limit": "'NO'", "wsrep_on": 1,
 }  # fmt: skip
-RESET = {"innodb_flush_log_at_trx_commit": 2, "lc_messages": "de_DE", "profiling": 1}
+RESET = {
+    "innodb_flush_log_at_trx_commit": 2,
+    "lc_messages": "de_DE",
+    "profiling": 1,
+    "log_slow_filter": "admin",
+    "log_slow_verbosity": "query_plan",
+}
 
 # mode: a statement whose answer differs from that under an empty sql_mode
 MODES = {

@@ -49,6 +49,9 @@ def configure(parser: argparse.ArgumentParser) -> None:
         "--server-port", type=int, metavar="PORT", help="port to which the other nodes' MariaDB servers connect [--port + 1]"
     )
     parser.add_argument(
+        "--http-port", type=int, metavar="PORT", help="serve /healthz, /readyz and /metrics over HTTPS, without a login [off]"
+    )
+    parser.add_argument(
         "--failovers-max",
         type=int,
         default=10,
@@ -76,6 +79,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
 def run(args: argparse.Namespace) -> int:
     require_linux("faunadb node")
     from fauna.cluster.data_node import DataNode, NodeOptions
+    from fauna.cluster.monitoring import AgentMonitor, MonitoringPort
     from fauna.coordinator.addresses import open_coordinator
 
     start_logging(logging.INFO, "%(asctime)s %(levelname)s %(message)s", args.log_format)
@@ -94,6 +98,8 @@ def run(args: argparse.Namespace) -> int:
     coordinator = open_coordinator(args.cluster)
     try:
         node = DataNode(options, coordinator)
+        if args.http_port is not None:
+            MonitoringPort(AgentMonitor(node.agent), args.host, args.http_port, args.certificates)
         for number in (signal.SIGTERM, signal.SIGINT):
             signal.signal(number, lambda *_: node.agent.stop())
         node.run()

@@ -21,6 +21,7 @@ from fauna.errors import FaunaError
 
 log = logging.getLogger("fauna")
 ROLE_CHANGES: Final = "role-changes/0"
+KINDS: Final = ("promotion", "resignation", "switchover", "fencing", "reattach", "clone")
 KEPT_MAX: Final = 100
 _MESSAGE_CHARACTERS_MAX: Final = 600
 _REPEAT_S: Final = 30.0  # a retry within this time of the last one is not recorded again
@@ -33,7 +34,7 @@ class RoleChange:
     """One role change.
 
     time     UTC by the node's clock, in ISO 8601 with milliseconds
-    kind     `promotion`, `resignation`, `switchover`, `fencing`, `reattach` or `clone`
+    kind     one of `KINDS`
     epoch    the latest epoch known to the node
     message  a sentence that says what happened and why
     """

@@ -104,6 +104,7 @@ class ReadOffload:
     def is_over(self) -> bool: ...
     def take_count(self) -> tuple[int, int, int]: ...
     def take_all_stats(self) -> list[tuple[int, int, int, int]]: ...
+    def take_durations(self) -> list[tuple[str, list[tuple[int, int]]]]: ...
     def take_back(self) -> tuple[bytes, bytes]: ...
 
 class ReaderThread:
@@ -114,7 +115,7 @@ class ReaderThread:
         self,
         socket: tuple[int, TlsRecords | None, Notifier, int],
         generations: tuple[tuple[Any, int], ...],
-        reads: tuple[tuple[int, bytes, str, bytes, bytes, Format, int, Sort | None, bytes, bytes], ...],
+        reads: tuple[tuple[int, bytes, str, bytes, bytes, Format, int, Sort | None, bytes, bytes, str], ...],
         rows_max: int,
         bytes_max: int,
         /,

@@ -12,9 +12,9 @@ int read_offloaded_read(OffloadedRead *self, PyObject *given, long long rows_max
   Py_ssize_t types_size;
   unsigned sequence;
   if (!PyTuple_Check(given)) return is_wrong("a read is a tuple");
-  if (!PyArg_ParseTuple(given, "Iy#s#y#y#O!IOy#y#", &self->id, &self->template, &self->template_size, &self->sql, &self->sql_size,
+  if (!PyArg_ParseTuple(given, "Iy#s#y#y#O!IOy#y#U", &self->id, &self->template, &self->template_size, &self->sql, &self->sql_size,
                         &self->codes, &self->parameters, &self->types, &types_size, FormatType, &format, &sequence, &sort, &self->head,
-                        &self->head_size, &self->end, &self->end_size))
+                        &self->head_size, &self->end, &self->end_size, &self->text))
     return 0;
   if ((!self->template_size && types_size != 2 * self->parameters) || self->end_size <= SEQUENCE_AT || self->sql_size > INT32_MAX)
     return is_wrong("two bytes of type for each code, and a packet for the end");

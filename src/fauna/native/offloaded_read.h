@@ -2,6 +2,7 @@
 #ifndef FAUNA_OFFLOADED_READ_H
 #define FAUNA_OFFLOADED_READ_H
 
+#include "durations.h"
 #include "offload.h"
 #include "short_result.h"
 
@@ -14,6 +15,8 @@ typedef struct {
   Wanted wanted;
   sqlite3_stmt *statement; /* prepared on first use */
   _Atomic long long runs, rows_scanned, sorts, rows_indexed; /* totals over the runs with non-zero statistics */
+  PyObject *text; /* for the statistics: a statement with this digest */
+  Durations durations;
 } OffloadedRead;
 
 /* Parse one of the tuples passed to `ReaderThread.offload_socket`. Return 0 with an exception set on failure. */

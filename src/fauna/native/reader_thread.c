@@ -87,8 +87,10 @@ static int serve(OffloadWorker *worker, Offload *offload, Line *client) {
   Room *room = &worker->room;
   Received received = receive_command(offload, room);
   if (received != HAS_COME) return received == NOTHING_YET;
+  uint64_t began_us = monotonic_us();
   OffloadedRead *read = read_asked_for(offloaded, &room->command);
   if (read == NULL || !answer(self, read, &room->command)) return leave_command(offload, room);
+  add_duration(&read->durations, began_us);
   offloaded->found_rows = self->result.count;
   ++*(read->template_size ? &offloaded->queried : &offloaded->executed); /* counted before the client can query the counters */
   ++*(read->template_size ? &self->queried : &self->executed);
@@ -142,6 +144,18 @@ static PyObject *ReadOffload_take_all_stats(PyObject *object, PyObject *nothing)
   return all;
 }
 
+static PyObject *ReadOffload_take_durations(PyObject *object, PyObject *nothing) {
+  (void)nothing;
+  ReadOffload *self = (ReadOffload *)object;
+  PyObject *all = PyList_New(0);
+  for (Py_ssize_t i = 0; all != NULL && i < self->read_count; i++) {
+    PyObject *one = Py_BuildValue("ON", self->reads[i].text, take_durations(&self->reads[i].durations));
+    if (one == NULL || (PyList_Size(PyTuple_GetItem(one, 1)) && PyList_Append(all, one) < 0)) Py_CLEAR(all);
+    Py_XDECREF(one);
+  }
+  return all;
+}
+
 static void ReadOffload_dealloc(PyObject *object) {
   free(((ReadOffload *)object)->reads);
   free_offload((Offload *)object);
@@ -151,6 +165,7 @@ static PyMethodDef ReadOffload_methods[] = {
     {"is_over", Offload_is_over, METH_NOARGS, "Return whether the thread has left the socket to the event loop."},
     {"take_count", ReadOffload_take_count, METH_NOARGS, "Return statements and prepared statements since the last call, and the last row count."},
     {"take_all_stats", ReadOffload_take_all_stats, METH_NOARGS, "Return and reset, per read, the runs with statistics and their totals."},
+    {"take_durations", ReadOffload_take_durations, METH_NOARGS, "Return and reset the text and the durations of each read that has run."},
     {"take_back", ReadOffload_take_back, METH_NOARGS, "Give the socket back to the event loop. Return the unsent and unprocessed bytes."},
     {NULL, NULL, 0, NULL},
 };

@@ -31,6 +31,7 @@ class OffloadedRead(NamedTuple):
     """A SELECT that a worker thread can serve: a prepared statement, or any text that matches `template`.
 
     head, end  the packets before the rows, and the packet after them, whose sequence id is set for each result
+    text       a statement with its digest, which the session adds for its statistics
     """
 
     statement_id: int
@@ -38,6 +39,7 @@ class OffloadedRead(NamedTuple):
     query: PacketQuery
     head: bytes
     end: bytes
+    text: str = ""
 
 
 class OffloadedCounts(NamedTuple):
@@ -71,6 +73,10 @@ class ReadOffload(Offload, Protocol):
 
     def take_all_stats(self) -> list[tuple[int, int, int, int]]:
         """Return, for each read since the last call, how many results had `StatementStats`, and the first fields of their sum."""
+        ...
+
+    def take_durations(self) -> list[tuple[str, list[tuple[int, int]]]]:
+        """Return the fields of a `session.statement.Batch` for each read that was served since the last call."""
         ...
 
 

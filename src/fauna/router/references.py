@@ -55,7 +55,7 @@ class StatementReferences:
         for node in walk(statement):
             self._use(node)
         self.tables -= self._named_with
-        if "fauna" in self.schemas:
+        if any(schema == "fauna" and name != "statements" for schema, name in self.tables):
             raise unsupported("the database fauna on a cluster")
         if SHARED in self.schemas:
             raise error("BAD_DB", SHARED)

@@ -29,7 +29,8 @@ _HERE_ONLY: Final = frozenset({
     "read_from", "max_execution_time", "show_compatibility_56", "idle_transaction_timeout", "innodb_strict_mode", "wait_timeout",
     "interactive_timeout", "net_read_timeout", "net_write_timeout", "session_track_system_variables", "session_track_schema",
     "session_track_state_change", "session_track_transaction_info", "net_buffer_size", "explicit_defaults_for_timestamp",
-    "max_allowed_packet", "net_buffer_length", "note_verbosity", "standard_compliant_cte", "mask_secrets",
+    "max_allowed_packet", "net_buffer_length", "note_verbosity", "standard_compliant_cte", "mask_secrets", "slow_query_log",
+    "log_slow_filter", "log_slow_verbosity",
 })  # fmt: skip
 COLLATIONS_THERE: Final = {
     "utf8mb4_0900_ai_ci": "utf8mb4_unicode_520_nopad_ci",

@@ -28,17 +28,21 @@ from fauna.access.password_cache import PasswordCache
 from fauna.errors import SqlError, error
 from fauna.execute.engine import open_directory
 from fauna.link.address import Address
+from fauna.metrics.endpoints import Monitor
 from fauna.operating_system import raise_open_files_limit
 from fauna.printable import start_logging
+from fauna.server.monitors import ServerMonitor
 from fauna.serving.memory import allow_deep_calls, pin_mmap_threshold
 from fauna.serving.ports import Port, Ports
 from fauna.session.client_info import ClientInfo
 from fauna.session.events.scheduler import EventScheduler
 from fauna.session.instance.instance import Instance
+from fauna.session.lifecycle import OBSERVERS
 from fauna.session.long_planning import supervise_planning
 from fauna.session.privileges.account_rules import is_expired, refusal
 from fauna.session.privileges.visible_changes import VisibleChanges
 from fauna.session.session import Session
+from fauna.session.status import statement_timing
 from fauna.session.status.global_counters import Counters
 from fauna.session.variables import SERVER_VERSION
 from fauna.settings import Settings
@@ -183,9 +187,11 @@ def follow(settings: Settings, address: Address) -> int:
 
 
 def prepare_process(settings: Settings) -> None:
-    """Set up logging, supervision and resource limits for a server process."""
+    """Set up logging, supervision, statement statistics and resource limits for a server process."""
     start_logging(settings.log_level.upper(), "%(asctime)s %(levelname)s %(name)s: %(message)s", settings.log_format)
     background.supervise()
+    if statement_timing.observe not in OBSERVERS:
+        OBSERVERS.append(statement_timing.observe)
     raise_open_files_limit()
     pin_mmap_threshold()
     allow_deep_calls()
@@ -228,7 +234,8 @@ async def _serve(instance: Instance, settings: Settings, ports: Ports, failed: l
     server = WireServer(backend, settings)
     await server.start(ports.mysql)
     instance.read_certificate = server.keys.tls.renew
-    web = await start_web(backend, settings, server, ports.https, backend.open_session) if ports.https is not None else None
+    https, monitor = ports.https, ServerMonitor(instance)
+    web = await start_web(backend, settings, server, https, backend.open_session, monitor) if https is not None else None
     where = describe_ports(settings.host, server, web)
     stopping = asyncio.Event()
     loop = asyncio.get_running_loop()
@@ -253,14 +260,19 @@ async def _serve(instance: Instance, settings: Settings, ports: Ports, failed: l
 
 
 async def start_web(
-    backend: Backend, settings: Settings, server: WireServer, port: Port, open_session: Callable[[ClientInfo], WebSession]
+    backend: Backend,
+    settings: Settings,
+    server: WireServer,
+    port: Port,
+    open_session: Callable[[ClientInfo], WebSession],
+    monitor: Monitor | None = None,
 ) -> WebServer:
     """Start the HTTPS front end with the keys and accounts of the MySQL one. Its modules are imported only when needed."""
     from fauna.web.query import Queries
     from fauna.web.server import WebServer
 
     queries = Queries(open_session, server.new_connection_id, server.workers)
-    web = WebServer(backend, settings, server.keys, server.authenticator, queries=queries)
+    web = WebServer(backend, settings, server.keys, server.authenticator, queries=queries, monitor=monitor)
     try:
         await web.start(port)
     except BaseException:

@@ -10,11 +10,13 @@ from collections.abc import Callable
 from time import time
 from typing import Final
 
+from fauna.errors import SqlError
 from fauna.session.audit import hooks
 from fauna.session.state import State
-from fauna.session.statement import Params, Statement
+from fauna.session.statement import Batch, Params, Statement
 
 Observer = Callable[[State, Statement, int], None]
+_INTERNAL_ERROR: Final = 1105
 
 OBSERVERS: Final[list[Observer]] = []
 """The functions that are called once for each statement that has succeeded or failed, with the session, the statement and a
@@ -48,6 +50,14 @@ def end(session: State, statement: Statement, count: int) -> None:
             observer(session, statement, count)
 
 
-def end_batch(session: State, count: int) -> None:
+def failing(statement: Statement, problem: BaseException) -> BaseException:
+    """Note the error with which a statement fails, and return it."""
+    statement.errno = problem.errno if isinstance(problem, SqlError) else _INTERNAL_ERROR
+    return problem
+
+
+def end_batch(session: State, count: int, batch: Batch | None = None) -> None:
     """Report statements that a worker thread in C has completed since the last batch."""
-    end(session, Statement("", (), True, time()), count)
+    statement = Statement("", (), True, time())
+    statement.batch = batch
+    end(session, statement, count)

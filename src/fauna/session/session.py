@@ -54,10 +54,11 @@ from fauna.session.sequences import NoValuesLeft
 from fauna.session.session_values import supplied
 from fauna.session.state import Found, State
 from fauna.session.state_changes import StateChanges, state_changes
-from fauna.session.statement import Params, Statement
+from fauna.session.statement import Batch, Params, Statement
 from fauna.session.statements import bulk, dispatch, set_statement_for
 from fauna.session.statements import set as set_statement
 from fauna.session.statements.hash_wait import awaited
+from fauna.session.status import statement_timing
 from fauna.session.variables import UserDefined
 from fauna.shard.engine_errors import NoSuchObject, Overflow
 from fauna.shard.postponed import Postponed
@@ -130,10 +131,13 @@ class Session(State):
             if len(text) >= CHARACTERS_MIN and text.lstrip()[:1] in "iIrR" and type(text) is str:
                 listed = plain_rows(self, text)
                 if listed is not None:
+                    running.digest = listed[0].digest
                     return self._run_listed(*listed)
             normalized = (
                 normalize(text, scope.flags) if len(text) <= LONG_CHARACTERS else scanned(self, normalize, text, scope.flags)
             )
+            if normalized is not None:
+                running.digest = normalized.digest
             try:
                 plan = self.instance.plans.find(normalized.digest, scope.key, normalized) if normalized is not None else None
                 if normalized is not None and plan is not None:
@@ -148,7 +152,8 @@ class Session(State):
             self._put_off(running)
             raise
         except BaseException as problem:  # noqa: BLE001
-            raise failed(self, problem, partial(literals_at, normalized, self.diagnostics.context.row)) from None
+            literals = partial(literals_at, normalized, self.diagnostics.context.row)
+            raise lifecycle.failing(running, failed(self, problem, literals)) from None
         finally:
             self._end(running, 1)
             if not inline:
@@ -160,6 +165,11 @@ class Session(State):
         self.called_again = self.statement.retried = running.retried = True
         self.statement.note = None
         self.watch.stats = None
+        self.untimed = running
+
+    def timed(self, errno: int) -> None:
+        """Note that the front end has sent the last statement's result, or the error `errno` in its place."""
+        statement_timing.finish(self, errno)
 
     def besides_left(self, *, committed: bool) -> None:
         done = PREPARED if self.transactions.is_xa else DONE
@@ -179,6 +189,13 @@ class Session(State):
         watch = self.watch
         deadline_s = watch.deadline_s if limit_s and watch.stop_waiting is not None else 0.0  # a wait does not extend the limit
         running = lifecycle.begin(self, text, params, inline, self.storage.clock.now_us() / 1_000_000)
+        running.is_unsent = True
+        previous = self.untimed
+        if previous is not None and previous.retried:
+            running.received_s = previous.received_s
+            self.untimed = None
+        elif previous is not None:  # an earlier statement of the same text
+            self.timed(0)
         if limit_s:
             watch.deadline_s = deadline_s or monotonic() + limit_s
         return running
@@ -361,8 +378,10 @@ class Session(State):
         """Let a worker thread serve these reads on the client's socket; return None if the socket stays with the event loop."""
         return offload_socket(self, reads, socket)
 
-    def count_offloaded(self, answered: OffloadedCounts, rows: int, all_stats: Sequence[tuple[StatementStats, int]]) -> None:
-        count_offloaded(self, answered, rows, all_stats)
+    def count_offloaded(
+        self, answered: OffloadedCounts, rows: int, all_stats: Sequence[tuple[StatementStats, int]], batches: Sequence[Batch]
+    ) -> None:
+        count_offloaded(self, answered, rows, all_stats, batches)
 
     def fastpath_write(self, statement_id: int, types: bytes, codes: bytes) -> KeyedWrite | None:
         """Return the cached form for `write` of a statement that has just run, or None if the fast path does not apply."""
@@ -385,7 +404,7 @@ class Session(State):
             self._put_off(running)
             raise
         except BaseException as problem:  # noqa: BLE001
-            raise failed(self, problem) from None
+            raise lifecycle.failing(running, failed(self, problem)) from None
         finally:
             self._end(running, 1)
 
@@ -419,7 +438,8 @@ class Session(State):
             self._put_off(running)
             raise
         except BaseException as problem:  # noqa: BLE001
-            raise failed(self, problem, partial(_values_of, params), [sql_type for sql_type, _ in params]) from None
+            types = [sql_type for sql_type, _ in params]
+            raise lifecycle.failing(running, failed(self, problem, partial(_values_of, params), types)) from None
         finally:
             self._end(running, count)
 
@@ -548,6 +568,7 @@ class Session(State):
         if self._closed:
             return
         self._closed = True
+        self.timed(0)
         self.prepared.clear()
         self.transactions = self.transactions.leave()
         self.table_locks.forget(self.client.connection_id)

@@ -122,6 +122,7 @@ class State:
         self.statement: Statement = Statement("", (), False, time.time())
         self.statement.runs = False
         self.routed: Statement | None = None  # on a query node: the running statement, unless this session answers it
+        self.untimed: Statement | None = None  # a statement whose result is not complete; see `statement_timing`
         self.diagnostics: Diagnostics = Diagnostics()
         self.scope: PlanScope
         self.scope_is_old = True
@@ -129,11 +130,6 @@ class State:
         self.current_scope()
         if client.interactive:
             self.variables.values["wait_timeout"] = self.variables.values["interactive_timeout"]
-
-    def timed(self) -> None:
-        """Count the finished statement as slow if it reached long_query_time."""
-        if time.time() - self.statement.started_s >= self.variables.values["long_query_time"]:
-            self.status_counters["Slow_queries"] += 1
 
     def forget(self) -> None:
         """Reset everything that a client can set.  The transaction must have ended."""

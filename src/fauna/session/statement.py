@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import dataclass
 from typing import Final
 
 from fauna.errors import SqlError
@@ -12,6 +13,22 @@ from fauna.sqltypes import SqlType, Stored
 Params = Sequence[tuple[SqlType, Stored]]
 
 _NO_TABLES: Final[frozenset[tuple[str, str]]] = frozenset()
+
+
+@dataclass(frozen=True, slots=True)
+class Batch:
+    """Executions of one digest that a worker thread in C has served.
+
+    text       one statement with that digest
+    durations  pairs of a duration in microseconds and the number of executions that took about that long
+    """
+
+    text: str
+    durations: Sequence[tuple[int, int]]
+
+    @property
+    def executions(self) -> int:
+        return sum([count for _, count in self.durations])
 
 
 class Statement:
@@ -38,11 +55,17 @@ class Statement:
     mask              in a client's statement, the error for storing a mask that a routine has taken; see `masked_values`
     taken             the row ids that its SKIP LOCKED subqueries have locked, as JSON, by the name that requests them
     note              its audit state; None if it is not audited, or not yet
+    received_s        the start time of its first attempt
+    digest            its key in the plan cache, if it was normalized
+    errno             the number of the error with which it failed, or 0
+    is_unsent         the front end has yet to produce its rows, or to wait for its commit
+    batch             the executions that it stands for, if it is a batch
     """
 
     __slots__ = (
         "calls", "constants_by_row", "has_context", "inline", "note", "noted", "params", "past_states", "retried", "runs",
         "started_s", "taken", "text", "times", "used", "wide", "writes", "assigns", "takes", "outermost", "mask",
+        "received_s", "digest", "errno", "is_unsent", "batch",
     )  # fmt: skip
 
     def __init__(self, text: str, params: Params, inline: bool, started_s: float) -> None:
@@ -61,3 +84,8 @@ class Statement:
         self.writes = self.assigns = self.takes = False
         self.outermost: Statement | None = None
         self.mask: SqlError | None = None
+        self.received_s = started_s
+        self.digest = ""
+        self.errno = 0
+        self.is_unsent = False
+        self.batch: Batch | None = None

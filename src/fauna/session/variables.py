@@ -422,10 +422,10 @@ _ROWS: Final[tuple[Variable, ...]] = (
     Variable("slow_launch_time", 2, "global", _integer(0, 31536000)),
     Variable("innodb_log_file_size", 100663296, "global", read_only=True),
     Variable("key_buffer_size", 0, "global", read_only=True),
-    Variable("log_slow_filter", "", check=_text),
-    Variable("log_slow_verbosity", "", check=_text),
+    Variable("log_slow_filter", "", check=_reset("", _text)),
+    Variable("log_slow_verbosity", "", check=_reset("", _text)),
     Variable("read_rnd_buffer_size", 262144, check=_integer(1, _BIG)),
-    Variable("slow_query_log", False, read_only=True),
+    Variable("slow_query_log", False, check=_boolean),
     Variable("thread_stack", 299008, "global", read_only=True),
     Variable("userstat", False, "global", read_only=True),
     Variable("net_buffer_size", 16384, check=_integer(1024, 1048576)),
@@ -439,9 +439,8 @@ INERT: Final[Mapping[str, tuple[str, ...]]] = {
         query_cache_size query_cache_type read_buffer_size read_rnd_buffer_size slow_launch_time sort_buffer_size
         sql_buffer_result table_definition_cache table_open_cache thread_cache_size tmp_table_size transaction_alloc_block_size
         use_stat_tables max_length_for_sort_data old_alter_table""".split()),
-    "concerns a log that is off: the binary, general or slow log": (
-        "binlog_format", "log_bin_trust_function_creators", "log_slow_filter", "log_warnings", "server_id", "sql_log_bin",
-        "sql_log_off", "log_slow_verbosity",
+    "concerns a log that is off: the binary or the general log": (
+        "binlog_format", "log_bin_trust_function_creators", "log_warnings", "server_id", "sql_log_bin", "sql_log_off",
     ),
     "permits what is always allowed, or allows skipping a check that is always made": (
         "show_compatibility_56", "system_versioning_alter_history", "unique_checks",

@@ -3,6 +3,7 @@
     fauna.shards        each shard's slots, rows, bytes and commit position
     fauna.follower      on a follower, each shard's progress and the source; otherwise empty
     fauna.policies      the row policies of all tables
+    fauna.statements    counts and latencies of this server's statements, by digest
     fauna.checkpoints   the latest signed checkpoints of the chains, oldest first
     fauna.audit         the audit trail: a catalog table created with the first record, and shown as empty until then
 
@@ -135,6 +136,18 @@ COLUMNS: Final[dict[str, tuple[ResultColumn, ...]]] = {
         ("state", varchar(16)),
         ("problem", varchar(1024)),
         nullable=("latest_block_at", "problem"),
+    ),
+    "statements": _columns(
+        "statements",
+        ("database", varchar(64)),
+        ("digest", varchar(16)),
+        ("statement", varchar(1024)),
+        ("count", BIGINT_TYPE),
+        ("errors", BIGINT_TYPE),
+        *[(f"{name}_ms", SqlType(Kind.DOUBLE, 22, 31)) for name in ("total", "avg", "p50", "p95", "p99", "max")],
+        ("first_seen", datetime_type(6)),  # UTC
+        ("last_seen", datetime_type(6)),
+        nullable=("database",),
     ),
     "shards": _columns(
         "shards",

@@ -1,7 +1,7 @@
 """The HTTPS front end, which runs in the same event loop as the MySQL port.
 
-It offers a health check, the change stream, and SQL for programs without a MySQL driver. It does not interpret statements. It
-takes the certificate and the authenticator from `wire`.
+It offers health checks, metrics, the change stream, and SQL for programs without a MySQL driver. It does not interpret
+statements. It takes the certificate and the authenticator from `wire`.
 
     server.py         listener, connection limit, timeout sweep and graceful shutdown
     connection.py     one socket: TLS, HTTP parsing and flow control

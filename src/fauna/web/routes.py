@@ -6,10 +6,12 @@ from collections.abc import Awaitable, Callable
 from functools import partial
 from typing import Final
 
+from fauna.access.hosts import LOCALHOST
 from fauna.errors import error
+from fauna.metrics.endpoints import METRICS, PATHS, Monitor
 from fauna.web.change_stream import ChangeStreams, Channel
 from fauna.web.login import Logins
-from fauna.web.messages import HttpError, Request, Response, json_response
+from fauna.web.messages import HttpError, Request, Response
 from fauna.web.query import Queries
 
 Handler = Callable[[Request, Channel], Awaitable[Response | None]]
@@ -20,12 +22,15 @@ _READ: Final = ("GET", "HEAD")
 class App:
     """The request router. A handler returns a response, or None if it has streamed one through the channel."""
 
-    def __init__(self, logins: Logins, streams: ChangeStreams, queries: Queries | None = None) -> None:
+    def __init__(
+        self, logins: Logins, streams: ChangeStreams, queries: Queries | None = None, monitor: Monitor | None = None
+    ) -> None:
         self._logins = logins
         self._streams = streams
         self._queries = queries
+        self._monitor = monitor or Monitor()
         self._routes: dict[str, tuple[tuple[str, ...], Handler]] = {
-            "/health": (_READ, self._health),
+            **dict.fromkeys(PATHS, (_READ, self._monitoring)),
             "/changes": (("GET",), self._changes),
         }
         if queries is not None:
@@ -41,9 +46,11 @@ class App:
             raise HttpError(405, error("UNKNOWN_ERROR", f"method not allowed; use {allowed}"), ("Allow", allowed))
         return await handler(request, channel)
 
-    async def _health(self, request: Request, channel: Channel) -> Response:
-        """Report that the server is up. This needs no login, so it reveals nothing else."""
-        return json_response(200, {"status": "ok"})
+    async def _monitoring(self, request: Request, channel: Channel) -> Response:
+        """Answer a health check, which needs no login, or a scrape, which needs one unless it comes from this machine."""
+        if request.path == METRICS and request.peer_host != LOCALHOST:
+            await self._logins.user(request)
+        return Response(*self._monitor.answer(request.path))
 
     async def _changes(self, request: Request, channel: Channel) -> None:
         user = await self._logins.user(request)

@@ -8,6 +8,7 @@ from collections.abc import Coroutine
 from typing import Any, Final, Protocol
 
 from fauna.access.server_keys import Keys
+from fauna.metrics.endpoints import Monitor
 from fauna.serving.ports import HTTPS_HINT, Port
 from fauna.settings import Settings
 from fauna.web.change_stream import HEARTBEAT_S, ChangeStreams
@@ -44,11 +45,12 @@ class WebServer:
 
     keys, authenticator  shared with the MySQL port: one certificate, one set of accounts
     queries              the handler of POST /query, if any
+    monitor              the source of health checks and metrics
     """
 
     def __init__(
         self, backend: Backend, settings: Settings, keys: Keys, authenticator: Authenticator, *,
-        queries: Queries | None = None, heartbeat_s: float = HEARTBEAT_S,
+        queries: Queries | None = None, monitor: Monitor | None = None, heartbeat_s: float = HEARTBEAT_S,
     ) -> None:  # fmt: skip
         self.settings = settings
         self.keys = keys
@@ -56,7 +58,7 @@ class WebServer:
         self.loop: asyncio.AbstractEventLoop
         self._logins = Logins(authenticator, backend)
         self.streams = ChangeStreams(backend.change_source, settings.change_streams_max, heartbeat_s=heartbeat_s)
-        self.app = App(self._logins, self.streams, queries)
+        self.app = App(self._logins, self.streams, queries, monitor)
         self._connections: set[Connection] = set()
         self._tasks: set[asyncio.Task[None]] = set()
         self._emptied = asyncio.Event()

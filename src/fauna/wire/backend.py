@@ -18,6 +18,7 @@ from fauna.session.arguments import BulkRow
 from fauna.session.charset import Charset
 from fauna.session.client_info import ClientInfo
 from fauna.session.state_changes import StateChanges
+from fauna.session.statement import Batch
 from fauna.sqltypes import ResultColumn, SqlType, Stored
 
 Param = tuple[SqlType, Stored]
@@ -76,8 +77,8 @@ class Session(Protocol):
         """Return the session's counters by their SHOW STATUS names; missing ones are zero."""
         ...
 
-    def timed(self) -> None:
-        """Record the end of a command that did not complete immediately."""
+    def timed(self, errno: int) -> None:
+        """Record that the last statement's result has been sent, or the error `errno` in its place."""
         ...
 
     def answer_in(self, forms: PacketForms) -> None:
@@ -108,7 +109,9 @@ class Session(Protocol):
         """
         ...
 
-    def count_offloaded(self, answered: OffloadedCounts, rows: int, all_stats: Sequence[tuple[StatementStats, int]]) -> None:
+    def count_offloaded(
+        self, answered: OffloadedCounts, rows: int, all_stats: Sequence[tuple[StatementStats, int]], batches: Sequence[Batch]
+    ) -> None:
         """Count the SELECTs that the worker thread has served; `rows` is the row count of the last one."""
         ...
 

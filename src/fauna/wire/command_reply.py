@@ -80,7 +80,9 @@ class CommandReply(LoopDriver):
     def end_result(self, sequence: int) -> None:
         """Continue after a result is written: run what follows it, or end the command."""
         if not self.following:
-            if not self.incoming.idle:
+            if self.incoming.idle:
+                self.session.timed(0)
+            else:
                 self.end()
             return
         self.sequence = sequence & 0xFF
@@ -88,14 +90,14 @@ class CommandReply(LoopDriver):
         self.begin_wait()
         self.workers.loop.call_soon(self.resume, self.following.pop())
 
-    def end(self) -> None:
+    def end(self, errno: int = 0) -> None:
         self.following = []
         if self.on_end is not None:
             self.on_end()
+        self.session.timed(errno)
         incoming = self.incoming
         if not incoming.idle:
             incoming.idle = True
-            self.session.timed()  # only a command that waited can be a slow query
             incoming.reader.start_command()
             self.connection.command_done()
 
@@ -111,7 +113,7 @@ class CommandReply(LoopDriver):
         connection.write(replies.err(self.sequence, problem, self._charsets.of_messages()))
         if isinstance(problem, FatalError) or problem.errno == _MALFORMED:
             connection.close()
-        self.end()
+        self.end(problem.errno)
 
     def close_stream(self) -> None:
         """Discard the rows that have not been written."""

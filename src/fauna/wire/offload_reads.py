@@ -11,6 +11,7 @@ from typing import Final
 from fauna.metrics.engine_counters import StatementStats
 from fauna.result.offload import OffloadedCounts, OffloadedRead, ReadOffload
 from fauna.result.packets import PacketForm, PacketQuery
+from fauna.session.statement import Batch
 from fauna.sqltypes import ResultColumn
 from fauna.wire import replies
 from fauna.wire.client_charsets import ClientCharsets
@@ -67,7 +68,8 @@ class ReadOffloader:
         statements, prepared, rows = offload.take_count()
         if statements:
             all_stats = [(StatementStats(*stats), times) for times, *stats in offload.take_all_stats() if times]
-            self._session.count_offloaded(OffloadedCounts(statements, prepared), rows, all_stats)
+            batches = [Batch(text, durations) for text, durations in offload.take_durations()]
+            self._session.count_offloaded(OffloadedCounts(statements, prepared), rows, all_stats, batches)
         return statements
 
     def _of_prepared(self, statement: PreparedStatement) -> _Found | None:

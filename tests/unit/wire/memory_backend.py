@@ -203,7 +203,7 @@ class MemorySession:
         self.backend.params_run.append(list(params))
         return self.execute(self.prepared[statement_id].text, inline=inline)
 
-    def timed(self) -> None:
+    def timed(self, errno: int) -> None:
         pass
 
     def close_prepared(self, statement_id: int) -> None:

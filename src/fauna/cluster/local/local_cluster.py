@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 import shutil
 import sys
 from collections.abc import Callable
@@ -117,10 +118,11 @@ class LocalCluster:
         """Return the cluster with one more data node, under a name that has never been used."""
         numbers = [int(path.name.removeprefix("node")) for path in (self.directory / CERTIFICATES).glob("node*")]
         name = f"node{max(numbers, default=0) + 1}"
-        port = free_ports(1, 2)[0]
+        port = self._free_port(3)  # for the proxy, the server and HTTPS
         return self._with(Program(name, "data", (
             *_faunadb("node"), "--name", name, "--data", "data", "--cluster", str(self.coordinator),
-            "--certificates", self._certify(name), "--port", str(port), *(["--reader"] if reader else []),
+            "--certificates", self._certify(name), "--port", str(port), "--http-port", str(port + 2),
+            *(["--reader"] if reader else []),
         ), port))  # fmt: skip
 
     def without(self, name: str) -> LocalCluster:
@@ -132,8 +134,19 @@ class LocalCluster:
     def _query(self, name: str, port: int) -> Program:
         return Program(name, "query", (
             *_faunadb("serve"), "--cluster", str(self.coordinator), "--certificates", self._certify(name),
-            "--data", "data", "--port", str(port), "--http", "off",
+            "--data", "data", "--port", str(port), "--http-port", str(self._free_port(1)),
         ), port)  # fmt: skip
+
+    def _free_port(self, width: int) -> int:
+        """Return the first of `width` free ports that no program of the cluster will take when it starts."""
+        taken = {self.port}
+        for program in self.programs:
+            taken |= {program.port, program.port + 1, program.http_port or 0}
+            taken |= {int(port) for port in re.findall(rf"{re.escape(_HOST)}:(\d+)", " ".join(program.command))}
+        while True:
+            [port] = free_ports(1, width)
+            if taken.isdisjoint(range(port, port + width)):
+                return port
 
     def _certify(self, name: str) -> str:
         """Generate a node's certificate and return its path relative to the node's directory."""

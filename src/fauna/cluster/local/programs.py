@@ -32,6 +32,11 @@ class Program:
     demoted: bool = False
     host: str = "127.0.0.1"
 
+    @property
+    def http_port(self) -> int | None:
+        """Return the port of its health checks and metrics, if it has one."""
+        return int(self.command[self.command.index("--http-port") + 1]) if "--http-port" in self.command else None
+
     def start(self, cluster: Path, environment: Mapping[str, str] | None = None) -> subprocess.Popen[bytes]:
         """Start the program in `cluster`/NAME with its output in `log`; raise StartError if it cannot be run.
 

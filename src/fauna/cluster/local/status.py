@@ -21,7 +21,8 @@ def node_statuses(cluster: LocalCluster) -> list[NodeStatus]:
         with ThreadPoolExecutor(len(cluster.programs)) as threads:
             order = ("data", "query", "coordinator")
             programs = sorted(cluster.programs, key=lambda program: order.index(program.kind))
-            return list(threads.map(lambda program: _status(program, processes.get(program.name), peers), programs))
+            found = threads.map(lambda program: _status(program, processes.get(program.name), peers), programs)
+            return [replace(status, http_port=program.http_port) for status, program in zip(found, programs, strict=True)]
     finally:
         peers.close()
 

@@ -15,6 +15,7 @@ from fauna.result.packets import PacketQuery
 from fauna.session.fastpath.guard import may_run, plain_query
 from fauna.session.fastpath.select import FastPathSelect, run_by
 from fauna.session.lifecycle import end_batch
+from fauna.session.statement import Batch
 from fauna.sqltypes import ResultColumn
 
 if TYPE_CHECKING:
@@ -52,12 +53,18 @@ def offload_socket(
     generations = [(each, each.number()) for each in (storage.catalogs, session.asked)]  # read before the state that they guard
     if transactions.explicit or not transactions.autocommit or storage.gate is not None:
         return None
-    offloaded = [as_offloaded for read, as_offloaded in reads if may_run(session, read.scope_key, read.plan.requirements)]
+    offloaded = [
+        each._replace(text=read.text) for read, each in reads if may_run(session, read.scope_key, read.plan.requirements)
+    ]
     return storage.shards[SINGLE_SHARD].offload_socket(socket, offloaded, generations) if offloaded else None
 
 
 def count_offloaded(
-    session: State, answered: OffloadedCounts, rows: int, all_stats: Sequence[tuple[StatementStats, int]]
+    session: State,
+    answered: OffloadedCounts,
+    rows: int,
+    all_stats: Sequence[tuple[StatementStats, int]],
+    batches: Sequence[Batch],
 ) -> None:
     """Count statements that a worker thread has served; the last returned `rows` rows.
 
@@ -68,4 +75,5 @@ def count_offloaded(
     session.status_counters.add_offloaded(answered)
     session.diagnostics.found_rows = rows
     session.statement.started_s = time()
-    end_batch(session, answered.selects)
+    for batch in batches:
+        end_batch(session, batch.executions, batch)

@@ -22,7 +22,7 @@ from fauna.plan.plan import Plan
 from fauna.plan.writing import DeletePlan, InsertPlan, PointWrite, UpdatePlan
 from fauna.session.failures import failed
 from fauna.session.fastpath.guard import may_run
-from fauna.session.lifecycle import begin, end
+from fauna.session.lifecycle import begin, end, failing
 from fauna.session.prepared_statement import KeyedWrite, PreparedStatement
 from fauna.shard.keyed_change import CHANGED, LEFT, MISSED, KeyedChange
 from fauna.shard.shard import Transaction
@@ -164,7 +164,7 @@ def write(session: State, kept: KeyedWrite, packet: bytes) -> Counts | None:
         if current is not None and current.is_open and not _was_waiting(problem):
             statement.retried = True
             return None  # the general executor reports the error with the arguments
-        raise failed(session, problem) from None
+        raise failing(statement, failed(session, problem)) from None
     else:
         if outcome == LEFT:
             statement.retried = True

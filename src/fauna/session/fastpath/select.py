@@ -17,7 +17,7 @@ from fauna.plan.query import QueryPlan
 from fauna.result.packets import PacketQuery, Packets
 from fauna.session.failures import failed
 from fauna.session.fastpath.guard import last_plain_query, may_run, selected
-from fauna.session.lifecycle import begin, end
+from fauna.session.lifecycle import begin, end, failing
 from fauna.shard.engine_errors import NoSuchObject, Overflow
 from fauna.shard.shard import TableAccess
 from fauna.sql.runtime.narrow import NarrowOverflow
@@ -103,7 +103,7 @@ def answer(session: State, read: FastPathSelect, packet: bytes) -> Packets | Non
         statement.retried = True
         return None
     except BaseException as problem:  # noqa: BLE001
-        raise failed(session, problem) from None
+        raise failing(statement, failed(session, problem)) from None
     else:
         if packets is None:
             statement.retried = True

@@ -16,6 +16,7 @@ from fauna.session.plan_scope import PlanScope
 from fauna.session.privileges.admission import Admission
 from fauna.session.privileges.security_context import SecurityContext
 from fauna.session.statement import Statement
+from fauna.session.status.digests import Digests
 from fauna.session.status.global_counters import Counters, PreparedCount
 from fauna.session.status.session_counters import StatusCounters
 from fauna.session.temporary_tables import TemporaryTables
@@ -61,6 +62,7 @@ class Sessions:
     def __init__(self) -> None:
         self.closing = False
         self.counters = Counters()
+        self.digests = Digests()
         self.admission = Admission()
         self.prepared_count = PreparedCount()
         self._gone = StatusCounters()  # totals of closed sessions

@@ -26,6 +26,7 @@ from fauna.session.accounts import show_policies
 from fauna.session.accounts.names import lacks
 from fauna.session.ddl.table_expressions import compile_expression, parse_expression
 from fauna.session.instance.instance import Instance
+from fauna.session.privileges.check import must_hold
 from fauna.session.privileges.row_visibility import is_held
 from fauna.session.state import State
 from fauna.session.status.open_transactions import open_transactions, with_waits
@@ -110,6 +111,9 @@ def fauna_rows(name: str, session: State) -> str:
         return json.dumps(list(fauna_schema.checkpoints(kept, outcomes)))
     if name == "policies":
         return json.dumps(list(show_policies.rows(session)))
+    if name == "statements":
+        must_hold(session, (RequiredPrivilege("PROCESS"),))  # it shows the statements of all accounts
+        return json.dumps(list(instance.sessions.digests.rows()))
     if name == "audit":
         return "[]"
     if name == "follower":

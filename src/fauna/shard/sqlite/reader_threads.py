@@ -41,8 +41,8 @@ class ReaderThreads:
         if thread is None:
             return None
         terms = tuple(
-            (number, text, each.sql, each.codes, each.types, each.form.format, each.form.sequence, each.form.sort, head, end)
-            for number, text, each, head, end in reads
+            (number, template, q.sql, q.codes, q.types, q.form.format, q.form.sequence, q.form.sort, head, end, text)
+            for number, template, q, head, end, text in reads
         )
         return thread.offload_socket(socket, tuple(generations), terms, self._settings.inline_rows, PACKETS_BYTES_MAX)
 

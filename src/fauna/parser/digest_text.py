@@ -1,0 +1,35 @@
+"""The readable form of a statement digest: the text without literals and comments, for statistics and the slow log."""
+
+from __future__ import annotations
+
+import re
+from typing import Final
+
+from fauna.errors import SqlError
+from fauna.parser.lexer import END, ERROR, LITERALS, tokenize
+
+CHARACTERS_MAX: Final = 1024
+READ_MAX: Final = 4096
+"""The number of characters of a statement that decide its digest text."""
+UNREADABLE: Final = "(not valid SQL)"
+_VALUE: Final = r"(?:-?\?|NULL|DEFAULT)"
+_LIST: Final = re.compile(rf"\b(IN|VALUES?) ?\( ?{_VALUE}(?: ?, ?{_VALUE})* ?(?:\)|[-, ]*\w*$)", re.I)
+_MORE_ROWS: Final = re.compile(rf"(?<=\(\.\.\.\))(?: ?, ?\( ?{_VALUE}(?: ?, ?{_VALUE})* ?\))*+(?: ?,[-(?, \w]*$)?", re.I)
+
+
+def digest_text(text: str, flags: int) -> str:
+    """Return the statement with `?` for each literal, and `(...)` for the values of IN and VALUES, however many there are."""
+    text = text[:READ_MAX]
+    try:
+        tokens = tokenize(text, flags)
+    except (SqlError, ValueError):
+        return UNREADABLE
+    parts: list[str] = []
+    end = 0
+    for token in tokens:
+        if token.kind in (END, ERROR):  # an error is a quote that is not closed, perhaps because the text was cut
+            break
+        parts += [" " if token.start > end else "", "?" if token.kind in LITERALS else text[token.start : token.end]]
+        end = token.end
+    shown = _MORE_ROWS.sub("", _LIST.sub(r"\1 (...)", "".join(parts).strip(" ;")))
+    return shown[:CHARACTERS_MAX].encode("utf-8", "replace").decode() or UNREADABLE

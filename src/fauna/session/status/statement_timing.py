@@ -1,0 +1,83 @@
+"""The observer that times clients' statements for the digests, the Slow_queries counter and the slow log.
+
+A statement is timed from its first attempt until its result is complete, so lock waits, the durable commit and streamed rows all
+count. The general path reaches the epilogue earlier than that; it leaves its statement in `State.untimed` for `finish`.
+"""
+
+from __future__ import annotations
+
+import logging
+from time import time
+from typing import TYPE_CHECKING, Final
+
+from fauna.parser.digest_text import UNREADABLE
+from fauna.session.statement import Statement
+from fauna.session.status.digests import Digest
+
+if TYPE_CHECKING:
+    from fauna.session.state import State
+
+log = logging.getLogger("fauna.slow")
+_PARSE_ERROR: Final = 1064
+
+
+def observe(session: State, statement: Statement, count: int) -> None:
+    """Time a statement or a batch; see `lifecycle.OBSERVERS`. The server's own sessions are left out."""
+    if session.client.account is None or not statement.text and statement.batch is None:
+        return
+    if statement.is_unsent:
+        session.untimed = statement
+    else:
+        _record(session, statement)
+
+
+def finish(session: State, errno: int) -> None:
+    """Time the statement whose result is now complete, if there is one. `errno` is the error that cut the result short, or 0."""
+    statement = session.untimed
+    if statement is not None:
+        session.untimed = None
+        statement.errno = statement.errno or errno
+        _record(session, statement)
+
+
+def _record(session: State, statement: Statement) -> None:
+    now_s, digests, batch = time(), session.instance.sessions.digests, statement.batch
+    if statement.errno == _PARSE_ERROR:  # a secret without quotes would pass for a name
+        digest = digests.named(None, UNREADABLE, now_s)
+    else:
+        text = statement.text if batch is None else batch.text
+        digest = digests.find(session.database, statement.digest, text, session.scope.flags, now_s)
+    if statement.errno:
+        digest.errors += 1
+        digests.errors += 1
+    if batch is None:
+        duration_us = int((now_s - statement.received_s) * 1_000_000)
+        _add(session, digest, duration_us if duration_us > 0 else 0, 1, statement.errno, now_s)
+    else:
+        for duration_us, count in batch.durations:
+            _add(session, digest, duration_us, count, 0, now_s)
+
+
+def _add(session: State, digest: Digest, duration_us: int, count: int, errno: int, now_s: float) -> None:
+    digest.add(duration_us, count, now_s)
+    values = session.variables.values
+    if duration_us >= values["long_query_time"] * 1_000_000:
+        session.status_counters["Slow_queries"] += count
+        session.instance.sessions.digests.slow += count
+        if values["slow_query_log"] and session.instance.variables.values["slow_query_log"]:
+            _log(session, digest, duration_us, count, errno)
+
+
+def _log(session: State, digest: Digest, duration_us: int, count: int, errno: int) -> None:
+    """Log the digest text, because literals may be secrets."""
+    client = session.client
+    fields = {
+        "event": "slow_statement", "duration_ms": duration_us / 1000, "count": count, "user": client.user, "host": client.host,
+        "connection": client.connection_id, "database": digest.database, "errno": errno, "digest": digest.fingerprint,
+        "statement": digest.text,
+    }  # fmt: skip
+    log.warning(
+        "slow statement: %.3f ms%s%s, %s@%s, connection %d, database %s: %s", duration_us / 1000,
+        f" ({count} times)" if count > 1 else "", f", error {errno}" if errno else "", client.user, client.host,
+        client.connection_id, digest.database or "none", digest.text, extra={"fields": fields},
+    )  # fmt: skip

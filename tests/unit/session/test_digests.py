@@ -1,0 +1,57 @@
+"""Digest texts, latency histograms and the bound on the number of digests."""
+
+from __future__ import annotations
+
+import random
+
+import pytest
+
+from fauna.metrics.latency import BUCKETS, Latencies, bucket_of, start_of
+from fauna.parser.digest_text import digest_text
+from fauna.session.status.digests import DIGESTS_MAX, Digests
+
+
+@pytest.mark.parametrize(
+    ("text", "shown"),
+    [
+        ("select  a -- why\n from `t 1` where b = -1.5e3 and c = x'41';", "select a from `t 1` where b = -? and c = ?"),
+        ("SELECT 1 FROM t WHERE a IN (1, -2, 'x') AND b IN (c, 3)", "SELECT ? FROM t WHERE a IN (...) AND b IN (c, ?)"),
+        ("INSERT INTO t (a) VALUES (1),(NULL), (3) ON DUPLICATE KEY UPDATE a = VALUES(a)",
+         "INSERT INTO t (a) VALUES (...) ON DUPLICATE KEY UPDATE a = VALUES(a)"),
+        ("/*!40101 SET @a = 'secret' */", "SET @a = ?"),
+        ("SELECT 'secret", "SELECT"),
+        ("/* secret */", "(not valid SQL)"),
+    ],
+)  # fmt: skip
+def test_digest_text(text: str, shown: str) -> None:
+    assert digest_text(text, 0) == shown
+
+
+def test_a_long_list_has_one_digest_wherever_it_is_cut() -> None:
+    for shift in range(24):
+        assert digest_text(" " * shift + "INSERT t VALUES " + "(-12, 'secret', NULL), " * 500, 0) == "INSERT t VALUES (...)"
+    for shift in range(12):
+        assert digest_text(" " * shift + "DO a IN (" + "'secret', " * 500, 0) == "DO a IN (...)"
+
+
+def test_buckets_adjoin_and_percentiles_are_close() -> None:
+    assert all(bucket_of(start_of(each)) == each == bucket_of(start_of(each + 1) - 1) for each in range(BUCKETS))
+    assert bucket_of(1 << 60) == BUCKETS - 1
+    chance, latencies = random.Random(1), Latencies()
+    durations = sorted(int(chance.lognormvariate(7, 2)) for _ in range(1000))
+    for each in durations:
+        latencies.add(bucket_of(each), each, 1)
+    for percent in (50, 95, 99):
+        assert latencies.percentile_us(percent) == pytest.approx(durations[10 * percent - 1], rel=0.13)
+    assert latencies.count_below(1024) == sum(each < 1024 for each in durations)
+
+
+def test_old_digests_are_dropped_and_totals_stay() -> None:
+    digests = Digests()
+    for number in range(2 * DIGESTS_MAX):
+        for text in ("SELECT hot", f"SELECT column{number}"):
+            digests.find("d", "", text, 0, number).add(5, 1, number)
+    rows = list(digests.rows())
+    assert len(rows) <= DIGESTS_MAX
+    assert rows[0][2:4] == ("SELECT hot", 2 * DIGESTS_MAX)
+    assert digests.by_kind["select"].count == 4 * DIGESTS_MAX
