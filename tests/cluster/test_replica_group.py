@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import shutil
+import signal
 import subprocess
 import threading
 import time
@@ -15,6 +16,8 @@ from pathlib import Path
 import pymysql
 import pytest
 
+from fauna.cluster.failover.gtid import position_of
+from fauna.cluster.mariadb.limits import RESERVED, reserve_connections
 from fauna.cluster.topology import GROUP
 from tests.cluster.replica_group import Nodes, connect_through_proxy, make_certificates, three_nodes, until
 
@@ -173,6 +176,135 @@ def test_the_proxy_requires_current_group_state_and_a_cluster_certificate(nodes:
     make_certificates(tmp_path, ["stranger"])
     with pytest.raises(OSError):
         connect_through_proxy(group.leader.address, tmp_path / "stranger", {"epoch": group.epoch, "catalog": group.catalog})
+
+
+def test_clients_cannot_take_the_agents_connections(nodes: Nodes) -> None:
+    sql, group = nodes.server(nodes.open(members=3)).sql, nodes.group()
+    [limits] = sql.run("SELECT @@max_connections AS total, @@GLOBAL.max_user_connections AS clients, @@max_allowed_packet AS p")
+    assert limits["total"] == limits["clients"] + RESERVED and limits["p"] == 64 << 20
+    for variable, errno in (("max_user_connections", 1203), ("max_connections", 1040)):
+        sql.run(f"SET GLOBAL {variable} = 12")
+        with ExitStack() as held:
+            held.callback(reserve_connections, sql)
+            held.callback(sql.run, f"SET GLOBAL max_connections = 2500, GLOBAL max_user_connections = {limits['clients']}")
+            with pytest.raises(pymysql.MySQLError) as refused:
+                for _ in range(20):
+                    held.enter_context(nodes.client())
+            assert refused.value.args[0] == errno
+            time.sleep(0.6)
+    assert nodes.group() == group
+
+
+def _cause_incident(client: pymysql.Connection) -> None:
+    """Exceed the transaction limit in a statement that also writes a non-transactional table."""
+    client.query("CREATE TEMPORARY TABLE d.scratch (a INT) ENGINE = MEMORY")
+    client.query("CREATE OR REPLACE TABLE d.wide (id INT PRIMARY KEY, a LONGTEXT)")
+    client.query("CREATE OR REPLACE FUNCTION d.noted(a INT) RETURNS INT BEGIN INSERT INTO d.scratch VALUES (a); RETURN a; END")
+    with pytest.raises(pymysql.MySQLError, match="max_binlog_cache_size"):
+        client.query("INSERT INTO d.wide SELECT d.noted(seq), REPEAT('a', 100000) FROM d.seq_1_to_100")
+
+
+def test_a_transaction_past_the_limit_is_refused_and_replicas_have_no_limit(nodes: Nodes) -> None:
+    primary = nodes.open(members=3)
+    sql = nodes.server(primary).sql
+    until(lambda: _all_equal(nodes))
+    pids = [nodes.server(name).process.pid for name in nodes.running]
+    limit = "SELECT @@max_binlog_cache_size AS size"
+    assert sql.run(limit) == [{"size": 512 << 20}]
+    assert all(nodes.server(name).sql.run(limit)[0]["size"] > 1 << 60 for name in nodes.running.keys() - {primary})
+    sql.run(f"SET GLOBAL max_binlog_cache_size = {4 << 20}")
+    with nodes.client() as client:
+        client.query("USE d")
+        client.query("CREATE SEQUENCE s CACHE 10")  # not transactional: its changes are logged although the statement fails
+        client.query("CREATE TABLE wide (id INT PRIMARY KEY, a LONGTEXT)")
+        for rows in (55, 100):  # MariaDB notices the excess one row event late
+            with pytest.raises(pymysql.MySQLError, match="max_binlog_cache_size") as refused:
+                client.query(f"INSERT INTO wide SELECT NEXTVAL(s), REPEAT('a', 100000) FROM seq_1_to_{rows}")
+            assert refused.value.args[0] == 1197
+        _cause_incident(client)
+    sql.allow_writes()
+    _write(nodes, 1)
+    until(lambda: _all_equal(nodes))
+    assert pids == [nodes.server(name).process.pid for name in nodes.running]  # none was cloned
+    assert not any(nodes.server(name).sql.run("SELECT id FROM d.wide") for name in nodes.running)
+    assert not any(nodes.server(name).sql.replication().get("Last_SQL_Errno") for name in nodes.running)
+
+
+@pytest.mark.long
+def test_replicas_that_stall_for_seconds_are_not_given_up(nodes: Nodes) -> None:
+    primary = nodes.open(members=3)
+    until(lambda: _all_equal(nodes))
+    group = nodes.group()
+    with ExitStack() as stalled:
+        for name in nodes.running.keys() - {primary}:
+            pid = nodes.server(name).process.pid
+            os.kill(pid, signal.SIGSTOP)
+            stalled.callback(os.kill, pid, signal.SIGCONT)
+        writer = threading.Thread(target=nodes.server(primary).sql.commit_pulse, args=(30,))
+        writer.start()
+        time.sleep(7)
+        assert nodes.group() == group and writer.is_alive()
+    writer.join()
+    assert nodes.group() == group
+
+
+@pytest.mark.long
+def test_lag_throttles_writers_and_a_replica_read_does_not_delay_a_failover(nodes: Nodes) -> None:
+    primary = nodes.open(members=3)
+    until(lambda: _all_equal(nodes))
+    group, readers = nodes.group(), []
+    assert group is not None
+    for name in nodes.running.keys() - {primary}:
+        hello = {"epoch": group.epoch, "catalog": group.catalog}
+        readers.append(connect_through_proxy(group.members[name].address, nodes.directory / "certificates" / "query", hello))
+        readers[-1].query("BEGIN")
+        readers[-1].query("SELECT * FROM d.t")
+    with nodes.client() as client:
+        client.query("ALTER TABLE d.t COMMENT 'waits for the readers'")
+    _write(nodes, 3)
+    rows = _rows(nodes, primary)
+    until(lambda: nodes.group().throttle, 30, "throttled")
+    nodes.server(primary).process.kill()
+    assert _rows(nodes, nodes.open(15, but=primary)) == rows
+    assert not nodes.group().throttle
+    for reader in readers:
+        reader._force_close()
+    until(lambda: _all_equal(nodes))
+
+
+@pytest.mark.long
+def test_a_restarted_replica_applies_a_received_statement_larger_than_a_packet(nodes: Nodes) -> None:
+    primary = nodes.open(members=3)
+    until(lambda: _all_equal(nodes))
+    server = nodes.server(min(nodes.running.keys() - {primary}))
+    with server.hands, nodes.client() as client:
+        server.sql.run("STOP SLAVE SQL_THREAD")
+        nodes.server(primary).sql.run(f"SET GLOBAL max_binlog_cache_size = {4 << 20}")
+        with nodes.client() as limited:
+            _cause_incident(limited)
+        nodes.server(primary).sql.allow_writes()
+        client.query("CREATE TABLE d.large (id INT PRIMARY KEY, a LONGTEXT)")
+        client.query("INSERT INTO d.large SELECT seq, REPEAT('a', 1000000) FROM d.seq_1_to_70")
+        position = position_of(*nodes.server(primary).sql.positions())
+        until(lambda: position_of(server.sql.replication()["Gtid_IO_Pos"]) >= position)
+        server.process.kill()
+        server.start(is_primary=False)
+        assert server.sql.run("SELECT COUNT(*) AS n, @@GLOBAL.max_allowed_packet AS p FROM d.large") == [{"n": 70, "p": 64 << 20}]
+        client.query("DROP TABLE d.large")
+    until(lambda: _all_equal(nodes))
+
+
+def test_binlogs_expire_after_ten_days_and_not_before(nodes: Nodes) -> None:
+    server = nodes.server(min(nodes.running.keys() - {nodes.open(members=3)}))
+    server.sql.run("FLUSH LOCAL BINARY LOGS", "FLUSH LOCAL BINARY LOGS")
+
+    def logs() -> list[str]:
+        return [row["Log_name"] for row in server.sql.run("FLUSH LOCAL BINARY LOGS", "SHOW BINARY LOGS")]
+
+    expired, kept, *_ = logs()
+    for name, days in ((expired, 10.1), (kept, 9.9)):
+        os.utime(server.process.place.data / name, (time.time() - days * 86400,) * 2)
+    until(lambda: logs()[0] == kept, 20, "expired")
 
 
 def test_clients_cannot_steer_the_server(nodes: Nodes) -> None:

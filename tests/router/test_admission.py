@@ -10,6 +10,7 @@ from dataclasses import replace
 import pymysql
 import pytest
 
+from fauna.cluster.failover.fence import NOT_DONE
 from fauna.errors import SqlError
 from fauna.router.backend.connection import CLIENT_DEPRECATE_EOF, BackendConnection, BackendRefused
 from fauna.router.backend.pool import Pool
@@ -159,6 +160,40 @@ def test_a_transaction_that_is_lost_while_its_statement_waits_is_reported(group:
         assert await ask(session, "SELECT COUNT(*) FROM t") == [("0",)]
 
     on_pools(group, check, wait_s=10)
+
+
+@pytest.mark.parametrize("refused", [b"\x02relay", b"\x1f", b"\x03SET @a=1", b"\x03SELECT 'control'"])
+def test_the_proxys_internal_refusal_reaches_no_client(group: Cluster, monkeypatch: pytest.MonkeyPatch, refused: bytes) -> None:
+    tell, pending = BackendConnection.tell, [refused]
+
+    def refuse_once(backend: BackendConnection, payload: bytes) -> None:
+        if payload in pending:
+            pending.clear()
+            payload = b"\x03SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = %d" % NOT_DONE
+        tell(backend, payload)
+
+    async def check(pool: Pool) -> None:
+        session, control = session_of(pool), ControlConnection(pool)
+        session.remembered.variables["a"] = "@a=1"
+        assert await ask(session, "SELECT DATABASE(), @a") == [("relay", "1")]
+        assert await control.ask("SELECT 'control'") == [("control",)]
+        assert not pending
+        control.close()
+
+    monkeypatch.setattr(BackendConnection, "tell", refuse_once)
+    on_pools(group, check, wait_s=10)
+
+
+def test_an_unsolicited_packet_does_not_end_a_transaction_silently(group: Cluster) -> None:
+    async def check(pool: Pool) -> None:
+        session = session_of(pool)
+        await ask(session, "BEGIN")
+        session.backend.data_received(b"\1\0\0\1\xff")
+        with pytest.raises(SqlError) as lost:
+            await ask(session, "COMMIT", COMMIT)
+        assert lost.value.errno == 1213
+
+    on_pools(group, check)
 
 
 def test_max_allowed_packet_cannot_exceed_the_primarys(group: Cluster, client: pymysql.Connection) -> None:

@@ -2,13 +2,22 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+import asyncio
+from collections.abc import Awaitable, Callable, Iterator
 
 import pytest
 
 from fauna.cluster.topology import State
+from fauna.router.backend.connection import CLIENT_DEPRECATE_EOF
+from fauna.router.backend.pool import Pool
+from fauna.router.backend.replicas import Replicas
+from fauna.router.backend.session import READ, BackendSession
+from fauna.router.backend.text_rows import rows_of
+from fauna.router.metadata.connection import ControlConnection
 from tests.router.cluster import Cluster
+from tests.router.test_unread_replies import FixedPrimary
 
+Check = Callable[[Replicas, BackendSession], Awaitable[None]]
 SETUP = (
     "CREATE TABLE t (id INT PRIMARY KEY)",
     "INSERT INTO t VALUES (1), (2)",
@@ -56,3 +65,48 @@ def test_a_plain_query_runs_on_another_connection(group: Cluster, cursor) -> Non
         cursor.execute(statement)
         seen.update(cursor.fetchall())
     assert len(seen) == 2
+
+
+@pytest.fixture
+def with_replica(group: Cluster) -> Iterator[Callable[[Check], None]]:
+    """Provide a runner for checks on a node with a replica."""
+    group.publish(State.OPEN, with_replica=True)
+
+    async def main(check: Check) -> None:
+        primary = FixedPrimary(group)
+        pool = Pool(primary, "test", None, 4, 10)
+        control = ControlConnection(pool)
+        replicas = Replicas(primary, pool, control, "test", None)
+        await check(replicas, BackendSession(pool, CLIENT_DEPRECATE_EOF))
+        control.close()
+        await replicas.close()
+        await pool.close()
+
+    yield lambda check: asyncio.run(main(check))
+    group.publish(State.OPEN)
+
+
+def test_a_replica_that_lacks_the_last_write_never_serves(with_replica, monkeypatch: pytest.MonkeyPatch) -> None:
+    async def unreached(_: Replicas) -> str:
+        return "0-1-999999999"
+
+    async def check(replicas: Replicas, on_primary: BackendSession) -> None:
+        reader = replicas.session(on_primary)
+        assert await replicas.ready(reader)
+        monkeypatch.setattr(Replicas, "_wanted", unreached)
+        monkeypatch.setattr("fauna.router.backend.replicas.WAIT_S", 0.2)
+        assert [await replicas.ready(reader) for _ in range(3)] == [False] * 3
+
+    with_replica(check)
+
+
+def test_a_read_that_loses_its_replica_runs_on_the_primary(with_replica) -> None:
+    async def check(replicas: Replicas, on_primary: BackendSession) -> None:
+        reader = replicas.session(on_primary)
+        assert await replicas.ready(reader)
+        reading = asyncio.create_task(reader.whole(b"\x03SELECT CONNECTION_ID(), SLEEP(0.1)", READ))
+        await asyncio.sleep(0)
+        reader.backend.abandon()
+        assert rows_of(await reading, True) == [(str(on_primary.backend.connection_id), "0")]
+
+    with_replica(check)

@@ -56,15 +56,15 @@ def wait_for_change(coordinator: Coordinator, name: str, is_so: Callable[[], boo
         end_watch()
 
 
-def switch_over(coordinator: Coordinator, name: str, timeout_s: float) -> None:
-    """Make the named voter the primary. After a refusal or a timeout, the current primary stays."""
+def switch_over(coordinator: Coordinator, name: str, timeout_s: float, *, cut_off: bool = False) -> None:
+    """Make the named voter the primary. After a refusal or a timeout, the current primary stays. `cut_off` is as in `Group`."""
 
     def want(group: Group) -> Group:
         if name not in group.voters:
             raise FaunaError(f"'{name}' cannot become primary; the voting nodes are: {', '.join(sorted(group.voters))}")
         if group.state is not State.OPEN:
             raise FaunaError("a switchover needs a primary, and there is none now; see faunadb cluster status")
-        return replace(group, candidate=name)
+        return replace(group, candidate=name, cut_off=cut_off)
 
     def is_primary() -> bool:
         group = group_of(coordinator)

@@ -19,6 +19,7 @@ from fauna.cluster.failover.gtid import first_of, position_of
 from fauna.cluster.failover.heartbeat import Heartbeat
 from fauna.cluster.failover.leader_election import LEASE_S, LeaderLease
 from fauna.cluster.failover.observer import Node, Observer
+from fauna.cluster.failover.replica_monitor import ReplicaMonitor
 from fauna.cluster.failover.topology_watcher import TopologyWatcher
 from fauna.cluster.mariadb.clone import RESTORED, pieces, replace_with
 from fauna.cluster.mariadb.lag import CAUGHT_UP_MS
@@ -69,6 +70,7 @@ class Agent:
         self.handlers = PeerHandlers(
             server, fence_state, self.promises, lambda: self.leader_lease.epoch > 0, self._is_complete, self.stop, self._changed
         )
+        self._monitor = ReplicaMonitor(coordinator, peers, server.progress, self._led_group)
         self._stopping = False
         self._failed: tuple[Action | None, str] = None, ""  # the last action and its error
         self._logged = ""
@@ -78,6 +80,7 @@ class Agent:
     def run(self) -> None:
         """Run until `stop` is called. The server process ends when the calling thread does."""
         self._heartbeat.begin()
+        self._monitor.start()
         try:
             while not self._stopping:
                 action = decide(self.look(), boottime_s())
@@ -99,6 +102,7 @@ class Agent:
 
     def _leave(self) -> None:
         background.begin_shutdown()
+        self._monitor.close()
         if self.leader_lease.epoch:
             self._report(Action(Do.RESIGN, why="its agent was told to stop" if self._stopping else "its agent has failed"))
         self.shut()
@@ -330,7 +334,8 @@ class Agent:
 
     def _open(self, _: str) -> None:
         assert self._observer.group is not None
-        group = replace(self._observer.group, epoch=self.leader_lease.epoch, state=State.OPEN, candidate=None, alone=False)
+        epoch = self.leader_lease.epoch
+        group = replace(self._observer.group, epoch=epoch, state=State.OPEN, candidate=None, alone=False, throttle=0)
         # Open the proxy first: query nodes connect as soon as they read that the group is open.
         self.fence_state.open_for(group.epoch, group.catalog, is_primary=True, until_s=self.leader_lease.until_s)
         self._observer.publish(group)
@@ -355,10 +360,16 @@ class Agent:
             time.sleep(_BUSY_S / 10)
         time.sleep(_BUSY_S)  # let results that have started to arrive finish
         self.dismiss_sessions()
-        self._changed("switchover", f"handed the leader lease to {to}", "an operator requested a switchover")
+        self._changed("switchover", f"handed the leader lease to {to}", self._observer.group.why_candidate)
         self._resign()
 
     # ── coordinator and peers ──
+
+    def _led_group(self) -> Group | None:
+        """Return the group if this node is its open primary."""
+        group = self._watcher.seen[0]
+        is_primary = group is not None and group.state is State.OPEN and group.epoch == self.leader_lease.epoch
+        return group if is_primary else None
 
     def _is_complete(self) -> bool:
         epoch = self.leader_lease.epoch

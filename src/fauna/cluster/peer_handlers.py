@@ -12,6 +12,7 @@ from fauna.cluster.failover.fence import FenceState
 from fauna.cluster.failover.leader_election import LEASE_S
 from fauna.cluster.mariadb.backup_sender import send
 from fauna.cluster.mariadb.clone import take
+from fauna.cluster.mariadb.progress import RELAY_LOG, end_of_log
 from fauna.cluster.mariadb.server import Server
 from fauna.cluster.mariadb.sql import ServerFailed
 from fauna.errors import FaunaError
@@ -114,6 +115,7 @@ class PeerHandlers:
             "confirm": self._confirm,
             "fence": self._fence,
             "follow": self._follow,
+            "received": self._received,
             "remove": self._remove,
             "restart": self._restart,
         }.get(question["ask"])
@@ -145,6 +147,11 @@ class PeerHandlers:
                 found["problem"] = str(problem)
         return found
 
+    def _received(self, node: str, question: Reply) -> Reply:
+        """Return the end of the relay log. This uses no SQL, which may block while the server syncs that log."""
+        process = self._server.process
+        return {"end": end_of_log(process.place.data, RELAY_LOG) if process.running else ""}
+
     def _confirm(self, node: str, question: Reply) -> Reply:
         if self._is_primary():
             raise Refused("this node is the primary")
@@ -166,6 +173,7 @@ class PeerHandlers:
                 raise Refused("this node's server is not running, so it cannot report its position")
             self._fence_state.shut()
             server.shut()
+            server.sql.end_reads()
             return server.sql.stop_receiving()
 
     def _follow(self, node: str, question: Reply) -> Reply:

@@ -74,6 +74,7 @@ class Group:
     primary    the current or last primary, even while the group is closed; None before the first
     catalog    the catalog version with which statements must be planned
     candidate  the target of a pending switchover
+    cut_off    the query nodes requested that switchover, because none of them can reach the primary
     failovers  the times of the automatic failovers in the last hour, in UTC seconds
     alone      no replica acknowledges the primary's commits, so writes are refused instead of waiting
     throttle   while the replicas lag, writers pause for this multiple of the time that they spend writing; otherwise 0
@@ -91,6 +92,16 @@ class Group:
     paused: bool = False
     alone: bool = False
     throttle: int = 0
+    cut_off: bool = False
+
+    @property
+    def why_candidate(self) -> str:
+        """Return the reason for the pending switchover, as a clause for the log."""
+        return (
+            "the query nodes, which could not reach the primary, requested a switchover"
+            if self.cut_off
+            else "an operator requested a switchover"
+        )
 
     @property
     def voters(self) -> frozenset[str]:
@@ -112,7 +123,7 @@ class Group:
         content = {
             "format": FORMAT, "cluster": self.cluster, "epoch": self.epoch, "state": self.state.value, "primary": self.primary,
             "catalog": self.catalog, "wanted": self.candidate, "failovers": list(self.failovers), "paused": self.paused,
-            "alone": self.alone, "throttle": self.throttle,
+            "alone": self.alone, "throttle": self.throttle, "cut_off": self.cut_off,
             "members": {name: {"door": member.address, "replication": member.replication, "reader": member.reader}
                         for name, member in self.members.items()},
         }  # fmt: skip
@@ -145,4 +156,5 @@ class Group:
             paused=bool(content.get("paused", False)),
             alone=bool(content.get("alone", False)),
             throttle=int(content.get("throttle", 0)),
+            cut_off=bool(content.get("cut_off", False)),
         )  # fmt: skip

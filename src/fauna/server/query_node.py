@@ -19,6 +19,7 @@ from fauna.errors import FaunaError
 from fauna.router.backend.discovery import Primary
 from fauna.router.backend.pool import Pool
 from fauna.router.backend.primary_status import PrimaryStatus
+from fauna.router.backend.reachability import Reachability
 from fauna.router.backend.replicas import Replicas
 from fauna.router.backend.session import BackendSession
 from fauna.router.commands import RouterCommands
@@ -89,6 +90,9 @@ async def _serve(
     primary = Primary(coordinator)
     await primary.start()
     pool = Pool(primary, name, tls, SHARED_MAX, WAIT_S)
+    # Started first, so that a node that is cut off from the primary can finish starting.
+    reachability = Reachability(coordinator, primary, name, tls, lambda: pool.is_connected)
+    going_on = [background.start_task(reachability.run(), "reachability")]
     control = ControlConnection(pool)
     accounts = GroupAccounts(control, instance.accounts)
     await accounts.start()
@@ -126,7 +130,7 @@ async def _serve(
     )
     presence = Registration(coordinator, name, address)
     works = (presence.run(), pool.close_former_primary(), pool.reclaim_idle(), watch.run())
-    going_on = [background.start_task(work, work.__qualname__) for work in works]
+    going_on += [background.start_task(work, getattr(work, "__qualname__", "of the query node")) for work in works]
     where = describe_ports(settings.host, server, web)
     print(f"faunadb {SERVER_VERSION}: ready for connections on {where}, query node {name}", flush=True)
     await stopping.wait()

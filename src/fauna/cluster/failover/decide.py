@@ -175,7 +175,7 @@ def _leading(view: View, group: Group, now_s: float) -> Action:
     if group.epoch != view.lease:
         return Action(Do.OPEN)
     if group.candidate is not None and group.candidate != view.me and group.candidate in group.voters:
-        return Action(Do.SWITCHOVER, group.candidate, "an operator requested it")
+        return Action(Do.SWITCHOVER, group.candidate, group.why_candidate)
     if group.alone != (now_s >= view.alone_since_s + ALONE_S):
         return Action(Do.TELL_ALONE, why=f"{'a' if group.alone else 'no'} replica is acknowledging commits now")
     return WAIT
@@ -207,7 +207,7 @@ def _why_promoted(me: str, group: Group) -> str:
     if group.primary == me:
         return "it was the last primary and no other node took over"
     if group.candidate == me:
-        return f"an operator requested a switchover from {group.primary}"
+        return f"{group.why_candidate} from {group.primary}"
     if group.state is State.CLOSED:
         return f"the previous primary, {group.primary}, resigned"
     return f"the leader lease of {group.primary} expired: that node died, froze or lost its connection to the coordinator"

@@ -6,8 +6,10 @@ from the files first, with their GTIDs.
 
 from __future__ import annotations
 
+import contextlib
 import os
 import subprocess
+import tempfile
 from collections.abc import Sequence
 from typing import Final
 
@@ -20,6 +22,8 @@ _INDEX: Final = "relay.index"
 _PACKET_BYTES_MAX: Final = 1 << 30
 # The error that mariadb-binlog reports for files that end before the start position.
 _NOTHING_NEW: Final = b"never reached expected GTID state"
+# What it prints for an incident, in order to stop the client. Replicas skip incidents too (see `settings.options`).
+_INCIDENT: Final = b"RELOAD DATABASE; # Shall generate syntax error\n"
 
 
 def apply_relay_logs(process: ServerProcess, sql: ServerSql) -> None:
@@ -47,18 +51,21 @@ def apply_logs(process: ServerProcess, position: str, files: Sequence[str], *opt
 
 def _replay(process: ServerProcess, position: str, files: Sequence[str], options: Sequence[str]) -> None:
     start = [f"--start-position={position}"] if position else []
-    read = subprocess.Popen(
-        process.run_as.command("mariadb-binlog", "--no-defaults", *options, *start, *files), cwd=process.place.data,
-        stdout=subprocess.PIPE, stderr=subprocess.PIPE, env={**os.environ, "TZ": "UTC"},
-    )  # fmt: skip
-    done = subprocess.run(
-        process.run_as.command("mariadb", "--no-defaults", "--socket=socket", "--user=root", "--binary-mode",
-                               f"--max-allowed-packet={_PACKET_BYTES_MAX}"),
-        cwd=process.place.data, stdin=read.stdout, capture_output=True, check=False, env=client_environment(),
-    )  # fmt: skip
-    assert read.stderr is not None
-    trouble = read.stderr.read()
-    if done.returncode or (read.wait() and _NOTHING_NEW not in trouble):
-        raise ServerFailed(
-            f"the received changes cannot be applied: {(trouble + done.stderr)[-400:].decode('utf-8', 'replace').strip()}"
-        )
+    with tempfile.TemporaryFile() as errors:
+        read = subprocess.Popen(
+            process.run_as.command("mariadb-binlog", "--no-defaults", *options, *start, *files), cwd=process.place.data,
+            stdout=subprocess.PIPE, stderr=errors, env={**os.environ, "TZ": "UTC"},
+        )  # fmt: skip
+        apply = subprocess.Popen(
+            process.run_as.command("mariadb", "--no-defaults", "--socket=socket", "--user=root", "--binary-mode",
+                                   f"--max-allowed-packet={_PACKET_BYTES_MAX}"),
+            cwd=process.place.data, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, stderr=errors, env=client_environment(),
+        )  # fmt: skip
+        assert read.stdout is not None and apply.stdin is not None
+        with contextlib.suppress(BrokenPipeError), read.stdout, apply.stdin:  # the client's exit status reports a failure
+            apply.stdin.writelines(line for line in read.stdout if line != _INCIDENT)
+        unread, unapplied = read.wait(), apply.wait()
+        errors.seek(0)
+        trouble = errors.read()
+    if unapplied or (unread and _NOTHING_NEW not in trouble):
+        raise ServerFailed(f"the received changes cannot be applied: {trouble[-400:].decode('utf-8', 'replace').strip()}")

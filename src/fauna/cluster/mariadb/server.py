@@ -11,10 +11,12 @@ from fauna.cluster.failover import decide
 from fauna.cluster.failover.gtid import position_of
 from fauna.cluster.mariadb.clone import POSITION_FILE
 from fauna.cluster.mariadb.lag import ReplicationLag
+from fauna.cluster.mariadb.limits import reserve_connections
 from fauna.cluster.mariadb.process import START_S_MAX, Place, ServerProcess
+from fauna.cluster.mariadb.progress import BINLOG, STALLED_S, CommitProgress, end_of_log
 from fauna.cluster.mariadb.relay_logs import apply_relay_logs
 from fauna.cluster.mariadb.settings import differences
-from fauna.cluster.mariadb.sql import ServerFailed, ServerSql
+from fauna.cluster.mariadb.sql import ANSWER_S_MAX, ServerFailed, ServerSql
 from fauna.cluster.mariadb.versions import refuse_downgrade, upgrade_system_tables
 from fauna.cluster.prerequisites import explained
 from fauna.cluster.topology import host_and_port
@@ -24,11 +26,9 @@ from fauna.errors import FaunaError, StartError
 ROOM_BYTES_MIN: Final = 64 << 20
 SHUT_S_MAX: Final = 0.5
 PULSE_S: Final = 1.0
-COMMIT_S_MAX: Final = 3.0
-UNHEARD_S: Final = 1.0
 _UNREACHABLE_POSITION: Final = 1236  # the primary's binlog lacks this server's last transaction
 _DISK_FULL: Final = f"its disk has less than {ROOM_BYTES_MIN >> 20} MiB free"
-_CANNOT_COMMIT: Final = f"its server has not completed a test commit for {COMMIT_S_MAX:g} s"
+_CANNOT_COMMIT: Final = f"its server has not completed a test commit for {STALLED_S:g} s"
 
 
 class Server:
@@ -41,10 +41,11 @@ class Server:
         self.writable = False
         self.failed = False
         self.failure = "its history prevents it from replicating"  # why it has `failed`, as a clause for the log
+        self.progress = CommitProgress()
         self._lag = ReplicationLag()
         self._was_full = False
-        self._tried_s = self._committed_s = 0.0
-        self._heard = 0, 0.0  # the count of acknowledged commits, and when it last rose or no commit was waiting
+        self._tried_s = 0.0
+        self._answered: decide.Server | None = None  # the previous observation, if the server answered it
 
     # ── life cycle ──
 
@@ -77,6 +78,8 @@ class Server:
         wrong = differences({row["Variable_name"]: row["Value"] for row in self.sql.run("SHOW GLOBAL VARIABLES")})
         if wrong:
             raise StartError(f"the server runs with settings that endanger data: {', '.join(wrong)}")
+        reserve_connections(self.sql)
+        self.sql.defer_transaction_limit()
         apply_relay_logs(self.process, self.sql)
         self._take_position_of_copy()
 
@@ -98,7 +101,7 @@ class Server:
 
     def allow_writes(self) -> None:
         self.writable = True  # set first, so that a concurrent `shut` sees it
-        self._committed_s = time.monotonic()
+        self.progress.note_written(time.monotonic())
         try:
             self.sql.allow_writes()
         finally:
@@ -114,27 +117,32 @@ class Server:
         if not self.process.running:
             installed = self.process.is_installed
             return decide.Server(installed, running=False, able=not installed or room, failed=self.failed, problem=self.failure)
+        began_s, before, self._answered = time.monotonic(), self._answered, None
         try:
             status = self.sql.replication()
             applied = position_of(*self.sql.positions())
             position = max(applied, position_of(status.get("Gtid_IO_Pos")))
             self._lag.note(status, applied)
-            listeners = self._listeners()
+            listeners = self.progress.listeners(self.sql.acknowledgements(), time.monotonic())
             able = room and (not self.writable or self._can_commit(listeners))
         except ServerFailed as problem:
             if room and self._was_full:
                 self.process.kill()  # MariaDB waits a full minute before it checks for free space again
             self._was_full = not room
+            if room and before is not None and before.writable and self.writable and time.monotonic() >= began_s + ANSWER_S_MAX:
+                return before  # a busy primary may miss one deadline
             silent = f"its server does not answer ({problem})" if room else _DISK_FULL
             return decide.Server(able=False, writable=self.writable, failed=self.failed, problem=silent)
         self._was_full = not room
-        if status.get("Last_IO_Errno") == _UNREACHABLE_POSITION or status.get("Last_SQL_Errno"):
+        stopped = status.get("Last_SQL_Errno") and status["Slave_SQL_Running"] != "Yes"  # parallel workers retry conflicts
+        if status.get("Last_IO_Errno") == _UNREACHABLE_POSITION or stopped:
             self.failed = True
             self.failure = f"its server cannot replicate: {status.get('Last_SQL_Error') or status.get('Last_IO_Error')}"
-        return decide.Server(
+        self._answered = decide.Server(
             able=able, writable=self.writable, position=position, follows=_followed(status, names), failed=self.failed,
             listeners=listeners, problem=self.failure if able else _CANNOT_COMMIT if room else _DISK_FULL,
         )  # fmt: skip
+        return self._answered
 
     def _can_commit(self, listeners: int) -> bool:
         """Try a commit once a second, since a server with a hung disk still responds. Without a replica, commits rightly wait."""
@@ -143,17 +151,11 @@ class Server:
             self._tried_s = now_s
             try:
                 self.sql.commit_pulse(PULSE_S)
-                self._committed_s = now_s
+                self.progress.note_written(time.monotonic())
             except ServerFailed:
-                return self.sql.acknowledgements().waiting > 0 or now_s < self._committed_s + COMMIT_S_MAX
+                is_writing = self.progress.is_writing(end_of_log(self.process.place.data, BINLOG), time.monotonic())
+                return is_writing or self.sql.acknowledgements().waiting > 0
         return True
-
-    def _listeners(self) -> int:
-        """Count the acknowledging replicas. A frozen replica stays connected but does not count."""
-        now = self.sql.acknowledgements()
-        if not now.waiting or now.heard != self._heard[0]:
-            self._heard = now.heard, time.monotonic()
-        return now.listeners if time.monotonic() < self._heard[1] + UNHEARD_S else 0
 
     def has_room(self) -> bool:
         return self.free_bytes() > ROOM_BYTES_MIN

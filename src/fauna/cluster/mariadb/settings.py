@@ -147,5 +147,8 @@ def options(*, acknowledges: bool) -> list[str]:
         f"--rpl-semi-sync-slave-enabled={'ON' if acknowledges else 'OFF'}",
         "--default-storage-engine=InnoDB", "--character-set-server=utf8mb4", "--collation-server=utf8mb4_general_ci",
         "--loose-character-set-collations=",  # newer servers would give CHARACTER SET utf8mb4 another default collation
+        # MariaDB logs an incident when a statement that has written a non-transactional temporary table exceeds
+        # max_binlog_cache_size. Nothing replicated has changed then, but all replicas would stop and be cloned at once.
+        "--slave-skip-errors=1590",
         "--skip-name-resolve", "--event-scheduler=OFF", "--log-bin-trust-function-creators=ON",
     ]  # fmt: skip

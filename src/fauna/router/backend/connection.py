@@ -12,6 +12,7 @@ import ssl
 from collections.abc import Callable, Iterator, Sequence
 from typing import TYPE_CHECKING, Any, Final, Protocol, cast
 
+from fauna.cluster.failover.fence import NOT_DONE
 from fauna.cluster.proxy import protocol
 from fauna.cluster.proxy.keepalive import enable_keepalive
 from fauna.cluster.proxy.protocol import UNCHECKED
@@ -34,6 +35,10 @@ NOT_FORWARDED: Final = 3
 
 class BackendClosed(Exception):
     """A closed or failed backend connection.  The server may or may not have executed the last command."""
+
+
+class NotExecuted(BackendClosed):
+    """A connection that was closed because its proxy has stopped serving.  The last command was not executed."""
 
 
 class BackendRefused(SqlError):
@@ -125,7 +130,10 @@ class BackendConnection(asyncio.Protocol):
         elif not self.open:
             self._greet(data)
         else:  # an unsolicited packet means that the server is closing
+            owner = self.owner
             self.close()
+            if owner is not None:
+                owner.backend_closed()  # its transaction is lost
 
     def _after_notice(self, reader: Reader, data: bytes) -> bytes:
         """Process any notice at the start of a reply, and return the server's bytes."""
@@ -230,6 +238,9 @@ class BackendConnection(asyncio.Protocol):
             self.abandon()
             raise
         self.reader = None
+        if self.end.error == NOT_DONE:  # this error is internal, and must not reach a client
+            self.abandon()
+            raise NotExecuted("the data node is no longer the primary")
         return whole
 
     async def raise_catalog_version(self, version: int) -> int | None:

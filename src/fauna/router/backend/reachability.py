@@ -80,7 +80,7 @@ class Reachability:
         is_settled = lease is not None and lease.epoch == now.epoch == group.epoch and now.candidate is None and not now.paused
         if candidates and is_settled:
             log.warning("no query node can reach the primary '%s'; requesting a switchover to '%s'", group.primary, candidates[0])
-            switch_over(self._coordinator, candidates[0], _SWITCHOVER_S_MAX)
+            switch_over(self._coordinator, candidates[0], _SWITCHOVER_S_MAX, cut_off=True)
 
     def _reached(self, group: Group) -> list[str]:
         """Return the voters that answer and replicate, the least lagging first."""

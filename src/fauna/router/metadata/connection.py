@@ -7,7 +7,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from fauna.errors import error
-from fauna.router.backend.connection import CLIENT_DEPRECATE_EOF, BackendClosed, BackendConnection, BackendRefused
+from fauna.router.backend.connection import CLIENT_DEPRECATE_EOF, BackendClosed, BackendConnection, BackendRefused, NotExecuted
 from fauna.router.backend.pool import Pool
 from fauna.router.backend.text_rows import Row
 
@@ -30,13 +30,18 @@ class ControlConnection:
     async def ask(self, statement: str) -> Sequence[Row]:
         """Run a statement, waiting for a primary.  Raise BackendClosed if the reply is lost; it may have been executed."""
         async with self._one:
-            backend = self._backend
-            if backend is None or not backend.open:
-                backend = self._backend = await self._connected()
-            return await backend.ask(statement)
+            deadline = self._loop.time() + self._pool.wait_s
+            while True:
+                backend = self._backend
+                if backend is None or not backend.open:
+                    backend = self._backend = await self._connected(deadline)
+                try:
+                    return await backend.ask(statement)
+                except NotExecuted as problem:
+                    if self._loop.time() > deadline:
+                        raise error("NO_PRIMARY", problem) from None
 
-    async def _connected(self) -> BackendConnection:
-        deadline = self._loop.time() + self._pool.wait_s
+    async def _connected(self, deadline: float) -> BackendConnection:
         while True:
             try:
                 backend = await self._pool.connect(CLIENT_DEPRECATE_EOF)
