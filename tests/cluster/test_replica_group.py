@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import shutil
 import signal
+import socket
 import subprocess
 import threading
 import time
@@ -18,7 +19,9 @@ import pytest
 
 from fauna.cluster.failover.gtid import position_of
 from fauna.cluster.mariadb.limits import RESERVED, reserve_connections
+from fauna.cluster.tls import client_context
 from fauna.cluster.topology import GROUP
+from fauna.router.backend.reachability import Reachability
 from tests.cluster.replica_group import Nodes, connect_through_proxy, make_certificates, three_nodes, until
 
 PROGRAMS = {"mariadbd": "mariadb-server", "mariadb-backup": "mariadb-backup", "mariadb-binlog": "mariadb-client"}
@@ -128,6 +131,22 @@ def test_a_person_has_another_node_lead(nodes: Nodes) -> None:
     assert group is not None
     nodes.coordinator.compare_and_set(GROUP, stored, replace(group, candidate=wanted).to_json())
     assert nodes.open(but=old) == wanted
+    _write(nodes, 1)
+
+
+def test_a_primary_that_no_query_node_reaches_hands_over(nodes: Nodes) -> None:
+    old = nodes.open(members=3)
+    until(lambda: _all_equal(nodes))
+    group = nodes.group()
+    assert group is not None
+    watch = Reachability(nodes.coordinator, None, "query", client_context(nodes.directory / "certificates" / "query"), bool)
+    watch._escape(group, float("-inf"))
+    assert nodes.group() == group  # it does reach the primary
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        unreachable = replace(group.members[old], address=f"127.0.0.1:{closed.getsockname()[1]}")
+        watch._escape(group.with_member(old, unreachable), float("-inf"))
+    assert nodes.open(10, but=old) != old
     _write(nodes, 1)
 
 
