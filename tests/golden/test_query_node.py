@@ -35,6 +35,7 @@ DIFFERENT = {
     ("query/fetch_first", 93): "the server's own text of the view, which names the table once more",
     **{("session/prepared_elsewhere", line): _IN_PREPARED for line in (120, 331, 338, 349, 352)},
     **{("session/prepared", line): "a query node refuses to prepare a text that is only a comment" for line in (100, 102, 104)},
+    **{("write/load_and_locks", line): "SHOW statements about the binlog are error 1235 on a cluster" for line in (80, 82)},
     ("session/flush", 35): _GLOBAL_READ_LOCK,
     **{("transactions/lock_tables", line): _GLOBAL_READ_LOCK for line in (49, 168, 173, 178, 180)},
     **{("transactions/basics", line): _XA for line in (201, 203, 205)},

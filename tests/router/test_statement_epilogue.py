@@ -69,7 +69,7 @@ def test_prepared_statements(wire):
 
 
 @pytest.mark.skipif(native.compiled() is None, reason="the C of fauna.native is not compiled")
-def test_relay_threads(wire):
+def test_relay_threads(wire, observed):
     client, log = wire
     number = prepare(client, SELECT)
     check_batches(client, log, lambda: execute(client, number, 1))
@@ -79,6 +79,12 @@ def test_relay_threads(wire):
     assert b"out of range" in send(client, "SELECT EXP(1000)")  # a thread leaves an error to the event loop
     seen = settled(client, log)
     assert sum(each.statements for each in seen) == 51 and Seen("SELECT EXP(1000)") in seen
+    assert observed[0].query("SELECT count, errors FROM fauna.statements WHERE statement = 'SELECT EXP(?)'") == ((51, 1),)
+
+
+@pytest.mark.parametrize("what", ["SLAVE STATUS", "MASTER STATUS", "BINARY LOGS", "ENGINE INNODB STATUS"])
+def test_the_state_of_a_data_node_is_not_imitated(wire, what):
+    assert b"on a cluster; use " in send(wire[0], f"SHOW {what}")
 
 
 def test_http(observed):

@@ -2,11 +2,10 @@
 
    The client gets nothing of a reply until it is complete and plain. Whenever an offload ends, the event loop can thus
    continue as if it had sent the command itself and only now read the start of the reply. */
+#include "durations.h"
 #include "offload_worker.h"
 #include "plain_reply.h"
 #include "text_arguments.h"
-
-#include <time.h>
 
 enum { REPLY_BYTES_MAX = 256 * 1024, KEPT_BYTES_MAX = 32 * 1024, PARAMETERS_MAX = 0xFFFF };
 
@@ -17,7 +16,7 @@ typedef struct {
   Py_ssize_t template_size;
   Buffer types; /* the parameter types that the client sent last */
   int is_read;
-  _Atomic long long answered;
+  Durations durations;
 } Relayed;
 
 typedef struct {
@@ -27,6 +26,7 @@ typedef struct {
   int deprecate_eof;
   /* The command that awaits its reply: */
   Relayed *under_way;
+  uint64_t began_us;
   Buffer payload; /* as the client sent it */
   Buffer reply;
   PlainReply following;
@@ -68,19 +68,14 @@ static void make_it_the_servers(Relayed *statement, unsigned char *payload) {
   for (int i = 0; i < 4; i++) payload[1 + i] = (unsigned char)(statement->there >> 8 * i);
 }
 
-static int is_allowed(const RelayThread *thread) {
-  struct timespec now;
-  clock_gettime(CLOCK_MONOTONIC, &now);
-  return (double)now.tv_sec + (double)now.tv_nsec / 1e9 < thread->until_s;
-}
-
 static int hand_on(RelayThread *thread, RelayOffload *self) {
   Room *room = &thread->worker.room;
   Received received = receive_command(&self->offload, room);
   if (received != HAS_COME) return received == NOTHING_YET;
   unsigned char *payload = room->command.data + HEADER_BYTES;
   size_t size = room->command.size - HEADER_BYTES;
-  Relayed *statement = is_allowed(thread) ? statement_of(self, payload, size) : NULL;
+  self->began_us = monotonic_us();
+  Relayed *statement = (double)self->began_us / 1e6 < thread->until_s ? statement_of(self, payload, size) : NULL;
   self->payload.size = 0;
   if (statement != NULL) buffer_put(&self->payload, payload, size);
   if (statement == NULL || self->payload.failed) return leave_command(&self->offload, room);
@@ -95,7 +90,7 @@ static int hand_back(RelayThread *thread, RelayOffload *self) {
   self->warnings = self->following.warnings;
   if (self->following.insert_id) self->insert_id = self->following.insert_id;
   if (!self->under_way->is_read) thread->written++; /* counted before the client can try to read it from a replica */
-  self->under_way->answered++;
+  add_duration(&self->under_way->durations, self->began_us);
   self->under_way = NULL;
   int goes_on = is_sent(&self->offload.client, &thread->worker.room, self->reply.data, self->reply.size);
   self->reply.size = 0;
@@ -166,13 +161,13 @@ static PyObject *RelayOffload_take_back(PyObject *object, PyObject *nothing) {
                        bytes_of(&self->offload.server.unsent), bytes_of(&self->reply));
 }
 
-static PyObject *RelayOffload_take_counts(PyObject *object, PyObject *nothing) {
+static PyObject *RelayOffload_take_durations(PyObject *object, PyObject *nothing) {
   (void)nothing;
   RelayOffload *self = (RelayOffload *)object;
   PyObject *all = PyList_New(self->count);
   for (Py_ssize_t i = 0; all != NULL && i < self->count; i++) {
-    PyObject *times = PyLong_FromLongLong(atomic_exchange(&self->statements[i].answered, 0));
-    if (times == NULL || PyList_SetItem(all, i, times) < 0) Py_CLEAR(all);
+    PyObject *durations = take_durations(&self->statements[i].durations);
+    if (durations == NULL || PyList_SetItem(all, i, durations) < 0) Py_CLEAR(all);
   }
   return all;
 }
@@ -188,7 +183,7 @@ static void RelayOffload_dealloc(PyObject *object) {
 
 static PyMethodDef RelayOffload_methods[] = {
     {"is_over", Offload_is_over, METH_NOARGS, "Return whether the thread has left the sockets to the event loop."},
-    {"take_counts", RelayOffload_take_counts, METH_NOARGS, "Return how often each statement was served since the last call."},
+    {"take_durations", RelayOffload_take_durations, METH_NOARGS, "Return the durations of each statement since the last call."},
     {"take_back", RelayOffload_take_back, METH_NOARGS, "Give the sockets back to the event loop, and return their state."},
     {NULL, NULL, 0, NULL},
 };

@@ -117,10 +117,15 @@ _NAMING_TABLES: Final = (ast.RenameTableTo, PartitionToTable, TableToPartition)
 _LOCKS: Final = "locks of GET_LOCK"
 _TABLE_LOCKS: Final = "locks of LOCK TABLES"
 _SHOWN_HERE: Final = frozenset({
-    "GRANTS", "CREATE USER", "CREATE VIEW", "PRIVILEGES", "PROCESSLIST", "VARIABLES", "PLUGINS", "MASTER STATUS",
-    "BINARY LOGS", "SLAVE STATUS", "PROFILES", "POLICIES", "CREATE POLICY", "ENGINES", "ENGINE STATUS", "DATABASES",
+    "GRANTS", "CREATE USER", "CREATE VIEW", "PRIVILEGES", "PROCESSLIST", "VARIABLES", "PLUGINS",
+    "PROFILES", "POLICIES", "CREATE POLICY", "ENGINES", "DATABASES",
     "CREATE PROCEDURE", "CREATE FUNCTION",
 })  # fmt: skip
+# The local session would describe the query node as if it were a data node. Each statement has what to use instead.
+_SHOWN_ELSEWHERE: Final = {
+    "SLAVE STATUS": "faunadb cluster status", "MASTER STATUS": "faunadb cluster status", "BINARY LOGS": "faunadb backup",
+    "ENGINE STATUS": "SHOW GLOBAL STATUS or information_schema.INNODB_TRX",
+}  # fmt: skip
 _SHOWN_LAST: Final = frozenset({"WARNINGS", "ERRORS", "COUNT WARNINGS", "COUNT ERRORS"})
 # Tables of information_schema about accounts, sessions and settings, which the query nodes own.
 _INFORMATION_HERE: Final = frozenset({
@@ -322,6 +327,8 @@ def _temporary(table: ast.TableName) -> str:
 def _show(statement: ast.Show, database: str) -> Route:
     if statement.what == "STATUS":
         return STATUS
+    if statement.what in _SHOWN_ELSEWHERE:
+        raise unsupported(f"SHOW {statement.what} on a cluster; use {_SHOWN_ELSEWHERE[statement.what]}")
     if statement.what in _SHOWN_HERE or (statement.database or database).lower() in SYSTEM_SCHEMAS:
         return HERE
     return Route(RouteKind.LAST) if statement.what in _SHOWN_LAST else _LISTS

@@ -223,11 +223,19 @@ class RouterCommands(CommandPhase):
             return
         connection.write(data)
         if last:
-            self.reply.end()
+            self.reply.end(self._error_in(data))
             if self._offloaded.earned:
                 self._offloaded.offload_socket()
         elif connection.write_paused:
             connection.on_writable = self._answering.pause()
+
+    def _error_in(self, data: bytes) -> int:
+        """Return the error number with which a reply ends, or 0. The backend's last error may be an earlier statement's."""
+        if data[3:5] == b"\x01\xff":
+            return int.from_bytes(data[5:7], "little")
+        backend = self._answering.backend
+        errno = backend.end.error if backend is not None else 0
+        return errno if errno and b"\xff" + errno.to_bytes(2, "little") + b"#" in data else 0
 
     async def _when_acknowledged(self, reply: bytes) -> bytes:
         await self._statements.kills.acknowledged()

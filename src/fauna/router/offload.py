@@ -19,6 +19,7 @@ from fauna.router.prepared import RouterPrepared
 from fauna.router.relay_threads import NOT_UNDER_WAY, Left, Relayed
 from fauna.router.session import RouterSession
 from fauna.session.lifecycle import end_batch
+from fauna.session.statement import Batch
 from fauna.session.status.session_counters import ASKED, RELAYED
 from fauna.wire.client_charsets import ClientCharsets
 from fauna.wire.connection import Connection
@@ -76,9 +77,11 @@ class CommandOffloader:
         self._learn()
         found = [*map(self._of_prepared, self._numbers), *map(self._of_text, self._texts.values())]
         offloaded = [each for each in found if each is not None]
+        texts = [self._prepared.text_by_number(each[0].number) for each in offloaded if each[0].number]
+        texts += [text for text, each in zip(self._texts.values(), found[len(self._numbers) :], strict=True) if each]
         relayed = [statement for statement, _ in offloaded]
         offload = server.offload_socket(socket, generations, relayed, self._connection.offloader.recall) if offloaded else None
-        return _Offload(offload, statements, offloaded, self._adopt) if offload is not None else None
+        return _Offload(offload, statements, offloaded, texts, self._adopt) if offload is not None else None
 
     def _learn(self) -> None:
         """Add the recent commands, evicting the oldest."""
@@ -123,12 +126,18 @@ class _Offload:
     """A `result.offload.Offload` that also gives the backend connection back."""
 
     def __init__(
-        self, offload: RelayOffload, statements: RouterSession, offloaded: list[tuple[Relayed, Route]], adopt: Adopt
+        self,
+        offload: RelayOffload,
+        statements: RouterSession,
+        offloaded: list[tuple[Relayed, Route]],
+        texts: list[str],
+        adopt: Adopt,
     ) -> None:
         self._offload = offload
         self._statements = statements
         self._server = statements.server
         self._offloaded = offloaded
+        self._texts = texts
         self._adopt = adopt
 
     def is_over(self) -> bool:
@@ -136,14 +145,14 @@ class _Offload:
 
     def take_count(self) -> int:
         """Count the statements that the thread has relayed since the last call."""
-        counts = self._offload.take_counts()
-        for place, times in enumerate(counts):
-            if times:
-                self._count(place, times)
-        session, total = self._statements.session, sum(counts)
+        session, total = self._statements.session, 0
+        for place, durations in enumerate(self._offload.take_durations()):
+            if durations:
+                batch = Batch(self._texts[place], durations)
+                self._count(place, batch.executions)
+                total += batch.executions
+                end_batch(session, batch)
         session.status_counters[RELAYED] += total
-        if total:
-            end_batch(session, total)
         return total
 
     def _count(self, place: int, times: int) -> None:

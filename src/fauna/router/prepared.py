@@ -175,6 +175,9 @@ class RouterPrepared:
             return None
         return self._statements.plain_route(self._texts[number], route)
 
+    def text_by_number(self, number: int) -> str:
+        return self._texts[number]
+
     def text_of(self, payload: bytes) -> str:
         """Return the client's text of the statement being executed."""
         return self._texts[self._number(payload)]

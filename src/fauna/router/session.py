@@ -300,7 +300,7 @@ class RouterSession:
     def begin_statement(self, text: str) -> None:
         """Run the prologue for a statement. `end_statement` or `hand_to_session` must follow."""
         self._previous_at_replica, self._at_replica = self._at_replica, False
-        lifecycle.begin(self.session, text, (), True, time(), True)
+        lifecycle.begin(self.session, text, (), True, time(), True).is_unsent = True
 
     def end_statement(self) -> None:
         """Run the epilogue for the statement that was begun, if there is one."""

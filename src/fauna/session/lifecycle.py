@@ -56,8 +56,8 @@ def failing(statement: Statement, problem: BaseException) -> BaseException:
     return problem
 
 
-def end_batch(session: State, count: int, batch: Batch | None = None) -> None:
-    """Report statements that a worker thread in C has completed since the last batch."""
+def end_batch(session: State, batch: Batch) -> None:
+    """Report the executions of one digest that a worker thread in C has completed since the last batch."""
     statement = Statement("", (), True, time())
     statement.batch = batch
-    end(session, statement, count)
+    end(session, statement, batch.executions)

@@ -76,4 +76,4 @@ def count_offloaded(
     session.diagnostics.found_rows = rows
     session.statement.started_s = time()
     for batch in batches:
-        end_batch(session, batch.executions, batch)
+        end_batch(session, batch)
