@@ -35,6 +35,8 @@ from fauna.operating_system import boottime_s
 
 log = logging.getLogger("fauna")
 _IDLE_S: Final = 0.25
+_QUIET_S: Final = 1.0
+_HEARTBEATS_MAX: Final = 2  # commits of an idle primary within _QUIET_S
 _BUSY_S: Final = 0.05
 _ATTACHED_S_MAX: Final = 1.0
 _ACKNOWLEDGED_S_MAX: Final = 5.0
@@ -72,6 +74,7 @@ class Agent:
         )
         self._monitor = ReplicaMonitor(coordinator, peers, server.progress, self._led_group)
         self._stopping = False
+        self._position = 0  # at the last look
         self._failed: tuple[Action | None, str] = None, ""  # the last action and its error
         self._logged = ""
 
@@ -83,17 +86,26 @@ class Agent:
         self._monitor.start()
         try:
             while not self._stopping:
-                action = decide(self.look(), boottime_s())
+                view = self.look()
+                action = decide(view, boottime_s())
                 if action.do is not Do.WAIT:
                     self._do(action)
                     continue
-                self._pause(_IDLE_S)
+                self._pause(_QUIET_S if self._is_quiet_replica(view) else _IDLE_S)
         finally:
             self._leave()
 
     def stop(self) -> None:
         self._stopping = True
         self._wake.set()
+
+    def _is_quiet_replica(self, view: View) -> bool:
+        """Return whether this node follows a live primary that commits only heartbeats. A change of the group wakes the loop."""
+        group, server = view.group, view.server
+        before, self._position = self._position, server.position
+        if group is None or group.state is not State.OPEN or view.lease:
+            return False
+        return server.follows == view.holder == group.primary and server.position - before <= _HEARTBEATS_MAX
 
     def _pause(self, wait_s: float) -> None:
         """Wait for a change, for at most `wait_s` seconds."""

@@ -20,6 +20,7 @@ from fauna.operating_system import readable
 
 # A member that is stopped, or cut off from the others, does not answer.
 _TRY_S: Final = 1.5
+_STREAM_OPEN_S: Final = 0.5  # changes go unreported while a stream waits for such a member
 _PATIENCE_S: Final = 6.0
 _PAUSE_S: Final = 0.05  # before another round, after all members have refused
 _IDLE_MAX: Final = 8
@@ -41,6 +42,7 @@ class EtcdGateway:
         self._token = ""
         self._members = tuple(members)
         self._preferred = 0  # the member that answered last
+        self._streamed = 0  # the member of the last stream
         self._idle: list[tuple[int, HTTPConnection]] = []
         self._streams: set[HTTPConnection] = set()
         self._closed = False
@@ -84,15 +86,16 @@ class EtcdGateway:
         self._check()
         connection: HTTPConnection | None = None
         try:
-            self._preferred += 1
-            _, connection = self._connected(_TRY_S)
+            self._streamed += 1
+            connection = self._connect(self._streamed % len(self._members), _STREAM_OPEN_S)
             self._streams.add(connection)
-            connection.sock.settimeout(idle_s)
+            line_socket = connection.sock
             connection.request("POST", path, json.dumps(body), self._headers())
             response = connection.getresponse()
             if response.status == _UNAUTHORIZED:
                 self._token = ""
                 return
+            line_socket.settimeout(idle_s)
             while line := response.readline():
                 if line.strip():
                     yield json.loads(line)
@@ -115,6 +118,9 @@ class EtcdGateway:
                 if number == member and not readable([connection.sock.fileno()], 0):
                     return number, connection
                 connection.close()
+        return member, self._connect(member, timeout_s)
+
+    def _connect(self, member: int, timeout_s: float) -> HTTPConnection:
         host, port = self._members[member]
         if self._tls is not None:
             connection = HTTPSConnection(host, port, timeout=timeout_s, context=self._tls)
@@ -122,7 +128,7 @@ class EtcdGateway:
             connection = HTTPConnection(host, port, timeout=timeout_s)
         connection.connect()
         connection.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        return member, connection
+        return connection
 
     def _exchange(self, member: int, connection: HTTPConnection, path: str, body: Reply, timeout_s: float) -> Reply:
         """Send a request, and repeat it with a new token if the old one has expired, in which case it had no effect."""

@@ -13,7 +13,8 @@ from fauna.errors import FaunaError
 from fauna.operating_system import boottime_s
 
 log = logging.getLogger("fauna")
-_IDLE_S: Final = 0.25
+_IDLE_S: Final = 3.0  # the watch reports every change, including the end of the lease; polling only backs it up
+_RETRY_S: Final = 0.25
 _BUSY_S: Final = 0.05
 Seen = tuple[Group | None, Versioned | None]
 
@@ -65,6 +66,7 @@ class TopologyWatcher:
         told: tuple[Group | None, str | None] = None, ""
         while not self._closed:
             self._look.clear()
+            idle_s = _IDLE_S
             try:
                 if end_watch is None:
                     end_watch = self._coordinator.watch(GROUP, self._look.set)
@@ -76,11 +78,12 @@ class TopologyWatcher:
             except FaunaError as problem:
                 log.warning("cannot reach the coordinator: %s", problem)
                 self.holder = self.holder or ""  # do not request the lease while the coordinator is unreachable
+                idle_s = _RETRY_S
             group = self.seen[0]
             if (group, self.holder) != told:
                 told = group, self.holder
                 self._changed()
             closed = group is None or group.state is not State.OPEN or self.holder is None
-            self._look.wait(_BUSY_S if closed else _IDLE_S)
+            self._look.wait(_BUSY_S if closed else idle_s)
         if end_watch is not None:
             end_watch()

@@ -9,7 +9,7 @@ from fauna.cluster.local.programs import Program
 from fauna.cluster.mariadb.run_as import must_find
 
 # etcd's defaults are meant for networks: the shortest lease would be 2 s and an election 1 s.
-_HEARTBEAT_MS: Final = 50
+_HEARTBEAT_MS: Final = 100  # the longest that etcd allows for this election timeout; heartbeats are most of its idle cost
 _ELECTION_MS: Final = 500
 
 

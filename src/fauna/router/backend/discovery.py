@@ -11,7 +11,7 @@ from fauna.cluster.topology import GROUP, Group
 from fauna.coordinator.protocol import Coordinator
 
 log = logging.getLogger("fauna")
-LOOK_S: Final = 1.0  # poll even without a notification: a watch may lag
+LOOK_S: Final = 3.0  # poll even without a notification: a watch may lag
 
 
 class Primary:
