@@ -530,6 +530,11 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
         "The transaction is too large to replicate, and the statement is rolled back; commit in smaller batches, or raise "
         "max_binlog_cache_size in mariadb.cnf on the data nodes (the default is 512 MB of row changes)",
     ),
+    "OLD_QUERY_NODES": (
+        1290,
+        "HY000",
+        "Cannot run DDL here while query nodes of the previous release are running ({}); upgrade or stop them",
+    ),
     "NO_PRIMARY": (1429, "HY000", "Unable to connect to the primary of the cluster: {}"),
     "MALFORMED_COMMUNICATION_PACKET": (1835, "HY000", "Malformed communication packet: {}"),
     "ILLEGAL_PARAMETER_DATA_TYPES": (4078, "HY000", "Illegal parameter data types {} and {} for operation '{}'"),

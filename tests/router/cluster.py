@@ -57,7 +57,6 @@ class Cluster:
     def raise_catalog_version(self) -> int:
         """Store the next catalog version and give it to the proxy, as another query node does after DDL."""
         table = "fauna_cluster.catalog_version"
-        self.server.query(f"CREATE TABLE IF NOT EXISTS {table} (version BIGINT NOT NULL) SELECT 0 AS version")
         self.server.query(f"UPDATE {table} SET version = version + 1")
         [[version]] = self.server.query(f"SELECT version FROM {table}")
 

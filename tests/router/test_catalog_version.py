@@ -33,7 +33,7 @@ def group() -> Iterator[Cluster]:
     with behind, cluster(behind) as found:
         found.node.stop()
         found.raise_catalog_version()
-        found.node = found.start_node("query1", FOLLOW_STORED_VERSION="1")
+        found.node = found.start_node("query1")
         yield found
 
 

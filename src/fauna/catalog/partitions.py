@@ -172,10 +172,10 @@ def clause(by: Partitioning) -> str:
         text += f"\n{by.sub}"
     if not by.named:
         return f"{text}\nPARTITIONS {len(by.partitions)}" if len(by.partitions) > 1 else text
-    return f"{text}\n({f',{chr(10)} '.join([_definition(by, each) for each in by.partitions])})"
+    return f"{text}\n({f',{chr(10)} '.join([partition_definition(by, each) for each in by.partitions])})"
 
 
-def _definition(by: Partitioning, partition: Partition) -> str:
+def partition_definition(by: Partitioning, partition: Partition) -> str:
     text = f"PARTITION {quote_name(partition.name)}"
     if partition.rest:
         text += " DEFAULT"

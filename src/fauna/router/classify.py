@@ -110,7 +110,7 @@ STATUS: Final = Route(RouteKind.HERE)
 _HERE_AFTER_COMMIT: Final = Route(RouteKind.HERE, COMMIT)
 _READS: Final = Route(RouteKind.BACKEND)
 _WRITES: Final = Route(RouteKind.BACKEND, WRITE)
-_LISTS: Final = Route(RouteKind.LISTS)
+_LISTS: Final = HERE
 _LISTED: Final = frozenset({"information_schema"})
 _OF_VALUES: Final = (ast.QueryStatement, ast.Do, ast.SetStatement)
 _NAMING_TABLES: Final = (ast.RenameTableTo, PartitionToTable, TableToPartition)
@@ -147,7 +147,7 @@ def route_of(statement: ast.Statement, database: str) -> Route:
     if special is not None:
         return special(statement, database)
     if isinstance(statement, DDL_STATEMENTS):
-        return _definition(statement, database)
+        return _definition(statement, database) if getattr(statement, "temporary", False) else _HERE_AFTER_COMMIT
     return _HERE_AFTER_COMMIT if KINDS[kind].ends else HERE
 
 
@@ -363,7 +363,7 @@ _FIXED: Final[dict[type, Route]] = {
     ast.Use: Route(RouteKind.USE),
     ast.Describe: _LISTS,
     ast.Kill: Route(RouteKind.KILL),
-    **dict.fromkeys((policy_ast.CreatePolicy, policy_ast.AlterPolicy, policy_ast.DropPolicy), Route(RouteKind.POLICY)),
+    **dict.fromkeys((policy_ast.CreatePolicy, policy_ast.AlterPolicy, policy_ast.DropPolicy), _HERE_AFTER_COMMIT),
     ast.PrepareStatement: Route(RouteKind.NAMED),
     ast.ExecuteStatement: Route(RouteKind.NAMED),
     ast.ExecuteImmediate: Route(RouteKind.NAMED),

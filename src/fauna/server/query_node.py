@@ -9,6 +9,7 @@ import asyncio
 import contextlib
 import signal
 import ssl
+from functools import partial
 
 import uvloop
 
@@ -25,11 +26,12 @@ from fauna.router.backend.session import BackendSession
 from fauna.router.commands import RouterCommands
 from fauna.router.http_session import CAPABILITIES, RouterHttpSession
 from fauna.router.metadata.accounts import GroupAccounts
+from fauna.router.metadata.catalog import GroupCatalog, drop_local_copies
 from fauna.router.metadata.connection import ControlConnection
 from fauna.router.metadata.global_variables import GroupSettings
 from fauna.router.metadata.kills import Kills
 from fauna.router.metadata.poller import Watch
-from fauna.router.metadata.registration import Registration
+from fauna.router.metadata.registration import Registration, old_query_nodes
 from fauna.router.metadata.schema_log import SchemaLog
 from fauna.router.rewrite.row_views import RowViews
 from fauna.router.route_cache import Routes
@@ -37,6 +39,7 @@ from fauna.router.session import RouterSession, Shared
 from fauna.server.standalone import Backend, describe_ports, first_start, prepare_process, start_web
 from fauna.serving.ports import Ports, advertised_address
 from fauna.session.client_info import ClientInfo
+from fauna.session.events.scheduler import EventScheduler
 from fauna.session.instance.instance import Instance
 from fauna.session.privileges.visible_changes import VisibleChanges
 from fauna.session.session import Session
@@ -95,12 +98,15 @@ async def _serve(
     going_on = [background.start_task(reachability.run(), "reachability")]
     control = ControlConnection(pool)
     accounts = GroupAccounts(control, instance.accounts)
+    catalog = GroupCatalog(instance, pool, accounts, partial(old_query_nodes, coordinator, name))
+    await asyncio.to_thread(drop_local_copies, instance)
+    await catalog.stored.create()
     await accounts.start()
     globals_ = GroupSettings(control, instance.variables)
     await globals_.start()
     await asyncio.to_thread(first_start, instance, settings)
     definitions = SchemaLog(instance, control.ask_from_thread)
-    await asyncio.to_thread(definitions.start)
+    await asyncio.to_thread(catalog.start)
     kills = Kills(control, instance.sessions)
     await kills.start(name)
     replicas = Replicas(primary, pool, control, name, tls)
@@ -123,13 +129,14 @@ async def _serve(
     stopping = asyncio.Event()
     for number in (signal.SIGTERM, signal.SIGINT):
         asyncio.get_running_loop().add_signal_handler(number, stopping.set)
-    watch = Watch(control, pool, accounts, globals_, definitions, kills)
+    watch = Watch(control, pool, accounts, globals_, catalog.cache, kills)
+    EventScheduler(instance)
     members = primary.group.members.values() if primary.group is not None else ()
     address = await asyncio.to_thread(
         advertised_address, settings.host, server.port, [host_and_port(member.address) for member in members]
     )
     presence = Registration(coordinator, name, address)
-    works = (presence.run(), pool.close_former_primary(), pool.reclaim_idle(), watch.run())
+    works = (presence.run(), pool.close_former_primary(), pool.reclaim_idle(), watch.run(), catalog.run())
     going_on += [background.start_task(work, getattr(work, "__qualname__", "of the query node")) for work in works]
     where = describe_ports(settings.host, server, web)
     print(f"faunadb {SERVER_VERSION}: ready for connections on {where}, query node {name}", flush=True)
@@ -138,7 +145,9 @@ async def _serve(
     await asyncio.gather(server.shutdown(), *([web.shutdown()] if web is not None else []))
     for task in going_on:
         task.cancel()
-    definitions.close()
+    await asyncio.to_thread(instance.event_runs.close)
+    instance.event_runs.close = lambda: None
+    catalog.close()
     control.close()
     await pool.close()
     await replicas.close()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import threading
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from typing import Final
@@ -50,6 +51,7 @@ class Storage:
         self.growth: Final = growth
         self.read_only = read_only
         self.catalogs: Final = native.generation()
+        self._changing = threading.Lock()
         self.gate: CommitGate | None = None
         self.committer: Committer | None = None
         self._coordinator: LocalCoordinator | None = None
@@ -77,6 +79,11 @@ class Storage:
     def catalog(self, catalog: Catalog) -> None:
         self._catalog = catalog
         self.catalogs.rise()
+
+    def change_catalog(self, change: Callable[[Catalog], Catalog]) -> None:
+        """Replace the catalog by one derived from it, for callers that the write locks do not keep apart."""
+        with self._changing:
+            self.catalog = change(self._catalog)
 
     def _open_others(self, wanted: int) -> None:
         """Open the shards in the slot map, creating them for a new database, and run crash recovery."""

@@ -334,13 +334,33 @@ def _null_guard(work: DdlWork, old: Table, new: Table, before: Mapping[int, Colu
 def _encrypted_value(work: DdlWork, old: Table, new: Table, column: Column, before: Mapping[int, Column]) -> str:
     """Return the SQL that copies a ciphertext, or re-encrypts the value if necessary."""
     previous = before.get(column.number)
-    if previous is not None and previous.is_encrypted and previous.secret == column.secret:
-        same = old.secret_name(previous) == new.secret_name(column) if column.is_deterministic else _keeps_places(old, new)
-        kept = same and keeps_values(previous.sql_type, column.sql_type)
-        if kept and (column.nullable or not previous.nullable):
-            return previous.physical
+    if previous is not None and _keeps_ciphertext(old, new, previous, column):
+        return previous.physical
     value = _copied_value(work, old, new, column, previous)
     return encrypted(new, column, value, lambda part: _copied_value(work, old, new, part, before.get(part.number)))
+
+
+def _keeps_ciphertext(old: Table, new: Table, previous: Column, column: Column) -> bool:
+    if not previous.is_encrypted or previous.secret != column.secret:
+        return False
+    same = old.secret_name(previous) == new.secret_name(column) if column.is_deterministic else _keeps_places(old, new)
+    return same and keeps_values(previous.sql_type, column.sql_type) and (column.nullable or not previous.nullable)
+
+
+def rewrites_secrets(old: Table, new: Table) -> bool:
+    """Tell whether ALTER TABLE hashes, encrypts or decrypts a value in each row."""
+    before = {column.number: column for column in old.columns}
+    for column in new.columns:
+        previous = before.get(column.number)
+        if previous is None:
+            if column.is_encrypted and not _addable(column):
+                return True
+        elif previous.is_encrypted or column.is_encrypted:
+            if not _keeps_ciphertext(old, new, previous, column):
+                return True
+        elif column.is_hashed and not previous.is_hashed:
+            return True
+    return False
 
 
 def _copied_value(work: DdlWork, old: Table, new: Table, column: Column, previous: Column | None) -> str:

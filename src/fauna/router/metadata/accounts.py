@@ -10,10 +10,11 @@ from typing import Final
 from fauna.access.accounts import Accounts
 from fauna.access.acl import AclSnapshot
 from fauna.access.acl_json import acl_from_json, acl_to_json
+from fauna.catalog.mariadb import SHARED
 from fauna.parser.deparse import quote_string
 from fauna.router.backend.connection import BackendClosed
+from fauna.router.metadata.catalog_store import VERSION
 from fauna.router.metadata.connection import ControlConnection
-from fauna.router.metadata.schema_tracker import SHARED
 
 ACCOUNTS: Final = f"{SHARED}.accounts"
 _MADE: Final = (
@@ -23,10 +24,15 @@ _MADE: Final = (
 
 
 class GroupAccounts:
-    """The cluster's accounts on this node.  `number` is the version of the cached document; each change increases it."""
+    """The cluster's accounts on this node.
+
+    number    the version of the cached document; each change increases it, and the catalog's version with it
+    announce  blocks until no query node can run a statement without the stored changes
+    """
 
     def __init__(self, control: ControlConnection, accounts: Accounts) -> None:
         self.number = -1
+        self.announce: Callable[[], object] = lambda: None
         self._newest: tuple[int, AclSnapshot] = (-1, AclSnapshot({}, {}))
         self._learning = threading.Lock()
         self._control = control
@@ -39,6 +45,9 @@ class GroupAccounts:
             await self._control.ask(f"INSERT IGNORE INTO {ACCOUNTS} VALUES (1, 0, {_written(AclSnapshot({}, {}))})")
         await self.take(0)
         self._accounts.agree = self.change
+
+    async def reload(self) -> None:
+        await self.take(int((await self._control.ask(f"SELECT number FROM {ACCOUNTS} WHERE id = 1"))[0][0] or 0))
 
     async def take(self, number: int) -> None:
         """Load the document with that version, or a later one."""
@@ -71,11 +80,15 @@ class GroupAccounts:
             after = changed(acl)
             written = _written(after)
             try:
-                ask(f"UPDATE {ACCOUNTS} SET number = {number + 1}, roster = {written} WHERE id = 1 AND number = {number}")
+                ask(
+                    f"UPDATE {ACCOUNTS} a, {VERSION} v SET a.number = {number + 1}, a.roster = {written}, "
+                    f"v.version = v.version + 1 WHERE a.id = 1 AND a.number = {number} AND v.id = 1"
+                )
             except BackendClosed:
                 pass  # the next query checks whether it was applied
             if ask(f"SELECT 1 FROM {ACCOUNTS} WHERE id = 1 AND number > {number} AND roster = {written}"):
                 self._learn(number + 1, after)
+                self.announce()
                 return self._known
 
 

@@ -6,10 +6,10 @@ import json
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
+from fauna.catalog.mariadb import SHARED
 from fauna.errors import unsupported
 from fauna.parser.deparse import quote_string
 from fauna.router.metadata.connection import ControlConnection
-from fauna.router.metadata.schema_tracker import SHARED
 from fauna.session.variables import VARIABLES, GlobalVariables
 
 SETTINGS: Final = f"{SHARED}.settings"

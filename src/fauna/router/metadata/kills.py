@@ -14,12 +14,12 @@ from collections.abc import Sequence
 from typing import Final
 
 from fauna.access.acl import Name
+from fauna.catalog.mariadb import SHARED
 from fauna.errors import FaunaError, SqlError, error
 from fauna.parser.deparse import quote_string
 from fauna.router.backend.connection import BackendClosed
 from fauna.router.backend.session import BackendSession
 from fauna.router.metadata.connection import ControlConnection
-from fauna.router.metadata.schema_tracker import SHARED
 from fauna.session.instance.process_list import Sessions
 
 log = logging.getLogger("fauna")

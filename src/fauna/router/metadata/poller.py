@@ -1,7 +1,8 @@
 """The metadata poller, which checks the replica group for changed accounts and definitions, and for KILL requests.
 
-A node that has failed to poll for STALE_S blocks all statements until it succeeds, so a REVOKE or a new row policy applies
-everywhere within that time.
+The proxy refuses commands of a node whose catalog is outdated.  Polling covers the changes that it does not hear of: those of a
+query node that died before telling it, and all changes while a proxy or query node of the previous release runs.  A node that has
+failed to poll for STALE_S blocks all statements until it succeeds.
 """
 
 from __future__ import annotations
@@ -14,10 +15,11 @@ from fauna.errors import FaunaError
 from fauna.router.backend.connection import BackendClosed
 from fauna.router.backend.pool import Pool
 from fauna.router.metadata.accounts import ACCOUNTS, GroupAccounts
+from fauna.router.metadata.catalog_cache import CatalogCache
+from fauna.router.metadata.catalog_store import VERSION
 from fauna.router.metadata.connection import ControlConnection
 from fauna.router.metadata.global_variables import SETTINGS, GroupSettings
 from fauna.router.metadata.kills import KILLS, Kills
-from fauna.router.metadata.schema_log import LOG, POLICY_CHANGES, SchemaLog
 
 log = logging.getLogger("fauna")
 STALE_S: Final = 0.9
@@ -26,40 +28,36 @@ _ASK_S: Final = 0.25
 
 class Watch:
     def __init__(
-        self, control: ControlConnection, pool: Pool, accounts: GroupAccounts, settings: GroupSettings, definitions: SchemaLog,
+        self, control: ControlConnection, pool: Pool, accounts: GroupAccounts, settings: GroupSettings, catalog: CatalogCache,
         kills: Kills,
     ) -> None:  # fmt: skip
         self._control = control
         self._pool = pool
         self._accounts = accounts
         self._settings = settings
-        self._definitions = definitions
+        self._catalog = catalog
         self._kills = kills
         self._loop = asyncio.get_running_loop()
-        self._reading: asyncio.Task[None] | None = None
 
     async def run(self) -> None:
         """Poll until cancelled."""
         asked = (
-            f"SELECT (SELECT number FROM {ACCOUNTS} WHERE id = 1), (SELECT COALESCE(MAX(number), 0) FROM {LOG}), "
-            f"(SELECT COUNT(*) FROM {KILLS} WHERE {self._kills.wanted}), (SELECT COALESCE(SUM(number), 0) FROM {SETTINGS}), "
-            f"(SELECT number FROM {POLICY_CHANGES} WHERE id = 1)"
+            f"SELECT (SELECT number FROM {ACCOUNTS} WHERE id = 1), (SELECT version FROM {VERSION} WHERE id = 1), "
+            f"(SELECT COUNT(*) FROM {KILLS} WHERE {self._kills.wanted}), (SELECT COALESCE(SUM(number), 0) FROM {SETTINGS})"
         )
         while True:
             began = self._loop.time()
             stale = self._loop.call_later(STALE_S - _ASK_S, self._pool.hold)
             try:
                 [found] = await self._control.ask(asked)
-                accounts, definitions, kills, settings, policies = [int(number or 0) for number in found]
+                accounts, version, kills, settings = [int(number or 0) for number in found]
                 await self._accounts.take(accounts)
-                if policies > self._definitions.number:
-                    await asyncio.to_thread(self._definitions.look)
+                if version > self._catalog.loaded.header.version:
+                    await self._catalog.reload()
                 stale.cancel()
                 self._pool.go_on()
                 self._pool.threads.allow(began + STALE_S - self._loop.time())
                 await self._settings.take(settings)
-                if definitions > self._definitions.number and (self._reading is None or self._reading.done()):
-                    self._reading = self._loop.create_task(self._read_definitions())
                 if kills:
                     await self._kills.look()
             except (BackendClosed, FaunaError) as problem:
@@ -67,10 +65,3 @@ class Watch:
             finally:
                 stale.cancel()
             await asyncio.sleep(max(0.05, _ASK_S - (self._loop.time() - began)))
-
-    async def _read_definitions(self) -> None:
-        """Read changed definitions in a thread, so that accounts are still polled meanwhile."""
-        try:
-            await asyncio.to_thread(self._definitions.look)
-        except (BackendClosed, FaunaError) as problem:
-            log.info("could not read the definitions from the primary: %s", problem)

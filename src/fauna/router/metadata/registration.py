@@ -11,6 +11,7 @@ from typing import Final
 from fauna.cluster.status import NEARLY_FULL
 from fauna.cluster.topology import query_lease
 from fauna.coordinator.protocol import Coordinator, Lease
+from fauna.router.metadata.catalog_store import FORMAT
 
 log = logging.getLogger("fauna")
 LEASE_S: Final = 10.0
@@ -54,9 +55,16 @@ class Registration:
         """Return the value to publish. It has the number of clients only near the limit, so that it rarely changes."""
         count, limit = self._clients()
         load = {"connections": count, "connections_max": limit} if count >= NEARLY_FULL * limit else {}
-        return json.dumps({"address": self._address, **load}).encode()
+        return json.dumps({"address": self._address, "catalog": FORMAT, **load}).encode()
 
     def end(self) -> None:
         """Remove the registration.  This blocks."""
         if self._lease is not None:
             self._coordinator.release_lease(self._lease)
+
+
+def old_query_nodes(coordinator: Coordinator, own: str) -> list[str]:
+    """Return the other registered query nodes that do not use the stored catalog.  This blocks."""
+    prefix = query_lease("")
+    values = {lease.name.removeprefix(prefix): coordinator.read(lease.name) for lease in coordinator.leases(prefix)}
+    return [name for name, stored in values.items() if name != own and stored and "catalog" not in json.loads(stored.value)]

@@ -116,6 +116,15 @@ def view_columns(session: State, statement: ast.Statement, query: ast.Query) -> 
     return _columns(session, planned(session, fresh_context(session), ast.QueryStatement(query), ask))
 
 
+def columns_in(session: State, catalog: Catalog, query: ast.Query) -> list[SelectedColumn]:
+    """Return the columns of a query on another catalog than the session's."""
+    context = fresh_context(session)
+    context.catalog = catalog
+    plan = planned(session, context, ast.QueryStatement(query))
+    assert isinstance(plan, QueryPlan)
+    return [_selected(catalog, column) for column in plan.columns]
+
+
 def _columns(session: State, plan: Plan) -> list[SelectedColumn]:
     assert isinstance(plan, QueryPlan)
     return [_selected(session.catalog, column) for column in plan.columns]

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from contextlib import nullcontext
 from dataclasses import replace
 from functools import partial
@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING
 from fauna.access.secrets.hashes import HashesPending
 from fauna.catalog import difference
 from fauna.catalog.placement import SINGLE_SHARD
+from fauna.catalog.schema import Catalog, Table
 from fauna.catalog.schema import Sequence as SqlSequence
-from fauna.catalog.schema import Table
 from fauna.ddl.plan_ddl import plan_ddl
 from fauna.ddl.planned import STRICT_MODES, DdlPlan
 from fauna.errors import SqlError, error
@@ -62,6 +62,10 @@ def run(session: State, statement: ast.Statement) -> Result:
     ends_transaction = not temporary or is_plain_drop or isinstance(statement, (ast.AlterTable, ast.TruncateTable))
     if ends_transaction:
         _commit_open_transaction(session, temporary=temporary)
+    if not temporary and session.instance.cluster is not None:
+        on_cluster = session.instance.cluster.define(session, statement, partial(_plan_on_cluster, session))
+        if on_cluster.commits:
+            return _finish_on_cluster(session, statement, on_cluster)
     if temporary:
         session.transactions.must_repeat()
     transaction = session.transactions.for_writing() if temporary else session.transactions.for_statement()
@@ -70,7 +74,7 @@ def run(session: State, statement: ast.Statement) -> Result:
     _lock_shards(session, transaction, temporary=temporary)
     lost_temporary_tables.make_missing(session, transaction.writer(SINGLE_SHARD))
     context = session.new_context(storing=True)
-    plan = _plan(session, transaction, statement, context)
+    plan = _plan(session, statement, session.storage.catalog, context, partial(_is_cheap_to_copy, session, transaction))
     if not plan.commits and (may_be_reading or session.transactions.explicit):
         plan = _dropping_later(session, plan, only_empty=may_be_reading)
     shards = range(len(session.storage.shards)) if plan.commits else (SINGLE_SHARD,)
@@ -106,10 +110,7 @@ def run(session: State, statement: ast.Statement) -> Result:
     durable = session.transactions.commit() if commits else session.transactions.end_statement()
     if isinstance(statement, _OF_EVENTS):
         session.instance.event_runs.changed()
-    session.temporaries.by_name = dict(plan.temporaries)
-    session.variables.schema_chosen = session.variables.schema_chosen or session.database != plan.database
-    session.database = plan.database
-    session.scope_changed()
+    _take_over(session, plan)
     info = f"Records: {affected}  Duplicates: {skipped}  Warnings: {context.warnings_count}"
     result = session.done(affected=affected, info=info if _counts_records(statement) else "")
     result.durable = durable
@@ -140,9 +141,33 @@ def _lock_shards(session: State, transaction: Transaction, *, temporary: bool) -
             transaction.writer(shard).release_rows()
 
 
-def _plan(session: State, transaction: Transaction, statement: ast.Statement, context: StatementContext) -> DdlPlan:
-    """Plan the statement against the current catalog, and put its warnings into `context`."""
-    planning = replace(ddl_context(session), is_cheap_to_copy=partial(_is_cheap_to_copy, session, transaction))
+def _plan_on_cluster(session: State, statement: ast.Statement, draft: Catalog) -> DdlPlan:
+    return _plan(session, statement, draft, session.new_context(storing=True), lambda table: False)
+
+
+def _finish_on_cluster(session: State, statement: ast.Statement, plan: DdlPlan) -> Result:
+    """Bring the session in line with a statement that the cluster's catalog has committed."""
+    if plan.fill is not None:
+        return _fill_over_shards(session, statement, plan)
+    _dropping_later(session, plan, only_empty=False)
+    _take_over(session, plan)
+    info = f"Records: {plan.affected_rows}  Duplicates: 0  Warnings: {session.diagnostics.context.warnings_count}"
+    return session.done(affected=plan.affected_rows, info=info if _counts_records(statement) else "")
+
+
+def _take_over(session: State, plan: DdlPlan) -> None:
+    """Give the session the plan's temporary tables and current database."""
+    session.temporaries.by_name = dict(plan.temporaries)
+    session.variables.schema_chosen = session.variables.schema_chosen or session.database != plan.database
+    session.database = plan.database
+    session.scope_changed()
+
+
+def _plan(
+    session: State, statement: ast.Statement, catalog: Catalog, context: StatementContext, is_cheap: Callable[[Table], bool]
+) -> DdlPlan:
+    """Plan the statement, and put its warnings into `context`."""
+    planning = replace(ddl_context(session), is_cheap_to_copy=is_cheap)
     if isinstance(statement, ast.AlterTable) and statement.ignore:
         context.strict = False
         planning = replace(planning, sql_mode=planning.sql_mode - STRICT_MODES)
@@ -152,7 +177,7 @@ def _plan(session: State, transaction: Transaction, statement: ast.Statement, co
     if isinstance(statement, (ast.CreateView, ast.CreateProcedure, CreateTrigger, CreateEvent, AlterEvent)):
         columns_of = partial(view_columns, session, statement)
         planning = replace(planning, user=definer_of(session, statement.definer), select_columns=columns_of)
-    plan = plan_ddl(statement, session.storage.catalog, planning)
+    plan = plan_ddl(statement, catalog, planning)
     if isinstance(statement, (ast.CreateProcedure, CreateTrigger, CreateEvent)) and statement.definer is not None:
         note_missing(session, "@".join(planning.user))
     if isinstance(statement, ast.CreateProcedure) and statement.returns and is_native(statement.procedure.name.upper()):
@@ -215,7 +240,7 @@ def _is_cheap_to_copy(session: State, transaction: Transaction, table: Table) ->
 
 
 def _fill_over_shards(session: State, statement: ast.Statement, plan: DdlPlan) -> Result:
-    """Run CREATE TABLE … SELECT on several shards: commit the table, then fill it in a second transaction.
+    """Run CREATE TABLE … SELECT on several shards or a cluster: commit the table, then fill it in a second transaction.
 
     The table is dropped before any exception leaves, MustWait included, because a retried statement starts with CREATE again.
     A crash between the two transactions leaves the table empty."""

@@ -136,14 +136,17 @@ class EventScheduler:
         if self._closing:
             self._room.release()
             return
-        threading.Thread(target=self._run, args=(event, not following), name=f"fauna-event-{event.name}", daemon=True).start()
+        arguments = event, moment.strftime(_FORM), not following
+        threading.Thread(target=self._run, args=arguments, name=f"fauna-event-{event.name}", daemon=True).start()
 
     # ── execution ──
 
-    def _run(self, event: Event, is_last: bool) -> None:
+    def _run(self, event: Event, due: str, is_last: bool) -> None:
         number = next(_connection_ids)
         user, _, host = event.definer.rpartition("@")
         try:
+            if not self._instance.event_runs.claim(event, due):
+                return
             session = Session(self._instance, ClientInfo(number, user, host, event.schema))
             self._running[number] = session
             try:

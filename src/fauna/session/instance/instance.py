@@ -37,6 +37,7 @@ from fauna.plan.context import current
 from fauna.plan.program_functions import ProgramFunctions
 from fauna.resharding.mover import Mover
 from fauna.session.audit.trail import Trail
+from fauna.session.ddl.cluster_catalog import ClusterCatalog
 from fauna.session.events.runs import EventRuns
 from fauna.session.instance.chain_services import ChainServices
 from fauna.session.instance.process_list import Sessions
@@ -81,6 +82,7 @@ class Instance:
     functions  Python functions of the embedding program
     chain      None in a database without a chain, as is `past`
     follower   None unless the instance follows another server
+    cluster    None unless the instance is a query node
     """
 
     def __init__(self, directory: DataDirectory, settings: Settings, *, follows: bool = False) -> None:
@@ -92,6 +94,7 @@ class Instance:
         self.settings = settings
         self.chain: ChainServices | None = None
         self.follower: Follower | None = None
+        self.cluster: ClusterCatalog | None = None
         self.read_certificate: Callable[[], None] = lambda: None  # reloads the server certificate, for FLUSH SSL
         self.witness: Witness | None = None
         clock, growth = HybridClock(), CommitNotifier()

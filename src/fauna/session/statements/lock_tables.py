@@ -155,5 +155,5 @@ def _drain(session: State, wanted: Accesses, timeout_s: float) -> None:
         raise
     session.table_locks.grant(session.client.connection_id)
     # A writer that has passed its check and waits for the write lock finds another catalog, and is planned and checked again.
-    storage.catalog = replace(storage.catalog)
+    storage.change_catalog(replace)
     session.transactions.end_statement()

@@ -24,6 +24,7 @@ from fauna.execute.table_sizes import size_of
 from fauna.follow import status as follower_status
 from fauna.session.accounts import show_policies
 from fauna.session.accounts.names import lacks
+from fauna.session.ddl.cluster_catalog import ServerStatistics, TableFacts
 from fauna.session.ddl.table_expressions import compile_expression, parse_expression
 from fauna.session.instance.instance import Instance
 from fauna.session.privileges.check import must_hold
@@ -46,13 +47,14 @@ def info_context(session: State) -> InfoContext:
     """Return what the current principal sees.  Its callbacks may be called after a view's definer has been left."""
     instance, subject = session.instance, session.security.subject()
     only_of = session.security.effective.user if session.security.definer else session.client.user
+    facts = instance.cluster.statistics() if instance.cluster is not None else None
     return InfoContext(
         session.catalog
         if session.security.granted_privileges is None
         else seen_by(session.security.granted_privileges, session.catalog),
         session.security.effective,
         session.database,
-        _Statistics(session, subject),
+        _Statistics(session, subject, facts),
         session.variables.rows,
         partial(status_rows, session),
         lambda: (),
@@ -61,14 +63,14 @@ def info_context(session: State) -> InfoContext:
         session.security.role,
         lambda: session.now()[:19],
         SERVER_VERSION,
-        next_auto_increment=partial(_next_auto_increment, session),
+        next_auto_increment=partial(_next_auto_increment, session, facts),
         user_variables=lambda: [(name, *kept) for name, kept in session.variables.user_defined.items()],
         names_of=instance.names.of,
         granted_privileges=session.security.granted_privileges,
         is_hidden=lambda name: session.storage.catalog.database(name) is not None,
         last_executed=instance.event_runs.last_executed,
         transactions=partial(open_transactions, session),
-        partition_rows=partial(_partition_rows, session, subject),
+        partition_rows=partial(_partition_rows, session, subject, facts),
     )
 
 
@@ -151,9 +153,10 @@ def _shard_facts(instance: Instance, number: int) -> fauna_schema.ShardFacts:
 class _Statistics:
     """Table sizes for one query.  They are read from the shards, so the event loop reads only a few."""
 
-    __slots__ = ("_left", "_subject", "_session")
+    __slots__ = ("_facts", "_left", "_subject", "_session")
 
-    def __init__(self, session: State, subject: Subject) -> None:
+    def __init__(self, session: State, subject: Subject, facts: TableFacts | None) -> None:
+        self._facts = facts
         self._session = session
         self._subject = subject
         self._left = SIZES_INLINE_MAX
@@ -164,6 +167,8 @@ class _Statistics:
             raise MustMove
         if is_held(self._subject, table):
             return TableStatistics()  # the row count would reveal hidden rows
+        if self._facts is not None:
+            return _on_server(self._session, self._facts, table).sizes
         try:
             size = size_of(table, readers_of(self._session, table))
         except NoSuchObject:
@@ -171,11 +176,19 @@ class _Statistics:
         return TableStatistics(size.rows, size.data_bytes, size.index_bytes)
 
 
-def _partition_rows(session: State, subject: Subject, table: Table) -> dict[tuple[int, int], int]:
+def _on_server(session: State, facts: TableFacts, table: Table) -> ServerStatistics:
+    if session.statement.inline:
+        raise MustMove
+    return ServerStatistics() if table.temporary else facts.of(table)
+
+
+def _partition_rows(session: State, subject: Subject, facts: TableFacts | None, table: Table) -> dict[tuple[int, int], int]:
     if table.partitioning is None or is_held(subject, table):
         return {}
     if session.statement.inline:
         raise MustMove
+    if facts is not None:
+        return facts.partition_rows(table)
     by = table.partitioning
     number, sub = [compile_expression(session, table, parse_expression(of(by)))[0] for of in (partition_number, sub_number)]
     counted: Counter[tuple[int, int]] = Counter()
@@ -185,7 +198,9 @@ def _partition_rows(session: State, subject: Subject, table: Table) -> dict[tupl
     return dict(counted)
 
 
-def _next_auto_increment(session: State, table: Table) -> int:
+def _next_auto_increment(session: State, facts: TableFacts | None, table: Table) -> int:
+    if facts is not None and not table.temporary:
+        return _on_server(session, facts, table).next_auto_increment if table.auto_column is not None else 1
     following = session.instance.numbers.auto_increments.peek(table) or 0
     if following:
         return following

@@ -39,7 +39,17 @@ _kept: Final[BoundedCache[int, tuple[Table, str]]] = BoundedCache(_KEPT_MAX)
 
 def show_create_table(table: Table, next_auto_increment: int = 0, *, bare: bool = False) -> str:
     """Return SHOW CREATE TABLE.  `next_auto_increment` is printed if above 1; `bare` omits options unknown to other databases."""
+    if table.native:
+        return _native(table, next_auto_increment)
     return f"{_body(table)}{_partition(table)}" if bare else f"{_body(table)} {_options(table, next_auto_increment)}"
+
+
+def _native(table: Table, next_auto_increment: int) -> str:
+    """Return MariaDB's own text with the table's present name, counter and row policies."""
+    text, mark, partitions = table.native.partition("\n PARTITION BY ")
+    if table.auto_column is not None and next_auto_increment > 1:
+        text = text.replace("\n) ENGINE=InnoDB", f"\n) ENGINE=InnoDB AUTO_INCREMENT={next_auto_increment}", 1)
+    return f"CREATE TABLE {quote_name(table.name)} (\n{text}{policies.table_options(table)}{mark}{partitions}"
 
 
 def _body(table: Table) -> str:
@@ -156,6 +166,8 @@ def _partition(table: Table) -> str:
 
 def view_text(view: View, catalog: Catalog, database: str | None) -> str:
     """Return the view's query as shown to a session whose current database is `database`."""
+    if view.native:
+        return view.native
     statement = parse(view.text)
     assert isinstance(statement, ast.QueryStatement)
     bare = without_database(statement.query, view.schema) if database == view.schema else None

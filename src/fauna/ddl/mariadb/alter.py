@@ -1,0 +1,243 @@
+"""ALTER TABLE for MariaDB, as the difference between two definitions.  Columns are matched by number.
+
+MariaDB replicates ALTER TABLE as a statement, so each replica would compute its own values for a column that is added with a
+default such as UUID().  Such a column is first added under another name and filled by UPDATE, which is replicated as rows.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import Final
+
+from fauna.catalog.expressions import find_nondeterministic, names_in, rename_columns
+from fauna.catalog.foreign_keys import is_self_reference
+from fauna.catalog.literals import quote_name
+from fauna.catalog.mariadb import ROW_KEY
+from fauna.catalog.partitions import clause
+from fauna.catalog.schema import Column, Table
+from fauna.ddl.mariadb import definitions
+from fauna.ddl.mariadb.definitions import column_definition, name_of
+from fauna.ddl.mariadb.script import Script, Step
+from fauna.errors import unsupported
+from fauna.parser import ast, parse_expression
+from fauna.parser.deparse import deparse
+from fauna.parser.trees import rebuilt
+from fauna.sqltypes import Kind
+
+_FILLED_AT_ONCE: Final = 10_000
+# The binary log has the statement's time, so replicas compute the same values for these.
+_OF_THE_CLOCK: Final = frozenset({
+    "NOW", "CURRENT_TIMESTAMP", "LOCALTIME", "LOCALTIMESTAMP", "CURDATE", "CURRENT_DATE", "CURTIME", "CURRENT_TIME", "UTC_DATE",
+    "UTC_TIME", "UTC_TIMESTAMP", "UNIX_TIMESTAMP",
+})  # fmt: skip
+
+
+def alter_table(statement: ast.AlterTable, old: Table, new: Table, zone: str) -> Script:
+    """Return the script that turns `old` into `new`.  `zone` is the session's time zone."""
+    zone = zone if _depends_on_zone(old, new) else "+00:00"
+    change = _Change(old, new, zone)
+    clauses = [*change.foreign_keys(), *change.keys(), *change.checks(), *change.columns(), *change.options(statement)]
+    if (old.schema, old.name) != (new.schema, new.name):
+        clauses.append(f"RENAME TO {name_of(new)}")
+    text = ", ".join(clauses) + change.partitioning()
+    if not text:
+        return Script()
+    main = Step(f"ALTER {'IGNORE ' * statement.ignore}TABLE {name_of(old)} {text}")
+    return Script(main, tuple(change.prepare), watched=((old.schema, old.name),), time_zone=zone)
+
+
+def _depends_on_zone(old: Table, new: Table) -> bool:
+    """Tell whether MariaDB computes or converts values that may depend on the time zone."""
+    before = {column.number: column for column in old.columns}
+    return converts_timestamps(old, new) or any(
+        column.default_expr or column.generated for column in new.columns if column.number not in before
+    )
+
+
+def converts_timestamps(old: Table, new: Table) -> bool:
+    """Tell whether a column becomes a TIMESTAMP or stops being one."""
+    was = {column.number: column.sql_type.kind is Kind.TIMESTAMP for column in old.columns}
+    return any(each.number in was and was[each.number] != (each.sql_type.kind is Kind.TIMESTAMP) for each in new.columns)
+
+
+class _Change:
+    """The clauses of one ALTER TABLE.  `prepare` gathers the steps that must precede it."""
+
+    def __init__(self, old: Table, new: Table, zone: str) -> None:
+        self.prepare: list[Step] = []
+        self._old, self._new, self._zone = old, new, zone
+        self._before = {column.number: column for column in old.columns}
+        renamed = [(self._before[each.number].name, each.name) for each in new.columns if each.number in self._before]
+        self._renames = {before.lower(): after for before, after in renamed if before != after}
+        self._old_names = {after.lower(): before for before, after in renamed}
+
+    def _renamed(self, text: str) -> str:
+        """Return an old expression as MariaDB has it once the columns are renamed."""
+        return _with_names(text, self._renames) if text and self._renames else text
+
+    # ── columns ──
+
+    def columns(self) -> list[str]:
+        old, new = self._old, self._new
+        kept = {column.number for column in new.columns}
+        clauses = [f"DROP COLUMN {quote_name(column.name)}" for column in old.columns if column.number not in kept]
+        unmoved = iter([column.number for column in old.columns if column.number in kept])
+        following, place = next(unmoved, None), "FIRST"
+        moved: set[int] = set()
+        for column in new.columns:
+            stays = column.number == following
+            moved.add(column.number)
+            while following in moved:
+                following = next(unmoved, None)
+            clauses += self._column(column, "" if stays else place)
+            place = f"AFTER {quote_name(column.name)}"
+        return [*clauses, *self._row_key(place)]
+
+    def _column(self, column: Column, place: str) -> list[str]:
+        definition = column_definition(self._new, column, self._zone)
+        previous = self._before.get(column.number)
+        if previous is not None:
+            if not place and previous.name == column.name and definition == self._old_definition(previous, column.name):
+                return []
+            name = previous.name
+        elif value := self._value_for_old_rows(column):
+            name = f"fauna_new_{column.number}"
+            self._add_filled(name, definitions.column_type(column), value)
+        else:
+            return [f"ADD COLUMN {quote_name(column.name)} {definition} {place}"]
+        return [f"CHANGE COLUMN {quote_name(name)} {quote_name(column.name)} {definition} {place}".rstrip()]
+
+    def _old_definition(self, column: Column, name: str) -> str:
+        if not self._renames:
+            return column_definition(self._old, column, self._zone)
+        own = [check for check in definitions.server_checks(self._old) if check.column.lower() == column.name.lower()]
+        table = replace(self._new, checks=tuple([replace(each, column=name, text=self._renamed(each.text)) for each in own]))
+        renamed = replace(
+            column, name=name, generated=self._renamed(column.generated), default_expr=self._renamed(column.default_expr)
+        )
+        return column_definition(table, renamed, self._zone)
+
+    def _value_for_old_rows(self, column: Column) -> str:
+        """Return the expression with which UPDATE must fill an added column; "" if ALTER TABLE can do it."""
+        if column.declared_json and not (column.nullable or column.has_default or column.is_encrypted):
+            return "'null'"
+        if not column.default_expr or column.is_encrypted:
+            return ""
+        expr = parse_expression(column.default_expr)
+        timeless = rebuilt(expr, lambda node: _NULL if isinstance(node, ast.Call) and node.name in _OF_THE_CLOCK else node)
+        assert isinstance(timeless, ast.Expr)
+        if find_nondeterministic(timeless) is None:
+            return ""
+        if any(name.lower() not in self._old_names for name in names_in(expr)):
+            raise unsupported("a nondeterministic default that names a column added by the same ALTER TABLE, on a cluster")
+        return definitions.expression(_with_names(column.default_expr, self._old_names))
+
+    def _row_key(self, place: str) -> list[str]:
+        if self._old.row_key == self._new.row_key:
+            return []
+        if self._old.row_key:
+            return [f"DROP COLUMN {ROW_KEY}"]
+        self._add_filled(f"{ROW_KEY}_new", "binary(16)", definitions.ROW_KEY_VALUE)
+        return [f"CHANGE COLUMN {ROW_KEY}_new {ROW_KEY} {definitions.ROW_KEY_COLUMN} {place}"]
+
+    def _add_filled(self, name: str, column_type: str, value: str) -> None:
+        """Add an invisible column.  Its default serves the rows that clients insert while the others are filled."""
+        table = name_of(self._old)
+        undo = f"ALTER TABLE {table} DROP COLUMN IF EXISTS {name}"
+        self.prepare += [
+            Step(f"ALTER TABLE {table} ADD COLUMN {name} {column_type} NULL INVISIBLE", undo),
+            Step(f"ALTER TABLE {table} ALTER COLUMN {name} SET DEFAULT ({value})"),
+            Step(_fill(self._old, name, value)),
+        ]
+
+    # ── keys and constraints ──
+
+    def keys(self) -> list[str]:
+        before, after = _keys(self._old, self._renames), _keys(self._new, {})
+        dropped = [name for name, key in before.items() if after.get(name) != key]
+        return [
+            *["DROP PRIMARY KEY" if name == "primary" else f"DROP KEY IF EXISTS {quote_name(name)}" for name in dropped],
+            *[f"ADD {key[0]}" for name, key in after.items() if before.get(name) != key],
+        ]
+
+    def foreign_keys(self) -> list[str]:
+        old, new = self._old, self._new
+        kept = {key.number for key in old.foreign_keys} & {key.number for key in new.foreign_keys}
+        added = [key for key in new.foreign_keys if key.number not in kept]
+        clauses = []
+        for key in [key for key in old.foreign_keys if key.number not in kept]:
+            drop = f"DROP FOREIGN KEY {quote_name(key.name)}"
+            if all(each.name.lower() != key.name.lower() for each in added):
+                clauses.append(drop)
+                continue
+            # InnoDB cannot drop and add one name in the same statement.
+            again = definitions.foreign_key_definition(old, key).replace(" FOREIGN KEY (", " FOREIGN KEY IF NOT EXISTS (", 1)
+            undo = f"SET STATEMENT foreign_key_checks = 0 FOR ALTER TABLE {name_of(old)} ADD {again}"
+            self.prepare.append(Step(f"ALTER TABLE {name_of(old)} {drop}", undo))
+        in_place = replace(new, schema=old.schema, name=old.name)
+        added = [replace(key, ref_schema=old.schema, ref_table=old.name) if is_self_reference(new, key) else key for key in added]
+        return [*clauses, *[f"ADD {definitions.foreign_key_definition(in_place, key)}" for key in added]]
+
+    def checks(self) -> list[str]:
+        before = {each.name: self._renamed(each.text) for each in definitions.server_checks(self._old) if not each.column}
+        after = {each.name: each for each in definitions.server_checks(self._new) if not each.column}
+        same = {name for name, check in after.items() if before.get(name) == check.text}
+        return [
+            *[f"DROP CONSTRAINT {quote_name(name)}" for name in before if name not in same],
+            *[f"ADD {definitions.check_definition(check)}" for name, check in after.items() if name not in same],
+        ]
+
+    # ── the table as a whole ──
+
+    def options(self, statement: ast.AlterTable) -> list[str]:
+        before = definitions.table_options(self._old)
+        written = [action.options for action in statement.actions if isinstance(action, ast.SetTableOptions)]
+        rebuilds = any(isinstance(action, ast.RebuildTable) for action in statement.actions) or any(e.engine for e in written)
+        changed = [text for name, text in definitions.table_options(self._new).items() if text != before[name]]
+        return [*changed, *definitions.written_options(written), *["FORCE"] * rebuilds]
+
+    def partitioning(self) -> str:
+        before, after = self._old.partitioning, self._new.partitioning
+        if before == after:
+            return ""
+        return " REMOVE PARTITIONING" if after is None else clause(after)
+
+
+_NULL: Final = ast.Literal(ast.LiteralKind.NULL, None)
+
+
+def _with_names(text: str, names: Mapping[str, str]) -> str:
+    return deparse(rename_columns(parse_expression(text), names))
+
+
+def _keys(table: Table, renames: Mapping[str, str]) -> dict[str, tuple[str, tuple[int, ...]]]:
+    """Return each index's definition under the new column names, and its column numbers, by lower-case name."""
+    keys = {}
+    if table.row_key:
+        name, text = definitions.row_key_index(partitioned=table.partitioning is not None)
+        keys[name.lower()] = text, ()
+    for index in table.indexes:
+        columns = [table.by_name[part.column.lower()] for part in index.parts]
+        named = [replace(column, name=renames.get(column.name.lower(), column.name)) for column in columns]
+        parts = tuple([replace(part, column=column.name) for part, column in zip(index.parts, named, strict=True)])
+        text = definitions.key_definition(replace(table, columns=tuple(named)), replace(index, parts=parts))
+        keys[index.name.lower()] = text, tuple([column.number for column in columns])
+    return keys
+
+
+def _fill(table: Table, column: str, value: str) -> str:
+    """Return a statement that sets a column wherever it is NULL, in small transactions along the table's first key."""
+    unchanged = [f"{quote_name(each.name)} = {quote_name(each.name)}" for each in table.columns if each.on_update_now]
+    update = f"UPDATE {name_of(table)} SET {', '.join([f'{column} = {value}', *unchanged])} WHERE {column} IS NULL"
+    first = next((index.parts[0] for index in table.indexes if index.unique and not index.parts[0].length), None)
+    if first is None and not table.row_key:
+        return update
+    key = ROW_KEY if table.row_key or first is None else quote_name(first.column)
+    rest = f"FROM {name_of(table)} WHERE {key} > fauna_low ORDER BY {key} LIMIT 1 OFFSET {_FILLED_AT_ONCE}"
+    return (
+        f"BEGIN NOT ATOMIC DECLARE fauna_low, fauna_high TYPE OF {name_of(table)}.{key}; "
+        f"SET fauna_low = (SELECT MIN({key}) FROM {name_of(table)}), fauna_high = (SELECT {key} {rest}); "
+        f"WHILE fauna_high IS NOT NULL DO {update} AND {key} >= fauna_low AND {key} < fauna_high; "
+        f"SET fauna_low = fauna_high, fauna_high = (SELECT {key} {rest}); END WHILE; {update}; END"
+    )

@@ -1,0 +1,239 @@
+"""The MariaDB script of a DDL statement that `plan_ddl` has planned."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass, replace
+from typing import Any, Final
+
+from fauna.catalog import difference
+from fauna.catalog.lineage import lineage
+from fauna.catalog.literals import quote_name
+from fauna.catalog.mariadb import ROW_KEY, SHARED, needs_row_key
+from fauna.catalog.schema import Catalog, Relation, Sequence, Table, View
+from fauna.catalog.triggers import Trigger
+from fauna.ddl.mariadb import definitions, programs
+from fauna.ddl.mariadb.alter import alter_table
+from fauna.ddl.mariadb.definitions import name_of
+from fauna.ddl.mariadb.partitions import alter_partitions
+from fauna.ddl.mariadb.script import Name, Script, Step
+from fauna.ddl.planned import Temporaries
+from fauna.errors import error
+from fauna.parser import ast
+from fauna.parser.ast.partitions import RemovePartitioning
+from fauna.parser.ast.routines import AlterRoutine
+from fauna.parser.ast.triggers import CreateTrigger, DropTrigger
+
+_RENAMING: Final = (SHARED, "renaming")
+_RENAMED: Final = (SHARED, "renamed")
+_WITH_PROGRAMS: Final = (
+    ast.CreateProcedure, ast.DropProcedure, AlterRoutine, CreateTrigger, DropTrigger, ast.CreateView, ast.DropView,
+)  # fmt: skip
+
+
+@dataclass(slots=True)
+class Change:
+    """A planned DDL statement.  `server_plan` adds to `after` what only a cluster records.
+
+    database, temporaries, time_zone  the session's
+    copies_view                       False if MariaDB has refused the view that the statement creates
+    """
+
+    before: Catalog
+    after: Catalog
+    database: str | None
+    temporaries: Temporaries
+    time_zone: str
+    copies_view: bool = True
+
+    def resolve(self, name: ast.TableName) -> Name:
+        return name.schema or self.database or "", name.name
+
+    def made(self, name: ast.TableName) -> Relation | None:
+        """Return the relation with this name if the statement creates or changes it."""
+        found = self.after.relation(*self.resolve(name))
+        return found if found is not self.before.relation(*self.resolve(name)) else None
+
+    def altered(self, statement: ast.AlterTable) -> tuple[Table, Table] | None:
+        """Return the table before and after ALTER TABLE; None if the statement skips it."""
+        old = self.before.relation(*self.resolve(statement.table))
+        if not isinstance(old, Table):
+            return None
+        made = difference.made_tables(self.before, self.after)
+        return old, next((each for each in made if lineage(each) == lineage(old)), old)
+
+
+def server_plan(statement: ast.Statement, change: Change) -> Script:
+    """Return what MariaDB must run; raise error 1235 for a definition that a cluster cannot have."""
+    if SHARED in change.after.databases:
+        raise error("WRONG_DB_NAME", SHARED)
+    planner = _PLANNERS.get(type(statement))
+    script = planner(statement, change) if planner is not None else Script()
+    if not isinstance(statement, _WITH_PROGRAMS):
+        return script
+    copies = programs.routine_copies(change.before, change.after)
+    native = next((step for step in copies if step.settings and not step.optional), None)
+    if script.main is None and native is not None:
+        return Script(native, finish=tuple([step for step in copies if step is not native]), repeats=True)
+    return replace(script, finish=(*script.finish, *copies))
+
+
+def _replacing(drop: str, create: str, name: Name) -> Script:
+    """Drop and create in two steps: after CREATE OR REPLACE, recovery could not tell the new object from the old."""
+    return Script(Step(drop), finish=(Step(create, creates=name),), watched=(name,), repeats=True)
+
+
+# ── tables ──
+
+
+def _create_table(statement: ast.CreateTable, change: Change) -> Script:
+    table = change.made(statement.table)
+    if not isinstance(table, Table):
+        return Script()
+    name = table.schema, table.name
+    replaces = change.before.relation(*name) is not None
+    if table.native and statement.like is not None:
+        create = f"CREATE TABLE {'IF NOT EXISTS ' * replaces}{name_of(table)} LIKE {quote_name(*change.resolve(statement.like))}"
+    else:
+        table = replace(table, row_key=needs_row_key(table))
+        change.after = change.after.with_relation(table)
+        create = definitions.create_table(table, statement.options, if_not_exists=replaces)
+    if not replaces:
+        return Script(Step(create), watched=(name,))
+    trial = replace(table, schema=SHARED, name="trial", foreign_keys=())
+    drop_trial = f"DROP TABLE IF EXISTS {name_of(trial)}"
+    tried = () if table.native else (Step(definitions.create_table(trial, statement.options), drop_trial), Step(drop_trial))
+    return replace(_replacing(f"DROP TABLE IF EXISTS {name_of(table)}", create, name), prepare=tried)
+
+
+def _alter_table(statement: ast.AlterTable, change: Change) -> Script:
+    found = change.altered(statement)
+    if found is None:
+        return Script()
+    old, new = found
+    action = next((each for each in statement.actions if isinstance(each, ast.PartitionAction)), None)
+    if action is not None and not isinstance(action, RemovePartitioning):
+        return alter_partitions(action, old, new, change.resolve)
+    # A table that was migrated without any key keeps that form, because replicas would need hours to fill the column.
+    row_key = needs_row_key(new) and (old.row_key or not needs_row_key(old) and old.column(ROW_KEY) is None)
+    if row_key != new.row_key and not new.native:
+        new = replace(new, row_key=row_key)
+        change.after = change.after.with_relation(new)
+    return alter_table(statement, old, new, change.time_zone)
+
+
+def _truncate_table(statement: ast.TruncateTable, change: Change) -> Script:
+    name = change.resolve(statement.table)
+    return Script(Step(f"TRUNCATE TABLE {quote_name(*name)}"), watched=(name,))
+
+
+def _drop_relations(statement: ast.DropTable | ast.DropView | ast.DropSequence, change: Change) -> Script:
+    names = [(each.schema, each.name) for each in difference.lost(change.before, change.after) if _is_there(each)]
+    if not names:
+        return Script()
+    kind = "VIEW" if isinstance(statement, ast.DropView) else "TABLE"
+    # The planner has checked foreign keys, and allows a parent to be dropped before its child.
+    text = f"DROP {kind} IF EXISTS {', '.join([quote_name(*name) for name in names])}"
+    return Script(Step(text, settings="foreign_key_checks = 0"), watched=tuple(names), repeats=True)
+
+
+def _is_there(relation: Relation | None) -> bool:
+    return relation.on_server if isinstance(relation, View) else relation is not None
+
+
+def _rename_tables(statement: ast.RenameTable, change: Change) -> Script:
+    """Rename what MariaDB has.  A marker table takes part in a swap, after which the definitions may look unchanged."""
+    there: dict[Name, bool] = {}
+    temporaries = set(change.temporaries)
+    pairs = []
+    for old, new in [(change.resolve(old), change.resolve(new)) for old, new in statement.renames]:
+        if old in temporaries:
+            temporaries = temporaries - {old} | {new}
+        elif there.get(old, _is_there(change.before.relation(*old))):
+            there[old], there[new] = False, True
+            pairs.append((old, new))
+    prepare: tuple[Step, ...] = ()
+    if any(is_there and change.before.relation(*name) is not None for name, is_there in there.items()):
+        pairs.append((_RENAMING, _RENAMED))
+        prepare = (
+            Step(f"DROP TABLE IF EXISTS {quote_name(*_RENAMED)}"),
+            Step(f"CREATE TABLE IF NOT EXISTS {quote_name(*_RENAMING)} (id INT PRIMARY KEY)"),
+        )
+    text = ", ".join([f"{quote_name(*old)} TO {quote_name(*new)}" for old, new in pairs])
+    watched = tuple(dict.fromkeys([name for pair in pairs for name in pair]))
+    return Script(Step(f"RENAME TABLE {text}"), prepare, watched=watched) if pairs else Script()
+
+
+# ── other objects ──
+
+
+def _create_view(statement: ast.CreateView, change: Change) -> Script:
+    view = change.made(statement.view)
+    if not isinstance(view, View):
+        return Script()
+    name = view.schema, view.name
+    if view.native or change.copies_view and programs.may_copy(view):
+        change.after = change.after.with_relation(replace(view, on_server=True))
+        return Script(programs.create_view(view), watched=(name,))
+    if not _is_there(change.before.relation(*name)):
+        return Script()
+    return Script(Step(f"DROP VIEW IF EXISTS {quote_name(*name)}"), watched=(name,))
+
+
+def _create_sequence(statement: ast.CreateSequence, change: Change) -> Script:
+    sequence = change.made(statement.sequence)
+    if not isinstance(sequence, Sequence):
+        return Script()
+    name, text = (sequence.schema, sequence.name), f"{name_of(sequence)} {definitions.sequence_options(sequence)}"
+    if statement.alter:
+        restart = f" RESTART WITH {sequence.start if statement.restart is None else statement.restart}"
+        main = Step(f"ALTER SEQUENCE {text}{restart * statement.restarts}")
+        return Script(main, watched=(name,))
+    if change.before.relation(*name) is None:
+        return Script(Step(f"CREATE SEQUENCE {text}"), watched=(name,))
+    return _replacing(f"DROP SEQUENCE IF EXISTS {name_of(sequence)}", f"CREATE SEQUENCE IF NOT EXISTS {text}", name)
+
+
+def _database(statement: ast.CreateDatabase | ast.AlterDatabase | ast.DropDatabase, change: Change) -> Script:
+    name = statement.name or change.database or ""
+    old, new = change.before.database(name), change.after.database(name)
+    if old is new:
+        return Script()
+    watched = ((name, ""),)
+    drop = Step(f"DROP DATABASE IF EXISTS {quote_name(name)}", settings="foreign_key_checks = 0")
+    if new is None:
+        return Script(drop, watched=watched, repeats=True)
+    text = f"{quote_name(name)} {definitions.database_options(new)}"
+    if isinstance(statement, ast.AlterDatabase):
+        return Script(Step(f"ALTER DATABASE {text}"), watched=watched)
+    if old is None:
+        return Script(Step(f"CREATE DATABASE {text}"), watched=watched)
+    create = Step(f"CREATE DATABASE IF NOT EXISTS {text}", creates=(name, ""))
+    return Script(drop, finish=(create,), watched=watched, repeats=True)
+
+
+def _trigger(statement: CreateTrigger | DropTrigger, change: Change) -> Script:
+    """Create or drop a native trigger."""
+    name = statement.trigger.name
+    schema = next((table.schema for table in difference.made_tables(change.before, change.after)), "")
+    old, new = change.before.trigger(schema, name), change.after.trigger(schema, name)
+    if new is not None and _is_native(new):
+        return Script(programs.create_trigger(*new), repeats=True)
+    return Script(programs.drop_trigger(schema, name), repeats=True) if _is_native(old) else Script()
+
+
+def _is_native(found: tuple[Table, Trigger] | None) -> bool:
+    return found is not None and found[1].native
+
+
+_PLANNERS: Final[dict[type[ast.Statement], Callable[[Any, Change], Script]]] = {
+    ast.CreateTable: _create_table,
+    ast.AlterTable: _alter_table,
+    ast.TruncateTable: _truncate_table,
+    ast.RenameTable: _rename_tables,
+    ast.CreateView: _create_view,
+    ast.CreateSequence: _create_sequence,
+    **dict.fromkeys((ast.DropTable, ast.DropView, ast.DropSequence), _drop_relations),
+    **dict.fromkeys((ast.CreateDatabase, ast.AlterDatabase, ast.DropDatabase), _database),
+    **dict.fromkeys((CreateTrigger, DropTrigger), _trigger),
+}

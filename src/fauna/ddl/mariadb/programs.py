@@ -1,0 +1,108 @@
+"""Views, routines and triggers for MariaDB.
+
+A view is copied there so that queries on it can pass through.  Routines and triggers run on the query nodes.  MariaDB gets those
+that only it understands, and while there is such a one, a copy of each routine that it might call.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Final
+
+from fauna.catalog.literals import quote_name, quote_text
+from fauna.catalog.mariadb import server_collation
+from fauna.catalog.schema import Catalog, Procedure, Table, View, is_reserved
+from fauna.catalog.triggers import Trigger
+from fauna.ddl.mariadb.definitions import OF_THE_SESSION, expression
+from fauna.ddl.mariadb.script import Step
+from fauna.parser import ast, parse
+from fauna.parser.trees import walk
+from fauna.sql.bind.functions import is_native
+from fauna.sql.show.routines import parameters_text, returns_text
+
+OWN_TRIGGERS: Final = "@fauna_runs_triggers"
+"""The user variable that is set on the backend connections of query nodes that fire triggers themselves."""
+GUARD: Final = f"IF {OWN_TRIGGERS} IS NULL THEN "
+"""The start of a trigger body that MariaDB runs only for query nodes of the release before the stored catalog."""
+_OF_THE_QUERY_NODE: Final = (ast.SystemTime, ast.NextValue, ast.SetValue)
+
+
+def may_copy(view: View) -> bool:
+    """Tell whether the view would mean the same on MariaDB, if MariaDB accepts it."""
+    for node in walk(parse(view.text)):
+        if isinstance(node, ast.Call) and (node.schema is not None or not is_native(node.name) or node.name in OF_THE_SESSION):
+            return False
+        if isinstance(node, _OF_THE_QUERY_NODE) or isinstance(node, ast.TableName) and is_reserved(node.schema or ""):
+            return False
+    return True
+
+
+def create_view(view: View) -> Step:
+    columns = ", ".join([quote_name(column.name) for column in view.result_columns])
+    text = (
+        f"CREATE OR REPLACE ALGORITHM={view.algorithm} SQL SECURITY INVOKER VIEW {quote_name(view.schema, view.name)} "
+        f"{f'({columns}) ' if columns else ''}AS {view.native or expression(view.text)}"
+    )
+    option = f" WITH {view.check_option} CHECK OPTION" if view.check_option else ""
+    return Step(text + option, settings=settings_of("", view.collation_connection), database=view.schema)
+
+
+def settings_of(sql_mode: str, collation: str) -> str:
+    """Return the settings under which a body is stored."""
+    connection = f", collation_connection = {quote_text(server_collation(collation))}" if collation else ""
+    return f"sql_mode = {quote_text(sql_mode)}{connection}"
+
+
+def create_routine(routine: Procedure) -> Step:
+    returns = ""
+    if routine.returns is not None:
+        returns = f" RETURNS {routine.returns.text if routine.native else expression(returns_text(routine.returns))}"
+    text = (
+        f"CREATE OR REPLACE {routine.kind} {quote_name(routine.schema, routine.name)}({parameters_text(routine)}\n){returns} "
+        f"{routine.data_access} {'DETERMINISTIC ' * routine.deterministic}SQL SECURITY INVOKER\n{routine.body}"
+    )
+    return Step(text, settings=settings_of(routine.sql_mode, routine.collation_connection), optional=not routine.native)
+
+
+def create_trigger(table: Table, trigger: Trigger, *, precedes: str = "") -> Step:
+    """Return the statement for a native trigger, or else for a copy that runs only under `GUARD`."""
+    body = trigger.body if trigger.native else f"{GUARD}{trigger.body}\n; END IF"
+    text = (
+        f"CREATE OR REPLACE TRIGGER {quote_name(table.schema, trigger.name)} {trigger.time} {trigger.event} "
+        f"ON {quote_name(table.schema, table.name)} FOR EACH ROW {f'PRECEDES {quote_name(precedes)} ' if precedes else ''}{body}"
+    )
+    return Step(text, settings=settings_of(trigger.sql_mode, trigger.collation_connection), database=table.schema)
+
+
+def drop_routine(routine: Procedure) -> Step:
+    return Step(f"DROP {routine.kind} IF EXISTS {quote_name(routine.schema, routine.name)}")
+
+
+def drop_trigger(schema: str, name: str) -> Step:
+    return Step(f"DROP TRIGGER IF EXISTS {quote_name(schema, name)}")
+
+
+def routines(catalog: Catalog) -> Iterator[Procedure]:
+    for database in catalog.databases.values():
+        yield from database.procedures.values()
+        yield from database.functions.values()
+
+
+def has_native_programs(catalog: Catalog) -> bool:
+    """Tell whether MariaDB runs a routine, trigger or view that may call other routines."""
+    relations = [relation for database in catalog.databases.values() for relation in database.relations.values()]
+    return any(routine.native for routine in routines(catalog)) or any(
+        any(trigger.native for trigger in each.triggers) if isinstance(each, Table) else isinstance(each, View) and each.native
+        for each in relations
+    )
+
+
+def routine_copies(before: Catalog, after: Catalog) -> list[Step]:
+    """Return the steps that keep MariaDB's routines in line with the catalog's."""
+    had, has = [
+        {(each.kind, each.schema, each.name.lower()): each for each in routines(catalog)} if has_native_programs(catalog) else {}
+        for catalog in (before, after)
+    ]
+    steps = [drop_routine(each) for key, each in had.items() if has.get(key) != each and not (key in has and has[key].native)]
+    changed = [each for key, each in has.items() if had.get(key) != each]
+    return [*steps, *[create_routine(each) for each in changed]]

@@ -1,0 +1,162 @@
+"""The cluster's catalog as a query node uses it: the wiring of storage, cache, DDL, recovery and migration."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import time
+from collections.abc import Callable, Sequence
+from functools import partial
+from typing import Final
+
+from fauna.catalog.literals import quote_name
+from fauna.catalog.schema import Catalog, is_reserved
+from fauna.catalog.sqlite import store
+from fauna.ddl.mariadb.script import Name
+from fauna.ddl.planned import DdlPlan
+from fauna.errors import FaunaError, error
+from fauna.parser import ast
+from fauna.router.backend.connection import BackendClosed
+from fauna.router.backend.pool import Pool
+from fauna.router.metadata import migration
+from fauna.router.metadata.accounts import GroupAccounts
+from fauna.router.metadata.catalog_cache import CatalogCache
+from fauna.router.metadata.catalog_store import CatalogStore, Conflict
+from fauna.router.metadata.connection import ControlConnection
+from fauna.router.metadata.ddl import ClusterDdl
+from fauna.router.metadata.ddl_connection import DdlConnection, Runner
+from fauna.router.metadata.event_runs import claim_run
+from fauna.router.metadata.importing import importer
+from fauna.router.metadata.intents import Intents
+from fauna.router.metadata.native_ddl import Planner
+from fauna.router.metadata.table_statistics import TableFacts
+from fauna.session.client_info import ClientInfo
+from fauna.session.instance.instance import Instance
+from fauna.session.session import Session
+from fauna.session.state import State
+
+log = logging.getLogger("fauna")
+_IMPORT_WAIT_S: Final = 3600.0  # for another query node's import
+_TEND_S: Final = 0.5
+_TEND_AGAIN_S: Final = 5.0
+
+
+class GroupCatalog:
+    """The `ClusterCatalog` of a query node.  `old_nodes` lists the registered query nodes of the previous release."""
+
+    def __init__(self, instance: Instance, pool: Pool, accounts: GroupAccounts, old_nodes: Callable[[], Sequence[str]]) -> None:
+        self._instance = instance
+        self._old_nodes = old_nodes
+        self._control, self._for_statistics = ControlConnection(pool), ControlConnection(pool)
+        self._ask = self._control.ask_from_thread
+        self.stored = CatalogStore(self._control)
+        self.cache = CatalogCache(instance, self.stored, accounts, pool.catalog)
+        accounts.announce = self.cache.refresh
+        self._connection = DdlConnection(pool, self._control)
+        self._intents = Intents(self.stored, self.cache, self._ask, self._adopt)
+        self._ddl = ClusterDdl(self.cache, self._intents, self._connection, self._ask, self._must_allow_ddl)
+
+    # ── for sessions ──
+
+    @property
+    def changing(self) -> frozenset[tuple[str, str]]:
+        return self.cache.changing
+
+    def refresh(self) -> bool:
+        return self.cache.refresh()
+
+    def define(self, session: State, statement: ast.Statement, plan: Planner) -> DdlPlan:
+        return self._ddl.define(session, statement, plan)
+
+    def statistics(self) -> TableFacts:
+        return TableFacts(self._for_statistics.ask_from_thread)
+
+    # ── start and background work ──
+
+    def start(self) -> None:
+        """Load the catalog, importing it first if there is none.  This blocks."""
+        self.cache.refresh()
+        if not self.cache.loaded.header.format:
+            with self._connection.locked(_IMPORT_WAIT_S) as runner:
+                self.cache.refresh()
+                if not self.cache.loaded.header.format:
+                    self._import(runner)
+        self._tend()
+        self._instance.cluster = self
+        self._instance.event_runs.claim = partial(claim_run, self.cache, self._ask)
+
+    async def run(self) -> None:
+        """Settle interrupted DDL, carry a migration on, and pass on another node's SET GLOBAL event_scheduler."""
+        scheduler = None
+        while True:
+            if scheduler != (scheduler := self._instance.variables.values["event_scheduler"]):
+                self._instance.event_runs.changed()
+            header = self.cache.loaded.header
+            is_done = not header.intent and header.old_log is None or await asyncio.to_thread(self._tend)
+            await asyncio.sleep(_TEND_S if is_done else _TEND_AGAIN_S)
+
+    def _tend(self) -> bool:
+        """Do that work unless a DDL statement is running; return False after a failure."""
+        is_locked = False
+        try:
+            with self._connection.locked(0) as runner:
+                is_locked = True
+                self._intents.recover(runner)
+                self._migrate(runner)
+        except (BackendClosed, Conflict, FaunaError) as problem:
+            if is_locked:
+                log.warning("The stored catalog could not be brought up to date; this is tried again: %s", problem)
+            return not is_locked
+        return True
+
+    def _must_allow_ddl(self, runner: Runner) -> None:
+        self._intents.recover(runner)
+        old = self._migrate(runner)
+        if old:
+            raise error("OLD_QUERY_NODES", ", ".join(old))
+
+    def _migrate(self, runner: Runner) -> Sequence[str]:
+        """Follow the old query nodes, or finish the migration if none is left.  Return their names."""
+        imported = self.cache.loaded.header.old_log
+        if imported is None:
+            return ()
+        old = self._old_nodes()
+        if migration.old_log_position(self._ask) > imported:
+            self._import(runner)
+        if not old:
+            loaded = self.cache.loaded
+            migration.finish(runner, self._ask, loaded.catalog)
+            self.stored.commit_import(loaded.header, (), loaded.header.next_id, None)
+            self.cache.refresh()
+        return old
+
+    def _import(self, runner: Runner) -> None:
+        began, (header, known) = time.monotonic(), self.cache.loaded
+        position = migration.old_log_position(self._ask)
+        with importer(self._instance, self._ask) as reader:
+            catalog = migration.Import(reader, self._ask, known if header.format else None, header.next_id).run(runner)
+        self.stored.commit_import(header, store.changed_entries(known, catalog), catalog.next_id, position)
+        self.cache.refresh()
+        if catalog.databases:
+            log.info("Imported %d tables into the stored catalog in %.1f s.", catalog.tables_count, time.monotonic() - began)
+
+    def _adopt(self, catalog: Catalog, names: Sequence[Name]) -> Catalog:
+        with importer(self._instance, self._ask) as reader:
+            return reader.adopt(catalog, names)
+
+    def close(self) -> None:
+        self._connection.close()
+        self._control.close()
+        self._for_statistics.close()
+
+
+def drop_local_copies(instance: Instance) -> None:
+    """Drop the empty tables that the previous release kept in the node's own database, and stop measuring tables there."""
+    instance.statistics.close()
+    session = Session(instance, ClientInfo(0, "root", "localhost", None))
+    try:
+        session.execute("SET foreign_key_checks = 0", inline=False)
+        for name in [name for name in instance.storage.catalog.databases if not is_reserved(name)]:
+            session.execute(f"DROP DATABASE {quote_name(name)}", inline=False)
+    finally:
+        session.close()

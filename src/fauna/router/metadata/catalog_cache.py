@@ -1,0 +1,98 @@
+"""A query node's copy of the stored catalog, which is loaded incrementally and installed as `Storage.catalog`."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+from collections.abc import Sequence
+from dataclasses import replace
+from typing import NamedTuple
+
+from fauna.catalog.schema import Catalog, is_reserved
+from fauna.catalog.sqlite import store
+from fauna.errors import error
+from fauna.router.backend.catalog_version import CatalogVersion
+from fauna.router.backend.connection import BackendClosed
+from fauna.router.metadata.accounts import GroupAccounts
+from fauna.router.metadata.catalog_store import CatalogStore, Header
+from fauna.session.instance.instance import Instance
+
+
+class Loaded(NamedTuple):
+    """One version of the stored catalog."""
+
+    header: Header = Header()
+    catalog: Catalog = Catalog()
+
+    @property
+    def draft(self) -> Catalog:
+        """Return the catalog on which DDL is planned."""
+        return replace(self.catalog, version=self.header.version, next_id=self.header.next_id)
+
+
+class CatalogCache:
+    """The cache.  `changing` has the relations that a running DDL statement alters, by database and name."""
+
+    def __init__(self, instance: Instance, stored: CatalogStore, accounts: GroupAccounts, at_proxy: CatalogVersion) -> None:
+        self.loaded = Loaded()
+        self.changing: frozenset[tuple[str, str]] = frozenset()
+        self._instance = instance
+        self._stored = stored
+        self._accounts = accounts
+        self._at_proxy = at_proxy
+        self._announced = -1
+        self._loop = asyncio.get_running_loop()
+        self._one = asyncio.Lock()
+        at_proxy.reload = self.reload
+
+    async def reload(self) -> None:
+        """Load the changes of definitions and accounts, and have the proxy refuse commands that were routed without them."""
+        async with self._one:
+            known = self.loaded.header
+            header, entries = await self._stored.read(known.version if known.format else -1)
+            if header.version > known.version:
+                await self._accounts.reload()
+                self._install(header, await asyncio.to_thread(self._with_entries, header, entries) if entries else None)
+                self._at_proxy.loaded = header.version
+            if header.version > self._announced:
+                await self._at_proxy.raise_to(header.version)
+                self._announced = header.version
+
+    def refresh(self) -> bool:
+        """Call `reload` from another thread; return whether there were changes."""
+        before = self.loaded
+        for is_last in (False, False, True):
+            try:
+                asyncio.run_coroutine_threadsafe(self.reload(), self._loop).result()
+                break
+            except BackendClosed as problem:  # the next attempt waits for the new primary
+                if is_last:
+                    raise error("NO_PRIMARY", problem) from None
+        return self.loaded is not before
+
+    def _with_entries(self, header: Header, entries: Sequence[store.Entry]) -> Catalog:
+        known = self.loaded.header
+        if known.format and known.version >= header.pruned:
+            return store.with_entries(self.loaded.catalog, entries)
+        return store.load((0, 0), [(kind, db, name, text) for kind, db, name, text in entries if text is not None])
+
+    def _install(self, header: Header, catalog: Catalog | None) -> None:
+        known = self.loaded
+        if catalog is None and known.header.version < header.pruned:
+            catalog = Catalog()
+        changing = frozenset([(database, name) for database, name in json.loads(header.changing)])
+        renews = catalog is not None or changing != self.changing
+        shared = catalog if catalog is not None else known.catalog
+        self.changing = changing
+        if renews:
+            self._instance.storage.change_catalog(lambda local: _with_own(shared, local))
+            self._instance.event_runs.changed()
+        self.loaded = Loaded(header, shared)
+
+
+def _with_own(shared: Catalog, local: Catalog) -> Catalog:
+    """Add the node's own system tables.  Plans are cached by a version that temporary tables raise too, so it is the node's."""
+    for database in local.databases.values():
+        if is_reserved(database.name):
+            shared = shared.with_database(database)
+    return replace(shared, version=local.version + 1, next_id=local.next_id)

@@ -1,0 +1,211 @@
+"""DDL on a cluster: a statement is planned on the stored catalog and, under the DDL lock, applied on MariaDB and committed."""
+
+from __future__ import annotations
+
+import contextlib
+import datetime
+from collections.abc import Callable, Iterator
+from dataclasses import replace
+from typing import Final, NamedTuple
+
+from fauna.catalog import difference
+from fauna.catalog.literals import quote_name, quote_text
+from fauna.catalog.schema import View
+from fauna.catalog.sqlite import store
+from fauna.ddl.mariadb.alter import converts_timestamps
+from fauna.ddl.mariadb.plan import Change, server_plan
+from fauna.ddl.mariadb.script import Script
+from fauna.ddl.mariadb.secrets import must_keep_secrets
+from fauna.ddl.planned import STRICT_MODES, DdlPlan
+from fauna.errors import SqlError, error, unsupported
+from fauna.parser import ast
+from fauna.parser.ast.triggers import CreateTrigger
+from fauna.router.backend.connection import BackendClosed
+from fauna.router.metadata import native_ddl
+from fauna.router.metadata.catalog_cache import CatalogCache, Loaded
+from fauna.router.metadata.catalog_store import Conflict
+from fauna.router.metadata.ddl_connection import DdlConnection, Runner
+from fauna.router.metadata.importing import server_functions
+from fauna.router.metadata.intents import TRANSIENT, Applied, Ask, Intent, Intents
+from fauna.router.metadata.native_ddl import Planner
+from fauna.session.state import State
+from fauna.sql.convert import timestamp
+
+# The modes that decide what happens to values.  The others change how text is parsed, and the text is not the client's.
+_OF_VALUES: Final = STRICT_MODES | {
+    "NO_ZERO_DATE", "NO_ZERO_IN_DATE", "ALLOW_INVALID_DATES", "ERROR_FOR_DIVISION_BY_ZERO", "NO_AUTO_VALUE_ON_ZERO",
+    "TIME_ROUND_FRACTIONAL", "NO_UNSIGNED_SUBTRACTION",
+}  # fmt: skip
+_AS_IN_SESSION: Final = ("foreign_key_checks", "lock_wait_timeout", "auto_increment_increment", "auto_increment_offset")
+_SYNTAX: Final = 1064
+
+
+class _Work(NamedTuple):
+    """A planned statement.  `refusal` is the planner's error for a statement that goes to MariaDB regardless."""
+
+    seen: Loaded
+    plan: DdlPlan
+    intent: Intent
+    refusal: SqlError | None = None
+
+
+class ClusterDdl:
+    """The DDL executor of a query node.  `prepare` is called under the DDL lock, and raises an error if DDL is not possible."""
+
+    def __init__(
+        self, cache: CatalogCache, intents: Intents, connection: DdlConnection, ask: Ask, prepare: Callable[[Runner], None]
+    ) -> None:
+        self._cache = cache
+        self._intents = intents
+        self._connection = connection
+        self._ask = ask
+        self._prepare = prepare
+        self._server_functions: frozenset[str] = frozenset()
+
+    def define(self, session: State, statement: ast.Statement, plan: Planner) -> DdlPlan:
+        """Run a statement, and return its plan with the final row count.  A plan for temporary tables is not run."""
+        self._cache.refresh()
+        work = None
+        try:
+            work = self._planned(session, statement, plan)
+            if not work.plan.commits or work.intent.script.is_empty and not (work.intent.entries or work.plan.count_rows):
+                return work.plan
+            with self._locked(session) as runner:
+                self._prepare(runner)
+                if self._cache.loaded.header.changed != work.seen.header.changed:
+                    work = self._planned(session, statement, plan)
+                try:
+                    return self._run(session, runner, work)
+                except SqlError as problem:
+                    if not _is_refused_copy(statement, work, problem):
+                        raise
+                work = self._planned(session, statement, plan, copies_view=False)
+                return self._run(session, runner, work)
+        except (BackendClosed, Conflict):
+            if work is None or not self._has_taken_effect(session, work):
+                raise error("OUTCOME_UNKNOWN") from None
+            return work.plan
+
+    @contextlib.contextmanager
+    def _locked(self, session: State) -> Iterator[Runner]:
+        with self._connection.locked(float(session.variables.values["lock_wait_timeout"]), session.watch.stop_reason) as runner:
+            yield runner
+
+    def _has_taken_effect(self, session: State, work: _Work) -> bool:
+        """Settle a statement whose connection was lost, and tell whether the catalog now has its changes."""
+        try:
+            with self._connection.locked(
+                float(session.variables.values["lock_wait_timeout"]), session.watch.stop_reason
+            ) as runner:
+                self._intents.recover(runner)
+        except (BackendClosed, Conflict, SqlError):
+            return False
+        now, entries = self._cache.loaded.catalog, work.intent.entries
+        return bool(entries) and not store.changed_entries(now, store.with_entries(now, entries))
+
+    # ── planning ──
+
+    def _planned(self, session: State, statement: ast.Statement, plan: Planner, *, copies_view: bool = True) -> _Work:
+        seen = self._cache.loaded
+        draft, zone = seen.draft, str(session.variables.values["time_zone"])
+        change = Change(draft, draft, session.database, session.temporaries.by_name, zone, copies_view)
+        is_trusted = session.security.granted_privileges is None
+        try:
+            if native_ddl.alters_native_table(statement, change):
+                raise unsupported("this ALTER TABLE of a table that only MariaDB understands")
+            planned = plan(statement, draft)
+            if is_trusted and self._needs_server(statement):
+                raise unsupported("a function that only MariaDB has")
+        except SqlError as problem:
+            if not is_trusted or problem.errno not in native_ddl.UNKNOWN_HERE:
+                raise
+            return self._native(session, statement, plan, change, problem)._replace(seen=seen)
+        change.after = planned.catalog
+        if planned.commits and isinstance(statement, ast.AlterTable) and (tables := change.altered(statement)) is not None:
+            must_keep_secrets(*tables, self._has_rows)
+        script = server_plan(statement, change) if planned.commits else Script()
+        return _Work(seen, planned, Intent(script, store.changed_entries(draft, change.after), change.after.next_id))
+
+    def _needs_server(self, statement: ast.Statement) -> bool:
+        if not isinstance(statement, (ast.CreateProcedure, CreateTrigger)):
+            return False
+        self._server_functions = self._server_functions or server_functions(self._ask)
+        return native_ddl.calls_server_function(statement, self._server_functions)
+
+    def _has_rows(self, schema: str, name: str) -> bool:
+        return bool(self._ask(f"SELECT 1 FROM {quote_name(schema, name)} LIMIT 1"))
+
+    def _native(self, session: State, statement: ast.Statement, plan: Planner, change: Change, refusal: SqlError) -> _Work:
+        """Plan a statement that only MariaDB may understand; raise `refusal` if it cannot go there."""
+        draft = change.before
+        if isinstance(statement, (ast.CreateTable, ast.AlterTable)):
+            found = native_ddl.as_written(statement, session.statement.text, str(session.variables.values["sql_mode"]), change)
+            if found is None:
+                raise refusal
+            planned = DdlPlan(draft, temporaries=change.temporaries, database=change.database)
+            return _Work(Loaded(), planned, Intent(found.script, (), draft.next_id, (found.name,)), refusal)
+        if isinstance(statement, ast.CreateView):
+            planned = native_ddl.plan_view(statement, change, plan)
+        elif isinstance(statement, (ast.CreateProcedure, CreateTrigger)):
+            planned = native_ddl.plan_program(statement, draft, plan)
+        else:
+            raise refusal
+        change.after = planned.catalog
+        script = server_plan(statement, change)
+        views = [(each.schema, each.name) for each in difference.made(draft, change.after) if isinstance(each, View)]
+        return _Work(Loaded(), planned, Intent(script, store.changed_entries(draft, change.after), draft.next_id, views), refusal)
+
+    # ── running ──
+
+    def _run(self, session: State, runner: Runner, work: _Work) -> DdlPlan:
+        intent = work.intent
+        if intent.script.is_empty and not intent.entries:
+            return replace(work.plan, affected_rows=self._affected(runner, work, Applied()))
+        settings = _settings(session) | {"time_zone": quote_text(self._zone(work))}
+        try:
+            applied = self._intents.apply(runner, work.seen, intent, settings, session.watch.stop_reason)
+        except SqlError as problem:
+            if work.refusal is not None and problem.errno in (_SYNTAX, work.refusal.errno):
+                raise work.refusal from None
+            raise
+        finally:
+            self._cache.refresh()
+        for warning in applied.warnings:
+            session.diagnostics.context.add(warning)
+        return replace(work.plan, affected_rows=self._affected(runner, work, applied))
+
+    def _zone(self, work: _Work) -> str:
+        """Return the script's time zone.  If MariaDB lacks its rules, the present offset serves, except for conversions."""
+        name = work.intent.script.time_zone
+        if name[0] in "+-" or name == "SYSTEM" or self._ask(f"SELECT CONVERT_TZ(NOW(), '+00:00', {quote_text(name)})")[0][0]:
+            return name
+        before, after = work.seen.catalog, work.plan.catalog
+        pairs = zip(difference.lost_tables(before, after), difference.made_tables(before, after), strict=False)
+        if not timestamp.is_utc(name) and any(converts_timestamps(old, new) for old, new in pairs):
+            raise unsupported(f"converting a TIMESTAMP column in the time zone {name} on a cluster; set time_zone to an offset")
+        offset = datetime.datetime.now(timestamp.zone(name)).strftime("%z")
+        return f"{offset[:3]}:{offset[3:5]}"
+
+    def _affected(self, runner: Runner, work: _Work, applied: Applied) -> int:
+        """Return the row count of the embedded engine, which reports copied rows where MariaDB would on a plain table."""
+        if work.refusal is not None:
+            return applied.affected
+        if not work.plan.count_rows:
+            return work.plan.affected_rows
+        made = difference.made_tables(work.seen.catalog, work.plan.catalog)
+        whole = next((each for each in made if work.plan.count_rows == f"SELECT count(*) FROM {each.physical}"), None)
+        if applied.affected or whole is None:
+            return applied.affected
+        return int(runner.run(f"SELECT COUNT(*) FROM {quote_name(whole.schema, whole.name)} LIMIT 1").rows[0][0] or 0)
+
+
+def _settings(session: State) -> dict[str, str]:
+    values = session.variables.values
+    modes = session.current_scope().settings.sql_mode & _OF_VALUES
+    settings = {name: str(int(values[name])) for name in _AS_IN_SESSION}
+    return settings | {"sql_mode": quote_text(",".join(sorted(modes)))}
+
+
+def _is_refused_copy(statement: ast.Statement, work: _Work, problem: SqlError) -> bool:
+    """Tell whether MariaDB has refused a view that can exist without its copy there."""
+    return isinstance(statement, ast.CreateView) and work.refusal is None and problem.errno not in TRANSIENT

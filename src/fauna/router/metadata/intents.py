@@ -1,0 +1,215 @@
+"""Crash-safe DDL on a cluster: the intent is stored, MariaDB runs the script, and the intent is replaced by its records.
+
+The intent has a digest of what MariaDB showed before the script's main step.  Whoever holds the DDL lock and finds an intent
+compares that digest: if the step has run, the script is finished and the records are committed; otherwise it is undone.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import hashlib
+import json
+import logging
+import re
+import secrets
+from collections.abc import Callable, Sequence
+from dataclasses import asdict, dataclass, replace
+from typing import Final, NamedTuple
+
+from fauna.catalog.literals import quote_name, quote_text
+from fauna.catalog.schema import Catalog
+from fauna.catalog.sqlite import store
+from fauna.ddl.mariadb.programs import OWN_TRIGGERS
+from fauna.ddl.mariadb.script import Name, Script, Step
+from fauna.errors import STOPPED, SqlError
+from fauna.plan.context import Warning_
+from fauna.router.backend.text_rows import Row
+from fauna.router.metadata.catalog_cache import CatalogCache, Loaded
+from fauna.router.metadata.catalog_store import CatalogStore
+from fauna.router.metadata.ddl_connection import Runner, Stop
+
+log = logging.getLogger("fauna")
+MISSING: Final = frozenset({1049, 1146})
+TRANSIENT: Final = STOPPED | {1021, 1040, 1114, 1180, 1213, 1290, 1429, 1927}
+"""Errors after which a step may succeed later."""
+DEFAULTS: Final = {
+    "character_set_client": "'utf8mb4'", "character_set_results": "'utf8mb4'", "collation_connection": "'utf8mb4_general_ci'",
+    "sql_mode": "''", "time_zone": "'+00:00'", "foreign_key_checks": "0", "lock_wait_timeout": "2", "max_statement_time": "0",
+    "auto_increment_increment": "1", "auto_increment_offset": "1", "check_constraint_checks": "1",
+}  # fmt: skip
+"""The session variables that a step depends on, with their values for undoing and finishing."""
+_COUNTER: Final = re.compile(r"(?<=\n\) ENGINE=InnoDB) AUTO_INCREMENT=\d+")
+# Warnings about the values that ALTER TABLE converts.  The planner has already given those about the definition.
+_OF_ROWS: Final = frozenset({1048, 1263, 1264, 1265, 1292, 1299, 1365, 1366, 1367, 1406, 1411, 1916, 1918, 4025})
+Ask = Callable[[str], Sequence[Row]]
+Adopt = Callable[[Catalog, Sequence[Name]], Catalog]
+
+
+@dataclass(frozen=True, slots=True)
+class Intent:
+    """A DDL statement's work.
+
+    entries, next_id  the changes of the stored catalog
+    adopted           relations whose records are read from MariaDB afterwards
+    shown             the digest of `script.watched` before the main step; None until the preparing steps are done
+    """
+
+    script: Script
+    entries: Sequence[store.Entry]
+    next_id: int
+    adopted: Sequence[Name] = ()
+    shown: str | None = None
+
+    def to_json(self) -> str:
+        return json.dumps(asdict(self))
+
+    @classmethod
+    def from_json(cls, text: str) -> Intent:
+        saved = json.loads(text)
+        script = saved["script"]
+        script |= {part: tuple([Step(*step) for step in script[part]]) for part in ("prepare", "finish")}
+        script |= {"main": script["main"] and Step(*script["main"]), "watched": _names(script["watched"])}
+        entries = [(kind, db, name, definition) for kind, db, name, definition in saved["entries"]]
+        return cls(Script(**script), entries, saved["next_id"], _names(saved["adopted"]), saved["shown"])
+
+
+class Applied(NamedTuple):
+    """MariaDB's row count for the main step, and its warnings about rows."""
+
+    affected: int = 0
+    warnings: Sequence[Warning_] = ()
+
+
+class Intents:
+    """The execution and recovery of intents.  The caller holds the DDL lock on `runner`."""
+
+    def __init__(self, stored: CatalogStore, cache: CatalogCache, ask: Ask, adopt: Adopt) -> None:
+        self._stored = stored
+        self._cache = cache
+        self._ask = ask
+        self._adopt = adopt
+
+    def apply(self, runner: Runner, seen: Loaded, intent: Intent, settings: dict[str, str], stop: Stop) -> Applied:
+        """Run a statement that was planned on `seen`, under the session's `settings`."""
+        script, id_ = intent.script, secrets.randbits(62) + 1
+        if script.is_empty:
+            self._stored.commit(seen.header, intent.entries, intent.next_id)
+            return Applied()
+        if not script.prepare:
+            intent = replace(intent, shown=self._digest(script.watched))
+        changing = _changing(seen.catalog, script.watched)
+        self._stored.begin(seen.header, id_, json.dumps(changing), intent.to_json())
+        try:
+            if changing:
+                self._cache.refresh()
+            for step in script.prepare:
+                run_step(runner, step, settings, stop)
+            if script.prepare:
+                intent = replace(intent, shown=self._digest(script.watched))
+                self._stored.amend(id_, intent.to_json())
+            applied = self._run_main(runner, script.main, settings, stop)
+        except SqlError:
+            with contextlib.suppress(SqlError):  # the intent stays, and is settled later
+                self._settle(runner, id_, intent, failed=True)
+            raise
+        refused = self._finish(runner, id_, intent)
+        if refused is not None:
+            raise refused
+        return applied
+
+    def _run_main(self, runner: Runner, step: Step | None, settings: dict[str, str], stop: Stop) -> Applied:
+        if step is None:
+            return Applied()
+        affected = run_step(runner, step, settings, stop)
+        shown = runner.run("SHOW WARNINGS").rows if step.text.startswith("ALTER") else ()
+        warnings = [Warning_(level or "", int(errno or 0), text or "") for level, errno, text in shown]
+        return Applied(affected, [each for each in warnings if each.errno in _OF_ROWS])
+
+    def recover(self, runner: Runner) -> None:
+        """Complete or undo the statement of a query node that has died or lost its connection, if there is one."""
+        self._cache.refresh()
+        found = self._stored.intent() if self._cache.loaded.header.intent else None
+        if found is not None:
+            intent = Intent.from_json(found[1])
+            done = self._settle(runner, found[0], intent, failed=False)
+            names = ", ".join([quote_name(*filter(None, name)) for name in intent.script.watched]) or "a routine or trigger"
+            log.warning("An interrupted DDL statement on %s was %s.", names, "completed" if done else "undone")
+            self._cache.refresh()
+
+    def _settle(self, runner: Runner, id_: int, intent: Intent, *, failed: bool) -> bool:
+        """Finish or undo a script that has stopped; return whether it has taken effect.  failed: a step gave an error."""
+        script = intent.script
+        done = intent.shown is not None and (self._digest(script.watched) != intent.shown if script.watched else not failed)
+        if done and script.repeats and script.main is not None:
+            done = _tried(runner, script.main) is None or bool(script.watched)
+        if done:
+            self._finish(runner, id_, intent)
+            return True
+        for step in reversed(script.prepare):
+            if step.undo:
+                _tried(runner, Step(step.undo))
+        self._stored.abandon(id_)
+        return False
+
+    def _finish(self, runner: Runner, id_: int, intent: Intent) -> SqlError | None:
+        """Run the finishing steps and commit.  Return the error of a step whose object is therefore missing."""
+        before = self._cache.loaded.draft
+        after = replace(store.with_entries(before, intent.entries), next_id=intent.next_id)
+        refused = None
+        for step in intent.script.finish:
+            problem = _tried(runner, step)
+            if problem is not None and step.creates is not None:
+                database, name = step.creates
+                after, refused = after.without_relation(database, name) if name else after.without_database(database), problem
+        after = self._adopt(after, intent.adopted) if intent.adopted else after
+        self._stored.complete(id_, store.changed_entries(before, after), after.next_id)
+        return refused
+
+    def _digest(self, names: Sequence[Name]) -> str:
+        shown = [_COUNTER.sub("", show_create(self._ask, name) or "") for name in names]
+        return hashlib.sha256(json.dumps(shown).encode()).hexdigest()
+
+
+def run_step(runner: Runner, step: Step, settings: dict[str, str], stop: Stop | None = None) -> int:
+    """Run a step under these session variables, and return the number of affected rows."""
+    assignments = [f"{name} = {value}" for name, value in (DEFAULTS | settings).items()]
+    runner.run(f"SET {', '.join([*assignments, f'{OWN_TRIGGERS} = 1', *filter(None, [step.settings])])}")
+    if step.database:
+        runner.run(f"USE {quote_name(step.database)}")
+    return runner.run(step.text, stop).affected
+
+
+def _tried(runner: Runner, step: Step) -> SqlError | None:
+    """Run an undoing or finishing step.  Return an error that would recur, so that it cannot block all later DDL."""
+    try:
+        run_step(runner, step, {})
+    except SqlError as problem:
+        if problem.errno in TRANSIENT:
+            raise
+        log.log(logging.INFO if step.optional else logging.WARNING, "MariaDB refused a step of a DDL statement: %s", problem)
+        return problem
+    return None
+
+
+def show_create(ask: Ask, name: Name) -> str | None:
+    """Return MariaDB's definition of a database, table, view or sequence; None if there is none."""
+
+    def shown(kind: str) -> str:
+        show = f"SHOW CREATE {kind} {quote_name(*filter(None, name))}"
+        return ask(f"SET STATEMENT sql_mode = '', time_zone = {quote_text('+00:00')} FOR {show}")[0][1] or ""
+
+    try:
+        text = shown("TABLE" if name[1] else "DATABASE")
+        return shown("SEQUENCE") if text.endswith(" SEQUENCE=1") else text
+    except SqlError as problem:
+        if problem.errno in MISSING:
+            return None
+        raise
+
+
+def _changing(catalog: Catalog, watched: Sequence[Name]) -> list[Name]:
+    return [name for name in watched if catalog.relation(*name) is not None]
+
+
+def _names(saved: Sequence[Sequence[str]]) -> tuple[Name, ...]:
+    return tuple([(database, name) for database, name in saved])

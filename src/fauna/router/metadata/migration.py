@@ -1,0 +1,262 @@
+"""Migration of a cluster whose query nodes read their catalog from MariaDB and followed a schema log.
+
+    import     The first query node of this release records all definitions before it serves.  MariaDB's triggers get a guard, so
+               that they fire only for the old query nodes, while the new ones fire their own.
+    follow     While old query nodes are registered, only they can run DDL, and each change in their log is imported.
+    finish     When none is left, MariaDB loses its triggers, routines and events, and the old tables are dropped.
+
+A new cluster takes the same path with nothing to import.  The caller holds the DDL lock.
+"""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Iterator
+from dataclasses import replace
+from functools import cached_property, partial
+from typing import Any, Final
+
+from fauna.access.acl import ROOT
+from fauna.catalog.events import Event
+from fauna.catalog.literals import quote_name, quote_text
+from fauna.catalog.mariadb import SHARED
+from fauna.catalog.schema import Catalog, Parameter, Procedure, Sequence, Table, View
+from fauna.catalog.triggers import Trigger
+from fauna.ddl.mariadb import programs
+from fauna.ddl.mariadb.script import Name, Step
+from fauna.errors import SqlError
+from fauna.parser import ast, parse, parse_flags_of
+from fauna.parser.ast.triggers import CreateTrigger
+from fauna.router.metadata.ddl_connection import Runner
+from fauna.router.metadata.importing import Importer
+from fauna.router.metadata.intents import Ask, run_step, show_create
+from fauna.router.metadata.native_ddl import calls_server_function, plan_program
+from fauna.session.privileges.definers import definer_of
+from fauna.sqltypes import Kind, SqlType
+
+log = logging.getLogger("fauna")
+OLD_LOG: Final = f"{SHARED}.definitions"
+_OLD_TABLES: Final = ("definers", "table_options", "policy_changes")
+_NOT_CLIENTS: Final = f"('information_schema', 'mysql', 'performance_schema', 'sys', '{SHARED}', 'lost+found')"
+_IN_UTC: Final = "SET STATEMENT time_zone = '+00:00' FOR "
+_ROOT: Final = (ROOT, "localhost")
+# The previous release began a routine with this if its creator could not have run it.  Now that is checked at each call.
+_DISABLED: Final = (
+    "BEGIN SIGNAL SQLSTATE '42000' SET MYSQL_ERRNO = 1235, "
+    "MESSAGE_TEXT = 'This routine is disabled: its creator was not allowed to run it. Create it again.'; "
+)
+_WAITING: Final = {"lock_wait_timeout": "60"}
+
+
+def old_log_position(ask: Ask) -> int:
+    """Return the position of the last change that an old query node has logged."""
+    if not ask(f"SHOW TABLES IN {SHARED} LIKE 'definers'"):
+        return 0
+    return int(ask(f"SELECT COALESCE(MAX(number), 0) FROM {OLD_LOG}")[0][0] or 0)
+
+
+class Import:
+    """One import of all definitions.  `known` is the result of the previous import; None for the first."""
+
+    def __init__(self, importer: Importer, ask: Ask, known: Catalog | None, next_id: int) -> None:
+        self._importer = importer
+        self._ask = ask
+        self._known = known
+        self._catalog = Catalog(next_id=next_id)
+
+    def run(self, runner: Runner) -> Catalog:
+        databases = self._rows(f"SELECT SCHEMA_NAME FROM information_schema.SCHEMATA WHERE SCHEMA_NAME NOT IN {_NOT_CLIENTS}")
+        views = {}
+        for [database] in databases:
+            self._catalog = self._importer.database(self._catalog, database)
+            views |= dict(self._relations(database))
+        self._routines()
+        self._views(views)
+        self._events()
+        for table, trigger, following in self._triggers():
+            run_step(runner, programs.create_trigger(table, trigger, precedes=following), _WAITING)
+        return self._catalog
+
+    def _rows(self, query: str) -> list[list[str]]:
+        return [[value or "" for value in row] for row in self._ask(_IN_UTC + query)]
+
+    def _old_rows(self, table: str) -> list[list[str]]:
+        return self._rows(f"SELECT * FROM {SHARED}.{table}") if self._ask(f"SHOW TABLES IN {SHARED} LIKE '{table}'") else []
+
+    @cached_property
+    def _options(self) -> dict[Name, str]:
+        return {(database, name): options for database, name, options in self._old_rows("table_options")}
+
+    @cached_property
+    def _definers(self) -> dict[tuple[str, str, str], str]:
+        return {
+            (database, name.lower() if kind else name, kind): text for database, name, kind, text in self._old_rows("definers")
+        }
+
+    def _header(self, database: str, name: str, kind: str) -> tuple[ast.CreateView, tuple[str, str]]:
+        """Return the recorded clauses of a view or routine, and its definer.  Without a record, it lends nobody privileges."""
+        clauses = self._definers.get((database, name, kind), "")
+        header = parse(f"CREATE {clauses or 'SQL SECURITY INVOKER'} VIEW v AS SELECT 1")
+        assert isinstance(header, ast.CreateView)
+        user = definer_of(self._importer.session, header.definer) if header.definer is not None else _ROOT
+        return replace(header, keeps_algorithm=not clauses.startswith("ALGORITHM=")), user
+
+    # ── tables, sequences and views ──
+
+    def _relations(self, database: str) -> Iterator[tuple[Name, str]]:
+        """Record the tables and sequences, and yield the views with their definitions."""
+        listed = f"SELECT TABLE_NAME, CREATE_TIME FROM information_schema.TABLES WHERE TABLE_SCHEMA = {quote_text(database)}"
+        for name, created in sorted(self._rows(listed)):
+            key = database, name
+            text = show_create(self._ask, key)
+            known = self._known.relation(*key) if self._known is not None else None
+            if text is None:
+                continue
+            if text.startswith("CREATE ALGORITHM="):
+                yield key, text
+            elif text.startswith("CREATE SEQUENCE"):
+                self._catalog = self._importer.sequence(self._catalog, key, text)
+                self._amend(key, **({"id": known.id} if isinstance(known, Sequence) else {}))
+            else:
+                previous = known if isinstance(known, Table) else None
+                self._catalog = self._importer.table(self._catalog, key, text, previous, self._options.get(key, ""))
+                self._amend(key, created=previous.created if previous is not None else created, triggers=())
+
+    def _amend(self, name: Name, **changes: Any) -> None:
+        relation = self._catalog.relation(*name)
+        assert relation is not None
+        self._catalog = self._catalog.with_relation(replace(relation, **changes))
+
+    def _views(self, views: dict[Name, str]) -> None:
+        """Record the views in rounds, because one may read another."""
+        while views:
+            failed: dict[Name, SqlError] = {}
+            for name, text in views.items():
+                try:
+                    self._catalog = self._importer.view(self._catalog, name, text, *self._header(*name, ""))
+                except SqlError as problem:
+                    failed[name] = problem
+            if len(failed) == len(views):
+                name = min(failed, key=lambda each: failed[each].errno == 1146)
+                header, user = self._header(*name, "")
+                view = View(*name, "", security=header.security, definer="@".join(user))
+                self._catalog = self._importer.unbound_view(self._catalog, view, views[name], failed.pop(name))
+            views = {name: views[name] for name in failed}
+
+    # ── routines, triggers and events ──
+
+    def _planned(self, text: str, database: str, user: tuple[str, str], session: list[str], created: str) -> Catalog:
+        """Plan a routine or trigger; it is native if its body cannot run here.  session: sql_mode, character set, collation."""
+        statement = parse(text, parse_flags_of(session[0]))
+        assert isinstance(statement, (ast.CreateProcedure, CreateTrigger))
+        plan = partial(
+            self._importer.plan, database=database, user=user, sql_mode=frozenset(session[0].split(",")) - {""},
+            character_set_client=session[1], collation_connection=session[2], now_utc=created,
+        )  # fmt: skip
+        is_trusted = self._importer.session.instance.accounts.acl.definer_privileges("@".join(user)) is None
+        if not (is_trusted and calls_server_function(statement, self._importer.server_functions)):
+            try:
+                return plan(statement, self._catalog).catalog
+            except SqlError as problem:
+                log.info("Only MariaDB understands a routine or trigger in %s: %s", quote_name(database), problem)
+        return plan_program(statement, self._catalog, plan).catalog
+
+    def _routines(self) -> None:
+        listed = (
+            "SELECT db, name, type, created, param_list, returns, body, sql_mode, character_set_client, collation_connection "
+            f"FROM mysql.proc WHERE db NOT IN {_NOT_CLIENTS} AND type IN ('PROCEDURE', 'FUNCTION') ORDER BY 1, 2"
+        )
+        for database, name, kind, created, parameters, returns, body, *session in self._rows(listed):
+            header, user = self._header(database, name.lower(), kind)
+            text = self._rows(f"SHOW CREATE {kind} {quote_name(database, name)}")[0][2]
+            if _DISABLED in text:
+                text = text.replace(_DISABLED, "", 1).removesuffix("; END")
+            try:
+                self._catalog = self._planned(text, database, user, session, created)
+                routine = self._catalog.routine("PROCEDURE" if kind == "PROCEDURE" else "FUNCTION", database, name)
+                assert routine is not None
+            except SqlError:
+                result = Parameter("", SqlType(Kind.LONGBLOB), returns) if kind == "FUNCTION" else None
+                routine = Procedure(database, name, (), body, session[0], definer="@".join(user), created=created)
+                routine = replace(routine, parameter_list=parameters, returns=result, native=True)
+            self._put(routine if header.definer is not None else replace(routine, security="INVOKER"))
+
+    def _put(self, routine: Procedure) -> None:
+        database = self._catalog.databases[routine.schema]
+        routines = {**database.routines(routine.kind), routine.name.lower(): routine}
+        changed = replace(database, procedures=routines) if routine.returns is None else replace(database, functions=routines)
+        self._catalog = self._catalog.with_database(changed)
+
+    def _triggers(self) -> list[tuple[Table, Trigger, str]]:
+        """Record the triggers, and return those that need the guard, each with the name of the one that follows it.
+
+        A trigger that an old query node creates after the first import fires for all statements, so it stays native."""
+        rows = self._rows(
+            "SELECT TRIGGER_SCHEMA, EVENT_OBJECT_TABLE, ACTION_TIMING, EVENT_MANIPULATION, TRIGGER_NAME, CREATED, "
+            f"ACTION_STATEMENT FROM information_schema.TRIGGERS WHERE TRIGGER_SCHEMA NOT IN {_NOT_CLIENTS} "
+            "ORDER BY 1, 2, 3, 4, ACTION_ORDER"
+        )
+        unguarded = []
+        for row, following in zip(rows, [*rows[1:], [""] * 5], strict=False):
+            is_guarded = row[6].startswith(programs.GUARD)
+            trigger = self._trigger(row, is_guarded=is_guarded)
+            if self._known is not None and not is_guarded:
+                trigger = replace(trigger, native=True)
+            table = self._catalog.relation(row[0], row[1])
+            assert isinstance(table, Table)
+            self._amend((row[0], row[1]), triggers=(*table.triggers, trigger))
+            if not (is_guarded or trigger.native):
+                unguarded.append((table, trigger, following[4] if following[:4] == row[:4] else ""))
+        return unguarded
+
+    def _trigger(self, row: list[str], *, is_guarded: bool) -> Trigger:
+        database, table, time, event, name, created, body = row
+        _, mode, text, charset, collation, *_ = self._rows(f"SHOW CREATE TRIGGER {quote_name(database, name)}")[0]
+        lead, tail = f"TRIGGER {quote_name(name)} {time} {event} ON ", " FOR EACH ROW "
+        if is_guarded:
+            text = f"CREATE {lead}{quote_name(table)}{tail}" + text.partition(programs.GUARD)[2].removesuffix("\n; END IF")
+        try:
+            found = self._planned(text, database, _ROOT, [mode, charset, collation], created).trigger(database, name)
+        except SqlError:
+            found = None
+        if found is not None:
+            return found[1]
+        when: Any = time, event
+        return Trigger(name, when[0], when[1], body, lead, quote_name(table), tail, created=created, sql_mode=mode, native=True)
+
+    def _events(self) -> None:
+        """Record the events.  MariaDB marks an enabled one as SLAVESIDE_DISABLED on a replica, which may be the primary now."""
+        rows = self._rows(
+            "SELECT e.db, e.name, e.body, e.execute_at, i.INTERVAL_VALUE, i.INTERVAL_FIELD, e.starts, e.ends, "
+            "IF(e.status = 'SLAVESIDE_DISABLED' AND e.originator <> @@server_id, 'ENABLED', e.status), e.on_completion, "
+            "e.comment, e.time_zone, e.created, e.modified, e.sql_mode, e.character_set_client, e.collation_connection, "
+            "e.db_collation FROM mysql.event e JOIN information_schema.EVENTS i ON i.EVENT_SCHEMA = e.db COLLATE utf8mb3_bin "
+            f"AND i.EVENT_NAME = e.name COLLATE utf8mb3_bin WHERE e.db NOT IN {_NOT_CLIENTS}"
+        )
+        for schema, name, body, *row in rows:
+            fields: list[Any] = [*row[:6], row[6] == "PRESERVE", *row[7:]]
+            database = self._catalog.databases[schema]
+            events = {**database.events, name.lower(): Event(schema, name, body, "@".join(_ROOT), *fields)}
+            self._catalog = self._catalog.with_database(replace(database, events=events))
+
+
+def finish(runner: Runner, ask: Ask, catalog: Catalog) -> None:
+    """Remove from MariaDB what only the old query nodes used.  This can be repeated."""
+    for step in _leftovers(ask, catalog):
+        run_step(runner, step, {})
+
+
+def _leftovers(ask: Ask, catalog: Catalog) -> Iterator[Step]:
+    # An old query node cannot start with this table.  It would serve without policies and triggers.
+    yield Step(f"CREATE OR REPLACE TABLE {OLD_LOG} (upgrade_this_query_node INT PRIMARY KEY)")
+    for table in catalog.tables():
+        yield from [programs.drop_trigger(table.schema, trigger.name) for trigger in table.triggers if not trigger.native]
+    for database in catalog.databases.values():
+        yield from [Step(f"DROP EVENT IF EXISTS {quote_name(database.name, each.name)}") for each in database.events.values()]
+        views = [each for each in database.relations.values() if isinstance(each, View) and not each.on_server]
+        yield from [Step(f"DROP VIEW IF EXISTS {quote_name(view.schema, view.name)}") for view in views]
+    if not programs.has_native_programs(catalog):
+        yield from [programs.drop_routine(routine) for routine in programs.routines(catalog)]
+    yield from [Step(f"DROP VIEW IF EXISTS {SHARED}.{name}") for [name] in ask(f"SHOW TABLES IN {SHARED} LIKE 'rows\\_%'")]
+    yield Step(f"DROP FUNCTION IF EXISTS {SHARED}.forbidden")
+    yield Step(f"DROP TABLE IF EXISTS {', '.join([f'{SHARED}.{name}' for name in _OLD_TABLES])}")

@@ -1,0 +1,136 @@
+"""DDL that only MariaDB understands, which an account with all privileges may send.
+
+The object is created on MariaDB and recorded with `native` set, so that listings and dumps have it.  Tables and views are read
+back from MariaDB (`importing`); a routine or trigger is planned with an empty body in place of its own.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Collection
+from dataclasses import replace
+from typing import Final, NamedTuple
+
+from fauna.catalog import difference
+from fauna.catalog.schema import Catalog, Table, View
+from fauna.catalog.view_names import with_databases
+from fauna.ddl.mariadb.plan import Change
+from fauna.ddl.mariadb.script import Name, Script, Step
+from fauna.ddl.planned import DdlPlan
+from fauna.errors import SqlError
+from fauna.parser import ast, parse, parse_body, parse_flags_of
+from fauna.parser.ast.partitions import ExchangePartition, PartitionToTable, TableToPartition
+from fauna.parser.ast.triggers import CreateTrigger
+from fauna.parser.deparse import deparse_query, quote_string
+from fauna.parser.trees import walk
+from fauna.sql.bind.functions import is_native
+
+UNKNOWN_HERE: Final = frozenset({1115, 1193, 1235, 1273, 1305, 1901, 4161})
+"""The errors for a character set, variable, feature, collation, function or type that FaunaDB lacks."""
+Planner = Callable[[ast.Statement, Catalog], DdlPlan]
+_OF_OTHER_TABLES: Final = (ast.RenameTableTo, ExchangePartition, PartitionToTable, TableToPartition)
+_ANY_TYPE: Final = ast.TypeName("LONGBLOB")
+_NO_OPTIONS: Final = ast.TableOptions()
+
+
+class NativeTable(NamedTuple):
+    script: Script
+    name: Name
+
+
+def calls_server_function(statement: ast.Statement, server_functions: Collection[str]) -> bool:
+    """Tell whether a routine or trigger calls a built-in function that only MariaDB has."""
+    return any(
+        isinstance(node, ast.Call) and node.schema is None and not is_native(node.name) and node.name in server_functions
+        for node in walk(statement)
+    )
+
+
+def plan_program(statement: ast.CreateProcedure | CreateTrigger, catalog: Catalog, plan: Planner) -> DdlPlan:
+    """Plan a native routine or trigger."""
+    if isinstance(statement, CreateTrigger):
+        planned = plan(replace(statement, body=parse_body("BEGIN END", 0)), catalog)
+        for table in difference.made_tables(catalog, planned.catalog):
+            marked = [replace(each, native=True) if each.name == statement.trigger.name else each for each in table.triggers]
+            planned = replace(planned, catalog=planned.catalog.with_relation(replace(table, triggers=tuple(marked))))
+        return planned
+    empty = replace(
+        statement,
+        body=parse_body("BEGIN END" if statement.returns is None else "RETURN NULL", 0),
+        parameters=tuple([replace(each, type=_ANY_TYPE) for each in statement.parameters]),
+        returns=statement.returns and replace(statement.returns, type=_ANY_TYPE),
+        aggregate=False,
+    )
+    planned = plan(empty, catalog)
+    key = statement.procedure.name.lower()
+    for database in [each for each in planned.catalog.databases.values() if each is not catalog.database(each.name)]:
+        routines = {**database.routines(statement.kind), key: replace(database.routines(statement.kind)[key], native=True)}
+        changed = replace(database, procedures=routines) if statement.returns is None else replace(database, functions=routines)
+        planned = replace(planned, catalog=planned.catalog.with_database(changed))
+    return planned
+
+
+def plan_view(statement: ast.CreateView, change: Change, plan: Planner) -> DdlPlan:
+    """Plan a native view.  Its text stays the client's, so that the binder refuses it instead of answering wrongly."""
+    nothing = parse(f"SELECT {', '.join([f'{at} AS c{at}' for at in range(max(len(statement.columns), 1))])}")
+    assert isinstance(nothing, ast.QueryStatement)
+    planned = plan(replace(statement, query=nothing.query, check_option=""), change.before)
+    view = planned.catalog.relation(*change.resolve(statement.view))
+    if not isinstance(view, View) or view is change.before.relation(view.schema, view.name):
+        return planned
+    text = deparse_query(with_databases(statement.query, change.database or view.schema, change.before))
+    columns = view.result_columns if statement.columns else ()
+    view = replace(
+        view, text=text, native=text, columns=statement.columns, result_columns=columns, check_option=statement.check_option
+    )
+    return replace(planned, catalog=planned.catalog.with_relation(view))
+
+
+def as_written(statement: ast.CreateTable | ast.AlterTable, text: str, sql_mode: str, change: Change) -> NativeTable | None:
+    """Return the script that sends the client's own text; None if that could lose something that MariaDB does not know."""
+    name = change.resolve(statement.table)
+    if name in change.temporaries or change.before.database(name[0]) is None or not _is_text_of(statement, text, sql_mode):
+        return None
+    nodes = list(walk(statement))
+    named = [change.before.relation(*change.resolve(node)) for node in nodes if isinstance(node, ast.TableName)]
+    if any(isinstance(each, Table) and _is_protected(each) for each in named) or any(map(_is_own_syntax, nodes)):
+        return None
+    if isinstance(statement, ast.CreateTable) and (statement.temporary or statement.query is not None and _has_secrets(change)):
+        return None
+    step = Step(text, settings=f"sql_mode = {quote_string(sql_mode)}", database=change.database or "")
+    return NativeTable(Script(step, watched=(name,), time_zone=change.time_zone), name)
+
+
+def _is_text_of(statement: ast.Statement, text: str, sql_mode: str) -> bool:
+    try:
+        return parse(text, parse_flags_of(sql_mode), markers=False) == statement
+    except SqlError:
+        return False
+
+
+def _is_protected(table: Table) -> bool:
+    return any(column.secret for column in table.columns) or table.row_security.enabled or bool(table.row_security.policies)
+
+
+def _has_secrets(change: Change) -> bool:
+    return any(column.secret for table in change.before.tables() for column in table.columns)
+
+
+def _is_own_syntax(node: object) -> bool:
+    if isinstance(node, ast.TableOptions):
+        ours = (node.retention, node.row_security, node.row_security_forced, node.shard_key)
+        return ours != (None,) * 4 or bool(node.policies or node.placement) or (node.engine or "InnoDB").lower() != "innodb"
+    return isinstance(node, _OF_OTHER_TABLES) or isinstance(node, ast.ColumnDef) and bool(node.secret)
+
+
+def alters_native_table(statement: ast.Statement, change: Change) -> bool:
+    """Tell whether the statement changes what the catalog only approximates."""
+    if not isinstance(statement, ast.AlterTable) or change.resolve(statement.table) in change.temporaries:
+        return False
+    table = change.before.relation(*change.resolve(statement.table))
+    return isinstance(table, Table) and bool(table.native) and not all(map(_keeps_definition, statement.actions))
+
+
+def _keeps_definition(action: object) -> bool:
+    if isinstance(action, ast.SetTableOptions):
+        return replace(action.options, row_security=None, row_security_forced=None) == _NO_OPTIONS
+    return isinstance(action, (ast.RenameTableTo, ast.EnableKeys))

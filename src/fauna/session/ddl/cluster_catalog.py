@@ -1,0 +1,45 @@
+"""The interface through which the sessions of a query node use their cluster's stored catalog."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any, NamedTuple, Protocol
+
+from fauna.catalog.schema import Catalog, Table
+from fauna.ddl.planned import DdlPlan
+from fauna.parser import ast
+from fauna.sql.information_schema import TableStatistics
+
+
+class ServerStatistics(NamedTuple):
+    sizes: TableStatistics = TableStatistics()
+    next_auto_increment: int = 1
+
+
+class TableFacts(Protocol):
+    """MariaDB's figures about tables, cached for one statement."""
+
+    def of(self, table: Table) -> ServerStatistics: ...
+
+    def partition_rows(self, table: Table) -> dict[tuple[int, int], int]: ...
+
+
+class ClusterCatalog(Protocol):
+    """The catalog that all query nodes share.  Its methods block, so they never run on the event loop."""
+
+    @property
+    def changing(self) -> frozenset[tuple[str, str]]:
+        """Return the relations that a running DDL statement alters.  MariaDB may already have their next definition."""
+        ...
+
+    def refresh(self) -> bool:
+        """Load every acknowledged change of definitions and accounts; return whether there was any."""
+        ...
+
+    def define(self, session: Any, statement: ast.Statement, plan: Callable[[ast.Statement, Catalog], DdlPlan]) -> DdlPlan:
+        """Plan and run a DDL statement of a session, and return its plan with the final row count.
+
+        A plan that changes only temporary tables is returned without being run."""
+        ...
+
+    def statistics(self) -> TableFacts: ...
