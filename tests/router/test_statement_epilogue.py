@@ -9,7 +9,9 @@ import pytest
 
 from fauna import native
 from fauna.wire import protocol
-from tests.harness import statement_log
+from tests.harness import faunadb, statement_log
+from tests.harness.local_cluster import until
+from tests.harness.monitoring import health, scrape
 from tests.harness.statement_log import Seen, StatementLog
 from tests.native.conversation import Client
 from tests.native.test_statement_epilogue import SELECT, TABLE, check_batches, execute, prepare, send
@@ -93,3 +95,17 @@ def test_http(observed):
     for text in TEXTS:
         request(SimpleNamespace(node=node), "POST", "/query", json.dumps({"sql": text, "database": "epilogue"}).encode())
     assert log.take() == [Seen(text) for text in TEXTS]
+
+
+def test_a_query_node_is_not_ready_while_the_primary_does_not_answer(observed, _cluster):
+    port = faunadb.http_port(observed[0])
+    until(lambda: health(port) == (200, {"status": "ok"}), "it is not ready")
+    assert scrape(port)["faunadb_group_writable"] == 1
+    _cluster.slam()  # the coordinator still names this primary
+    try:
+        until(lambda: health(port, "/health")[0] == 503, "it is still ready")
+        assert health(port, "/healthz")[0] == 200
+        assert scrape(port)["faunadb_ready"] == 0
+    finally:
+        _cluster.open_again()
+    until(lambda: health(port)[0] == 200, "it is not ready again")

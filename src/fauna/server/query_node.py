@@ -36,6 +36,7 @@ from fauna.router.metadata.schema_log import SchemaLog
 from fauna.router.rewrite.row_views import RowViews
 from fauna.router.route_cache import Routes
 from fauna.router.session import RouterSession, Shared
+from fauna.server.monitors import QueryNodeMonitor
 from fauna.server.standalone import Backend, describe_ports, first_start, prepare_process, start_web
 from fauna.serving.ports import Ports, advertised_address
 from fauna.session.client_info import ClientInfo
@@ -125,7 +126,8 @@ async def _serve(
     server = WireServer(backend, settings, commands_of, kills.ids)
     await server.start(ports.mysql)
     instance.read_certificate = server.keys.tls.renew
-    web = await start_web(backend, settings, server, ports.https, open_session) if ports.https is not None else None
+    https, monitor = ports.https, QueryNodeMonitor(instance, primary, pool)
+    web = await start_web(backend, settings, server, https, open_session, monitor) if https is not None else None
     stopping = asyncio.Event()
     for number in (signal.SIGTERM, signal.SIGINT):
         asyncio.get_running_loop().add_signal_handler(number, stopping.set)
@@ -135,7 +137,9 @@ async def _serve(
     address = await asyncio.to_thread(
         advertised_address, settings.host, server.port, [host_and_port(member.address) for member in members]
     )
-    presence = Registration(coordinator, name, address)
+    presence = Registration(
+        coordinator, name, address, lambda: (len(instance.sessions), instance.variables.values["max_connections"])
+    )
     works = (presence.run(), pool.close_former_primary(), pool.reclaim_idle(), watch.run(), catalog.run())
     going_on += [background.start_task(work, getattr(work, "__qualname__", "of the query node")) for work in works]
     where = describe_ports(settings.host, server, web)

@@ -265,7 +265,7 @@ async def start_web(
     server: WireServer,
     port: Port,
     open_session: Callable[[ClientInfo], WebSession],
-    monitor: Monitor | None = None,
+    monitor: Monitor,
 ) -> WebServer:
     """Start the HTTPS front end with the keys and accounts of the MySQL one. Its modules are imported only when needed."""
     from fauna.web.query import Queries

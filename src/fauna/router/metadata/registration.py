@@ -21,9 +21,7 @@ _RENEW_S: Final = 3.0
 class Registration:
     """A query node's registration.  `address` is the host:port for clients, and `clients` returns their number and limit."""
 
-    def __init__(
-        self, coordinator: Coordinator, node: str, address: str, clients: Callable[[], tuple[int, int]] = lambda: (0, 1)
-    ) -> None:
+    def __init__(self, coordinator: Coordinator, node: str, address: str, clients: Callable[[], tuple[int, int]]) -> None:
         self._coordinator = coordinator
         self._node = node
         self._address = address
