@@ -33,6 +33,16 @@ class Outcome(NamedTuple):
     affected: int = 0
 
 
+class ClientReply(Protocol):
+    @property
+    def rows(self) -> Sequence[Sequence[bytes | None]]: ...
+    @property
+    def affected(self) -> int: ...
+
+
+RunAsClient = Callable[[str], ClientReply]
+
+
 class Runner(Protocol):
     """A connection that holds the DDL lock."""
 
@@ -106,6 +116,30 @@ class DdlConnection:
 
     def close(self) -> None:
         _close(self._backend)
+
+
+class _ClientConnection:
+    def __init__(self, run: RunAsClient) -> None:
+        self._run = run
+
+    def run(self, text: str, stop: Stop | None = None) -> Outcome:
+        """Run a statement.  The session itself passes on KILL."""
+        reply = self._run(text)
+        rows = [tuple([None if each is None else each.decode("utf-8", "surrogateescape") for each in row]) for row in reply.rows]
+        return Outcome(rows, reply.affected)
+
+
+@contextlib.contextmanager
+def locked_by_client(run: RunAsClient, variables: Sequence[str], wait_s: float, stop: Stop) -> Iterator[Runner]:
+    """Hold the DDL lock on a client's own connection, whose LOCK TABLES would block any other.  `variables` are restored."""
+    runner = _ClientConnection(run)
+    runner.run(f"SET {', '.join([f'@fauna_{name} = @@{name}' for name in variables])}")
+    take_lock(runner, time.monotonic() + wait_s, stop)
+    try:
+        yield runner
+    finally:
+        restored = [f"{name} = @fauna_{name}" for name in variables]
+        runner.run(f"SET {', '.join(restored)}, @fauna_released = RELEASE_LOCK({LOCK})")
 
 
 def take_lock(runner: Runner, deadline: float, stop: Stop) -> None:

@@ -1,0 +1,204 @@
+"""The stored catalog: two query nodes, interrupted DDL, hidden row keys, native objects, events and migration."""
+
+from __future__ import annotations
+
+import contextlib
+import threading
+import time
+from collections.abc import Callable, Iterator
+
+import pymysql
+import pytest
+
+from tests.harness import NotAvailable, Server, mariadb
+from tests.router.cluster import Cluster, cluster
+from tests.router.test_statements import run
+
+
+@pytest.fixture(scope="module")
+def two() -> Iterator[tuple[Cluster, Server]]:
+    try:
+        server = mariadb.start("--log-bin=binlog", "--binlog-format=ROW", "--log-bin-trust-function-creators=ON")
+    except NotAvailable as reason:
+        pytest.skip(str(reason))
+    with server, cluster(server) as found, found.start_node("query2") as second:
+        found.node.query("CREATE USER ann IDENTIFIED BY 'pw'")
+        yield found, second
+
+
+@pytest.fixture
+def pair(two: tuple[Cluster, Server]) -> Iterator[tuple[pymysql.Connection, pymysql.Connection]]:
+    """Provide root on the first node and an account with all privileges on `d` on the second."""
+    two[0].node.query("CREATE OR REPLACE DATABASE d")
+    two[0].node.query("GRANT ALL ON d.* TO ann")
+    with two[0].node.connect(database="d", autocommit=True) as root:
+        with two[1].connect(user="ann", password="pw", database="d", autocommit=True) as ann:
+            yield root, ann
+
+
+def errno(connection: pymysql.Connection, text: str) -> int:
+    with pytest.raises(pymysql.MySQLError) as refused:
+        run(connection, text)
+    return int(refused.value.args[0])
+
+
+def eventually(holds: Callable[[], object]) -> None:
+    deadline = time.monotonic() + 30
+    while not holds():
+        assert time.monotonic() < deadline
+        time.sleep(0.05)
+
+
+def on_server(server: Server, table: str) -> str:
+    return str(server.query(f"SHOW CREATE TABLE {table}")[0][1])
+
+
+def test_the_other_node_sees_ddl_at_once(pair: tuple[pymysql.Connection, pymysql.Connection]) -> None:
+    root, ann = pair
+    for number in range(5):
+        run(root, f"CREATE TABLE t{number} (id INT AUTO_INCREMENT PRIMARY KEY) PARTITION BY KEY (id)")
+        run(ann, f"INSERT INTO t{number} VALUES (3)", f"ALTER TABLE t{number} ADD n INT DEFAULT 7")
+        assert run(root, f"SELECT n FROM t{number}") == ((7,),)
+    shown = run(ann, "SHOW CREATE TABLE t0")[0][1]
+    assert "AUTO_INCREMENT=4" in shown and "PARTITION BY KEY (`id`)" in shown
+    run(root, "REVOKE SELECT ON d.* FROM ann")
+    assert errno(ann, "SELECT * FROM t0") == 1142
+
+
+def test_concurrent_changes_of_one_table_are_all_kept(pair: tuple[pymysql.Connection, pymysql.Connection]) -> None:
+    root, ann = pair
+    run(root, "CREATE TABLE t (id INT PRIMARY KEY)", "INSERT INTO t VALUES (1)")
+    adding = threading.Thread(target=run, args=(ann, *[f"ALTER TABLE t ADD a{number} INT" for number in range(8)]))
+    adding.start()
+    for number in range(8):
+        run(root, f"CREATE POLICY p{number} ON t USING (id = {number})", f"ALTER TABLE t ADD r{number} INT")
+    adding.join()
+    assert len(run(ann, "SHOW COLUMNS FROM t")) == len(run(root, "SELECT * FROM t")[0]) == 17
+    assert len(run(root, "SHOW POLICIES ON t")) == 8
+
+
+def test_the_hidden_row_key(two: tuple[Cluster, Server], pair: tuple[pymysql.Connection, pymysql.Connection]) -> None:
+    root, server = pair[0], two[0].server
+    run(root, "CREATE TABLE t (a INT NOT NULL)", "INSERT INTO t VALUES (3), (1), (2)")
+    assert "PRIMARY KEY (`fauna_row`)" in on_server(server, "d.t") and "fauna_row" not in run(root, "SHOW CREATE TABLE t")[0][1]
+    assert run(root, "SELECT *, LAST_INSERT_ID() FROM t") == ((3, 0), (1, 0), (2, 0))
+    run(root, "ALTER TABLE t ADD PRIMARY KEY (a)")
+    assert "fauna_row" not in on_server(server, "d.t")
+    run(root, "ALTER TABLE t DROP PRIMARY KEY")
+    assert server.query("SELECT COUNT(DISTINCT fauna_row) FROM d.t")[0][0] == 3
+
+
+def test_a_nondeterministic_default_is_replicated_as_rows(
+    two: tuple[Cluster, Server], pair: tuple[pymysql.Connection, pymysql.Connection]
+) -> None:
+    root, server = pair[0], two[0].server
+    run(root, "CREATE TABLE t (id INT PRIMARY KEY, at DATETIME DEFAULT '2020-01-01' ON UPDATE NOW())")
+    server.query("INSERT INTO d.t (id) SELECT seq FROM d.seq_1_to_10500")
+    file, position = server.query("SHOW MASTER STATUS")[0][:2]
+    run(root, "ALTER TABLE t ADD token CHAR(36) NOT NULL DEFAULT (UUID()) FIRST")
+    assert run(root, "SELECT COUNT(DISTINCT token), MAX(YEAR(at)) FROM t") == ((10500, 2020),)
+    events = server.query(f"SHOW BINLOG EVENTS IN '{file}' FROM {position}")
+    assert not [info for _, _, kind, *_, info in events if kind == "Query" and "ADD COLUMN" in info and "uuid" in info]
+
+
+def test_a_failed_statement_changes_nothing(
+    two: tuple[Cluster, Server], pair: tuple[pymysql.Connection, pymysql.Connection]
+) -> None:
+    root, server = pair[0], two[0].server
+    run(root, "CREATE TABLE t (id INT PRIMARY KEY, n INT)", "INSERT INTO t VALUES (1, 5), (2, 5)")
+    before = on_server(server, "d.t")
+    assert errno(root, "ALTER TABLE t ADD r DOUBLE DEFAULT (RAND()), ADD UNIQUE (n)") == 1062
+    assert on_server(server, "d.t") == before and not server.query("SELECT 1 FROM fauna_cluster.catalog_intent")
+    run(root, "CREATE TABLE u LIKE t", "CREATE POLICY p ON t USING (id = 1)", "RENAME TABLE t TO x, u TO t, x TO u")
+    assert len(run(root, "SHOW POLICIES ON u")) == 1 and run(root, "SELECT COUNT(*) FROM u") == ((2,),)
+    run(root, "CREATE OR REPLACE TABLE u (z INT)")
+    assert run(root, "SELECT z FROM u") == ()
+
+
+def test_a_node_dies_during_alter(two: tuple[Cluster, Server], pair: tuple[pymysql.Connection, pymysql.Connection]) -> None:
+    (root, ann), server = pair, two[0].server
+    run(root, "CREATE TABLE t (id INT PRIMARY KEY)", "INSERT INTO t VALUES (1)")
+    doomed = two[0].start_node("query3")
+
+    def alter() -> None:
+        with contextlib.suppress(pymysql.MySQLError):
+            doomed.query("ALTER TABLE d.t ADD n INT DEFAULT 7")
+
+    with server.connect(autocommit=False) as blocker:
+        run(blocker, "BEGIN", "SELECT * FROM d.t")
+        threading.Thread(target=alter, daemon=True).start()
+        eventually(lambda: server.query("SELECT 1 FROM information_schema.PROCESSLIST WHERE INFO LIKE 'ALTER TABLE%'"))
+        run(root, "GRANT SELECT ON d.t TO ann")  # a waiting ALTER blocks no GRANT
+        doomed.process.kill()
+        doomed.process.wait()
+        run(blocker, "COMMIT")
+    eventually(lambda: not server.query("SELECT 1 FROM fauna_cluster.catalog_intent"))
+    run(root, "ALTER TABLE t ADD m INT")
+    assert [row[0] for row in run(ann, "SHOW COLUMNS FROM t")] == [row[0] for row in server.query("SHOW COLUMNS FROM d.t")]
+
+
+def test_what_only_mariadb_understands_is_listed(pair: tuple[pymysql.Connection, pymysql.Connection]) -> None:
+    root, ann = pair
+    create = "CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY, s VARCHAR(9) COLLATE utf8mb4_uca1400_czech_as_cs)"
+    assert errno(ann, create) in (1115, 1235, 1273)
+    run(root, create, "ALTER TABLE t ADD n INT", "RENAME TABLE t TO u")
+    run(root, "CREATE VIEW v AS SELECT COLUMN_JSON(COLUMN_CREATE('a', 1)) AS j")
+    assert run(ann, "SHOW TABLES") == (("u",), ("v",))
+    shown = run(ann, "SHOW CREATE TABLE u")[0][1]
+    assert shown.startswith("CREATE TABLE `u`") and "utf8mb4_uca1400_czech_as_cs" in shown and "`n` int" in shown
+    assert [row[0] for row in run(ann, "SHOW COLUMNS FROM v")] == ["j"]
+
+
+def test_each_run_of_an_event_is_claimed_once(
+    two: tuple[Cluster, Server], pair: tuple[pymysql.Connection, pymysql.Connection]
+) -> None:
+    root = pair[0]
+    run(root, "SET GLOBAL event_scheduler = ON", "CREATE TABLE t (n INT)", "CREATE TABLE done (n INT)")
+    run(root, "CREATE EVENT e ON SCHEDULE AT NOW() + INTERVAL 2 SECOND DO INSERT INTO t VALUES (1)")
+    eventually(lambda: not run(root, "SHOW EVENTS"))
+    run(root, "SET GLOBAL event_scheduler = OFF")
+    assert run(root, "SELECT COUNT(*) FROM t") == ((1,),)
+
+
+OLD_CLUSTER = (
+    "UPDATE fauna_cluster.catalog_version SET format = 0", "CREATE DATABASE d",
+    "CREATE OR REPLACE TABLE fauna_cluster.definitions (number BIGINT PRIMARY KEY, names LONGTEXT)",
+    "CREATE TABLE fauna_cluster.definers (db VARCHAR(64), name VARCHAR(64), kind VARCHAR(64), definer VARCHAR(500))",
+    "CREATE TABLE fauna_cluster.table_options (db VARCHAR(64), name VARCHAR(64), options LONGTEXT)",
+    "CREATE TABLE d.t (id INT PRIMARY KEY, p VARCHAR(255) CHECK (`p` = '' or `p` like '$argon2id$%'))",
+    "CREATE TABLE d.trail (what VARCHAR(9))", "CREATE SEQUENCE d.s", "CREATE VIEW d.v AS SELECT id FROM d.t",
+    "CREATE VIEW d.a AS SELECT id FROM d.v", "CREATE FUNCTION d.f() RETURNS INT RETURN 1",
+    "CREATE TRIGGER d.one AFTER INSERT ON d.t FOR EACH ROW INSERT INTO trail VALUES ('it''s 1')",
+    "CREATE TRIGGER d.two AFTER INSERT ON d.t FOR EACH ROW BEGIN INSERT INTO trail VALUES ('2'); END",
+    "CREATE EVENT d.e ON SCHEDULE EVERY 1 DAY STARTS '2036-01-01' DO DELETE FROM trail",
+    "INSERT INTO fauna_cluster.definers VALUES ('d', 'v', '', 'DEFINER=`root`@`%` SQL SECURITY DEFINER'), "
+    "('d', 'f', 'FUNCTION', 'DEFINER=`ann`@`%`')",
+    "INSERT INTO fauna_cluster.table_options VALUES ('d', 't', ' ENABLE ROW LEVEL SECURITY POLICY own USING (id = 1)')",
+)  # fmt: skip
+
+
+def test_a_rolling_migration() -> None:
+    with mariadb.start() as server, cluster(server) as found:
+        found.node.stop()
+        for statement in OLD_CLUSTER:
+            server.query(statement)
+        (found.directory / "old_node").touch()
+        found.node = found.start_node("query1")
+        with found.node.connect(database="d", autocommit=True) as root:
+            assert run(root, "SHOW TABLES") == (("a",), ("s",), ("t",), ("trail",), ("v",))
+            shown = run(root, "SHOW CREATE TABLE t")[0][1]
+            assert "HASHED" in shown and "ENABLE ROW LEVEL SECURITY" in shown and "POLICY `own`" in shown
+            assert "DEFINER=`ann`@`%`" in run(root, "SHOW CREATE FUNCTION f")[0][2]
+            assert "EVERY 1 DAY STARTS '2036-01-01 00:00:00'" in run(root, "SHOW CREATE EVENT e")[0][3]
+            assert errno(root, "CREATE TABLE n (a INT)") == 1290
+            server.query("INSERT INTO d.t (id) VALUES (1)")  # as an old query node does
+            run(root, "INSERT INTO t (id) VALUES (2)")
+            server.query("CREATE TABLE d.late (a INT)")
+            server.query("INSERT INTO fauna_cluster.definitions VALUES (1, '[]')")
+            eventually(lambda: run(root, "SHOW TABLES LIKE 'late'"))
+            (found.directory / "old_node").unlink()
+            run(root, "CREATE TABLE n (a INT)")
+            assert run(root, "SHOW TRIGGERS")[0][3] == "INSERT INTO trail VALUES ('it''s 1')"
+            assert not server.query("SHOW TRIGGERS IN d") and not server.query("SHOW EVENTS IN d")
+            run(root, "INSERT INTO t (id) VALUES (3)")
+            assert run(root, "SELECT what FROM trail") == (("it's 1",), ("2",)) * 3
