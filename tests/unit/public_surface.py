@@ -36,11 +36,13 @@ from fauna.catalog.sqlite import store
 from fauna.changes import event as change_event
 from fauna.cli import doctor
 from fauna.cluster import identity, peer_client, peer_handlers, role_changes, status, topology
+from fauna.cluster.consistency import inspector
 from fauna.cluster.local import local_cluster
 from fauna.cluster.mariadb import backup_sender
 from fauna.cluster.proxy import listener
 from fauna.coordinator import etcd
 from fauna.importing import report
+from fauna.metrics import endpoints
 from fauna.resharding import goal
 from fauna.router.backend import connection as backend_connection
 from fauna.router.metadata import registration
@@ -332,9 +334,9 @@ SERIALIZING_MODULES: dict[str, tuple[ModuleType, ...]] = {
     "stored node.json": (identity,),
     "stored resharding": (goal,),
     "coordinator": (topology, etcd, registration, role_changes),
-    "agent protocol": (listener, backend_connection, peer_client, peer_handlers, backup_sender),
+    "agent protocol": (listener, backend_connection, peer_client, peer_handlers, backup_sender, inspector),
     "change event": (change_event,),
-    "http json": (messages, query, routes),
+    "http json": (messages, query, routes, endpoints),
 }
 COMMANDS_READ_FROM_SOURCE = ("backup", "changes", "cluster", "cluster_backup", "demo", "proof", "restore", "verify")
 CATALOG_CLASSES = (schema.Table, schema.View, schema.Sequence, schema.Procedure, schema.Column, schema.Index, schema.ForeignKey,
