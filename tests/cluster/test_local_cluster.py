@@ -7,7 +7,9 @@ import os
 import subprocess
 import sys
 import threading
+import time
 from collections.abc import Iterator
+from datetime import UTC, datetime
 from pathlib import Path
 
 import pymysql
@@ -208,6 +210,29 @@ def test_a_primary_without_replicas_answers_reads_and_refuses_writes(cluster: Lo
         for name in replicas:
             cluster.run("resume", name)
     written(cluster, 7)
+
+
+@pytest.mark.long
+def test_a_new_cluster_starts_from_a_moment_in_a_backup(cluster: LocalCluster, tmp_path: Path) -> None:
+    def back_up() -> None:
+        command = [sys.executable, "-m", "fauna", "backup", str(tmp_path / "backup"), "--data", str(cluster.directory)]
+        subprocess.run(command, check=True, capture_output=True, timeout=120, env=faunadb.environment())
+
+    back_up()
+    written(cluster, 21)
+    time.sleep(1.1)  # the binlog records whole seconds
+    moment = datetime.now(UTC).isoformat()
+    time.sleep(2.1)
+    written(cluster, 22)
+    back_up()
+    new = LocalCluster(tmp_path / "new")
+    try:
+        new.run("up", "--nodes", "2", "--coordinator", "etcd", "--from-backup", str(tmp_path / "backup"), "--to-time", moment)
+        with new.connect() as connection, connection.cursor() as cursor:
+            cursor.execute("SELECT id FROM shop.orders WHERE id IN (21, 22)")
+            assert cursor.fetchall() == ((21,),)
+    finally:
+        new.run("down")
 
 
 def test_it_goes_on_after_down(cluster: LocalCluster) -> None:
