@@ -65,6 +65,12 @@ def test_the_other_node_sees_ddl_at_once(pair: tuple[pymysql.Connection, pymysql
     assert errno(ann, "SELECT * FROM t0") == 1142
 
 
+def test_the_other_node_sees_a_new_account_at_login(two: tuple[Cluster, Server]) -> None:
+    for number in range(3):
+        two[0].node.query(f"CREATE USER new{number} IDENTIFIED BY 'pw'")
+        two[1].connect(user=f"new{number}", password="pw").close()
+
+
 def test_concurrent_changes_of_one_table_are_all_kept(pair: tuple[pymysql.Connection, pymysql.Connection]) -> None:
     root, ann = pair
     run(root, "CREATE TABLE t (id INT PRIMARY KEY)", "INSERT INTO t VALUES (1)")

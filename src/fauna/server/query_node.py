@@ -17,6 +17,7 @@ from fauna import background
 from fauna.cluster.topology import host_and_port
 from fauna.coordinator.protocol import Coordinator
 from fauna.errors import FaunaError
+from fauna.router.backend.connection import BackendClosed
 from fauna.router.backend.discovery import Primary
 from fauna.router.backend.pool import Pool
 from fauna.router.backend.primary_status import PrimaryStatus
@@ -68,9 +69,23 @@ _TAKEN_ON = (
 )  # fmt: skip
 SHARED_MAX = 64
 WAIT_S = 30.0
+_CONFIRM_S_MAX = 1.0
 
 
 class _Backend(Backend):
+    def __init__(self, instance: Instance, pool: Pool) -> None:
+        super().__init__(instance)
+        self._pool = pool
+
+    async def look_up(self, user: str, host: str) -> None:
+        """Load the latest accounts and databases before a login.  Without a primary, those known here decide."""
+        with contextlib.suppress(TimeoutError, FaunaError, BackendClosed):
+            if self._pool.is_connected:
+                await asyncio.wait_for(asyncio.shield(self._pool.catalog.confirm()), _CONFIRM_S_MAX)
+        host_name = super().look_up(user, host)
+        if host_name is not None:
+            await host_name
+
     def change_source(self, user: str, host: str) -> VisibleChanges | None:
         """Return None: a query node's own chain holds only its accounts."""
         return None
@@ -122,7 +137,7 @@ async def _serve(
         session = backend.open_session(client)
         return RouterHttpSession(session, RouterSession(session, BackendSession(pool, CAPABILITIES), shared))
 
-    backend = _Backend(instance)
+    backend = _Backend(instance, pool)
     server = WireServer(backend, settings, commands_of, kills.ids)
     await server.start(ports.mysql)
     instance.read_certificate = server.keys.tls.renew

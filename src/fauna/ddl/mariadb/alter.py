@@ -213,7 +213,7 @@ def _with_names(text: str, names: Mapping[str, str]) -> str:
 
 def _keys(table: Table, renames: Mapping[str, str]) -> dict[str, tuple[str, tuple[int, ...]]]:
     """Return each index's definition under the new column names, and its column numbers, by lower-case name."""
-    keys = {}
+    keys: dict[str, tuple[str, tuple[int, ...]]] = {}
     if table.row_key:
         name, text = definitions.row_key_index(partitioned=table.partitioning is not None)
         keys[name.lower()] = text, ()

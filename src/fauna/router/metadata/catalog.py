@@ -47,6 +47,7 @@ class GroupCatalog:
     def __init__(self, instance: Instance, pool: Pool, accounts: GroupAccounts, old_nodes: Callable[[], Sequence[str]]) -> None:
         self._instance = instance
         self._old_nodes = old_nodes
+        self._imported_alone = False  # this node has imported while no old one was running
         self._control, self._for_statistics = ControlConnection(pool), ControlConnection(pool)
         self._ask = self._control.ask_from_thread
         self.stored = CatalogStore(self._control)
@@ -121,7 +122,9 @@ class GroupCatalog:
         if imported is None:
             return ()
         old = self._old_nodes()
-        if migration.old_log_position(self._ask) > imported:
+        position = migration.old_log_position(self._ask)
+        # An old node that died during DDL has not logged it, so the last import follows the last old node.
+        if position is not None and (position > imported or not (old or self._imported_alone)):
             self._import(runner)
         if not old:
             loaded = self.cache.loaded
@@ -132,10 +135,11 @@ class GroupCatalog:
 
     def _import(self, runner: Runner) -> None:
         began, (header, known) = time.monotonic(), self.cache.loaded
-        position = migration.old_log_position(self._ask)
+        position, is_alone = migration.old_log_position(self._ask) or 0, not self._old_nodes()
         with importer(self._instance, self._ask) as reader:
             catalog = migration.Import(reader, self._ask, known if header.format else None, header.next_id).run(runner)
         self.stored.commit_import(header, store.changed_entries(known, catalog), catalog.next_id, position)
+        self._imported_alone = is_alone
         self.cache.refresh()
         if catalog.databases:
             log.info("Imported %d tables into the stored catalog in %.1f s.", catalog.tables_count, time.monotonic() - began)

@@ -48,10 +48,10 @@ _DISABLED: Final = (
 _WAITING: Final = {"lock_wait_timeout": "60"}
 
 
-def old_log_position(ask: Ask) -> int:
-    """Return the position of the last change that an old query node has logged."""
-    if not ask(f"SHOW TABLES IN {SHARED} LIKE 'definers'"):
-        return 0
+def old_log_position(ask: Ask) -> int | None:
+    """Return the position of the last change that an old query node has logged; None without a log or after `finish`."""
+    if not ask(f"SHOW TABLES IN {SHARED} LIKE 'definitions'") or not ask(f"SHOW COLUMNS FROM {OLD_LOG} LIKE 'number'"):
+        return None
     return int(ask(f"SELECT COALESCE(MAX(number), 0) FROM {OLD_LOG}")[0][0] or 0)
 
 
@@ -66,7 +66,7 @@ class Import:
 
     def run(self, runner: Runner) -> Catalog:
         databases = self._rows(f"SELECT SCHEMA_NAME FROM information_schema.SCHEMATA WHERE SCHEMA_NAME NOT IN {_NOT_CLIENTS}")
-        views = {}
+        views: dict[Name, str] = {}
         for [database] in databases:
             self._catalog = self._importer.database(self._catalog, database)
             views |= dict(self._relations(database))
