@@ -122,6 +122,7 @@ class EtcdGateway:
 
     def _connect(self, member: int, timeout_s: float) -> HTTPConnection:
         host, port = self._members[member]
+        connection: HTTPConnection
         if self._tls is not None:
             connection = HTTPSConnection(host, port, timeout=timeout_s, context=self._tls)
         else:
