@@ -26,6 +26,7 @@ from fauna.parser.trees import rebuilt
 from fauna.sqltypes import Kind
 
 _FILLED_AT_ONCE: Final = 10_000
+_IGNORED: Final = " IGNORED"
 # The binary log has the statement's time, so replicas compute the same values for these.
 _OF_THE_CLOCK: Final = frozenset({
     "NOW", "CURRENT_TIMESTAMP", "LOCALTIME", "LOCALTIMESTAMP", "CURDATE", "CURRENT_DATE", "CURTIME", "CURRENT_TIME", "UTC_DATE",
@@ -155,8 +156,11 @@ class _Change:
 
     def keys(self) -> list[str]:
         before, after = _keys(self._old, self._renames), _keys(self._new, {})
+        toggled = [name for name, key in after.items() if name in before and _differ_in_ignored(before[name], key)]
+        before |= {name: after[name] for name in toggled}
         dropped = [name for name, key in before.items() if after.get(name) != key]
         return [
+            *[f"ALTER INDEX {quote_name(name)} {'' if after[name][0].endswith(_IGNORED) else 'NOT '}IGNORED" for name in toggled],
             *["DROP PRIMARY KEY" if name == "primary" else f"DROP KEY IF EXISTS {quote_name(name)}" for name in dropped],
             *[f"ADD {key[0]}" for name, key in after.items() if before.get(name) != key],
         ]
@@ -224,6 +228,11 @@ def _keys(table: Table, renames: Mapping[str, str]) -> dict[str, tuple[str, tupl
         text = definitions.key_definition(replace(table, columns=tuple(named)), replace(index, parts=parts))
         keys[index.name.lower()] = text, tuple([column.number for column in columns])
     return keys
+
+
+def _differ_in_ignored(one: tuple[str, tuple[int, ...]], other: tuple[str, tuple[int, ...]]) -> bool:
+    """Tell whether only IGNORED differs, which MariaDB overlooks in an index that is dropped and added again."""
+    return one != other and (one[0].removesuffix(_IGNORED), one[1]) == (other[0].removesuffix(_IGNORED), other[1])
 
 
 def _fill(table: Table, column: str, value: str) -> str:

@@ -19,10 +19,11 @@ from fauna.ddl.mariadb.partitions import alter_partitions
 from fauna.ddl.mariadb.script import Name, Script, Step
 from fauna.ddl.planned import Temporaries
 from fauna.errors import error
-from fauna.parser import ast
+from fauna.parser import ast, parse_expression
 from fauna.parser.ast.partitions import RemovePartitioning
 from fauna.parser.ast.routines import AlterRoutine
 from fauna.parser.ast.triggers import CreateTrigger, DropTrigger
+from fauna.parser.trees import walk
 
 _RENAMING: Final = (SHARED, "renaming")
 _RENAMED: Final = (SHARED, "renamed")
@@ -69,6 +70,8 @@ def server_plan(statement: ast.Statement, change: Change) -> Script:
         raise error("WRONG_DB_NAME", SHARED)
     planner = _PLANNERS.get(type(statement))
     script = planner(statement, change) if planner is not None else Script()
+    if isinstance(statement, (ast.CreateTable, ast.AlterTable)) and _takes_sequence_values(change):
+        return _in_database(script, change.database or change.resolve(statement.table)[0])
     if not isinstance(statement, _WITH_PROGRAMS):
         return script
     copies = programs.routine_copies(change.before, change.after)
@@ -76,6 +79,22 @@ def server_plan(statement: ast.Statement, change: Change) -> Script:
     if script.main is None and native is not None:
         return Script(native, finish=tuple([step for step in copies if step is not native]), repeats=True)
     return replace(script, finish=(*script.finish, *copies))
+
+
+def _takes_sequence_values(change: Change) -> bool:
+    """Tell whether a default of a changed table names a sequence, which may be without its database."""
+    tables = difference.made_tables(change.before, change.after)
+    defaults = [parse_expression(column.default_expr) for table in tables for column in table.columns if column.default_expr]
+    return any(isinstance(node, (ast.NextValue, ast.SetValue)) for default in defaults for node in walk(default))
+
+
+def _in_database(script: Script, database: str) -> Script:
+    return replace(
+        script,
+        main=script.main and script.main._replace(database=database),
+        prepare=tuple([step._replace(database=database) for step in script.prepare]),
+        finish=tuple([step._replace(database=database) for step in script.finish]),
+    )
 
 
 def _replacing(drop: str, create: str, name: Name) -> Script:

@@ -203,7 +203,8 @@ def _settings(session: State) -> dict[str, str]:
     values = session.variables.values
     modes = session.current_scope().settings.sql_mode & _OF_VALUES
     settings = {name: str(int(values[name])) for name in _AS_IN_SESSION}
-    return settings | {"sql_mode": quote_text(",".join(sorted(modes)))}
+    now = datetime.datetime.fromisoformat(session.now(utc=True)).replace(tzinfo=datetime.UTC)
+    return settings | {"sql_mode": quote_text(",".join(sorted(modes))), "timestamp": f"{now.timestamp():.6f}"}
 
 
 def _is_refused_copy(statement: ast.Statement, work: _Work, problem: SqlError) -> bool:

@@ -172,11 +172,13 @@ class Intents:
 
 def run_step(runner: Runner, step: Step, settings: dict[str, str], stop: Stop | None = None) -> int:
     """Run a step under these session variables, and return the number of affected rows."""
-    assignments = [f"{name} = {value}" for name, value in (DEFAULTS | settings).items()]
+    assignments = [f"{name} = {value}" for name, value in (DEFAULTS | settings).items() if name in DEFAULTS]
     runner.run(f"SET {', '.join([*assignments, f'{OWN_TRIGGERS} = 1', *filter(None, [step.settings])])}")
     if step.database:
         runner.run(f"USE {quote_name(step.database)}")
-    return runner.run(step.text, stop).affected
+    is_timed = "timestamp" in settings and step.text.startswith("ALTER")
+    prefix = f"SET STATEMENT timestamp = {settings['timestamp']} FOR " if is_timed else ""
+    return runner.run(prefix + step.text, stop).affected
 
 
 def _tried(runner: Runner, step: Step) -> SqlError | None:
