@@ -21,7 +21,7 @@ def two() -> Iterator[tuple[Cluster, Server]]:
         server = mariadb.start("--log-bin=binlog", "--binlog-format=ROW", "--log-bin-trust-function-creators=ON")
     except NotAvailable as reason:
         pytest.skip(str(reason))
-    with server, cluster(server) as found, found.start_node("query2") as second:
+    with server, cluster(server) as found, found.start_node("query2", FAUNADB_MASTER_KEY="5a" * 32) as second:
         found.node.query("CREATE USER ann IDENTIFIED BY 'pw'")
         yield found, second
 
@@ -47,6 +47,10 @@ def eventually(holds: Callable[[], object]) -> None:
     while not holds():
         assert time.monotonic() < deadline
         time.sleep(0.05)
+
+
+def waiting(server: Server) -> bool:
+    return bool(server.query("SELECT 1 FROM information_schema.PROCESSLIST WHERE STATE LIKE 'Waiting for table metadata%'"))
 
 
 def on_server(server: Server, table: str) -> str:
@@ -133,7 +137,7 @@ def test_a_node_dies_during_alter(two: tuple[Cluster, Server], pair: tuple[pymys
     with server.connect(autocommit=False) as blocker:
         run(blocker, "BEGIN", "SELECT * FROM d.t")
         threading.Thread(target=alter, daemon=True).start()
-        eventually(lambda: server.query("SELECT 1 FROM information_schema.PROCESSLIST WHERE INFO LIKE 'ALTER TABLE%'"))
+        eventually(lambda: waiting(server))
         run(root, "GRANT SELECT ON d.t TO ann")  # a waiting ALTER blocks no GRANT
         doomed.process.kill()
         doomed.process.wait()
@@ -141,6 +145,37 @@ def test_a_node_dies_during_alter(two: tuple[Cluster, Server], pair: tuple[pymys
     eventually(lambda: not server.query("SELECT 1 FROM fauna_cluster.catalog_intent"))
     run(root, "ALTER TABLE t ADD m INT")
     assert [row[0] for row in run(ann, "SHOW COLUMNS FROM t")] == [row[0] for row in server.query("SHOW COLUMNS FROM d.t")]
+
+
+@pytest.mark.parametrize("how", ["kill", "failover"])
+def test_an_interrupted_alter_leaves_the_catalog_as_the_server(
+    two: tuple[Cluster, Server], pair: tuple[pymysql.Connection, pymysql.Connection], how: str
+) -> None:
+    (root, ann), (found, _) = pair, two
+    run(root, "CREATE TABLE t (id INT PRIMARY KEY)")
+    errors: list[int] = []
+    altering = threading.Thread(target=lambda: errors.append(errno(root, "ALTER TABLE t ADD n INT")))
+    with found.server.connect(autocommit=False) as blocker:
+        run(blocker, "BEGIN", "SELECT * FROM d.t")
+        altering.start()
+        eventually(lambda: waiting(found.server))
+        if how == "kill":
+            found.node.query(f"KILL QUERY {root.thread_id()}")
+        else:
+            found.slam()
+            eventually(lambda: not waiting(found.server))
+            found.open_again()
+        altering.join()
+    assert errors == [1317 if how == "kill" else 1180]
+    run(ann, "ALTER TABLE t ADD n INT")
+
+
+def test_encrypted_columns_are_binary(two: tuple[Cluster, Server], pair: tuple[pymysql.Connection, pymysql.Connection]) -> None:
+    ann = pair[1]
+    run(ann, "CREATE TABLE t (id INT PRIMARY KEY, m VARCHAR(60) ENCRYPTED DETERMINISTIC UNIQUE, n INT ENCRYPTED CHECK (n > 0))")
+    run(ann, "ALTER TABLE t ADD x TEXT ENCRYPTED, RENAME COLUMN m TO mail")
+    shown = on_server(two[0].server, "d.t")
+    assert "`mail` varbinary(388)" in shown and "(`mail`(44))" in shown and "`x` mediumblob" in shown and "CHECK" not in shown
 
 
 def test_what_only_mariadb_understands_is_listed(pair: tuple[pymysql.Connection, pymysql.Connection]) -> None:
