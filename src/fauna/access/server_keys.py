@@ -86,10 +86,20 @@ def _make_certificate(certificate: Path, key: Path) -> None:
     write_private(certificate, made.public_bytes(serialization.Encoding.PEM))
 
 
-def _rsa_key(path: Path) -> rsa.RSAPrivateKey:
+def new_rsa_key() -> rsa.RSAPrivateKey:
+    return rsa.generate_private_key(public_exponent=65537, key_size=2048)
+
+
+def _rsa_key(path: Path, *, validate: bool = True) -> rsa.RSAPrivateKey:
+    """Load the key, or generate it if the file is missing.
+
+    Validation takes about 60 ms.  Only a caller that does no RSA operation with the key may skip it.
+    """
     if not path.exists():
-        write_private(path, pem(rsa.generate_private_key(public_exponent=65537, key_size=2048), path))
-    loaded = serialization.load_pem_private_key(path.read_bytes(), password_of(path))
+        generated = new_rsa_key()
+        write_private(path, pem(generated, path))
+        return generated
+    loaded = serialization.load_pem_private_key(path.read_bytes(), password_of(path), unsafe_skip_rsa_key_validation=not validate)
     if not isinstance(loaded, rsa.RSAPrivateKey):
         raise StartError(f"{path} is not an RSA key", "remove the file to have a new key generated")
     return loaded
@@ -97,7 +107,7 @@ def _rsa_key(path: Path) -> rsa.RSAPrivateKey:
 
 def sealing_key(directory: Path) -> bytes:
     """Derive a 32-byte secret from the server's RSA key."""
-    private = _rsa_key(directory / RSA_KEY_FILE).private_bytes(
+    private = _rsa_key(directory / RSA_KEY_FILE, validate=False).private_bytes(
         serialization.Encoding.DER, serialization.PrivateFormat.PKCS8, serialization.NoEncryption()
     )
     return HKDF(hashes.SHA256(), 32, None, b"FaunaDB: what the server keeps for itself").derive(private)
