@@ -9,7 +9,9 @@ Without MariaDB those halves are skipped, and the summary says so.
 from __future__ import annotations
 
 import contextlib
+import functools
 import gc
+import itertools
 import os
 import socket
 import sys
@@ -19,6 +21,7 @@ from pathlib import Path
 import hypothesis
 import pytest
 
+from fauna.access import server_keys
 from fauna.txn.statistics import StatisticsGatherer
 from tests.alone import machine
 from tests.harness import NotAvailable, Server, faunadb, mariadb
@@ -29,6 +32,7 @@ from tools.compile import stale
 pytest_plugins = ["tests.durations"]
 
 LONG_MAX_S = 7200
+RSA_KEYS = 8
 STARTUP = str(Path(__file__).with_name("startup"))
 FORK_SERVER = pytest.StashKey[ForkServer]()
 
@@ -90,6 +94,17 @@ def start_statistics_thread() -> Iterator[Callable[[StatisticsGatherer], None]]:
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(StatisticsGatherer, "start", lambda self: None)
         yield start
+
+
+@pytest.fixture(scope="session", autouse=True)
+def _reused_rsa_keys() -> Iterator[None]:
+    """Give in-process instances a few RSA keys in turn, because generating one takes longer than opening a database."""
+    generate = server_keys.new_rsa_key
+    key = functools.cache(lambda number: generate())
+    numbers = itertools.cycle(range(RSA_KEYS))
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(server_keys, "new_rsa_key", lambda: key(next(numbers)))
+        yield
 
 
 @pytest.fixture

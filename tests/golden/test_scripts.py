@@ -32,6 +32,7 @@ def test_script(server: Server, name: str) -> None:
     assert not found, f"{len(found)} statements of {name} answered otherwise:\n\n{shown}"
 
 
+@pytest.mark.long  # test_replay.py checks the chain of a sample of the scripts
 def test_what_the_scripts_have_stored_is_as_it_was_sealed(faunadb_server: Server) -> None:
     """Also what each row was, of tables that are gone: the versions are made when somebody first asks for the past."""
     with faunadb_server.database("of_old"):

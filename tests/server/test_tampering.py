@@ -553,7 +553,7 @@ def test_no_false_alarm_in_a_thousand_runs(tmp_path: Path) -> None:
         shutil.rmtree(tmp_path / "data")
 
 
-@pytest.mark.parametrize("processes", [0, 2])
+@pytest.mark.parametrize("processes", [0, pytest.param(2, marks=pytest.mark.long)])
 def test_no_false_alarm_while_clients_write(tmp_path: Path, processes: int) -> None:
     load = Load(tmp_path / "data", random.Random(11), shards=2)
     load.begin()
@@ -582,7 +582,7 @@ def test_no_false_alarm_while_clients_write(tmp_path: Path, processes: int) -> N
     assert_clean(verify(tmp_path / "data", configure, processes=processes))
 
 
-@pytest.mark.parametrize("processes", [0, 2])
+@pytest.mark.parametrize("processes", [0, pytest.param(2, marks=pytest.mark.long)])
 def test_no_false_alarm_while_retention_prunes(tmp_path: Path, processes: int) -> None:
     load = Load(tmp_path / "data", random.Random(12), shards=2)
     load.begin()

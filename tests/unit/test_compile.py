@@ -9,6 +9,8 @@ from pathlib import Path
 
 import pytest
 
+from tests.unit.test_layers import statements
+
 ROOT = Path(__file__).resolve().parent.parent.parent
 sys.path.insert(0, str(ROOT / "tools"))
 
@@ -106,10 +108,13 @@ def test_no_class_outside_inherits_from_one_inside() -> None:
     found = []
     for path in (ROOT / "src").rglob("*.py"):
         name = ".".join(path.relative_to(ROOT / "src").with_suffix("").parts)
-        tree = ast.parse(path.read_text("utf-8"))
-        imports = [node for node in ast.walk(tree) if isinstance(node, ast.ImportFrom) and node.module in inside]
+        text = path.read_text("utf-8")
+        if name in inside or not any(module in text for module in inside):
+            continue
+        nodes = list(statements(ast.parse(text)))
+        imports = [node for node in nodes if isinstance(node, ast.ImportFrom) and node.module in inside]
         taken = {each.asname or each.name for node in imports for each in node.names}
-        classes = [node for node in ast.walk(tree) if isinstance(node, ast.ClassDef)] if name not in inside else []
+        classes = [node for node in nodes if isinstance(node, ast.ClassDef)]
         found += [(name, each.name) for each in classes for base in each.bases if isinstance(base, ast.Name) and base.id in taken]
     assert found == []
 

@@ -19,7 +19,8 @@ MAY_IMPORT_IT = {
 
 
 def test_only_what_exists_for_its_files_imports_the_engine() -> None:
-    importing = {name for name in MODULES if any(f"{other}.".startswith(f"{ENGINE}.") for other in imports(name))}
+    candidates = [name for name, path in MODULES.items() if "sqlite" in path.read_text("utf-8")]
+    importing = {name for name in candidates if any(f"{other}.".startswith(f"{ENGINE}.") for other in imports(name))}
     assert "execute.engine" in importing
     allowed = tuple([f"{name}." for name in MAY_IMPORT_IT])
     assert sorted([name for name in importing if not f"{name}.".startswith(allowed)]) == []

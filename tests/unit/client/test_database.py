@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import threading
+from collections.abc import Iterator
 from datetime import date, datetime, timedelta, timezone
 from decimal import Decimal
 from pathlib import Path
@@ -13,6 +14,7 @@ import pytest
 import fauna
 from fauna.client import database
 from fauna.errors import StartError
+from tests.harness import Server, faunadb
 from tests.harness.faunadb import environment
 
 TYPES = """CREATE TABLE v (id INT PRIMARY KEY AUTO_INCREMENT, i BIGINT UNSIGNED, f FLOAT, d DOUBLE, n DECIMAL(20,5),
@@ -24,6 +26,13 @@ VALUES: tuple[Any, ...] = (
     datetime(2020, 1, 2, 3, 4, 5, 678901), datetime(2020, 1, 2, 3, 4, 5, 120000), date(1999, 12, 31),
     -timedelta(hours=30, milliseconds=5), 2024, b"\x03\xff", "b", "x,z", "t" * 30_000, 1,
 )  # fmt: skip
+
+
+@pytest.fixture(scope="module")
+def faunadb_server() -> Iterator[Server]:
+    """Start a separate server: verification and history queries read all that a server has ever stored."""
+    with faunadb.start() as server:
+        yield server
 
 
 def test_values_come_back_as_they_went_bound_or_as_text(db: database.Database) -> None:
@@ -265,17 +274,25 @@ def test_as_of(db: database.Database) -> None:
 
 
 def test_verify(db: database.Database) -> None:
-    """If an earlier test has queried history, this also verifies the row versions of everything stored on the server."""
     db.execute("CREATE TABLE zeros (id INT PRIMARY KEY, d DOUBLE)")
     db.execute("INSERT INTO zeros VALUES (1, -0e0), (2, 0e0), (3, -1.5)")
     db.execute_many("INSERT INTO zeros VALUES (%s, %s)", [(4, -0.0), (5, 0.0), (6, -0.0)])
     db.execute("ALTER TABLE zeros ADD COLUMN e DOUBLE DEFAULT -0e0")
     if "FaunaDB" in db.query("SELECT VERSION()")[0][0]:
+        db.query("SELECT * FROM zeros FOR SYSTEM_TIME ALL")  # builds the row versions, which are verified too
         found = [tuple(row) for row in db.verify() if row["state"] != "ok"]
         assert not found, found
     else:
         with pytest.raises(fauna.NotSupportedError):
             db.verify()
+
+
+@pytest.mark.long
+def test_verify_all_that_earlier_tests_have_stored(_faunadb_session: list[Server]) -> None:
+    (server,) = _faunadb_session
+    with database.connect(host=server.host, port=server.port, user=server.user, password=server.password) as db:
+        found = [tuple(row) for row in db.verify() if row["state"] != "ok"]
+    assert not found, found
 
 
 def test_shards(faunadb_server: Any, tmp_path: Path) -> None:
