@@ -1,11 +1,9 @@
 """A patch for mypyc's generated C, so that an old value is released only after the new one is stored.
 
 mypyc (2.4) releases an attribute's old value before it stores the new one, and puts a finished closure or generator on its
-free
-list before clearing it.  A release can run arbitrary code (a finalizer, a weak reference's callback, a switch to another
+free list before clearing it.  A release can run arbitrary code (a finalizer, a weak reference's callback, a switch to another
 thread).  If that code reads the attribute, it reads freed memory; if it creates a closure, it gets the one that is still
-          being
-cleared.  CPython solves this with Py_SETREF: https://docs.python.org/3/c-api/refcounting.html
+being cleared.  CPython solves this with Py_SETREF: https://docs.python.org/3/c-api/refcounting.html
 
 `mend` recognizes these two patterns.  It refuses any other release through a pointer, so that a newer mypyc must be reviewed.
 """
@@ -23,6 +21,22 @@ _STORE = re.compile(
     [ ]* (?P=place) [ ] = [ ] (?P<value>[^\n]+); \n
     """,
     re.MULTILINE | re.VERBOSE,
+)
+# The three parts of the exception that a coroutine is handling, which its frame holds as one struct.
+_STORE_OF_EXCEPTION = re.compile(
+    r"""
+    ^(?P<indent>[ ]*) if [ ] \( (?P<place>[^\n]+->\w+) \.f0 [ ] != [ ] NULL \) [ ] \{ \n
+    [ ]* CPy_DECREF\( (?P=place) \.f0 \); \n
+    [ ]* CPy_DECREF\( (?P=place) \.f1 \); \n
+    [ ]* CPy_DECREF\( (?P=place) \.f2 \); \n
+    [ ]* \} \n
+    [ ]* (?P=place) [ ] = [ ] (?P<value>[^\n]+); \n
+    """,
+    re.MULTILINE | re.VERBOSE,
+)
+_EXCEPTION_STORED_FIRST = (
+    r"\g<indent>{ tuple_T3OOO released = \g<place>; \g<place> = \g<value>; "
+    r"if (released.f0 != NULL) { Py_DECREF(released.f0); Py_DECREF(released.f1); Py_DECREF(released.f2); } }\n"
 )
 _FREE_LIST = re.compile(
     r"""
@@ -53,6 +67,7 @@ def mend(source: str) -> str:
     if free_lists != expected:
         raise UnknownShapeError(f"{expected} free lists, {free_lists} of the known shape")
     mended = _STORE.sub(_stored_first, mended)
+    mended = _STORE_OF_EXCEPTION.sub(_EXCEPTION_STORED_FIRST, mended)
     unknown = _RELEASE.search(mended)
     if unknown is not None:
         raise UnknownShapeError(unknown.group())

@@ -20,7 +20,8 @@ import release_order  # noqa: E402
 MODULE = """
 from __future__ import annotations
 
-from typing import Callable
+import asyncio
+from typing import Awaitable, Callable
 
 
 class Holder:
@@ -36,9 +37,21 @@ def keep(value: object) -> Callable[[], object]:
         return value
 
     return kept
+
+
+async def attempts(work: Callable[[], Awaitable[None]]) -> int:
+    failed = 0
+    for _ in range(3):
+        try:
+            async with asyncio.timeout(10):
+                await work()
+        except ValueError:
+            failed += 1
+    return failed
 """
 
 STORY = """
+import asyncio
 import holder
 
 class Loud:
@@ -65,6 +78,12 @@ for number in range(1000):
     another = holder.keep("other")
     assert another() == "other"
 assert [made[n]() for n in range(1000)] == ["fresh"] * 1000
+
+# A coroutine replaces the exception that its frame holds.
+async def fail():
+    await asyncio.sleep(0)
+    raise ValueError
+assert asyncio.run(holder.attempts(fail)) == 3
 print("held")
 """
 
