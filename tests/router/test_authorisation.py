@@ -14,7 +14,7 @@ from pymysql.constants import CLIENT
 
 from fauna import database
 from fauna.parser.lexer import ANSI_QUOTES, NO_BACKSLASH_ESCAPES
-from fauna.router.rewrite.plain_text import in_mode, without_comments
+from fauna.router.plain_text import in_mode, without_comments
 from tests.harness.server import PASSWORD
 from tests.router.cluster import Cluster
 from tests.router.test_failover import failover

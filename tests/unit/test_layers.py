@@ -29,7 +29,7 @@ LAYERS = """
     serving
     session
     follow resharding backup verification changes
-    cluster
+    cluster rowstore
     execute
     txn coordinator
     ddl

@@ -6,11 +6,12 @@ With several shards the instance has one counter; each shard stores what its row
 from __future__ import annotations
 
 import threading
+from collections.abc import Callable
 from typing import Final
 
 from fauna.catalog import difference
 from fauna.catalog.placement import SINGLE_SHARD, placement_of
-from fauna.catalog.schema import TEMPORARY_IDS, Catalog, Table
+from fauna.catalog.schema import TEMPORARY_IDS, Catalog, Column, Table
 from fauna.errors import SqlError, error
 from fauna.shard.shard import Counted, Statements, Transaction
 from fauna.sqltypes import INTEGERS, UINT64_MAX, from_unsigned, integer_range
@@ -44,6 +45,8 @@ class Numbers:
 
     They are reserved in intervals, as in InnoDB (innodb_autoinc_lock_mode=1): one for all remaining rows of VALUES, or 1, 2,
     4 … values for a SELECT, whose row count is unknown.  The unused rest of an interval becomes a gap.
+
+    source  reserves an interval elsewhere and returns its first value, or 0 if the row is going to be refused
     """
 
     __slots__ = (
@@ -59,6 +62,7 @@ class Numbers:
         "_offset",
         "_rows",
         "_rows_left",
+        "source",
         "upcoming",
     )
 
@@ -79,6 +83,7 @@ class Numbers:
         self._moved_by_others = 0  # how often other statements had moved it
         self.upcoming = 0
         self._end = 0
+        self.source: Callable[[int], int] | None = None
 
     def row_begins(self) -> None:
         if self._rows_left:
@@ -106,6 +111,11 @@ class Numbers:
             by_default = 1 << min(self._intervals, INTERVAL_DOUBLINGS_MAX)
             self._rows_left = self._rows if self._rows and not self._intervals else by_default
         count = self._rows_left
+        if self.source is not None:
+            self.upcoming = self.source(count)
+            self._end = self.upcoming + count * step if self.upcoming else 0
+            self._intervals += bool(self.upcoming)
+            return
         with counter.lock:
             self._moved_by_others += counter.next != self._left
             first = counter.next + (self._offset - counter.next) % step
@@ -149,6 +159,10 @@ class Numbers:
             if counter.next <= used < UINT64_MAX:
                 counter.next = used + 1
             self._left = counter.next
+
+
+def limit_of(column: Column) -> int:
+    return integer_range(column.sql_type)[1] if column.sql_type.kind in INTEGERS else DOUBLE_LIMIT
 
 
 def _is_spread(table: Table) -> bool:
@@ -210,8 +224,7 @@ class AutoIncrement:
             for (kept,) in writer.query("SELECT next FROM auto_increment WHERE table_id = ?1", (table.id,), (), inline=False):
                 start = max(start, int(kept))  # type: ignore[arg-type]
             start = max(start, self._highest(table, writer) + 1)
-        limit = integer_range(column.sql_type)[1] if column.sql_type.kind in INTEGERS else DOUBLE_LIMIT
-        return Counter(start, limit)
+        return Counter(start, limit_of(column))
 
     def _highest(self, table: Table, writer: Statements) -> int:
         column = table.auto_column

@@ -413,6 +413,10 @@ class Inserter:
         if replacement.delete and not self.children and not triggered:
             values = [row[position] for position in replacement.positions]
             writers = [run.transaction.writer(shard) for shard in (_FIRST if place is None else range(run.shards))]
+            if replacement.identical:
+                same = list(writers[0].query(replacement.identical, values, (), inline=False))
+                key = values[: len(set(replacement.finds[0][0]))]
+                return replaced(Written(writers[0].write(replacement.delete, key).changes, 0, same)) if same else 0
             counts = [replaced(writer.write(replacement.delete, values, inline=run.inline)) for writer in writers]
             return counts[0] if everywhere else sum(counts)
         target = TargetDelete(table, COMPILER.row_statement(DeleteRow(table)), 0, None, tuple(self.children), triggered)
@@ -486,8 +490,13 @@ class Inserter:
         row = given[: len(plan.columns)]
         rowid = self._in_the_way(by_row, row, shards[0])
         if rowid is None:
-            self._insert(row, shards)
-            return
+            try:
+                self._insert(row, shards)
+                return
+            except UniqueViolation:  # without gap locks, another transaction may have added the row meanwhile
+                rowid = self._in_the_way(by_row, row, shards[0])
+                if rowid is None:
+                    raise
         self._check_unwritten(row, shards[0])
         run.context.matched, run.context.row_values = 1, given
         if isinstance(by_row.values, RowQuery):

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from fauna.execute.auto_increment import Mark, Numbers
+from fauna.execute.auto_increment import Counter, Mark, Numbers, limit_of
 from fauna.execute.run import Counts, Run
 from fauna.plan.writing import InsertPlan
 from fauna.shard.engine_errors import CheckViolation, EngineError, NotNullViolation, TypeViolation
@@ -21,8 +21,8 @@ class RowNumbering:
     """
 
     __slots__ = (
-        "_at", "_begun", "_brought", "_by_row", "_counts", "_next_before", "_numbers", "_run", "_state", "_table", "_unsigned",
-        "generated", "last", "own_id",
+        "_at", "_begun", "_brought", "_by_row", "_columns", "_counts", "_next_before", "_numbers", "_run", "_state", "_table",
+        "_unsigned", "generated", "last", "own_id",
     )  # fmt: skip
 
     def __init__(self, run: Run, plan: InsertPlan, counts: Counts, rows: int) -> None:
@@ -40,14 +40,24 @@ class RowNumbering:
         self._begun: Mark | None = None
         self._unsigned = False
         self._next_before = 0
-        self._state = run.autos.state(plan.table, run.transaction, run.shards) if plan.auto >= 0 else None
-        if self._state is not None:
-            self._next_before = self._state.next
+        self._columns = plan.columns
+        self._state = (
+            run.autos.state(plan.table, run.transaction, run.shards) if plan.auto >= 0 and run.counts_ids(plan.table) else None
+        )
+        if plan.auto >= 0:
+            counter = self._state if self._state is not None else Counter(1, limit_of(plan.columns[plan.auto]))
+            self._next_before = counter.next
             self._unsigned = plan.columns[plan.auto].sql_type.is_big_unsigned
             self._numbers = Numbers(
-                self._state, plan.table, rows, run.auto_increment_increment, run.auto_increment_offset, run.forced_id
+                counter, plan.table, rows, run.auto_increment_increment, run.auto_increment_offset, run.forced_id
             )
+            if self._state is None:
+                self._numbers.source = self._reserved
             self._begun = self._numbers.mark()
+
+    def _reserved(self, count: int) -> int:
+        assert self._run.reserve_ids is not None
+        return self._run.reserve_ids(self._table, self._columns, self.last, count)
 
     def numbered(self, row: Sequence[Stored]) -> Sequence[Stored]:
         """Return the row with its AUTO_INCREMENT value."""
@@ -63,7 +73,7 @@ class RowNumbering:
             if not self._by_row and not self._counts.generated_id:
                 self._counts.generated_id = number
             changed = list(row)
-            changed[self._at] = to_unsigned(number) if self._unsigned else number
+            changed[self._at] = None if not number else to_unsigned(number) if self._unsigned else number
             self.last = changed
             return changed
         number = from_unsigned(value) if isinstance(value, bytes) else int(value)

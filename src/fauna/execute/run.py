@@ -6,7 +6,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Any, Protocol
 
-from fauna.catalog.schema import Table
+from fauna.catalog.schema import Column, Table
 from fauna.errors import SqlError
 from fauna.execute.auto_increment import AutoIncrement
 from fauna.execute.engine import COMPILER
@@ -60,6 +60,7 @@ class Run:
     encrypted        returns the ciphertext of a value in the DETERMINISTIC column with that secret name
     stop_reason      returns the error of KILL or max_statement_time, if the statement must stop
     fire             runs triggers, for plans whose rows have any
+    reserve_ids      on a cluster, reserves AUTO_INCREMENT values; `autos` then serves only temporary tables
     """
 
     transaction: Transaction
@@ -81,6 +82,11 @@ class Run:
     is_repeatable_read: bool = False
     stop_reason: Callable[[], SqlError | None] | None = None
     fire: Fire = no_triggers
+    reserve_ids: Callable[[Table, Sequence[Column], Sequence[Stored], int], int] | None = None
+
+    def counts_ids(self, table: Table) -> bool:
+        """Tell whether `autos` has the table's counter."""
+        return self.reserve_ids is None or table.temporary
 
 
 def check(run: Run, statement: ShardStatement, args: Args, table: str) -> MatchCheck:

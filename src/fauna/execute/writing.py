@@ -84,7 +84,7 @@ def update(run: Run, plan: UpdatePlan, args: Args, step: WriteOnShards) -> Count
             _lock_missing(run, plan, args, writer)
 
     _on_shards(run, step, write)
-    if plan.auto >= 0 and context.changed:
+    if plan.auto >= 0 and context.changed and run.counts_ids(plan.table):
         run.autos.updated(plan.table, run.transaction, run.shards)
     return Counts(context.matched if run.found_rows else context.changed, context.matched, context.changed)
 
@@ -158,7 +158,7 @@ def update_rowwise(run: Run, plan: RowwiseUpdatePlan, args: Args) -> Counts:
                 shards = _shards_of_found(run, target.place, row)
                 changed += update_row(run, target, shards, values, ignore=plan.ignore) or 0
             auto = target.table.auto_column
-            if auto is not None and auto.name.lower() in target.columns and changed:
+            if auto is not None and auto.name.lower() in target.columns and changed and run.counts_ids(target.table):
                 run.autos.updated(target.table, run.transaction, run.shards)
         kept = True
     finally:

@@ -43,6 +43,13 @@ class DeleteDuplicates:
 
 
 @dataclass(frozen=True, slots=True)
+class ReadIdentical:
+    """A SELECT of what `delete` would return, for tables without RETURNING."""
+
+    delete: DeleteDuplicates
+
+
+@dataclass(frozen=True, slots=True)
 class UpdateRow:
     """An UPDATE by rowid.  Parameters: the rowid, then the values computed by `sets`.  The row is counted if it changes."""
 
@@ -152,7 +159,7 @@ class ReadOther:
 
 RowStatement = (
     Insert | DeleteDuplicates | UpdateRow | SetValues | SetReferences | DeleteRow | DeleteRows
-    | AddRow | ReadRow | ReadReturned | ReadRows | ReadTable | ReadKey | ReadEqual | ReadOther
+    | AddRow | ReadRow | ReadReturned | ReadRows | ReadTable | ReadKey | ReadEqual | ReadOther | ReadIdentical
 )  # fmt: skip
 
 

@@ -60,6 +60,17 @@ class SizeLimits:
     max_allowed_packet: int = 16777216
 
 
+class NamedLocks(Protocol):
+    """The locks of GET_LOCK; see `sql.functions.user_locks.LockRegistry`."""
+
+    def acquire(
+        self, name: str, connection_id: int, timeout_s: float, stopped: Callable[[], object] | None = None
+    ) -> bool | None: ...
+    def release(self, name: str, connection_id: int) -> int | None: ...
+    def release_all(self, connection_id: int) -> int: ...
+    def owner(self, name: str) -> int | None: ...
+
+
 @dataclass(frozen=True, slots=True)
 class SessionCalls:
     """The session callbacks that SQL functions may use.
@@ -73,6 +84,7 @@ class SessionCalls:
     variable     the value of the variable in this slot of the running body
     may_decrypt  whether the values of a HASHED or ENCRYPTED column are shown, given its database, table and name
     may_mask     whether an ENCRYPTED column that is not shown gives the mask; otherwise it is an error
+    named_locks  the locks of GET_LOCK on a cluster; None for those of this process
     """
 
     now: Callable[[], str] = lambda: ""
@@ -84,6 +96,7 @@ class SessionCalls:
     function: Callable[[str, str, str, str, tuple[Any, ...]], Any] | None = None
     variable: Callable[[int], Any] = lambda slot: None
     may_mask: Callable[[], bool] = lambda: True
+    named_locks: NamedLocks | None = None
 
 
 ROW_VALUE: Final = "#row:"

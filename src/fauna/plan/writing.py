@@ -135,11 +135,13 @@ class Replacement:
     delete      may return for each row whether it equals the new one; "" if a key has a generated column
     positions   the positions of its parameters among the values
     finds       the row-by-row alternative: see `UpsertByRow`
+    identical   where `delete` cannot return anything, the query that does; `delete` then takes only the key's values
     """
 
     delete: str
     positions: tuple[int, ...]
     finds: tuple[tuple[tuple[str, ...], str], ...]
+    identical: str = ""
 
 
 @dataclass(frozen=True, slots=True)

@@ -1,13 +1,15 @@
-"""The query node's router, which forwards statements as text to the proxy of the group's primary.
+"""The query node's router. A statement passes through to the primary as text, or the local session plans it (`rowstore`).
 
-For      routing, privilege checks, backend connections, and restoring session state after a failover.
+For      routing, backend connections, the shared catalog, and continuing a session after a failover.
 Not for  the client protocol itself, or leader election (`cluster`).
 
     commands.py, prepared.py, http_session.py   front ends for MySQL and HTTP clients
-    classify.py, dispatch.py, session.py        the route of each statement
-    privileges.py, restrictions.py              checks against the local catalog
+    classify.py, references.py, route_cache.py  what a statement's syntax allows
+    pass_through.py, privileges.py              what the catalog and the account allow
+    session.py, dispatch.py                     a client's routing state, and the switch between the two paths
+    dialect.py, plain_text.py                   the text that passes through
+    row_link.py                                 the row store's connection to the primary
     offload.py, relay_threads.py                relay threads in C that forward repeated commands
     backend/    connections, pooling, response parsing and discovery of the primary
-    metadata/   schema, accounts and global variables shared by all query nodes
-    rewrite/    SQL rewriting for row policies, HASHED columns and dialect differences
+    metadata/   the catalog, accounts and global variables shared by all query nodes
 """

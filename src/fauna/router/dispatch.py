@@ -1,53 +1,46 @@
-"""Route dispatch on a query node: decides who answers a routed text, for MySQL and HTTP clients alike."""
+"""Route dispatch on a query node: the work that precedes a routed statement, for MySQL and HTTP clients alike."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Coroutine
-from functools import partial
+from collections.abc import Coroutine
 from typing import Any
 
-from fauna.router.classify import STATUS, Route, RouteKind
+from fauna.router.classify import STATUS, Route
 from fauna.router.session import Forward, RouterSession
-from fauna.router.shared_statements import SharedStatements
 
-Pending = Coroutine[Any, Any, bytes | Forward | None]
-"""A coroutine that waits for a data node.  It returns the complete reply, or a result of `dispatch` that needs no waiting."""
+Pending = Coroutine[Any, Any, Forward | None]
+"""A coroutine that waits for a data node, and returns a result of `dispatch` that needs no waiting."""
 
 
-def dispatch(statements: RouterSession, shared: SharedStatements, route: Route, text: str) -> Forward | Pending | None:
+def dispatch(statements: RouterSession, route: Route, text: str, *, primary_only: bool = False) -> Forward | Pending | None:
     """Return the text to send to a data node, work to await first, or None if the local session answers.
 
-    This is not a coroutine, so that a statement that is forwarded unchanged costs no task."""
-    way = route.way
-    if way is RouteKind.HERE:
-        if route.command.commits and statements.server.in_transaction:
-            return shared.commit()
-        if route is STATUS:
-            return statements.status.refresh()
-        return statements.server.confirm_catalog() if statements.server.is_unconfirmed else None
-    if way is not RouteKind.BACKEND and way is not RouteKind.LISTS:
-        return confirmed(statements, partial(shared.run, text))
-    statements.count(route)
-    if statements.reads_replicas and statements.wants_replica(route):
-        return _at_replica(statements, route, text)
-    if route.secured:
-        return _secured(statements, route, text)
-    if route.written:
-        return Forward(route, statements.written(text), None, text)
-    return Forward(route, text, None, "")
+    This is not a coroutine, so that a statement that is forwarded at once costs no task."""
+    if not route.passes:
+        needs_server = statements.owes_outcome or route is STATUS or route.confirms and statements.server.is_unconfirmed
+        return _before_local(statements, route) if needs_server else None
+    wants_replica = not primary_only and statements.wants_replica(route)
+    if statements.is_synced and not wants_replica and not statements.is_switching(False):
+        return Forward(route, text)
+    return _before_forward(statements, route, text, wants_replica)
 
 
-async def confirmed(statements: RouterSession, work: Callable[[], Pending]) -> bytes | Forward | None:
-    """Check the catalog version before work that changes the local session, which a refused command could not undo."""
-    await statements.server.confirm_catalog()
-    return await work()
+async def _before_local(statements: RouterSession, route: Route) -> None:
+    await statements.take_outcome()
+    if route is STATUS:
+        await statements.status.refresh()
+    elif route.confirms:
+        await statements.server.confirm_catalog()
 
 
-async def _at_replica(statements: RouterSession, route: Route, text: str) -> Forward:
-    """Route a replica read.  Only the primary's proxy knows the catalog version."""
-    await statements.server.confirm_catalog()
-    return Forward(route, text) if statements.server.is_unconfirmed else await statements.at_replica(route, text)
-
-
-async def _secured(statements: RouterSession, route: Route, text: str) -> Forward:
-    return Forward(route, await statements.secured(text), None, text)
+async def _before_forward(statements: RouterSession, route: Route, text: str, wants_replica: bool) -> Forward | None:
+    if statements.is_switching(wants_replica):
+        await statements.take_outcome()
+    if not statements.is_synced and not await statements.sync():
+        await _before_local(statements, route)
+        return None
+    if wants_replica:
+        await statements.server.confirm_catalog()  # only the primary's proxy knows the catalog version
+        if not statements.server.is_unconfirmed:
+            return Forward(route, text, await statements.at_replica())
+    return Forward(route, text)

@@ -8,22 +8,29 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Coroutine
 from dataclasses import dataclass
+from decimal import Decimal
 from typing import Any, Final, TypeVar
 
-from fauna.errors import SqlError
-from fauna.parser.lexer import tokenize
+from fauna.catalog.values import to_python
+from fauna.parser.lexer import NO_BACKSLASH_ESCAPES, tokenize
 from fauna.result import LocalInfile, Result
-from fauna.router.backend.catalog_version import StaleCatalog, may_be_stale
+from fauna.router.backend.catalog_version import StaleCatalog
 from fauna.router.backend.text_results import result_of
+from fauna.router.classify import LOCAL, Route
 from fauna.router.dispatch import dispatch
+from fauna.router.prepared import NOT_UNDERSTOOD
 from fauna.router.session import Forward, RouterSession
-from fauna.router.shared_statements import SharedStatements
 from fauna.session.session import Session
 from fauna.session.statement import Params
-from fauna.sqltypes import MustMove
-from fauna.wire.protocol import CLIENT_DEPRECATE_EOF, CLIENT_MULTI_RESULTS, MARIADB_CLIENT_EXTENDED_METADATA
+from fauna.sqltypes import CHARS, FLOATS, MustMove, SqlType, Stored
+from fauna.wire.protocol import (
+    CLIENT_DEPRECATE_EOF,
+    CLIENT_MULTI_RESULTS,
+    CLIENT_MULTI_STATEMENTS,
+    MARIADB_CLIENT_EXTENDED_METADATA,
+)
 
-CAPABILITIES: Final = CLIENT_DEPRECATE_EOF | CLIENT_MULTI_RESULTS | MARIADB_CLIENT_EXTENDED_METADATA
+CAPABILITIES: Final = CLIENT_DEPRECATE_EOF | CLIENT_MULTI_RESULTS | CLIENT_MULTI_STATEMENTS | MARIADB_CLIENT_EXTENDED_METADATA
 """The capabilities of the backend session."""
 _COM_QUERY: Final = b"\x03"
 Given = TypeVar("Given")
@@ -44,15 +51,11 @@ class RouterHttpSession:
         self._session = session
         self._statements = statements
         self._server = statements.server
-        self._shared = SharedStatements(statements)
         self._loop = asyncio.get_running_loop()
         self._prepared: list[Prepared] = []
 
     def use(self, database: str) -> None:
-        """Select the database before the first statement, which passes it to the data node.  System schemas stay local."""
         self._session.use(database)
-        if self._session.catalog.database(database) is not None or database.lower() == "information_schema":
-            self._server.remembered.database = database
 
     def execute(self, text: str, *, inline: bool) -> Result | LocalInfile:
         if inline:
@@ -69,9 +72,14 @@ class RouterHttpSession:
         return made
 
     def execute_prepared(self, statement_id: int, params: Params, *, inline: bool) -> Result | LocalInfile:
-        """Execute with each ? replaced by a literal of the value's type."""
-        text = self._statements.with_arguments(self._prepared[statement_id].text, params)
-        return self.execute(text, inline=inline)
+        """Execute in the local session with parameters, or pass through with a literal of its type for each."""
+        if inline:
+            raise MustMove
+        session, text = self._session, self._prepared[statement_id].text
+        reply = self._from_loop(self._run(_with_arguments(text, params, session.scope.flags)))
+        if reply is None:
+            return session.run_prepared(session.prepared.anonymous(text), params, inline=False)
+        return result_of(reply, extended=self._server.extended)
 
     async def _run(self, text: str) -> bytes | None:
         """Return the data node's reply, or None if the local session must answer."""
@@ -90,24 +98,20 @@ class RouterHttpSession:
 
     async def _attempt(self, text: str) -> bytes | None:
         statements = self._statements
-        try:
-            route, text = statements.routed(text, several=False)
-        except SqlError as problem:
-            if may_be_stale(problem):
-                await self._server.confirm_catalog()
-            raise
-        step = dispatch(statements, self._shared, route, text)
-        found = step if step is None or isinstance(step, Forward) else await step
-        if isinstance(found, Forward):
-            return await self._forward(found, text)
-        if found is None:
-            statements.hand_to_session()
-        return found
+        route, forwarded = statements.routed(text, several=False)
+        found = await self._dispatched(route, forwarded)
+        if found is not None:
+            statements.passing(route, text, found.server)
+            reply = await (found.server or self._server).whole(_COM_QUERY + statements.encoded(found.text), route.command)
+            if reply[4] != 0xFF or int.from_bytes(reply[5:7], "little") not in NOT_UNDERSTOOD or route.procedure is not None:
+                return reply
+            await self._dispatched(LOCAL, text)
+        statements.hand_to_session(route)
+        return None
 
-    async def _forward(self, found: Forward, text: str) -> bytes:
-        statements, server = self._statements, found.server or self._server
-        reply = await server.whole(_COM_QUERY + statements.encoded(found.text), found.route.command)
-        return await statements.after(found.route, found.authorised or text, reply) if found.route.after else reply
+    async def _dispatched(self, route: Route, text: str) -> Forward | None:
+        step = dispatch(self._statements, route, text)
+        return step if step is None or isinstance(step, Forward) else await step
 
     def _from_loop(self, work: Coroutine[Any, Any, Given]) -> Given:
         return asyncio.run_coroutine_threadsafe(work, self._loop).result()
@@ -123,3 +127,26 @@ class RouterHttpSession:
     def _end(self) -> None:
         self._server.end()
         self._statements.leave_replica()
+
+
+def _with_arguments(text: str, arguments: Params, flags: int) -> str:
+    markers = [token for token in tokenize(text, flags) if token.key == "?"]
+    for marker, (sql_type, value) in zip(reversed(markers), reversed(arguments), strict=True):
+        text = text[: marker.start] + _literal(sql_type, value, flags) + text[marker.end :]
+    return text
+
+
+def _literal(sql_type: SqlType, value: Stored, flags: int) -> str:
+    if isinstance(value, str) and sql_type.kind in CHARS:
+        quoted = value.replace("'", "''")
+        return f"'{quoted if flags & NO_BACKSLASH_ESCAPES else quoted.replace(chr(92), chr(92) * 2)}'"
+    plain = to_python(sql_type)(value) if value is not None else None
+    if plain is None:
+        return "NULL"
+    if isinstance(plain, (bytes, bytearray)):
+        return f"X'{plain.hex()}'"
+    if sql_type.kind in FLOATS:
+        return f"{plain!r}e0" if "e" not in repr(plain) else repr(plain)
+    if isinstance(plain, (int, Decimal)):
+        return str(plain)
+    return f"_utf8mb4 X'{str(plain).encode('utf-8', 'surrogateescape').hex()}'"

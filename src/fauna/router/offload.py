@@ -72,7 +72,10 @@ class CommandOffloader:
         session = statements.session
         # Read before the state that they guard
         generations = [(each, each.number()) for each in (session.storage.catalogs, session.asked)]
-        if session.security.restricted or statements.reads_replicas or not server.can_offload:
+        is_plain = (
+            statements.is_synced and not session.transactions.explicit and session.variables.values["read_from"] != "replica"
+        )
+        if session.security.restricted or not is_plain or not server.can_offload:
             return None
         self._learn()
         found = [*map(self._of_prepared, self._numbers), *map(self._of_text, self._texts.values())]

@@ -1,105 +1,125 @@
-"""COM_STMT_* on a query node.  The data node prepares the statements and has its own ids for them.
+"""COM_STMT_* on a query node.
 
+A statement that may pass through is prepared on the data node, which has its own id for it. Each execution is routed again, and
+the local session prepares the statement too when it first has to run it.
 https://mariadb.com/kb/en/com_stmt_prepare/
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Coroutine
-from typing import Any, Final, NamedTuple
+from dataclasses import dataclass, replace
+from functools import partial
+from typing import Any, Final
 
-from fauna.errors import error, unsupported
+from fauna.errors import error
 from fauna.router.backend.response_parser import PREPARED, ROWS
 from fauna.router.backend.session import Command
 from fauna.router.backend.session_state import Prepared
-from fauna.router.classify import Route, RouteKind
-from fauna.router.session import Origin, RouterSession
+from fauna.router.classify import LOCAL, Route
+from fauna.router.session import Forward, RouterSession
+from fauna.session.prepared_statement import Home
 from fauna.wire import protocol
 from fauna.wire.client_charsets import ClientCharsets
-from fauna.wire.prepared_statement import PreparedStatement
 from fauna.wire.prepared_statements import PreparedStatements
 
+NOT_UNDERSTOOD: Final = frozenset({1046, 1064, 1235, 1273, 1305, 1582, 1630})
+"""The errors with which MariaDB refuses, before it runs anything, syntax or functions that the local session may have."""
+Then = Callable[[Forward | None], None]
 _PREPARE: Final = Command(PREPARED)
-_FETCH: Final = Route(RouteKind.BACKEND, Command(ROWS))
-_RESET: Final = Route(RouteKind.BACKEND)
-_EXECUTE: Final = b"\x17%b\0\1\0\0\0"
-_LONG_DATA_MAX: Final = 1 << 30
+_FETCH: Final = Route(True, Command(ROWS))
+_RESET: Final = Route(True)
+_OF_THE_NODE: Final = Route(confirms=False)
 
 
-class _Told(NamedTuple):
-    """The data node's reply to COM_STMT_PREPARE."""
+@dataclass(slots=True)
+class _OnServer:
+    """A statement that the data node has prepared.
 
-    statement_id: int
-    param_count: int
-    columns: None = None
+    context   the database, literal collation, parser flags and codec that it was prepared with
+    is_plain  the data node has the client's own text
+    is_local  the local session has prepared it too; `ran_locally` says that it has run the last execution
+    """
+
+    text: str
+    route: Route
+    context: tuple[Home, int, str]
+    is_plain: bool
+    is_local: bool = False
+    ran_locally: bool = False
 
 
 class RouterPrepared:
-    """A client's prepared statements.  Those that the local session answers have ids above the data node's."""
+    """A client's prepared statements.
+
+    when_ready  dispatches a route, and then calls a function with the result
+    reply_with  awaits a coroutine that returns a reply, or None for which it calls a function
+    """
 
     def __init__(
         self,
         here: PreparedStatements,
         statements: RouterSession,
         charsets: ClientCharsets,
+        when_ready: Callable[[Route, str, Then], None],
         forward: Callable[[Route, bytes], None],
-        reply_with: Callable[[Coroutine[Any, Any, bytes], bytes], None],
+        reply_with: Callable[[Coroutine[Any, Any, bytes | None], Callable[[], None]], None],
     ) -> None:
         self._here = here
         self._statements = statements
         self._server = statements.server
         self._charsets = charsets
+        self._when_ready = when_ready
         self._forward = forward
         self._reply_with = reply_with
         self._prepared: dict[int, Prepared] = statements.server.remembered.prepared
-        self._routes: dict[int, Route] = {}
-        self._texts: dict[int, str] = {}  # as the client sent them
-        self._origins: dict[int, Origin] = {}
-        self._secured: dict[int, str] = {}  # as rewritten for row policies
-        self._filled: dict[int, PreparedStatement] = {}  # statements whose arguments are inspected here
+        self._on_server: dict[int, _OnServer] = {}
+        self._local_routes: dict[int, Route] = {}
         self._last = 0
 
     def forget(self) -> None:
-        self._routes.clear()
-        self._texts.clear()
-        self._origins.clear()
-        self._secured.clear()
-        self._filled.clear()
+        self._on_server.clear()
+        self._local_routes.clear()
+
+    def _context(self) -> tuple[Home, int, str]:
+        scope = self._statements.session.current_scope()
+        return scope.home, scope.flags, self._statements.codec
+
+    # --- prepare ---
 
     def com_stmt_prepare(self, payload: bytes) -> None:
         self._last = 0
         sent = self._charsets.decoded(payload[1:])
         route, text = self._statements.routed(sent, several=False)
-        if route.way is RouteKind.HERE:
-            self._here.com_stmt_prepare(payload)
-        elif route.way is RouteKind.BACKEND or route.way is RouteKind.LISTS:
-            if route.written or text is not sent:
-                payload = self._preparing(self._statements.written(text) if route.written else text)
-            self._reply_with(self._prepare(payload, route, text), payload)
-        else:
-            raise unsupported("SET and USE as prepared statements on a cluster")
+        self._when_ready(route, text, partial(self._prepare, payload, sent, route))
 
-    async def _prepare(self, payload: bytes, route: Route, text: str) -> bytes:
-        secured = await self._statements.secured(text) if route.secured else ""
-        if secured:
-            payload = self._preparing(secured)
-        reply = await self._server.whole(payload, _PREPARE)
-        if reply[4] == 0:
-            number = there = int.from_bytes(reply[5:9], "little")
-            while number in self._prepared:  # a previous server has already used this id
-                number += 1
-            origin = self._origins[number] = self._statements.origin(text, route)
-            self._prepared[number] = Prepared(number, there, payload, int.from_bytes(reply[11:13], "little"), origin.database)
-            self._routes[number] = route
-            self._texts[number] = text
-            if secured:
-                self._secured[number] = secured
-                if self._statements.permission.names_hashed(text):
-                    told = _Told(number, self._prepared[number].parameters)
-                    self._filled[number] = PreparedStatement(told, may_set=False)
-            self._last = number
-            reply = reply[:5] + number.to_bytes(4, "little") + reply[9:]
-        return reply
+    def _prepare(self, payload: bytes, sent: str, route: Route, found: Forward | None) -> None:
+        locally = partial(self._prepare_locally, payload, route)
+        if found is None:
+            locally()
+        else:
+            command = payload if found.text is sent else b"\x16" + self._statements.encoded(found.text)
+            self._reply_with(self._prepare_there(command, _OnServer(sent, route, self._context(), found.text is sent)), locally)
+
+    def _prepare_locally(self, payload: bytes, route: Route) -> None:
+        number = self._statements.session.prepared.next_number
+        self._local_routes[number] = replace(route, passes=False) if route.passes else route
+        self._statements.hand_to_session(LOCAL)
+        self._here.com_stmt_prepare(payload)
+
+    async def _prepare_there(self, command: bytes, statement: _OnServer) -> bytes | None:
+        reply = await self._server.whole(command, _PREPARE)
+        if reply[4] != 0:
+            return None if int.from_bytes(reply[5:7], "little") in NOT_UNDERSTOOD else reply
+        session = self._statements.session
+        session.status_counters["Com_stmt_prepare"] += 1
+        number = self._last = session.prepared.take_number()
+        there, parameters = int.from_bytes(reply[5:9], "little"), int.from_bytes(reply[11:13], "little")
+        self._prepared[number] = Prepared(number, there, command, parameters, self._server.remembered.database)
+        self._on_server[number] = statement
+        return reply[:5] + number.to_bytes(4, "little") + reply[9:]
+
+    # --- execute ---
 
     def com_stmt_execute(self, payload: bytes) -> None:
         self._run(payload, self._here.com_stmt_execute)
@@ -109,93 +129,73 @@ class RouterPrepared:
 
     def _run(self, payload: bytes, here: Callable[[bytes], None]) -> None:
         number = self._number(payload)
-        route = self._routes.get(number)
-        if route is None:
-            here(payload)
+        statement = self._on_server.get(number)
+        if statement is None:
+            route = self._local_routes.get(number, LOCAL)
+            self._when_ready(route, "", partial(self._locally, route, here, payload))
             return
-        text, origin = self._texts[number], self._origins[number]
-        self._statements.begin_statement(text)
-        with self._statements.as_prepared(origin):
-            secured = self._statements.must_be_allowed(text, route)
-        if (secured or number in self._secured) and origin.database != self._statements.session.database:
-            raise unsupported("a prepared statement on tables with row policies or HASHED columns after USE, on a cluster")
-        self._statements.asked("Com_stmt_execute")
-        self._statements.count(route)
-        self._statements.go_there()
-        if secured or number in self._secured:
-            self._reply_with(self._run_secured(_with_number(payload, number), number, secured=secured), payload)
-        else:
-            self._prepared[number].begin_execution()
-            self._forward(route, _with_number(payload, number))
+        self._statements.begin_statement(statement.text)
+        route = statement.route if self._passes(statement) else replace(statement.route, passes=False)
+        self._when_ready(route, statement.text, partial(self._execute, number, _with_number(payload, number), here))
 
-    async def _run_secured(self, payload: bytes, number: int, *, secured: bool) -> bytes:
-        """Execute a statement under row policies, whose conditions may have changed since it was prepared."""
-        text = self._texts[number]
-        if number in self._filled:
-            return await self._run_filled(payload, number)
-        written = await self._statements.secured(text) if secured else self._statements.written(text)
-        prepared, server = self._prepared[number], self._server
-        if written != self._secured.get(number):
-            command = self._preparing(written)
-            reply = await server.whole(command, _PREPARE)
-            if reply[4] != 0:
-                return reply
-            server.prepared_again(prepared, command, int.from_bytes(reply[5:9], "little"))
-            self._secured[number] = written
+    def _passes(self, statement: _OnServer) -> bool:
+        """Tell whether an execution may pass through. The server may prepare the text again, in today's modes."""
+        return statement.context == self._context() and self._statements.may_pass(statement.route, statement.text)
+
+    def _locally(self, route: Route, here: Callable[[bytes], None], payload: bytes, found: Forward | None) -> None:
+        self._statements.hand_to_session(route)
+        here(payload)
+
+    def _execute(self, number: int, payload: bytes, here: Callable[[bytes], None], found: Forward | None) -> None:
+        statement, prepared = self._on_server[number], self._prepared[number]
         prepared.begin_execution()
-        return await server.whole(payload, self._routes[number].command)
-
-    async def _run_filled(self, payload: bytes, number: int) -> bytes:
-        """Execute with the arguments substituted, so that this node can hash and compare values for HASHED columns."""
-        if payload[0] != protocol.COM_STMT_EXECUTE:
-            raise unsupported("bulk operations on tables with HASHED columns, on a cluster")
-        await self._server.confirm_catalog()  # a refusal would come after the long data is used up
-        prepared, filled = self._prepared[number], self._filled[number]
+        statement.ran_locally = found is None
+        if found is not None:
+            self._statements.asked("Com_stmt_execute")
+            self._statements.passing(statement.route, statement.text)
+            self._forward(statement.route, payload)
+            return
+        self._statements.hand_to_session(statement.route)
+        if not statement.is_local:
+            home, flags, _ = statement.context
+            self._here.add(self._statements.session.prepared.add_as(number, statement.text, home, flags), statement.text)
+            statement.is_local = True
         for part in prepared.long_data:
-            filled.add_long_data(int.from_bytes(part[5:7], "little"), part[7:], _LONG_DATA_MAX)
-        prepared.long_data.clear()
-        text = self._texts[number]
-        if filled.param_count:
-            arguments = filled.params(payload, self._charsets.client, _LONG_DATA_MAX)
-            text = self._statements.with_arguments(text, arguments)
-        command = self._preparing(await self._statements.secured(text))
-        reply = await self._server.whole(command, _PREPARE)
-        if reply[4] != 0:
-            return reply
-        self._server.prepared_again(prepared, command, int.from_bytes(reply[5:9], "little"))
-        prepared.parameters = 0
-        return await self._server.whole(_EXECUTE % number.to_bytes(4, "little"), self._routes[number].command)
+            self._here.com_stmt_send_long_data(_with_number(part, number))
+        here(prepared.for_local_session(payload))
 
     def plain_route(self, number: int) -> Route | None:
-        """Return the route of a statement whose executions may be forwarded unchanged; see `RouterSession.plain_route`."""
-        route = self._routes.get(number)
-        if route is None or not route.is_plain or number in self._secured:
-            return None
-        if self._origins[number] != self._statements.origin(self._texts[number], route):
-            return None
-        return self._statements.plain_route(self._texts[number], route)
-
-    def text_by_number(self, number: int) -> str:
-        return self._texts[number]
+        """Return the route of a statement whose executions a relay thread may forward."""
+        statement = self._on_server.get(number)
+        return statement.route if statement is not None and not statement.ran_locally and self._passes(statement) else None
 
     def text_of(self, payload: bytes) -> str:
         """Return the client's text of the statement being executed."""
-        return self._texts[self._number(payload)]
+        return self.text_by_number(self._number(payload))
+
+    def text_by_number(self, number: int) -> str:
+        return self._on_server[number].text
+
+    # --- the other commands ---
 
     def com_stmt_fetch(self, payload: bytes) -> None:
-        number = self._number(payload)
-        if number in self._prepared:
-            self._forward(_FETCH, _with_number(payload, number))
-        else:
-            self._here.com_stmt_fetch(payload)
+        self._after_execution(payload, _FETCH, self._here.com_stmt_fetch)
 
     def com_stmt_reset(self, payload: bytes) -> None:
+        prepared = self._prepared.get(self._number(payload))
+        if prepared is not None:
+            prepared.long_data.clear()
+        self._after_execution(payload, _RESET, self._here.com_stmt_reset)
+
+    def _after_execution(self, payload: bytes, route: Route, here: Callable[[bytes], None]) -> None:
+        """Send a command to where the statement has last run."""
         number = self._number(payload)
-        if number in self._prepared:
-            self._prepared[number].long_data.clear()
-            self._forward(_RESET, _with_number(payload, number))
+        statement = self._on_server.get(number)
+        if statement is not None and not statement.ran_locally:
+            self._forward(route, _with_number(payload, number))
         else:
-            self._here.com_stmt_reset(payload)
+            payload = payload if statement is None else _with_number(payload, number)
+            self._when_ready(_OF_THE_NODE, "", partial(self._locally, _OF_THE_NODE, here, payload))
 
     def com_stmt_send_long_data(self, payload: bytes) -> None:
         """Handle COM_STMT_SEND_LONG_DATA, which has no reply."""
@@ -208,16 +208,14 @@ class RouterPrepared:
     def com_stmt_close(self, payload: bytes) -> None:
         """Handle COM_STMT_CLOSE, which has no reply."""
         number = self._number(payload)
-        if number in self._prepared:
-            self._server.close_prepared(number)
-            del self._routes[number], self._texts[number], self._origins[number]
-            self._secured.pop(number, None)
-            self._filled.pop(number, None)
-        else:
+        self._local_routes.pop(number, None)
+        statement = self._on_server.pop(number, None)
+        if statement is None:
             self._here.com_stmt_close(payload)
-
-    def _preparing(self, text: str) -> bytes:
-        return b"\x16" + self._statements.encoded(text)
+            return
+        self._server.close_prepared(number)
+        if statement.is_local:
+            self._here.com_stmt_close(_with_number(payload, number))
 
     def _number(self, payload: bytes) -> int:
         if len(payload) < 5:

@@ -6,11 +6,11 @@ from dataclasses import replace
 from typing import Final
 
 from fauna.bounded_cache import BoundedCache
+from fauna.errors import SqlError
 from fauna.parser import parse_full
 from fauna.parser.normalize import normalize
-from fauna.router.classify import Route, RouteKind, route_of
-from fauna.router.rewrite.dialect import Dialect
-from fauna.router.rewrite.view_locks import locked_by
+from fauna.router.classify import LOCAL, Route, route_of
+from fauna.router.dialect import Dialect
 from fauna.session.status.session_counters import counted_as_sent
 from fauna.session.system_tables import SYSTEM_SCHEMAS
 
@@ -31,7 +31,7 @@ class Routes:
         self._by_text: BoundedCache[tuple[str, int, str], Route] = BoundedCache(TEXTS_MAX)
 
     def find(self, text: str, flags: int, database: str | None) -> Route:
-        """Return the route of a text; raise SqlError if it is invalid or refused."""
+        """Return the route of a text; raise SqlError if a cluster does not support it."""
         system = database.lower() if database and database.lower() in SYSTEM_SCHEMAS else ""
         if len(text) > TEXT_CHARACTERS_MAX:
             return self._by_its_digest(text, flags, system)
@@ -44,20 +44,28 @@ class Routes:
 
     def _by_its_digest(self, text: str, flags: int, system: str) -> Route:
         normalized = normalize(text, flags)
-        if normalized is None:
+        if normalized is None or not normalized.digest:
             return _route(text, flags, system)
         key = (normalized.digest, flags, system)
         route = self._by_digest.get(key)
         if route is None:
             route = _route(normalized.text, flags, system)
+            route = replace(route, digest=normalized.digest) if route.passes else route
             self._by_digest.put(key, route)
         return route
 
 
 def _route(text: str, flags: int, system: str) -> Route:
-    statement = parse_full(text, flags).statement
+    try:
+        statement = parse_full(text, flags).statement
+    except SqlError:
+        return LOCAL  # which reports the error in the client's own words
     route = route_of(statement, system)
-    if route.way in (RouteKind.BACKEND, RouteKind.LISTS):
-        name, written = counted_as_sent(statement), Dialect(text, flags, statement, str).written() is not text
-        return replace(route, written=written, counted=(name,) if name else (), locks=locked_by(statement))
-    return route
+    if not route.passes:
+        return route
+    try:
+        translated = Dialect(text, flags, statement).written() is not text
+    except SqlError:  # MariaDB has no equivalent
+        return replace(route, passes=False)
+    name = counted_as_sent(statement)
+    return replace(route, translated=translated, counted=(name,) if name else ())

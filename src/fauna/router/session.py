@@ -1,190 +1,168 @@
-"""The router session of a client: routes and authorises each text, and records state for restoring on another connection."""
+"""The routing state of a client, and the hand-over between its two paths.
+
+The local session owns all session state. Before a statement passes through, the backend connection gets the database, the
+settings and the open transaction; before the local session runs one, it takes back the outcome and the transaction.
+"""
 
 from __future__ import annotations
 
 import asyncio
-import logging
-from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from collections.abc import Sequence
 from dataclasses import replace
-from functools import partial
 from time import time
-from typing import Final, NamedTuple
+from typing import Final, NamedTuple, cast
 
-from fauna.errors import FaunaError, SqlError, unsupported
-from fauna.parser import ast, parse
-from fauna.parser.ast.accounts import CURRENT_USER
-from fauna.parser.deparse import quote_name
-from fauna.parser.lexer import NO_BACKSLASH_ESCAPES, tokenize
+from fauna.catalog.schema import Table
+from fauna.errors import SqlError, error, without_names
+from fauna.parser import parse_full
 from fauna.parser.raw_text import raw
-from fauna.router import policy_statements, restrictions
-from fauna.router.backend.connection import BackendClosed
+from fauna.plan.context import Warning_
+from fauna.router.backend.catalog_version import CHECKED_ATTEMPTS
+from fauna.router.backend.connection import BackendClosed, BackendConnection
+from fauna.router.backend.key_errors import OF_KEYS, without_hidden_names
+from fauna.router.backend.outcome import FINDS, INSERTS, MAY_GIVE_IDS, Outcome, read_outcome
 from fauna.router.backend.primary_status import PrimaryStatus
 from fauna.router.backend.replicas import Replicas
-from fauna.router.backend.session import AUTOCOMMIT, IN_TRANSACTION, READ, BackendSession, Command
-from fauna.router.backend.text_rows import Row, rows_of
-from fauna.router.backend.user_variables import backend_user_variables
-from fauna.router.classify import HERE, ReadAt, Route, RouteKind, innermost
-from fauna.router.metadata.global_variables import GroupSettings
+from fauna.router.backend.replies import replies_of
+from fauna.router.backend.session import IN_TRANSACTION, READ, BackendSession
+from fauna.router.backend.session_state import BackendSessionState
+from fauna.router.classify import LOCAL, Route, combined
+from fauna.router.dialect import Dialect
 from fauna.router.metadata.kills import Kills
-from fauna.router.metadata.routine_ddl import Effects, RoutineDdl
-from fauna.router.metadata.schema_log import SchemaLog
-from fauna.router.metadata.schema_tracker import Named
-from fauna.router.privileges import PrivilegeChecker, on_one_catalog
-from fauna.router.rewrite import view_locks
-from fauna.router.rewrite.dialect import Dialect
-from fauna.router.rewrite.hashed_columns import HashedText, Matches
-from fauna.router.rewrite.key_errors import without_hidden_names
-from fauna.router.rewrite.plain_text import may_have_comments, without_comments
-from fauna.router.rewrite.row_security import SecuredText
-from fauna.router.rewrite.row_views import FORBIDDEN, REFUSED, RowViews
-from fauna.router.rewrite.stored_definitions import StoredDefinitions
-from fauna.router.rewrite.view_barriers import BarrierText, reads_guarded_view
+from fauna.router.pass_through import PassThrough
+from fauna.router.plain_text import may_have_comments, must_have_plain_names, without_comments
+from fauna.router.privileges import PrivilegeChecker
 from fauna.router.route_cache import Routes
-from fauna.router.set_statement import NAMES, assignments, literal
+from fauna.router.row_link import RowLink
+from fauna.rowstore.statements import Transaction
 from fauna.session import lifecycle
-from fauna.session.accounts import routine_grants
-from fauna.session.accounts.names import definer_named
 from fauna.session.charset import UTF8MB4, charset_named
-from fauna.session.evaluation import evaluate
-from fauna.session.privileges.definers import with_kept_clauses
 from fauna.session.privileges.restrictions import must_go_on
 from fauna.session.session import Session
-from fauna.sqltypes import CHARS, SqlType, Stored
 
-log = logging.getLogger("fauna")
-# Settings that every backend session gets first, regardless of the server's defaults.
-_FIRST: Final = (NAMES, "sql_mode", "time_zone", "innodb_snapshot_isolation")
-_PLAIN_READ: Final = Route(RouteKind.BACKEND)
-_DIAGNOSTICS_READ: Final = Route(RouteKind.BACKEND, read_at=ReadAt.PREVIOUS)
-"""The route of SHOW WARNINGS and SHOW ERRORS after a statement that ran on a data node."""
-_OF_TRANSACTIONS: Final = IN_TRANSACTION | AUTOCOMMIT
+_IN_READ_ONLY_TRANSACTION: Final = 0x2000
 _UTF8: Final = ("utf8mb4", "utf8mb3")
-_SYNTAX: Final = 1064
-
-
-class Origin(NamedTuple):
-    """The context in which a statement was prepared.
-
-    database    the session's database
-    quoting     `RouterSession.quoting_changes`; None for a text that parses alike in all modes and character sets
-    definition  for DDL, its text and the form in which the data node may store it
-    """
-
-    database: str | None
-    quoting: int | None
-    definition: tuple[str, str] | None = None
+_WIDE: Final = ("utf16", "utf16le", "utf32", "ucs2")
+_ACCEPTED_MAX: Final = 4096
 
 
 class Forward(NamedTuple):
-    """A text to forward in place of the client's.
-
-    server      a backend session other than the client's
-    authorised  the statement that runs, if `text` is a rewriting of it or an EXECUTE
-    """
+    """A text to forward, and the backend session for it if that is not the client's on the primary."""
 
     route: Route
     text: str
     server: BackendSession | None = None
-    authorised: str = ""
 
 
 class Shared(NamedTuple):
-    """The components that all clients of a query node share."""
+    """The components that all clients of a query node share. accepted: assignments that the servers are known to accept."""
 
     routes: Routes
-    definitions: SchemaLog
-    settings: GroupSettings
+    pass_through: PassThrough
     kills: Kills
     replicas: Replicas
-    row_views: RowViews
     status: PrimaryStatus
+    accepted: set[str]
 
 
 class RouterSession:
-    """The routing state of one client.
+    """The routing state of one client. Only the event loop uses it, except that a long text is routed in a thread.
 
-    session          the local session, which answers what the data node does not
-    server           the client's session on the data node
-    reads_replicas   the client has asked for replica reads
-    quoting_changes  the number of changes to ANSI_QUOTES, NO_BACKSLASH_ESCAPES or the character set
+    session    the local session
+    server     the client's session on the primary
+    is_synced  the backend session has all state that a passed-through statement needs
     """
 
-    def __init__(self, session: Session, server: BackendSession, shared: Shared) -> None:
+    def __init__(self, session: Session, capabilities: int, shared: Shared) -> None:
+        assert session.remote is not None
         self.session = session
-        self.server = server
-        self.permission = PrivilegeChecker(session, shared.definitions.hashed_tables)
-        self._stored = StoredDefinitions(session, shared.definitions.hashed_tables)
-        self._routine_ddl = RoutineDdl(session)
-        self.settings = shared.settings
+        self._store = session.remote
+        self._link = link = cast(RowLink, session.remote.server)
+        self.server = server = link.backend
         self.kills = shared.kills
         self.status = shared.status
-        self._loop = asyncio.get_running_loop()
-        self._stopping: asyncio.Task[None] | None = None
-        self._replicas = shared.replicas
+        self._shared = shared
+        self._permission = PrivilegeChecker(session)
         self._reader: BackendSession | None = None  # at a replica
-        self._at_replica = self._previous_at_replica = False  # where the current and the previous statement ran
-        self._routes = shared.routes
-        self.definitions = shared.definitions
-        self._row_views = shared.row_views
-        self._last = HERE
-        self.quoting_changes = 0
-        server.remembered.database = session.database
+        self._answered = server  # where the last statement passed through
+        self._reading: asyncio.Task[None] | None = None
+        self._refused: dict[str, str] = {}  # settings that the server does not accept
+        self._lost: set[str] = set()  # functions whose values were lost with a connection
+        self._lost_id = 0
+        self._forwarded = False
+        self.is_synced = False
+        server.capabilities = capabilities
         server.telling = self._telling
-        self.begin()
-
-    def begin(self) -> None:
-        """Set up the state of a new connection, keeping the database."""
-        self.reads_replicas = False
-        remembered = self.server.remembered
-        remembered.keep_settings(assignments(self.session, (*_FIRST, *self.settings.of_sessions)))
-        if self.session.variables.values["max_statement_time"]:  # the account has a limit
-            remembered.keep_settings(assignments(self.session, ["max_statement_time"]))
+        server.leaving = self._leaving
 
     # --- routing ---
 
-    def must_be_allowed(self, text: str, route: Route) -> bool:
-        """Check privileges before each forwarded execution, raising SqlError; return whether row policies apply."""
-        session = self.session
-        self.must_go_on(text)
-        checked = session.security.granted_privileges is not None or bool(route.calls) or self.definitions.needs_checks()
-        secured = checked and self.permission.check_privileges(text, session.scope.flags)
-        if route.defines:
-            policy_statements.must_keep(session, self._defined(route), innermost(parse(text, session.scope.flags)))
-        if route.calls:
-            self._routine_ddl.check(route.calls)
-        if route.locks:
-            view_locks.must_lock(session.catalog, route.locks, session.database or "", self.definitions.is_materialised)
-        return secured
-
-    def must_go_on(self, text: str) -> None:
-        """Check a restricted session before a statement that bypasses the local session; raise error 1820, 1226 or 1927."""
-        if self.session.security.restricted:
-            must_go_on(self.session, text, again=False)
-
     def routed(self, text: str, *, several: bool) -> tuple[Route, str]:
-        """Return the route of a client's text, and the text that was authorised for it: only that may go to the server.
+        """Return the route of a client's text and, if it passes through, the only text that may be sent for it.
 
-        several: the client may send more than one statement in a text.  SqlError for what the client may not do."""
-        if several and ";" in text:
-            texts = self.session.split(text)
-            if len(texts) > 1:
-                found = [self.routed(each, several=False) for each in texts]
-                if self.session.security.granted_privileges is not None:
-                    restrictions.check_several(self.session, [(route, text) for route, text in found if route.after])
-                return _of_all([route for route, _ in found]), ";".join([text for _, text in found])
+        several: the client may send more than one statement in a text.  Raise SqlError if a cluster does not support it."""
+        if several and ";" in text and len(texts := self.session.split(text)) > 1:
+            found = [self._routed(each) for each in texts]
+            if not all(route.passes for route, _ in found):
+                return LOCAL, text
+            return combined([route for route, _ in found]), ";".join([each for _, each in found])
+        return self._routed(text)
+
+    def _routed(self, sent: str) -> tuple[Route, str]:
         session = self.session
-        if session.security.granted_privileges is not None and session.variables.values["character_set_client"] not in _UTF8:
-            restrictions.check_charset(session, text)
-        if not may_have_comments(text):
-            return self._route(text), text
-        plain = without_comments(text, session.scope.flags)
+        flags = session.current_scope().flags
         try:
-            return self._route(plain), plain
-        except SqlError as problem:
-            if problem.errno == _SYNTAX:
-                parse(text, session.scope.flags)  # its error quotes what the client wrote
-            raise
+            text = without_comments(sent, flags) if may_have_comments(sent) else sent
+        except SqlError:
+            return LOCAL, sent
+        route = self._shared.routes.find(text, flags, session.database)
+        if not route.passes:
+            return route, sent
+        if not self.may_pass(route, text):
+            return replace(route, passes=False), sent
+        return route, Dialect(text, flags, parse_full(text, flags).statement).written() if route.translated else text
+
+    def may_pass(self, route: Route, text: str) -> bool:
+        """Tell whether the session's state, the catalog and the account allow a statement to pass through now."""
+        session = self.session
+        transactions, values = session.transactions, session.variables.values
+        if transactions.current is not None and not transactions.current.is_open:  # a passed-through statement has aborted it
+            transactions.rollback()
+        if transactions.explicit:
+            if route.controls or transactions.read_only and route.command.writes:
+                return False
+        elif transactions.next.isolation is not None or transactions.next.read_only is not None:
+            return False
+        if route.controls and (self._store.holds_table_locks or values["completion_type"] != "NO_CHAIN"):
+            return False
+        if values["plan_all_statements"] or values["insert_id"] or values["rand_seed1"] or values["rand_seed2"]:
+            return False
+        if self._refused and self._refused == self._link.settings.for_pass_through() or values["character_set_results"] in _WIDE:
+            return False
+        if not self._shared.pass_through.allows(session, route):
+            return False
+        return session.security.granted_privileges is None or route.controls or self._is_authorised(route, text)
+
+    def _is_authorised(self, route: Route, text: str) -> bool:
+        """Check a statement of an account without all privileges, which MariaDB must read exactly as the binder does."""
+        session = self.session
+        charset, flags = session.variables.values["character_set_client"], session.scope.flags
+        if route.nests_with or charset == "swe7" and not text.isascii():
+            return False
+        if charset not in _UTF8 and not text.isascii():
+            try:
+                must_have_plain_names(text, flags)
+            except SqlError:
+                return False
+        return self._permission.allows(text, flags)
+
+    def plain_route(self, text: str) -> Route | None:
+        """Return the route if a relay thread may forward the text unchanged until the catalog or the privileges change."""
+        try:
+            route, sent = self._routed(text)
+        except SqlError:
+            return None
+        return route if route.passes and sent is text else None
 
     @property
     def codec(self) -> str:
@@ -194,112 +172,10 @@ class RouterSession:
     def encoded(self, text: str) -> bytes:
         return raw(text, self.codec)
 
-    def origin(self, text: str, route: Route) -> Origin:
-        """Record what the meaning of a statement that is prepared now depends on."""
-        reads_alike = text.isascii() and '"' not in text and "\\" not in text
-        definition = (text, self._as_stored(text)) if route.defines else None
-        return Origin(self.session.database, None if reads_alike else self.quoting_changes, definition)
-
-    def _as_stored(self, text: str) -> str:
-        if self.session.security.granted_privileges is None:
-            return text
-        return on_one_catalog(self.session, lambda: self._stored.stored(text))
-
-    def _must_define_alike(self, origin: Origin) -> None:
-        if origin.definition is not None and self._as_stored(origin.definition[0]) != origin.definition[1]:
-            raise unsupported("a prepared DDL statement after a change of the privileges that it needs, on a cluster")
-
-    @contextmanager
-    def as_prepared(self, origin: Origin) -> Iterator[None]:
-        """Resolve names as the server does for a prepared statement.
-
-        Error 1235 when the server may have prepared it again in another mode than the one that it was authorised in."""
-        session = self.session
-        if session.security.granted_privileges is not None and origin.quoting not in (None, self.quoting_changes):
-            raise unsupported("a prepared statement after a change of its quoting mode or character set, on a cluster")
-        database = session.database
-        if database == origin.database:
-            self._must_define_alike(origin)
-            yield
-            return
-        session.database = origin.database
-        session.scope_changed()
-        try:
-            self._must_define_alike(origin)
-            yield
-        finally:
-            session.database = database
-            session.scope_changed()
-
-    def _route(self, text: str) -> Route:
-        session = self.session
-        flags = session.scope.flags
-        route = self._routes.find(text, flags, session.database)
-        if session.security.granted_privileges is not None and route.way is RouteKind.LISTS:
-            route = HERE
-        if route.way is RouteKind.BACKEND or route.way is RouteKind.LISTS:
-            if self.must_be_allowed(text, route):
-                route = replace(route, secured=True)
-            if session.security.granted_privileges is not None and (
-                route.defines and self._as_stored(text) is not text or self.permission.needs_barrier
-            ):
-                route = replace(route, written=True)
-        elif route.way is not RouteKind.HERE:
-            self.must_go_on(text)
-        if route.way is RouteKind.LAST:
-            return self._last
-        if route.way is RouteKind.HERE:
-            self.stay_here()
-        else:
-            self.go_there()
-        return route
-
-    def plain_route(self, text: str, route: Route | None = None) -> Route | None:
-        """Return the route if the text may be forwarded unchanged until the catalog or privileges change; else None.
-
-        The session must not be restricted.  `route` is the route with which the text was prepared.
-        """
-        try:
-            if without_comments(text, self.session.scope.flags) is not text:
-                return None
-            route = route or self._routes.find(text, self.session.scope.flags, self.session.database)
-            if not route.is_plain or self.must_be_allowed(text, route):
-                return None
-            return None if self.session.security.granted_privileges is not None and self.permission.needs_barrier else route
-        except SqlError:
-            return None
-
-    def wants_replica(self, route: Route) -> bool:
-        """Return whether a replica should run the statement.
-
-        A replica runs only plain reads outside transactions, and only while the session has no temporary tables or locks and
-        has called no procedure. A query for diagnostics follows the previous statement."""
-        if route.read_at is ReadAt.PREVIOUS:
-            return self._previous_at_replica and route.is_plain
-        state = self.server.remembered
-        return (
-            route.read_at is ReadAt.REPLICA and route.is_plain and not (state.lost or state.called)
-            and self.server.status & _OF_TRANSACTIONS == AUTOCOMMIT
-        )  # fmt: skip
-
-    async def at_replica(self, route: Route, text: str) -> Forward:
-        if self._reader is None or self._reader.ended or self._reader.remembered.settings != self.server.remembered.settings:
-            self.leave_replica()
-            self._reader = self._replicas.session(self.server)
-        # Waiting for the replica is a statement too, which would replace the previous statement's diagnostics.
-        is_connected = route.read_at is ReadAt.PREVIOUS and self._reader.backend is not None
-        self._at_replica = is_connected or await self._replicas.ready(self._reader)
-        return Forward(_PLAIN_READ, text, self._reader if self._at_replica else None)
-
-    def leave_replica(self) -> None:
-        """End the replica session, whose state is outdated or no longer needed."""
-        if self._reader is not None:
-            self._reader.end()
-            self._reader = None
+    # --- a statement ---
 
     def begin_statement(self, text: str) -> None:
         """Run the prologue for a statement. `end_statement` or `hand_to_session` must follow."""
-        self._previous_at_replica, self._at_replica = self._at_replica, False
         lifecycle.begin(self.session, text, (), True, time(), True).is_unsent = True
 
     def end_statement(self) -> None:
@@ -310,224 +186,215 @@ class RouterSession:
             session.routed = None
             lifecycle.end(session, statement, 1)
 
-    def hand_to_session(self) -> None:
-        """Leave the statement to the local session, which begins and ends it itself."""
-        self.session.routed = None
-        self.stay_here()
-
-    def count(self, route: Route, times: int = 1) -> None:
-        """Count a forwarded statement for SHOW STATUS."""
-        for name in route.counted:
-            self.session.status_counters[name] += times
-
     def asked(self, counter: str, times: int = 1) -> None:
         """Count a client's commands.  `counter` is `ASKED` for texts, else the counter of executions."""
         self.session.status_counters[counter] += times
         self.session.instance.sessions.counters.questions += times
 
-    def go_there(self) -> None:
-        """Note that the data node runs the statement, so that an interrupt stops it there."""
-        self._last = _DIAGNOSTICS_READ
-        self.session.watch.stop_waiting = self._stop
-
-    def _stop(self) -> None:
-        """Stop the statement on the data node.  Any thread may call this."""
-        self._loop.call_soon_threadsafe(self._stop_there)
-
-    def _stop_there(self) -> None:
-        self._stopping = self._loop.create_task(self.kills.stop(self.server))
-
-    def stay_here(self) -> None:
-        """Note that the local session runs the statement."""
-        self._last = HERE
-        self.session.transactions.status_elsewhere = self.server.status & _OF_TRANSACTIONS
-
-    def written(self, text: str) -> str:
-        """Rewrite the text in MariaDB's dialect, with this client's identity in place of functions that ask for it."""
+    def passing(self, route: Route, text: str, server: BackendSession | None = None) -> None:
+        """Admit a statement that is about to pass through; raise error 1820, 1226 or 1927 for a restricted session."""
         session = self.session
-        flags = session.scope.flags
-        statement = parse(text, flags)
-        if session.security.granted_privileges is not None:
-            safe = self._as_stored(text) if isinstance(innermost(statement), (ast.CreateView, ast.CreateProcedure)) else text
-            if reads_guarded_view(session, statement):
-                safe = BarrierText(session, safe, None).written()
-            if safe is not text:
-                text, statement = safe, parse(safe, flags)
-        return Dialect(text, flags, statement, self._value_of).written()
+        if session.security.restricted:
+            must_go_on(session, text, again=False)
+        if session.routed is not None:
+            session.routed.digest = route.digest
+        session.watch.stop_waiting = self._link.stop
+        self.count(route, 1, server)
 
-    async def secured(self, text: str) -> str:
-        """Rewrite like `written`, adding row policies and hashes for HASHED columns, and create the helper objects needed."""
-        matches: Matches = {}
-        if self.definitions.hashed_tables():
-            hashed = HashedText(self.session, text, self._ask)
-            await hashed.write()
-            text, matches = hashed.text, hashed.matches
-        return await self._with_policies(text, matches)
+    def count(self, route: Route, times: int, server: BackendSession | None = None) -> None:
+        """Record statements that have passed through."""
+        for name in route.counted:
+            self.session.status_counters[name] += times
+        self._answered = server or self.server
+        self._answered.unread |= route.outcome | (MAY_GIVE_IDS if route.outcome & INSERTS and self._may_give_ids(route) else 0)
+        self._forwarded = True
 
-    def with_arguments(self, text: str, arguments: Sequence[tuple[SqlType, Stored]]) -> str:
-        """Return a prepared statement's text with the arguments in place of its markers."""
-        flags = self.session.scope.flags
-        markers = [token for token in tokenize(text, flags) if token.key == "?"]
-        for marker, (sql_type, value) in zip(reversed(markers), reversed(arguments), strict=True):
-            written = literal(sql_type, value)
-            if isinstance(value, str) and sql_type.kind in CHARS:
-                plain = value.replace("'", "''")
-                written = f"'{plain if flags & NO_BACKSLASH_ESCAPES else plain.replace(chr(92), chr(92) * 2)}'"
-            text = text[: marker.start] + written + text[marker.end :]
-        return text
-
-    async def _ask(self, query: str) -> Sequence[Row]:
-        """Run a query in the client's own session on the data node."""
-        text = await self._with_policies(query, None)
-        reply = await self.server.whole(b"\x03" + self.encoded(text), READ)
-        return rows_of(reply, self.server.deprecate_eof)
-
-    async def _with_policies(self, text: str, matches: Matches | None) -> str:
-        found, written = on_one_catalog(self.session, lambda: self._secured_text(text, matches))
-        for table, columns in found.checked:
-            await self._row_views.must_have_no_trigger(table, columns, self.definitions.number)
-        for view in found.views:
-            await self._row_views.have(view)
-        if FORBIDDEN in written:
-            await self._row_views.have_function()
-        return self.written(written)
-
-    def _secured_text(self, text: str, matches: Matches | None) -> tuple[SecuredText, str]:
-        if matches is not None and self.session.storage.catalog is not self.permission.catalog:
-            self.permission.check_privileges(text, self.session.scope.flags)
-        found = SecuredText(self.session, text, matches)
-        written = found.written()
-        if written is not text:
-            restrictions.must_hide_nothing(self.session)
-        return found, written
+    def _may_give_ids(self, route: Route) -> bool:
+        if len(route.written) != 1:
+            return True
+        schema, name = route.written[0]
+        table = self.session.storage.catalog.relation(schema or self.session.database or "", name)
+        if not isinstance(table, Table):
+            return True
+        auto = table.auto_column
+        return auto is not None and (route.insert_columns is None or auto.name.lower() in route.insert_columns)
 
     def _telling(self, reply: bytes, errno: int) -> bytes:
         """Remove the names that the client may not see from a reply that ends with this error."""
-        if errno == REFUSED:
-            return self._row_views.named(reply)
         granted_privileges = self.session.security.granted_privileges
         return reply if granted_privileges is None else without_hidden_names(reply, errno, granted_privileges)
 
-    def _value_of(self, function: str) -> str:
-        return literal(*evaluate(self.session, ast.Call(function)))
+    # --- from the local session to the server ---
 
-    # --- afterwards --------------------------------------------------------------------------------------------------------
+    async def sync(self) -> bool:
+        """Give the backend session the local one's state. Return False if the server does not accept its settings."""
+        server, link, session = self.server, self._link, self.session
+        remembered, wanted = server.remembered, link.settings.for_pass_through()
+        changes = {name: assignment for name, assignment in wanted.items() if remembered.settings.get(name) != assignment}
+        await self._enter_database()
+        if server.backend is None and not server.running and self._shared.accepted.issuperset(changes.values()):
+            remembered.settings |= changes  # the pool sets them on the next connection
+        elif changes or link.has_written:
+            reply = await self._internal(b"\x03SET " + ", ".join([*changes.values(), "last_insert_id=0"]).encode())
+            if reply[4] == 0xFF:
+                self._refused = wanted
+                return False
+            remembered.settings |= changes
+            if len(self._shared.accepted) < _ACCEPTED_MAX:
+                self._shared.accepted.update(changes.values())
+        link.has_written, self._refused = False, {}
+        if session.transactions.explicit:
+            transaction = cast(Transaction, session.transactions.for_reading())
+            if unsent := transaction.unsent():
+                transaction.sent(replies_of(await self._internal(b"\x03" + ";".join(unsent).encode()), server.deprecate_eof))
+        self.is_synced = True
+        return True
 
-    async def after(self, route: Route, text: str, reply: bytes) -> bytes:
-        """Record a statement's effects before the client gets the end of its reply."""
-        backend = self.server.backend
-        done = backend is not None and not backend.end.error
-        self.server.remembered.called |= bool(route.calls)
+    async def _internal(self, payload: bytes) -> bytes:
+        """Run a command of the router's own, which leaves the statement's catalog version for the command that follows."""
+        server = self.server
+        version = server.take_catalog_version()
         try:
-            for each in self.session.split(text) if route.defines else ():
-                await asyncio.to_thread(self._announce_ddl, each, done=done)
-            if route.calls and any(effects := self._routine_ddl.effects(route.calls)):  # also after an error: DDL commits
-                await asyncio.to_thread(self._note_call, effects)
-        except (FaunaError, BackendClosed) as problem:  # the statement has run even if other nodes do not know
-            log.warning("could not announce a DDL statement to the query nodes: %s", problem)
-        if done:
-            lost = self.server.remembered.lost
-            for each in route.takes:
-                lost.pop(each, None)
-            lost |= dict.fromkeys(route.leaves)
-            if route.variables:
-                there = await backend_user_variables(self.server, route.variables)
-                self.server.remembered.variables |= there
-            if self.session.security.granted_privileges is not None and (route.leaves or route.takes):
-                self._follow_temporary_tables(text)
-        return reply
+            return await server.whole(payload, READ)
+        finally:
+            server.put_catalog_version(version)
 
-    def _follow_temporary_tables(self, text: str) -> None:
-        """Keep an empty local copy of each temporary table, against which statements are checked."""
-        session = self.session
-        for each in session.split(text):
-            statement = innermost(parse(each, session.scope.flags))
-            if isinstance(statement, ast.CreateTable) and statement.temporary:
-                if not statement.if_not_exists:
-                    self._drop_temporary(statement.table)  # a failover may have left the copy behind
-                session.execute(each, inline=False)
-            elif isinstance(statement, ast.DropTable):
-                for name in statement.tables:
-                    self._drop_temporary(name)
-
-    def _drop_temporary(self, table: ast.TableName) -> None:
-        named = Named(table.schema or self.session.database or "", table.name)
-        if named[:2] in self.session.temporaries.by_name:
-            self.session.execute(f"DROP TEMPORARY TABLE {named}", inline=False)
-
-    def _announce_ddl(self, text: str, *, done: bool) -> None:
-        """Announce a statement's changes to all query nodes.  This blocks, so it runs in a thread."""
-        route = self._routes.find(text, self.session.scope.flags, self.session.database)
-        if not route.defines:
+    async def _enter_database(self) -> None:
+        database, server = self.session.database, self.server
+        if database is None or database == server.remembered.database or self.session.catalog.database(database) is None:
             return
-        statement, defined = innermost(parse(text, self.session.scope.flags)), self._defined(route)
-        if done and isinstance(statement, ast.RenameTable):
-            for before, after in zip(defined[::2], defined[1::2], strict=True):
-                self.definitions.renamed(before, after)
-        self.definitions.changed(defined, self._definer(statement, defined[0]) if done else "")
-        if done and (isinstance(statement, ast.DropTable) or not defined[0].name):  # or it replaces a database
-            self.definitions.forget_options(defined)
-        if done and isinstance(statement, ast.CreateProcedure):
-            routine_grants.routine_made(self.session, statement)
-        elif done and isinstance(statement, ast.DropProcedure):
-            routine_grants.routine_dropped(self.session, statement)
+        if server.backend is not None:
+            reply = await self._internal(b"\x02" + database.encode("utf-8", "surrogateescape"))
+            if reply[4] == 0xFF or server.backend is None:
+                raise error("BAD_DB", database)
+            server.backend.database = database
+        server.remembered.database = database
 
-    def may_define(self, route: Route) -> bool:
-        """Tell whether a statement is DDL, or calls a procedure that is known to have some."""
-        return bool(route.defines or route.calls and self._routine_ddl.effects(route.calls).statements)
+    def wants_replica(self, route: Route) -> bool:
+        """Tell whether the client has asked for replica reads, and this is a read outside a transaction and without locks."""
+        if not route.is_repeatable or self.session.variables.values["read_from"] != "replica":
+            return False
+        is_free = self.server.status & IN_TRANSACTION == 0 and self.session.transactions.autocommit
+        return is_free and not (self.session.transactions.explicit or self.server.remembered.lost)
 
-    def _note_call(self, effects: Effects) -> None:
-        """Announce the changes of a procedure's DDL to all query nodes.  This blocks, so it runs in a thread."""
-        definers = {}
-        for statement, names, definer in effects.statements:
-            if isinstance(statement, ast.CreateView):
-                user, _, host = definer.rpartition("@")
-                given = None if statement.definer == CURRENT_USER else statement.definer
-                definers[names[0]] = self._definer_clause(given or ((user, host) if definer else CURRENT_USER))
-        named = [name for each in effects.statements for name in each.names]
-        self.definitions.may_have_changed(named, definers, unknown=effects.unknown)
+    async def at_replica(self) -> BackendSession | None:
+        """Return a replica session that has all writes of this node's clients, or None."""
+        reader, mine = self._reader, self.server.remembered
+        if reader is None or reader.ended or reader.remembered != BackendSessionState(mine.database, mine.settings):
+            self.leave_replica()
+            reader = self._reader = self._shared.replicas.session(self.server)
+            reader.leaving = self._leaving
+        reader.unread = 0  # the next read replaces all of a read's outcome
+        return reader if await self._shared.replicas.ready(reader) else None
 
-    def _definer_clause(self, given: tuple[str, str]) -> str:
-        """Return the DEFINER clause; a role has no host."""
-        user, host = definer_named(self.session, given)
-        return f"DEFINER={quote_name(user)}" + (f"@{quote_name(host)}" if host else "")
+    def leave_replica(self) -> None:
+        """End the replica session, whose state is outdated or no longer needed."""
+        if self._reader is not None:
+            self._reader.end()
+            self._reader = None
 
-    def _defined(self, route: Route) -> list[Named]:
-        return [Named(database or self.session.database or "", *rest) for database, *rest in route.defines]
+    def is_switching(self, to_replica: bool) -> bool:
+        """Tell whether the outcome of earlier statements is on another server than the one that runs the next."""
+        return bool(self._answered.unread) and (self._answered is not self.server) != to_replica
 
-    def _definer(self, statement: ast.Statement, named: Named) -> str:
-        """Return the definer clauses, as in CREATE, of the view or procedure that the statement creates."""
-        if not isinstance(statement, (ast.CreateView, ast.CreateProcedure)):
-            return ""
-        if isinstance(statement, ast.CreateView):
-            statement = with_kept_clauses(self.session, statement)
-        catalog = self.session.storage.catalog
-        find = catalog.relation if isinstance(statement, ast.CreateView) else partial(catalog.routine, statement.kind)
-        if statement.if_not_exists and find(named.database, named.name) is not None:
-            return ""
-        security = f" SQL SECURITY {statement.security}" if isinstance(statement, ast.CreateView) else ""
-        algorithm = ""
-        if isinstance(statement, ast.CreateView) and self._stored.is_read_only(statement):
-            algorithm = f"ALGORITHM={statement.algorithm} "  # the server has another one
-        return f"{algorithm}{self._definer_clause(statement.definer or CURRENT_USER)}{security}"
+    # --- from the server to the local session ---
 
+    @property
+    def owes_outcome(self) -> bool:
+        return bool(self._answered.unread) or self._reading is not None and not self._reading.done()
 
-def _of_all(routes: list[Route]) -> Route:
-    """Return the combined route of a multi-statement text."""
-    if all(route.way is RouteKind.HERE for route in routes):
-        return HERE
-    if any(route.way not in (RouteKind.BACKEND, RouteKind.LISTS) or route.written or route.secured for route in routes):
-        raise unsupported("SET, USE or a statement that the query node executes itself, in a multi-statement query")
-    command = Command(
-        writes=any(route.command.writes for route in routes), commits=any(route.command.commits for route in routes)
-    )
-    return Route(
-        RouteKind.BACKEND,
-        command,
-        tuple([name for route in routes for name in route.variables]),
-        tuple([each for route in routes for each in route.leaves]),
-        tuple([each for route in routes for each in route.takes]),
-        tuple([each for route in routes for each in route.defines]),
-        calls=tuple([each for route in routes for each in route.calls]),
-        counted=tuple([name for route in routes for name in route.counted]),
-    )
+    async def take_outcome(self) -> None:
+        """Bring the local session's diagnostics up to date."""
+        answered = self._answered
+        answered.recall()
+        if answered.unread:
+            self._leaving(answered, answered.backend)
+        if self._reading is not None:
+            await asyncio.shield(self._reading)
+
+    def _leaving(self, server: BackendSession, backend: BackendConnection | None) -> None:
+        """Start reading a connection's outcome. Whoever uses or closes the connection next waits for `backend.reading`."""
+        flags, server.unread = server.unread, 0
+        self._reading = asyncio.get_running_loop().create_task(self._read(backend, flags, self._reading))
+        if backend is not None:
+            backend.reading = self._reading
+
+    async def _read(self, backend: BackendConnection | None, flags: int, earlier: asyncio.Task[None] | None) -> None:
+        outcome, last_id = None, backend.end.insert_id if backend is not None else 0
+        try:
+            outcome = await read_outcome(backend) if backend is not None else None
+        except (BackendClosed, SqlError):
+            pass
+        if earlier is not None:
+            await earlier
+        if outcome is not None:
+            self._apply(outcome, flags)
+        else:
+            self._lose(flags, last_id)
+
+    def _apply(self, outcome: Outcome, flags: int) -> None:
+        session = self.session
+        diagnostics, context = session.diagnostics, session.new_context(storing=False)
+        diagnostics.row_count = outcome.row_count
+        self._lost.discard("ROW_COUNT")
+        if flags & FINDS:
+            diagnostics.found_rows = outcome.found_rows
+            self._lost.discard("FOUND_ROWS")
+        if flags & INSERTS and outcome.insert_id:
+            diagnostics.last_insert_id = outcome.insert_id
+        codec = (charset_named(str(session.variables.values["character_set_results"])) or UTF8MB4).codec
+        context.warnings = [self._warning(row, codec) for row in outcome.warnings]
+        context.warnings_count = outcome.warnings_count
+
+    def _warning(self, row: Sequence[bytes | None], codec: str) -> Warning_:
+        level, number, message = [(cell or b"").decode(codec, "replace") for cell in row]
+        if int(number) in OF_KEYS and self.session.security.granted_privileges is not None:
+            message = without_names(SqlError(int(number), "", message)).message
+        return Warning_(level, int(number), message)
+
+    def _lose(self, flags: int, last_id: int) -> None:
+        """Keep what the OK packets have told of an outcome whose connection is gone, and remember what they have not."""
+        diagnostics = self.session.diagnostics
+        self.session.new_context(storing=False)
+        self._lost |= {"ROW_COUNT", "FOUND_ROWS"} if flags & FINDS else {"ROW_COUNT"}
+        if flags & INSERTS and last_id and flags & MAY_GIVE_IDS:
+            self._lost.add("LAST_INSERT_ID")
+            self._lost_id = diagnostics.last_insert_id
+        elif flags & INSERTS and last_id:
+            diagnostics.last_insert_id = last_id
+
+    def hand_to_session(self, route: Route) -> None:
+        """Leave the statement to the local session, which begins and ends it itself. No outcome may be owed."""
+        session = self.session
+        session.routed = session.watch.stop_waiting = None
+        self.is_synced = False
+        self.server.begin_routing(CHECKED_ATTEMPTS)
+        if self._forwarded:
+            self._forwarded = False
+            self.adopt_transaction()
+        if self._lost:
+            self._must_not_ask_for_lost(route)
+
+    def adopt_transaction(self) -> None:
+        """Let the local session continue, or forget, the transaction that passed-through statements have left."""
+        transactions, server = self.session.transactions, self.server
+        if transactions.current is not None and not transactions.current.is_open:
+            transactions.rollback()
+        if server.has_transaction:
+            if not transactions.explicit:
+                transactions.begin(read_only=bool(server.status & _IN_READ_ONLY_TRANSACTION))
+            cast(Transaction, transactions.for_reading()).begun = True
+
+    def _must_not_ask_for_lost(self, route: Route) -> None:
+        if self.session.diagnostics.last_insert_id != self._lost_id:
+            self._lost.discard("LAST_INSERT_ID")
+        asked = self._lost & route.asks
+        self._lost &= {"LAST_INSERT_ID"} - asked
+        if asked:
+            raise error("SESSION_LOST", ", ".join([f"the value of {name}()" for name in sorted(asked)]))
+
+    def forget(self) -> None:
+        """Start over after COM_RESET_CONNECTION."""
+        self.server.forget()
+        self.leave_replica()
+        self._answered, self._refused, self._lost, self.is_synced, self._forwarded = self.server, {}, set(), False, False

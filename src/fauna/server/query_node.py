@@ -9,6 +9,7 @@ import asyncio
 import contextlib
 import signal
 import ssl
+from dataclasses import replace
 from functools import partial
 
 import uvloop
@@ -23,7 +24,6 @@ from fauna.router.backend.pool import Pool
 from fauna.router.backend.primary_status import PrimaryStatus
 from fauna.router.backend.reachability import Reachability
 from fauna.router.backend.replicas import Replicas
-from fauna.router.backend.session import BackendSession
 from fauna.router.commands import RouterCommands
 from fauna.router.http_session import CAPABILITIES, RouterHttpSession
 from fauna.router.metadata.accounts import GroupAccounts
@@ -33,9 +33,9 @@ from fauna.router.metadata.global_variables import GroupSettings
 from fauna.router.metadata.kills import Kills
 from fauna.router.metadata.poller import Watch
 from fauna.router.metadata.registration import Registration, old_query_nodes
-from fauna.router.metadata.schema_log import SchemaLog
-from fauna.router.rewrite.row_views import RowViews
+from fauna.router.pass_through import PassThrough
 from fauna.router.route_cache import Routes
+from fauna.router.row_link import NodeServices
 from fauna.router.session import RouterSession, Shared
 from fauna.server.monitors import QueryNodeMonitor
 from fauna.server.standalone import Backend, describe_ports, first_start, prepare_process, start_web
@@ -93,6 +93,8 @@ class _Backend(Backend):
 
 def serve(settings: Settings, coordinator: Coordinator, name: str, tls: ssl.SSLContext | None) -> int:
     """Serve until SIGTERM or SIGINT; return 0 after a clean shutdown."""
+    # A planned statement keeps its thread while it waits for a row lock, and the lock's holder needs one too.
+    settings = replace(settings, worker_threads=max(settings.worker_threads, settings.max_connections))
     prepare_process(settings)
     with contextlib.closing(Ports.take(settings)) as ports:
         instance = Instance.open(settings.data, settings)
@@ -121,21 +123,21 @@ async def _serve(
     globals_ = GroupSettings(control, instance.variables)
     await globals_.start()
     await asyncio.to_thread(first_start, instance, settings)
-    definitions = SchemaLog(instance, control.ask_from_thread)
     await asyncio.to_thread(catalog.start)
     kills = Kills(control, instance.sessions)
     await kills.start(name)
     replicas = Replicas(primary, pool, control, name, tls)
     status = PrimaryStatus(control, instance.sessions.counters)
-    shared = Shared(Routes(), definitions, globals_, kills, replicas, RowViews(control), status)
+    shared = Shared(Routes(), PassThrough(), kills, replicas, status, set())
+    instance.node = NodeServices(instance, pool, kills, globals_)
 
     def commands_of(connection: Connection, session: Session, capabilities: int) -> RouterCommands:
-        there = BackendSession(pool, capabilities & _TAKEN_ON | CLIENT_MULTI_STATEMENTS)
+        there = capabilities & _TAKEN_ON | CLIENT_MULTI_STATEMENTS | CLIENT_MULTI_RESULTS
         return RouterCommands(connection, session, capabilities, RouterSession(session, there, shared))
 
     def open_session(client: ClientInfo) -> RouterHttpSession:
         session = backend.open_session(client)
-        return RouterHttpSession(session, RouterSession(session, BackendSession(pool, CAPABILITIES), shared))
+        return RouterHttpSession(session, RouterSession(session, CAPABILITIES, shared))
 
     backend = _Backend(instance, pool)
     server = WireServer(backend, settings, commands_of, kills.ids)

@@ -55,19 +55,33 @@ class PreparedStatements:
         self._next += 1
         return statement
 
-    def _counted(self, text: str, number: int) -> PreparedStatement:
+    @property
+    def next_number(self) -> int:
+        return self._next
+
+    def take_number(self) -> int:
+        """Return a number for a statement that a query node has prepared elsewhere."""
+        self._next += 1
+        return self._next - 1
+
+    def add_as(self, number: int, text: str, home: Home, flags: int) -> PreparedStatement:
+        """Prepare such a statement here too, as it was read at the time."""
+        with self.at_home(home):
+            statement = self._by_id[number] = self._counted(text, number, flags)
+        return statement
+
+    def _counted(self, text: str, number: int, flags: int | None = None) -> PreparedStatement:
         session = self._session
         session.instance.sessions.prepared_count.one_more(session.variables.get("max_prepared_stmt_count"))
         try:
-            return self._parse(text, number)
+            return self._parse(text, number, session.current_scope().flags if flags is None else flags)
         except BaseException:
             session.instance.sessions.prepared_count.fewer(1)
             raise
 
-    def _parse(self, text: str, number: int) -> PreparedStatement:
+    def _parse(self, text: str, number: int, flags: int) -> PreparedStatement:
         session = self._session
-        session.current_scope()
-        parsed = scanned(session, parse_full, text, session.current_scope().flags)
+        parsed = scanned(session, parse_full, text, flags)
         _must_be_preparable(parsed)
         statement = PreparedStatement(number, text, parsed.statement, parsed.markers)
         statement.home = session.scope.home

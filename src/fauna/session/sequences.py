@@ -14,6 +14,7 @@ from typing import Final
 from fauna.catalog.placement import SINGLE_SHARD
 from fauna.catalog.schema import Catalog, Sequence
 from fauna.errors import error
+from fauna.rowstore.sequences import RemoteSequences
 from fauna.shard.shard import Shard, Statements, Transaction, locked
 from fauna.sqltypes import INT64_MAX
 
@@ -164,25 +165,34 @@ class Sequences:
 
 
 class SessionSequences:
-    """The state of NEXTVAL, LASTVAL and SETVAL in one session."""
+    """The state of NEXTVAL, LASTVAL and SETVAL in one session. On a cluster, `remote` replaces the pools."""
 
     def __init__(self, shared: Sequences) -> None:
         self._shared = shared
         self._private: dict[int, _Pool] = {}
         self._last: dict[int, int] = {}
         self.moved: list[int] = []  # sequences whose SETVAL must be persisted
+        self.remote: RemoteSequences | None = None
 
     def next(self, number: int) -> int:
-        value = self._last[number] = self._shared.take(number, self._private.get(number))
+        if self.remote is not None:
+            value = self.remote.take(self._shared.must_get(number))
+        else:
+            value = self._shared.take(number, self._private.get(number))
+        self._last[number] = value
         return value
 
     def last(self, number: int) -> int | None:
         return self._last.get(number)
 
     def read(self, number: int) -> tuple[int, int]:
+        if self.remote is not None:
+            return self.remote.read(self._shared.must_get(number))
         return self._shared.read(number, self._private.get(number))
 
     def set(self, number: int, value: int, used: bool) -> int | None:
+        if self.remote is not None:
+            return self.remote.set(self._shared.must_get(number), value, used)
         moved = self._shared.set(number, value, used)
         if moved is not None:
             self._private.pop(number, None)
@@ -191,7 +201,7 @@ class SessionSequences:
 
     def ready(self, number: int) -> bool:
         private = self._private.get(number)
-        return private.left >= READY_MIN if private is not None else self._shared.ready(number)
+        return self.remote is not None or (private.left >= READY_MIN if private is not None else self._shared.ready(number))
 
     def reserve(self, number: int, transaction: Transaction | None, wanted: int = 0) -> None:
         """Reserve values.  `transaction` is the session's transaction if it holds the write lock."""

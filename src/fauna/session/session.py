@@ -49,6 +49,7 @@ from fauna.session.prepared_statement import KeyedWrite, PreparedStatement
 from fauna.session.prepared_statements import PreparedStatements
 from fauna.session.privileges.check import must_hold
 from fauna.session.privileges.restrictions import must_be_free, must_go_on
+from fauna.session.remote.executor import RemoteRows
 from fauna.session.routines import functions
 from fauna.session.sequences import NoValuesLeft
 from fauna.session.session_values import supplied
@@ -90,7 +91,8 @@ class Session(State):
 
     def __init__(self, instance: Instance, client: ClientInfo) -> None:
         super().__init__(instance, client)
-        self.executor = EmbeddedShards(self)
+        local = EmbeddedShards(self)
+        self.executor = local if self.remote is None else RemoteRows(self, self.remote, local)
         self.security.may_decrypt = partial(may_decrypt, self)
         self.named = self.prepared = PreparedStatements(self)
         self._closed = False
@@ -574,6 +576,8 @@ class Session(State):
         self.table_locks.forget(self.client.connection_id)
         change_streams.close(self)
         run_ddl.drop_temporaries(self)
+        if self.remote is not None:
+            self.remote.server.close()
         self.instance.sessions.closed(self)
         if self.client.account is not None:
             self.instance.audit.disconnected(self.client.user, self.client.host, self.client.connection_id)

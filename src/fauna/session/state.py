@@ -23,6 +23,7 @@ from fauna.parser.lexer import AS_SENT
 from fauna.plan.context import DateModes, SessionCalls, SizeLimits, StatementContext, this_thread
 from fauna.plan.plan import Plan
 from fauna.result import LocalInfile, Result
+from fauna.rowstore.store import RowStore
 from fauna.session.as_of import DEFAULT
 from fauna.session.call.unfinished_calls import UnfinishedCalls
 from fauna.session.client_info import ClientInfo
@@ -91,6 +92,7 @@ class State:
     statement        the running or last statement
     scope            the plan scope that `current_scope` last computed
     temporaries      the session's temporary tables, by schema and lower-case name
+    remote           on a query node, the session's row store
     executor         runs the session's plans
     hashes           the hashes computed for the running statement
     status_counters  the counters for SHOW STATUS
@@ -126,6 +128,7 @@ class State:
         self.diagnostics: Diagnostics = Diagnostics()
         self.scope: PlanScope
         self.scope_is_old = True
+        self.remote: RowStore | None = instance.node.open_store(self) if instance.node is not None else None
         self.forget()
         self.current_scope()
         if client.interactive:
@@ -144,6 +147,8 @@ class State:
         self.sequences: SessionSequences = SessionSequences(self.instance.numbers.sequences)
         user = f"{client.user}@{client.host}"
         self.transactions = Transactions(self.storage, user, self.variables, self.watch, self._transaction_ended)
+        if self.remote is not None:
+            self.transactions.remote, self.sequences.remote = self.remote, self.remote.sequences
 
     def refresh_privileges(self) -> None:
         """Reload the privileges of the account and role.  Any thread may call this after an account has changed."""
@@ -201,7 +206,7 @@ class State:
             transaction = None
         slots = transaction.slots if transaction is not None else None
         slots = slots if slots is not None else catalog.slots
-        own = tuple([table.physical for table in self.temporaries.by_name.values()])
+        own = self.temporaries.version if self.temporaries.by_name else 0
         status = STATUS_AUTOCOMMIT if values["autocommit"] else 0
         self.diagnostics.reusable = None
         self.scope = PlanScope(
@@ -244,8 +249,6 @@ class State:
     @property
     def status(self) -> int:
         status = self.current_scope().status if self.scope_is_old else self.scope.status
-        if self.transactions.status_elsewhere >= 0:
-            return status & STATUS_NO_BACKSLASH_ESCAPES | self.transactions.status_elsewhere
         return status | STATUS_IN_TRANSACTION if self.transactions.explicit else status
 
     def system_variable(self, name: str, scope: str | None) -> object:
@@ -320,6 +323,7 @@ class State:
                 self.stored_function,
                 self.bodies.variable,
                 self._may_mask,
+                self.remote.named_locks if self.remote is not None else None,
             ),  # fmt: skip
         )
         context.warnings_max = values["max_error_count"]

@@ -2,18 +2,33 @@
 
 from __future__ import annotations
 
+import itertools
+from typing import Final
+
 from fauna.catalog.schema import Table
+
+_versions: Final = itertools.count(1)
 
 
 class TemporaryTables:
     """A session's temporary tables.
 
-    by_name  the tables by schema and lower-case name
+    version  identifies these definitions among those of all sessions, for the plan cache
     missed   a table is missing because its creation was rolled back (see `ddl.lost_temporary_tables`)
     """
 
-    __slots__ = ("by_name", "missed")
+    __slots__ = ("_by_name", "missed", "version")
 
     def __init__(self) -> None:
-        self.by_name: dict[tuple[str, str], Table] = {}
+        self._by_name: dict[tuple[str, str], Table] = {}
+        self.version = 0
         self.missed = False
+
+    @property
+    def by_name(self) -> dict[tuple[str, str], Table]:
+        """The tables by schema and lower-case name."""
+        return self._by_name
+
+    @by_name.setter
+    def by_name(self, tables: dict[tuple[str, str], Table]) -> None:
+        self._by_name, self.version = tables, next(_versions)

@@ -5,10 +5,11 @@ from __future__ import annotations
 import itertools
 import time
 from collections.abc import Callable, Collection
-from typing import Final, NamedTuple
+from typing import Final, NamedTuple, cast
 
 from fauna.catalog.placement import SINGLE_SHARD
 from fauna.errors import error
+from fauna.rowstore.store import RowStore
 from fauna.session.next_transaction import NextTransaction
 from fauna.session.variables import SessionVariables
 from fauna.shard.interrupt import Watch
@@ -86,7 +87,7 @@ class Transactions:
     within            the number of running function and trigger bodies, whose statements are parts of one statement
     part              that enclosing statement has begun
     besides           extra statements that commit with the transaction
-    status_elsewhere  the protocol status flags if another server runs the transaction, else -1
+    remote            on a query node, the row store that begins the transactions
     """
 
     __slots__ = (
@@ -104,8 +105,8 @@ class Transactions:
         "opened",
         "part",
         "read_only",
+        "remote",
         "savepoints",
-        "status_elsewhere",
         "within",
     )
 
@@ -127,7 +128,7 @@ class Transactions:
         self._two_phase = False
         self.besides: CommitAttachments = CommitAttachments()
         self._ended = ended  # called after every commit or rollback
-        self.status_elsewhere = -1
+        self.remote: RowStore | None = None
         self.within = 0
         self.part = False
 
@@ -165,17 +166,20 @@ class Transactions:
 
     def _open(self, isolation: Isolation, *, consistent_snapshot: bool = False, alone: bool = False) -> Transaction:
         self.opened = Opened(next(_numbers), time.time(), isolation)
-        transaction = self._storage.begin(
-            isolation,
-            read_only=False,
-            lock_wait_timeout_s=self._lock_wait_timeout_s(),
-            watch=self._watch,
-            alone=alone,
-            two_phase=self._two_phase,
-            user=self._user,
-            gated=not alone,
-            overwrites=self.overwrites if isolation is Isolation.REPEATABLE_READ else None,
-        )
+        if self.remote is not None:
+            transaction = cast(Transaction, self.remote.begin(isolation, self._lock_wait_timeout_s(), alone=alone))
+        else:
+            transaction = self._storage.begin(
+                isolation,
+                read_only=False,
+                lock_wait_timeout_s=self._lock_wait_timeout_s(),
+                watch=self._watch,
+                alone=alone,
+                two_phase=self._two_phase,
+                user=self._user,
+                gated=not alone,
+                overwrites=self.overwrites if isolation is Isolation.REPEATABLE_READ else None,
+            )
         if consistent_snapshot and isolation >= Isolation.REPEATABLE_READ:
             transaction.open_snapshot()
             if isolation is Isolation.REPEATABLE_READ:

@@ -344,6 +344,7 @@ _ROWS: Final[tuple[Variable, ...]] = (
     Variable("query_cache_limit", 1048576, "global", _integer(0, _BIG)),
     Variable("rand_seed1", 0, "session", _only(0, _integer(0, _BIG))),
     Variable("rand_seed2", 0, "session", _only(0, _integer(0, _BIG))),
+    Variable("plan_all_statements", False, check=_boolean),  # of a cluster: no statement passes through
     Variable("read_buffer_size", 131072, check=_integer(8192, _BIG)),
     Variable("read_from", "primary", check=_one_of("primary", "replica")),  # of a cluster
     Variable("read_only", False, "global", _boolean),

@@ -91,6 +91,10 @@ class PreparedStatements:
         else:
             self._reply.call(prepare, prepared)
 
+    def add(self, prepared: Prepared, text: str) -> None:
+        """Add a statement whose COM_STMT_PREPARE has been answered already."""
+        self._statements[prepared.statement_id] = PreparedStatement(prepared, may_set(text))
+
     def _prepared(self, may_set: bool, prepared: Prepared) -> None:
         reply, charsets = self._reply, self._charsets
         statement = self._last = self._statements[prepared.statement_id] = PreparedStatement(prepared, may_set)

@@ -68,6 +68,7 @@ class BackendConnection(asyncio.Protocol):
     used           it has served a session and must be reset before the next
     owner          the session that uses it; notified when it closes, like `reader`
     address        the proxy's address
+    reading        reads the last owner's `outcome`; the next user of the connection waits for it
     proxy_version  the catalog version that the proxy reported for the last command, or 0: either it has not forwarded the
                    command, or the version rose before the reply began
     """
@@ -85,6 +86,7 @@ class BackendConnection(asyncio.Protocol):
         self.reader: Reader | None = None
         self.owner: Reader | None = None
         self.address = ""
+        self.reading: asyncio.Task[None] | None = None
         self.transport: asyncio.Transport
         self.proxy_version = 0
         self._takes_commands = False  # the proxy is of a release that has commands of its own
@@ -190,6 +192,10 @@ class BackendConnection(asyncio.Protocol):
         self.open = False
         self.reader = self.owner = None
         self.transport.abort()
+
+    @property
+    def is_being_read(self) -> bool:
+        return self.reading is not None and not self.reading.done()
 
     def abandon(self) -> None:
         """End a connection that has an unread reply, which the next command would take for its own."""

@@ -288,7 +288,10 @@ class Pool:
     def _drop(self, backend: BackendConnection) -> None:
         self._backends.pop(backend, None)
         self._made.discard(backend)
-        backend.close()
+        if backend.reading is not None and backend.is_being_read:
+            backend.reading.add_done_callback(lambda _: backend.close())
+        else:
+            backend.close()
 
     def _given(self, backend: BackendConnection, session: BackendSession) -> BackendConnection:
         self._backends.pop(backend, None)
@@ -379,7 +382,7 @@ class Pool:
             await self._reset(backend)
         backend.used = True
         backend.owner = session
-        backend.end.insert_id = remembered.insert_id  # not the previous owner's
+        backend.end.insert_id = 0  # not the previous owner's
         if remembered.database is not None:
             if backend.database == remembered.database:  # the server may have stale data about the current database
                 await backend.must(_COM_INIT_DB + b"information_schema")
@@ -388,9 +391,6 @@ class Pool:
                 remembered.database = None
         for statement in remembered.statements():
             await backend.ask(statement)
-        for name, (text, database) in remembered.named.items():
-            if await _enter(backend, database):
-                await backend.ask(f"PREPARE {name} FROM {text}")
         for prepared in remembered.prepared.values():
             prepared.there, prepared.told = 0, False
             if await _enter(backend, prepared.database):
@@ -399,8 +399,9 @@ class Pool:
         await _enter(backend, remembered.database)
 
     async def _reset(self, backend: BackendConnection) -> None:
+        if backend.reading is not None:
+            await asyncio.shield(backend.reading)
         await backend.must(_COM_RESET_CONNECTION)
-        await backend.ask("SELECT 1 LIMIT 0")  # the reset leaves the last client's FOUND_ROWS()
         backend.used = False
 
     # --- the connections -------------------------------------------------------------------------------------------------

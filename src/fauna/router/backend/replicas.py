@@ -102,7 +102,7 @@ class Replicas:
         """Return a replica session with the current state of `of`."""
         found = ReplicaSession(self._there, of)
         mine = of.remembered
-        found.remembered = BackendSessionState(mine.database, dict(mine.settings), dict(mine.variables))
+        found.remembered = BackendSessionState(mine.database, dict(mine.settings))
         return found
 
     async def ready(self, session: BackendSession) -> bool:

@@ -14,11 +14,11 @@ from fauna.errors import SqlError, error
 from fauna.result.offload import OffloadedSocket
 from fauna.router.backend.catalog_version import CatalogVersion, StaleCatalog
 from fauna.router.backend.connection import NOT_FORWARDED, BackendConnection
+from fauna.router.backend.key_errors import OF_KEYS, with_last
 from fauna.router.backend.response_parser import DONE, FILE_WANTED, FIRST
 from fauna.router.backend.session_state import BackendSessionState, Prepared
 from fauna.router.backend.throttle import Throttle, WritePace
 from fauna.router.relay_threads import Left, Relayed, RelayThreads
-from fauna.router.rewrite.key_errors import OF_KEYS, with_last
 from fauna.wire.protocol import MARIADB_CLIENT_EXTENDED_METADATA
 
 if TYPE_CHECKING:
@@ -27,10 +27,11 @@ if TYPE_CHECKING:
 IN_TRANSACTION: Final = 1
 AUTOCOMMIT: Final = 2
 _RECORD_HAS_CHANGED: Final = 1020
+_ROLLED_BACK: Final = frozenset({_RECORD_HAS_CHANGED, 1206, 1213})
 _TRANS_CACHE_FULL: Final = 1197
 _CONFIRM_S_MAX: Final = 1.0
 _COM_STMT_RESET: Final = b"\x1a"
-_NAMING: Final = OF_KEYS | {1369}
+_NAMING: Final = OF_KEYS
 _OF_PREPARED: Final = frozenset({0x17, 0x1A, 0x1C, 0xFA})  # COM_STMT_EXECUTE, RESET, FETCH, BULK_EXECUTE
 
 
@@ -41,12 +42,14 @@ class Command(NamedTuple):
     writes   it may change rows, so a lost reply leaves the outcome unknown
     commits  it may commit the open transaction
     undoes   it rolls back, so a transaction that is already lost need not be reported
+    uncommitted  it writes inside a transaction that it may begin itself, so after a lost reply nothing was kept
     """
 
     kind: int = FIRST
     writes: bool = False
     commits: bool = False
     undoes: bool = False
+    uncommitted: bool = False
 
 
 READ: Final = Command()
@@ -130,6 +133,9 @@ class BackendSession:
     position    on a replica, the position that it has waited for
     pace        the time that its writes have taken, for the throttle
     telling     rewrites an error that names tables for the client
+    aborts      the number of rolled-back transactions that have been reported
+    unread      the flags of the `outcome` that is still on the connection
+    leaving     is called before the session gives up a connection with an unread outcome, or after it has lost one
     """
 
     def __init__(self, backends: BackendSource, capabilities: int) -> None:
@@ -141,6 +147,8 @@ class BackendSession:
         self.position = ""
         self.pace = WritePace()
         self.telling: Callable[[bytes, int], bytes] = _everything
+        self.aborts = self.unread = 0
+        self.leaving: Callable[[BackendSession, BackendConnection | None], None] = _unheard
         self.catalog = backends.catalog
         self._backends = backends
         self._catalog_version = UNCHECKED  # of the current statement, until the proxy has accepted it
@@ -164,6 +172,11 @@ class BackendSession:
         return self.backend is not None and bool(self.backend.end.status & IN_TRANSACTION)
 
     @property
+    def has_transaction(self) -> bool:
+        """Return whether the client believes that a transaction is open: it is, or its loss is yet to be reported."""
+        return self.in_transaction or self._transaction_lost
+
+    @property
     def writes(self) -> bool:
         """Return whether the current command may change rows."""
         return self._command.writes
@@ -180,12 +193,17 @@ class BackendSession:
 
     @property
     def _is_at_rest(self) -> bool:
-        return not (self.running or self.in_transaction) and self._recall is None
+        return not (self.running or self.in_transaction or self._is_being_read) and self._recall is None
+
+    @property
+    def _is_being_read(self) -> bool:
+        return self.backend is not None and self.backend.is_being_read
 
     def leave(self) -> None:
         """Give up the connection to another session."""
         assert self.backend is not None
-        self.remembered.insert_id = self.backend.end.insert_id
+        if self.unread:
+            self.leaving(self, self.backend)
         self.backend.owner = None
         self.backend = None
 
@@ -250,6 +268,7 @@ class BackendSession:
         ROLLBACK makes the loss of a transaction moot, but not that of temporary tables and locks.
         """
         transaction_lost, self._transaction_lost = self._transaction_lost, False
+        self.aborts += transaction_lost
         if self._command.undoes or not (transaction_lost or self._state_lost):
             self._queued = True
             self._backends.have(self)
@@ -299,6 +318,14 @@ class BackendSession:
         """Tie a statement to the loaded catalog version.  Call this before routing it, and again after each StaleCatalog."""
         self._catalog_version = self.catalog.for_attempt(attempt)
         self._may_route_again = True
+
+    def take_catalog_version(self) -> int:
+        """Leave the next commands unchecked, and return the statement's version for `put_catalog_version`."""
+        version, self._catalog_version = self._catalog_version, UNCHECKED
+        return version
+
+    def put_catalog_version(self, version: int) -> None:
+        self._catalog_version = version
 
     @property
     def is_unconfirmed(self) -> bool:
@@ -427,8 +454,10 @@ class BackendSession:
 
     def _failed(self, backend: BackendConnection, reply: bytes) -> bytes:
         """Return the reply with its error rewritten for the client."""
-        if backend.end.error == _RECORD_HAS_CHANGED:
+        if backend.end.error in _ROLLED_BACK:
             backend.end.status &= ~IN_TRANSACTION
+            self.aborts += 1
+        if backend.end.error == _RECORD_HAS_CHANGED:
             return with_last(reply, reply.rindex(b"\xff\xfc\x03#"), error("SNAPSHOT_CONFLICT"))
         if backend.end.error == _TRANS_CACHE_FULL and b"max_binlog_cache_size" in reply:
             return with_last(reply, reply.rindex(b"\xff\xad\x04#"), error("TRANSACTION_TOO_LARGE"))
@@ -450,7 +479,7 @@ class BackendSession:
         if not self.running or self._queued:
             return
         command = self._command
-        kept_at_once = command.writes and not in_transaction and bool(backend.end.status & AUTOCOMMIT)
+        kept_at_once = command.writes and not (in_transaction or command.uncommitted) and bool(backend.end.status & AUTOCOMMIT)
         if self._stale is not None:
             self._fail_as_stale()
         elif self._begun:
@@ -458,17 +487,21 @@ class BackendSession:
             self._client.break_off()
         elif kept_at_once or command.commits and (in_transaction or command.writes):
             self._transaction_lost = False
+            self.aborts += 1
             self.refused(error("OUTCOME_UNKNOWN"))
         else:
             self._run_again()
 
     def _note_losses(self, backend: BackendConnection) -> bool:
         """Record the state that was lost with the connection; return whether it included a transaction."""
-        self.remembered.insert_id = backend.end.insert_id
+        if self.unread:
+            flags = self.unread
+            self.leaving(self, backend)
+            self.unread = flags if self.running else 0  # the running statement may be sent again
         in_transaction = bool(backend.end.status & IN_TRANSACTION)
         self._transaction_lost |= in_transaction
         self._state_lost |= self.remembered.lost
-        self.remembered.lost.clear()
+        self.remembered.lost = {}
         return in_transaction
 
     def pause(self) -> Callable[[], None]:
@@ -485,12 +518,6 @@ class BackendSession:
         if self.backend is not None and self.backend.open:
             self.backend.tell(b"\x19" + prepared.there.to_bytes(4, "little"))
 
-    def prepared_again(self, prepared: Prepared, command: bytes, there: int) -> None:
-        """Map the client's statement to a newly prepared one on the server, and close the old one."""
-        if self.backend is not None and self.backend.open:
-            self.backend.tell(b"\x19" + prepared.there.to_bytes(4, "little"))
-        prepared.command, prepared.there, prepared.told = command, there, False
-
     def send_file(self, packet: bytes) -> None:
         """Forward a packet of the requested file."""
         if self.backend is not None:
@@ -498,9 +525,18 @@ class BackendSession:
 
     # --- the end -------------------------------------------------------------------------------------------------------
 
+    def abandon(self) -> None:
+        """Close the connection, which rolls its transaction back. Only the loss of its locks is reported."""
+        backend, self.backend = self.backend, None
+        if backend is not None:
+            self._note_losses(backend)
+            backend.close()
+        self._transaction_lost = False
+
     def forget(self) -> None:
         """Handle COM_RESET_CONNECTION: reset the session but keep its database."""
         self.remembered.clear()
+        self.aborts, self.unread = self.aborts + 1, 0
         self._transaction_lost = False
         self._state_lost = {}
         backend, self.backend = self.backend, None
@@ -510,6 +546,7 @@ class BackendSession:
     def end(self) -> None:
         """End the session after the client has disconnected."""
         self._ended = True
+        self.aborts, self.unread = self.aborts + 1, 0
         backend, self.backend = self.backend, None
         if backend is None:
             return
@@ -517,6 +554,10 @@ class BackendSession:
             backend.close()
         else:
             self._backends.give_back(backend)
+
+
+def _unheard(session: BackendSession, backend: BackendConnection | None) -> None:
+    pass
 
 
 def _nothing() -> None:

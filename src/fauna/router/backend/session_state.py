@@ -5,9 +5,12 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import Final
 
+from fauna.ddl.mariadb.programs import OWN_TRIGGERS
+
 _COM_STMT_EXECUTE: Final = 0x17
 _COM_STMT_RESET: Final = 0x1A
 _NUMBER_END: Final = 5
+_RUNS_TRIGGERS: Final = f"{OWN_TRIGGERS}=1"
 _HEAD_BYTES: Final = 10  # of COM_STMT_EXECUTE, before the NULL bitmap
 
 
@@ -55,6 +58,14 @@ class Prepared:
             self.long_data.clear()
         self.executed = True
 
+    def for_local_session(self, payload: bytes) -> bytes:
+        """Return an execution with its parameter types, which the client may have sent only to the server."""
+        self.told = False
+        there, self.there = self.there, self.number
+        payload = self.for_server(payload)
+        self.there, self.told, self.cursor = there, False, False
+        return payload
+
     def for_server(self, payload: bytes) -> bytes:
         """Translate the client's command on this statement for the server."""
         if payload[0] == _COM_STMT_EXECUTE:
@@ -79,48 +90,29 @@ class BackendSessionState:
     """The restorable state of a session.
 
     settings   the assignment of each system variable, by name
-    variables  the assignment of each user variable, by name
-    named      statements of PREPARE, by name: their text as a literal, and the database in which they were prepared
-    lost       state that cannot be restored (temporary tables, locks), by its description in errors
-    called     a procedure has run, which may have changed settings or created temporary tables unnoticed
+    lost       state that cannot be restored (locks), by its description in errors
     """
 
     database: str | None = None
     settings: dict[str, str] = field(default_factory=dict)
-    variables: dict[str, str] = field(default_factory=dict)
     prepared: dict[int, Prepared] = field(default_factory=dict)
-    named: dict[str, tuple[str, str | None]] = field(default_factory=dict)
     lost: dict[str, None] = field(default_factory=dict)
-    insert_id: int = 0
-    called: bool = False
 
     def clear(self) -> None:
         """Reset everything except the database."""
-        for each in (self.settings, self.variables, self.prepared, self.named, self.lost):
+        for each in (self.settings, self.prepared, self.lost):
             each.clear()
-        self.insert_id = 0
-        self.called = False
 
     @property
     def stays(self) -> bool:
         """Return whether the session needs a dedicated connection, because restoring its state per statement is too costly."""
-        return bool(self.variables or self.prepared or self.named or self.lost)
+        return bool(self.prepared or self.lost)
 
     @property
     def can_be_set_again(self) -> bool:
         """Return whether all state can be restored on another connection."""
         return not self.lost and not any(each.cursor for each in self.prepared.values())
 
-    def keep_settings(self, assignments: dict[str, str]) -> None:
-        """Record assignments in order, because one may overlap another.  "" removes one that another now covers."""
-        for name, assignment in assignments.items():
-            self.settings.pop(name, None)
-            if assignment:
-                self.settings[name] = assignment
-
     def statements(self) -> list[str]:
         """Return the statements that restore the state, except the database and prepared statements."""
-        assignments = [*self.settings.values(), *self.variables.values()]
-        if self.insert_id:
-            assignments.append(f"last_insert_id={self.insert_id}")
-        return [f"SET {', '.join(assignments)}"] if assignments else []
+        return [f"SET {', '.join([*self.settings.values(), _RUNS_TRIGGERS])}"]

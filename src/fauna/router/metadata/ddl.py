@@ -24,9 +24,9 @@ from fauna.router.backend.connection import BackendClosed
 from fauna.router.metadata import native_ddl
 from fauna.router.metadata.catalog_cache import CatalogCache, Loaded
 from fauna.router.metadata.catalog_store import Conflict
-from fauna.router.metadata.ddl_connection import DdlConnection, Runner
+from fauna.router.metadata.ddl_connection import DdlConnection, Runner, locked_by_client
 from fauna.router.metadata.importing import server_functions
-from fauna.router.metadata.intents import TRANSIENT, Applied, Ask, Intent, Intents
+from fauna.router.metadata.intents import DEFAULTS, TRANSIENT, Applied, Ask, Intent, Intents
 from fauna.router.metadata.native_ddl import Planner
 from fauna.session.state import State
 from fauna.sql.convert import timestamp
@@ -88,8 +88,13 @@ class ClusterDdl:
 
     @contextlib.contextmanager
     def _locked(self, session: State) -> Iterator[Runner]:
-        with self._connection.locked(float(session.variables.values["lock_wait_timeout"]), session.watch.stop_reason) as runner:
-            yield runner
+        remote, wait_s = session.remote, float(session.variables.values["lock_wait_timeout"])
+        if remote is not None and remote.holds_table_locks:  # another connection would wait for them
+            with locked_by_client(remote.run, list(DEFAULTS), wait_s, session.watch.stop_reason) as runner:
+                yield runner
+        else:
+            with self._connection.locked(wait_s, session.watch.stop_reason) as runner:
+                yield runner
 
     def _has_taken_effect(self, session: State, work: _Work) -> bool:
         """Settle a statement whose connection was lost, and tell whether the catalog now has its changes."""

@@ -10,7 +10,7 @@ from fauna.catalog.mariadb import SHARED
 from fauna.errors import unsupported
 from fauna.parser.deparse import quote_string
 from fauna.router.metadata.connection import ControlConnection
-from fauna.session.variables import VARIABLES, GlobalVariables
+from fauna.session.variables import GlobalVariables
 
 SETTINGS: Final = f"{SHARED}.settings"
 _PACKET: Final = "max_allowed_packet"
@@ -24,12 +24,10 @@ class GroupSettings:
     """The cluster's global variables on this node.
 
     number       the count of changes known here
-    of_sessions  the changed variables that have a session value, which backend sessions must also get
     """
 
     def __init__(self, control: ControlConnection, variables: GlobalVariables) -> None:
         self.number = 0
-        self.of_sessions: tuple[str, ...] = ()
         self._control = control
         self._variables = variables
         self._packet_bytes: int = variables.values[_PACKET]  # as configured; the primary's limit may be lower
@@ -48,7 +46,6 @@ class GroupSettings:
         values: dict[str, Any] = {name or "": json.loads(value or "null") for name, _, value in found}
         self._primary_packet_bytes = self._control.packet_bytes_max
         self._variables.values |= values | {_PACKET: min(values.get(_PACKET, self._packet_bytes), self._primary_packet_bytes)}
-        self.of_sessions = tuple([name for name, *_ in found if name and VARIABLES[name].scope == "both"])
         self.number = sum([int(times or 0) for _, times, _ in found])
 
     async def share(self, names: Iterable[str], before: Mapping[str, Any]) -> None:
@@ -57,6 +54,8 @@ class GroupSettings:
         rows = ", ".join([f"({name}, 1, {value})" for name, value in values])
         try:
             self._must_fit_primary()
+            if not self._variables.values["local_infile"]:  # the data nodes would still allow it
+                raise unsupported("SET GLOBAL local_infile = OFF on a cluster")
             await self._control.ask(
                 f"INSERT INTO {SETTINGS} VALUES {rows} ON DUPLICATE KEY UPDATE number = number + 1, value = VALUES(value)"
             )

@@ -82,7 +82,8 @@ def run(session: State, statement: ast.Statement) -> Result:
     def publish() -> None:
         """Publish the new catalog.  The locks must be held, or it could replace a later catalog."""
         session.instance.numbers.auto_increments.forget(session.storage.catalog, plan.catalog)
-        session.storage.catalog = plan.catalog
+        if session.remote is None:  # on a query node only temporary tables get here
+            session.storage.catalog = plan.catalog
         if isinstance(statement, ast.CreateSequence) and statement.alter:
             changed = plan.catalog.relation(statement.sequence.schema or session.database or "", statement.sequence.name)
             if isinstance(changed, SqlSequence):
@@ -211,7 +212,8 @@ def _dropping_later(session: State, plan: DdlPlan, *, only_empty: bool) -> DdlPl
                 reading on the same connection"""
     kept = {table.physical for table in plan.temporaries.values()}
     dropped = [table for table in session.temporaries.by_name.values() if table.physical not in kept]
-    session.instance.sessions.temporaries_left += dropped
+    if session.remote is None:  # on a query node they end with the session's connection
+        session.instance.sessions.temporaries_left += dropped
     if not only_empty:
         return plan
     emptying = {f"DROP TABLE {table.physical}": f"DELETE FROM {table.physical} WHERE 1" for table in dropped}
@@ -340,6 +342,10 @@ def drop_temporaries(session: State) -> None:
     """Drop the temporary tables of a closing session.  If writers block that for too long, the next session to close drops
     them.
     """
+    if session.remote is not None:
+        session.temporaries.by_name = {}
+        session.remote.reset()
+        return
     if not (session.temporaries.by_name or session.instance.sessions.temporaries_left) or session.instance.sessions.closing:
         return
     left, session.instance.sessions.temporaries_left = session.instance.sessions.temporaries_left, []

@@ -333,6 +333,9 @@ def _steps(session: State, source: ShardStatement | None, shard: int) -> list[St
     if source is None:
         return []
     params = source.params.build((), session.supply)
+    if session.remote is not None:
+        planned = session.remote.query(f"EXPLAIN QUERY PLAN {source.sql}", params)
+        return [Step(int(row[0]), int(row[1]), str(row[3]).partition(" VIRTUAL TABLE")[0]) for row in planned]  # type: ignore[arg-type]
     query = session.storage.shards[shard].autocommit_query
     # EXPLAIN alone does not notice new indexes or statistics: neither the connection's schema nor its cached statement would.
     ((version,),) = query("SELECT schema_version FROM pragma_schema_version, sqlite_schema LIMIT 1", (), inline=False)

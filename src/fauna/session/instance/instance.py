@@ -44,6 +44,7 @@ from fauna.session.instance.process_list import Sessions
 from fauna.session.instance.table_locks import TableLocks
 from fauna.session.instance.verifier import Verifier
 from fauna.session.plan_cache import PlanCache
+from fauna.session.remote.node import QueryNode
 from fauna.session.sequences import Sequences
 from fauna.session.status.current_names import CurrentNames
 from fauna.session.variables import GlobalVariables
@@ -81,6 +82,7 @@ class Instance:
     storage    the shards, the catalog, and transactions
     functions  Python functions of the embedding program
     chain      None in a database without a chain, as is `past`
+    node       the query node whose sessions keep their rows in a replica group; None otherwise
     follower   None unless the instance follows another server
     cluster    None unless the instance is a query node
     """
@@ -97,11 +99,12 @@ class Instance:
         self.cluster: ClusterCatalog | None = None
         self.read_certificate: Callable[[], None] = lambda: None  # reloads the server certificate, for FLUSH SSL
         self.witness: Witness | None = None
+        self.node: QueryNode | None = None
         clock, growth = HybridClock(), CommitNotifier()
         self.secrets = ColumnSecrets(directory.path, lambda: master_key_of(settings), casefold_key)
         self.storage: Storage = Storage(
             directory,
-            shard_opener(directory, settings, clock, self._configure, growth.happened, self.secrets),
+            shard_opener(directory, settings, clock, self.configure, growth.happened, self.secrets),
             clock, growth,
             wanted=settings.shards, chain=settings.chain, read_only=follows,
         )  # fmt: skip
@@ -116,8 +119,8 @@ class Instance:
             raise
         cost = Cost(settings.argon2_memory, settings.argon2_passes, settings.argon2_lanes)
         self.means: QueryResources = QueryResources(
-            scratches(self._configure), ThreadPoolExecutor(SHARD_READERS, "fauna-shard-reader"),
-            without_tables(settings, self._configure), Hashing(cost, _hashing_threads()),
+            scratches(self.configure), ThreadPoolExecutor(SHARD_READERS, "fauna-shard-reader"),
+            without_tables(settings, self.configure), Hashing(cost, _hashing_threads()),
         )  # fmt: skip
         past = Past(lambda: storage.shards, clock, lambda: storage.gate)
         if settings.chain:
@@ -149,7 +152,7 @@ class Instance:
 
     @property
     def past(self) -> Past | None:
-        return self.chain.past if self.chain is not None else None
+        return self.chain.past if self.chain is not None and self.node is None else None
 
     @classmethod
     def open(cls, path: str | Path, settings: Settings | None = None) -> Instance:
@@ -202,7 +205,8 @@ class Instance:
             self.close()
             raise
 
-    def _configure(self, connection: apsw.Connection) -> None:
+    def configure(self, connection: apsw.Connection) -> None:
+        """Register all callbacks on a new connection."""
         configure(connection)
         self.secrets.register(
             connection,

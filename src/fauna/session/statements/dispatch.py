@@ -33,6 +33,7 @@ from fauna.session.privileges import required, required_show
 from fauna.session.privileges.check import must_hold
 from fauna.session.privileges.clauses import with_clauses
 from fauna.session.privileges.required import RequiredPrivileges, checked_when_run, nothing, on_server
+from fauna.session.remote.limits import must_run_on_cluster
 from fauna.session.state import State
 from fauna.session.statements import flashback, load_data, lock_tables, prepare, show, table_maintenance, transaction, xa
 from fauna.session.statements import set as set_statement
@@ -72,6 +73,8 @@ def run(session: State, statement: ast.Statement) -> Result | LocalInfile:
     kind = KINDS.get(type(statement))
     if kind is None:
         raise unsupported(type(statement).__name__)
+    if session.remote is not None:
+        must_run_on_cluster(statement)
     if kind.long and running.inline:
         raise MustMove
     if session.instance.audit.rules.on:
@@ -105,12 +108,15 @@ def _kill(session: State, statement: ast.Kill) -> Result:
     _, value = evaluate(session, statement.connection)
     if not isinstance(value, int):
         raise error("NO_SUCH_THREAD", value)
+    may_kill_all = not lacks(session, RequiredPrivilege("CONNECTION ADMIN", instead=("SUPER",)))
+    node = session.instance.node
+    if node is not None and not node.is_local(value):
+        if session.statement.inline:
+            raise MustMove
+        node.kill(value, None if may_kill_all else session.security.effective, query_only=statement.query_only)
+        return session.done()
     owner = session.instance.sessions.owner(value)
-    if (
-        owner is not None
-        and owner != session.security.effective
-        and lacks(session, RequiredPrivilege("CONNECTION ADMIN", instead=("SUPER",)))
-    ):
+    if owner is not None and owner != session.security.effective and not may_kill_all:
         raise error("KILL_DENIED", value)
     session.instance.sessions.kill(value, query_only=statement.query_only)
     return session.done()

@@ -15,6 +15,7 @@ from fauna.result import Result
 from fauna.session import table_access
 from fauna.session.binding import bind_context
 from fauna.session.instance.table_locks import EVERYTHING, Accesses, TableKey
+from fauna.session.remote.table_locks import lock_clauses
 from fauna.session.state import State
 from fauna.session.system_tables import SYSTEM_TABLES
 from fauna.shard.shard import TableAccess
@@ -38,28 +39,36 @@ def lock_tables(session: State, statement: ast.LockTables) -> Result:
     _commit(session)
     if held is not None:
         session.table_locks.release(session.client.connection_id)
-    _acquire(session, _named_tables(session, statement), statement.wait_s)
+    if session.remote is not None:
+        session.remote.unlock_tables()
+    _acquire(session, _named_tables(session, statement), statement)
     return session.done()
 
 
 def lock_for_flush(session: State, statement: ast.Flush) -> None:
     """Take the read locks of FLUSH TABLES … WITH READ LOCK or FOR EXPORT: on the named tables, or else on everything."""
     held = session.table_locks.held_by(session.client.connection_id)
-    if held is not None and (EVERYTHING not in held or statement.tables):
+    if held is not None and (EVERYTHING not in held or statement.tables) or _holds_remote_locks(session):
         raise error("LOCK_OR_ACTIVE_TRANSACTION")
     if held is None:
         _commit(session)
         named = ast.LockTables(tuple([(ast.NamedTable(name), "READ") for name in statement.tables]))
-        _acquire(session, _named_tables(session, named) if statement.tables else {EVERYTHING: False}, None)
+        _acquire(session, _named_tables(session, named) if statement.tables else {EVERYTHING: False}, named)
 
 
 def unlock_tables(session: State, statement: ast.UnlockTables) -> Result:
     """Release the session's table locks; that commits, unless it held only the global read lock."""
     held = session.table_locks.held_by(session.client.connection_id)
-    if held is not None and EVERYTHING not in held:
+    if held is not None and EVERYTHING not in held or _holds_remote_locks(session):
         _commit(session)
+    if session.remote is not None:
+        session.remote.unlock_tables()
     session.table_locks.release(session.client.connection_id)
     return session.done()
+
+
+def _holds_remote_locks(session: State) -> bool:
+    return session.remote is not None and session.remote.holds_table_locks
 
 
 def _commit(session: State) -> None:
@@ -121,10 +130,13 @@ def _read_by_policies(session: State, table: Table) -> Iterator[TableKey]:
             yield from [(each.schema or table.schema, each.name) for each in named]
 
 
-def _acquire(session: State, wanted: Accesses, wait_s: float | None) -> None:
+def _acquire(session: State, wanted: Accesses, statement: ast.LockTables) -> None:
     """Wait for other table locks, then for the transactions that have locked rows of these tables."""
     locks, number = session.table_locks, session.client.connection_id
-    timeout_s = wait_s if wait_s is not None else float(session.variables.values["lock_wait_timeout"])
+    timeout_s = statement.wait_s if statement.wait_s is not None else float(session.variables.values["lock_wait_timeout"])
+    if session.remote is not None:
+        session.remote.lock_tables(lock_clauses(session.storage.catalog, wanted, statement, session.database), timeout_s)
+        return
     try:
         table_access.request(session, wanted, timeout_s=timeout_s, locking=True)
         if session.storage.read_only:

@@ -15,6 +15,7 @@ from fauna.session.audit import hooks
 from fauna.session.evaluation import argument_value, evaluate
 from fauna.session.privileges.check import must_hold
 from fauna.session.privileges.required_set import required_to_set
+from fauna.session.remote.limits import must_be_settable
 from fauna.session.state import State
 from fauna.session.statements import stop_words
 from fauna.session.variables import checked, must_variable
@@ -29,7 +30,11 @@ _OF_NO_PLAN = frozenset({"character_set_results", "sql_quote_show_create"})
 def set_variables(session: State, statement: ast.SetStatement) -> Result:
     """Run SET atomically: all values are computed and checked before the first takes effect."""
     audits = any(isinstance(item, ast.SetSystemVariable) and item.name.lower().startswith(AUDIT) for item in statement.items)
-    if audits and session.statement.inline:
+    node = session.instance.node
+    shared = [
+        item.name for item in statement.items if node and isinstance(item, ast.SetSystemVariable) and item.scope == "GLOBAL"
+    ]
+    if (audits or shared) and session.statement.inline:
         raise MustMove
     before = dict(session.variables.values), dict(session.variables.user_defined), dict(session.instance.variables.values)
     ticket = None
@@ -41,6 +46,8 @@ def set_variables(session: State, statement: ast.SetStatement) -> Result:
                 session.variables.user_defined[item.name.lower()] = kept(*evaluate(session, item.value))
             else:
                 ticket = _set_variable(session, item) or ticket
+        if node is not None and shared:
+            node.share_globals([must_variable(name).name for name in shared], before[2])
     except BaseException:
         session.variables.values, session.variables.user_defined, session.instance.variables.values = before
         session.variables.names_set = {}
@@ -82,6 +89,8 @@ def _set_variable(session: State, item: ast.SetSystemVariable) -> Any:
         and (variable.scope != "session" or not of_server)
     ):
         must_hold(session, required_to_set(name, of_server=of_server))
+    if session.remote is not None:
+        must_be_settable(name, of_server=of_server)
     given = item.name
     variables = session.variables
     if item.value is None:

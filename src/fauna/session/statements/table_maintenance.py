@@ -10,7 +10,9 @@ from fauna.catalog.partitioning import Partitioning
 from fauna.catalog.schema import Table
 from fauna.errors import SqlError, error
 from fauna.parser import ast
+from fauna.parser.deparse import quote_name
 from fauna.result import Result
+from fauna.rowstore.store import RowStore
 from fauna.session.accounts.changed_accounts import change
 from fauna.session.state import State
 from fauna.session.statements.lock_tables import lock_for_flush
@@ -104,8 +106,19 @@ def _of_partitions(by: Partitioning, statement: ast.AdminTables) -> list[tuple[s
     return [("status", "OK")] if statement.action == "REPAIR" else []
 
 
+def _admin_rows_on_cluster(remote: RowStore, action: str, label: str, verb: str, table: Table) -> Iterator[Row]:
+    if table.temporary:
+        yield (label, verb, "status", "OK")
+        return
+    for row in remote.run(f"{action} TABLE {quote_name(table.schema)}.{quote_name(table.name)}").rows:
+        yield tuple([(cell or b"").decode("utf-8", "replace") for cell in row])
+
+
 def _admin_rows(session: State, action: str, label: str, verb: str, relation: object) -> Iterator[Row]:
     physical = getattr(relation, "physical", "")
+    if session.remote is not None and isinstance(relation, Table):
+        yield from _admin_rows_on_cluster(session.remote, action, label, verb, relation)
+        return
     if action in ("ANALYZE", "OPTIMIZE") and isinstance(relation, Table) and not session.storage.read_only:
         analyze(session.storage.shards, session.catalog, relation, _LOCK_WAIT_S)
     if action == "ANALYZE" and isinstance(relation, Table) and session.storage.read_only:

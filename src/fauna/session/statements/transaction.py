@@ -20,7 +20,12 @@ def _may_be_here(session: State) -> None:
 
 def start(session: State, statement: ast.StartTransaction) -> Result:
     _may_be_here(session)
+    remote = session.remote
+    if remote is not None and session.statement.inline and (statement.consistent_snapshot or remote.holds_table_locks):
+        raise MustMove
     ticket = session.transactions.commit()
+    if remote is not None:
+        remote.unlock_tables()
     if ticket is not None and not ticket.done() and statement.consistent_snapshot and session.storage.gate is not None:
         raise MustWait(ticket)  # with several shards, the commit is visible only then
     if session.table_locks.active:
@@ -89,9 +94,15 @@ def set_transaction(session: State, statement: ast.SetTransaction) -> Result:
     if statement.scope is None:
         session.transactions.set_next(statement.isolation, statement.read_only)
         return session.done()
+    node = session.instance.node if statement.scope == "GLOBAL" else None
+    if node is not None and session.statement.inline:
+        raise MustMove
+    before = dict(session.instance.variables.values) if node is not None else {}
     target: Any = session.instance.variables if statement.scope == "GLOBAL" else session.variables
     if statement.isolation is not None:
         target.set("transaction_isolation", statement.isolation.replace(" ", "-"))
     if statement.read_only is not None:
         target.set("transaction_read_only", statement.read_only)
+    if node is not None:
+        node.share_globals(("transaction_isolation", "transaction_read_only"), before)
     return session.done()

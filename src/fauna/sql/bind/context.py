@@ -136,6 +136,7 @@ class BindContext:
     deferred_checks  filled while binding: see DeferredCheck
     locking          filled while binding: see LockingParts
     searched         filled while binding: see SearchedColumns
+    remote           the tables are virtual tables over MariaDB: they have no indexes, upsert or RETURNING in SQLite
     measured         rows that are read are counted, for ANALYZE
     """
 
@@ -163,6 +164,7 @@ class BindContext:
     deferred_checks: list[DeferredCheck] = field(default_factory=list)
     locking: LockingParts = field(default_factory=LockingParts)
     measured: bool = False
+    remote: bool = False
     program: Mapping[str, ProgramFunction] = field(default_factory=dict)
     evaluate: Callable[[ast.Expr], Stored] | None = None
     searched: SearchedColumns = field(default_factory=SearchedColumns)

@@ -32,7 +32,7 @@ from fauna.sql.bind.context import BindContext
 
 def may_run_in_c(context: BindContext, query: BoundQuery) -> bool:
     """Return whether a bound query may run in the C fast path."""
-    if context.guards or context.times.moments or context.users.assignments:
+    if context.remote or context.guards or context.times.moments or context.users.assignments:
         return False
     return isinstance(query, BoundSelect) and query.source is not None and _is_known(query)
 

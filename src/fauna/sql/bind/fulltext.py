@@ -49,11 +49,12 @@ def match(binder: Binder, node: ast.Match) -> Typed:
     against = _against(binder, node, Rules.load(index.words))
     if mode == "EXPANSION":
         mode, against = "NATURAL", _expanded(binder, node, table, index, against)
-    alone = binder.context.catalog.slots.shards > 1 or not index.physical
+    physical = "" if binder.context.remote else index.physical
+    alone = binder.context.catalog.slots.shards > 1 or not physical
     rowid = ColumnRef(BIGINT_TYPE, True, columns[0].source, number, number, outer=columns[0].outer)
     by_name = {origin.name.lower(): column for origin, column in zip(origins, columns, strict=True)}
     texts = [by_name[part.column.lower()] for part in index.parts]
-    return Op(DOUBLE_TYPE, False, "MATCH", (against, rowid, *texts), FullTextRelevance(index.physical, index.words, mode, alone))
+    return Op(DOUBLE_TYPE, False, "MATCH", (against, rowid, *texts), FullTextRelevance(physical, index.words, mode, alone))
 
 
 def _columns(binder: Binder, node: ast.Match) -> list[ColumnRef]:

@@ -26,7 +26,7 @@ from fauna.ir.expressions import (
     is_volatile_call,
 )
 from fauna.ir.operations import CallbackFunction
-from fauna.ir.row_statements import DeleteDuplicates, Insert, ReadKey, ReadReturned, UpdateRow
+from fauna.ir.row_statements import DeleteDuplicates, Insert, ReadIdentical, ReadKey, ReadReturned, UpdateRow
 from fauna.parser import ast
 from fauna.parser.ast.triggers import RowEvent
 from fauna.parser.trees import walk
@@ -110,7 +110,7 @@ class InsertBinder:
             source = TableSource(table, self.context.new_alias(), table.name)
             returning, returned = returned_columns(self.context, self.queries, self.target.row(source.alias), statement.returning)
             returned = tuple([self.target.of_row(value, source.alias) for value in returned])
-            if any(map(has_query, returned)):  # a subquery may read other shards
+            if self.context.remote or any(map(has_query, returned)):  # a subquery may read other shards
                 returned_by_query, returned = row_query(self.context, source, returned), (rowid_of(""),)
             returned = unqualified(returned)
         row = Insert(table, tuple(written), numbers_rows, returned)
@@ -452,7 +452,7 @@ class InsertBinder:
         # One statement computes a new value twice: to count the row as changed, and to store it.
         self._triggered = self._triggered or calls_have_effects(self.context)
         by_row = by_row or self.target.written.is_checked or self._triggered or self._reads_shards(sets)
-        by_row = by_row or bool(self.context.deferred_checks) or assigns_twice(sets)
+        by_row = by_row or self.context.remote or bool(self.context.deferred_checks) or assigns_twice(sets)
         # The engine tries its newest index first; MariaDB tries the keys in the order of the definition.
         by_row = by_row or sum(index.unique and bool(index.physical) for index in table.indexes) > 1
         # Error 1062 of the engine's upsert would name the value of the new row, not the one that is set.
@@ -535,8 +535,12 @@ class InsertBinder:
         if compares:
             used += [i for i in range(len(written)) if i not in used]
         given, compiler = tuple([written[position] for position in used]), self.context.compiler
-        delete = compiler.row_statement(DeleteDuplicates(table, keys, given, compares))
-        return Replacement(delete, tuple(used), self._finds())
+        if compares and self.context.remote:
+            identical = compiler.row_statement(ReadIdentical(DeleteDuplicates(table, keys, given, compares)))
+            return Replacement(
+                compiler.row_statement(DeleteDuplicates(table, keys, given, False)), tuple(used), self._finds(), identical
+            )
+        return Replacement(compiler.row_statement(DeleteDuplicates(table, keys, given, compares)), tuple(used), self._finds())
 
 
 def _hex_as_numbers(query: BoundQuery, columns: list[Column]) -> BoundQuery:

@@ -21,7 +21,7 @@ def point_insert(
 ) -> PointWrite | None:
     """Plan a single-row INSERT as a point write; None if it does not qualify."""
     key, catalog = table.rowid_column, context.catalog
-    if key is None or not _writes_alone(catalog, table):
+    if key is None or context.remote or not _writes_alone(catalog, table):
         return None
     if is_spread(catalog, table) and not placed_by(catalog, table, key):
         return None
@@ -39,7 +39,7 @@ def point_update(context: BindContext, source: TableSource, sets: Sets, where: T
     rowid = _fixed_rowid(source, where)
     if rowid is None or where is None or not _writes_alone(catalog, table) or not _is_found_by_rowid(catalog, table):
         return None
-    if table.rowid_column in columns or table.auto_column in columns:
+    if context.remote or table.rowid_column in columns or table.auto_column in columns:
         return None
     find = context.compiler.statement(ChangedRow(source, sets, where))
     write = context.compiler.row_statement(SetValues(table, columns))
@@ -51,7 +51,7 @@ def point_delete(context: BindContext, source: TableSource, where: Typed | None,
     """Plan a DELETE as a point write, if it qualifies.  find: selects the rows to delete."""
     table, catalog = source.table, context.catalog
     rowid = _fixed_rowid(source, where)
-    if rowid is None or not _writes_alone(catalog, table) or not _is_found_by_rowid(catalog, table):
+    if rowid is None or context.remote or not _writes_alone(catalog, table) or not _is_found_by_rowid(catalog, table):
         return None
     write = context.compiler.row_statement(DeleteRow(table))
     return PointWrite(table.physical, value_of(rowid), rowid, find, write, shard_of=_shard_of(catalog, table))

@@ -258,7 +258,7 @@ class QueryBinder:
         if having is not None and not aggregate:
             having = behind([each.condition for each in scope.allowed] + scope.outer, having)
             bound = replace(bound, where=having if where is None else all_of([where, having]), having=None)
-        bound = nearby(most_relevant_first(grouped_by_json_value(bound)))
+        bound = nearby(self.context, most_relevant_first(grouped_by_json_value(bound)))
         if select.locking is not None and not self.context.view_depth:
             ties = select.limit is not None and select.limit.ties
             bound = self.context.locking.met(bound, select.locking, ties=ties, assigns=bool(self.context.users.assignments))
@@ -268,7 +268,7 @@ class QueryBinder:
         """Finish the stage of a SELECT that reads its FROM, and so locks its rows."""
         by_instants = ordered_by_instants(self.context, first)
         assert isinstance(by_instants, BoundSelect)
-        first = nearby(most_relevant_first(by_instants))
+        first = nearby(self.context, most_relevant_first(by_instants))
         if select.locking is None or self.context.view_depth:
             return first
         return self.context.locking.met(first, select.locking, ties=False, assigns=True)

@@ -8,6 +8,7 @@ from typing import Final
 
 from fauna.ir.expressions import BoundSelect, ColumnRef, Op, Typed, is_constant
 from fauna.ir.operations import Near, NotZero, Same
+from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.operators import all_of
 from fauna.sql.bind.terms import conjuncts
 from fauna.sqltypes import BIGINT_TYPE, BOOL_TYPE
@@ -18,9 +19,9 @@ _MEETING: Final = frozenset(
 )
 
 
-def nearby(select: BoundSelect) -> BoundSelect:
+def nearby(context: BindContext, select: BoundSelect) -> BoundSelect:
     """Add an index condition before each term that compares a SPATIAL key's column with a constant."""
-    if select.where is None:
+    if select.where is None or context.remote:
         return select
     terms = conjuncts(select.where)
     found = [near for term in terms for near in _near(term)]

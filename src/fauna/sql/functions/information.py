@@ -9,7 +9,7 @@ import uuid
 from typing import Any, Final
 
 from fauna.errors import error
-from fauna.plan.context import current
+from fauna.plan.context import NamedLocks, current
 from fauna.sql.functions.registry import Arg, Function, TypeRule, register
 from fauna.sql.functions.results import BLOB_WIDTH, bigint_type, bytes_of, fixed, string_type, text_of
 from fauna.sql.functions.user_locks import LOCKS, POLL_S
@@ -80,6 +80,10 @@ def _sleep(seconds: float | None) -> int:
     return 0
 
 
+def _locks() -> NamedLocks:
+    return current().session.named_locks or LOCKS
+
+
 def _lock_name(name: str) -> str:
     if not name or len(name) > 64:
         raise error("USER_LOCK_WRONG_NAME", name[:256])
@@ -88,17 +92,17 @@ def _lock_name(name: str) -> str:
 
 def _get_lock(name: str, timeout_s: float, connection_id: int) -> int | None:
     name = _lock_name(name)
-    if LOCKS.acquire(name, connection_id, 0):
+    if _locks().acquire(name, connection_id, 0):
         return 1
     if timeout_s == 0:
         return 0
     leave_the_event_loop()
-    got = LOCKS.acquire(name, connection_id, timeout_s, current().session.interrupted)
+    got = _locks().acquire(name, connection_id, timeout_s, current().session.interrupted)
     return None if got is None else int(got)
 
 
 def _is_free_lock(name: str) -> int:
-    return int(LOCKS.owner(_lock_name(name)) is None)
+    return int(_locks().owner(_lock_name(name)) is None)
 
 
 register(Function("SLEEP", (Arg.REAL,), 1, 1, _FLAG, _sleep, null_aware=True, nullable=False, deterministic=False, blocking=True))
@@ -115,7 +119,7 @@ register(
         1,
         1,
         _FLAG,
-        lambda name, me: LOCKS.release(_lock_name(name), me),
+        lambda name, me: _locks().release(_lock_name(name), me),
         deterministic=False,
         session=("connection_id",),
     )
@@ -128,7 +132,7 @@ register(
         1,
         1,
         fixed(SqlType(Kind.INT, 10, unsigned=True)),
-        lambda name: LOCKS.owner(_lock_name(name)),
+        lambda name: _locks().owner(_lock_name(name)),
         deterministic=False,
     )
 )
@@ -139,7 +143,7 @@ register(
         0,
         0,
         fixed(SqlType(Kind.INT, 11, unsigned=True)),
-        LOCKS.release_all,
+        lambda me: _locks().release_all(me),
         nullable=False,
         deterministic=False,
         session=("connection_id",),

@@ -108,12 +108,19 @@ def read_other(statement: r.ReadOther) -> str:
 
 
 def delete_duplicates(statement: r.DeleteDuplicates) -> str:
-    table, given = statement.table, statement.given
+    table = statement.table
     delete = f"DELETE FROM {table.physical} AS a0 WHERE ({_same_key(statement)}){if_long(table, 'a0')}"
-    if not statement.compares:
-        return delete
-    same = [f"{decrypted(table, column)} IS ?{i + 1} COLLATE BINARY" for i, column in enumerate(given)]
-    return f"{delete} RETURNING {' AND '.join(same)}"
+    return f"{delete} RETURNING {_identical(statement)}" if statement.compares else delete
+
+
+def read_identical(statement: r.ReadIdentical) -> str:
+    delete = statement.delete
+    return f"SELECT {_identical(delete)} FROM {delete.table.physical} AS a0 WHERE {_same_key(delete)}"
+
+
+def _identical(statement: r.DeleteDuplicates) -> str:
+    table = statement.table
+    return " AND ".join([f"{decrypted(table, column)} IS ?{i + 1} COLLATE BINARY" for i, column in enumerate(statement.given)])
 
 
 def _same_key(statement: r.DeleteDuplicates) -> str:

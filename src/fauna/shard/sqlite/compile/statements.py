@@ -41,6 +41,7 @@ ROW_STATEMENTS: Final[dict[type[r.RowStatement], Callable[[Any], str]]] = {
     r.ReadKey: rows.read_key,
     r.ReadEqual: rows.read_equal,
     r.ReadOther: rows.read_other,
+    r.ReadIdentical: rows.read_identical,
 }
 
 

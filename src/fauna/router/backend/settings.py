@@ -1,0 +1,87 @@
+"""The settings that a backend connection needs so that a passed-through statement means what it does in the local session."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Mapping
+from typing import Any, Final
+
+from fauna.catalog.mariadb import server_collation
+from fauna.parser.deparse import quote_string
+from fauna.session.remote.limits import STEERING
+from fauna.session.state import State
+from fauna.session.variables import VARIABLES
+
+NAMES: Final = "names"
+"""The pseudo-variable for the client's character sets and collation, which are set together."""
+UTF8MB4: Final = "NAMES utf8mb4 COLLATE utf8mb4_general_ci"
+_NAMES_THERE: Final = {"transaction_isolation": "tx_isolation", "transaction_read_only": "tx_read_only"}
+# Variables that MariaDB lacks, or that affect only statements of the local session.
+_LOCAL: Final = STEERING | {
+    "read_from", "max_execution_time", "show_compatibility_56", "idle_transaction_timeout", "innodb_strict_mode", "wait_timeout",
+    "interactive_timeout", "net_read_timeout", "net_write_timeout", "net_buffer_size", "explicit_defaults_for_timestamp",
+    "max_allowed_packet", "net_buffer_length", "note_verbosity", "standard_compliant_cte", "mask_secrets", "completion_type",
+    "default_storage_engine", "default_tmp_storage_engine", "insert_id", "last_insert_id", "identity", "rand_seed1",
+    "rand_seed2", "sql_if_exists", "long_query_time", "slow_query_log", "plan_all_statements", "tx_isolation", "tx_read_only",
+}  # fmt: skip
+_LOCAL_PREFIXES: Final = ("character_set_", "collation_", "session_track_", "log_slow_", "innodb_ft_")
+SHARED: Final = frozenset([
+    name for name, variable in VARIABLES.items()
+    if variable.scope != "global" and not variable.read_only and name not in _LOCAL and not name.startswith(_LOCAL_PREFIXES)
+])  # fmt: skip
+_ALWAYS: Final = ("sql_mode", "time_zone", "innodb_snapshot_isolation", "autocommit", "transaction_isolation")
+
+
+class SharedSettings:
+    """The assignments for one session: the variables that may differ from the servers' defaults."""
+
+    def __init__(self, session: State) -> None:
+        self._session = session
+        self._names: dict[str, None] = dict.fromkeys(_ALWAYS)
+        self._seen: Mapping[str, Any] = {}
+        self._assignments: dict[str, str] = {}
+
+    def for_pass_through(self) -> dict[str, str]:
+        """Return the assignments by name, in the order in which they must be made."""
+        values = self._session.variables.values
+        if values != self._seen:
+            self._seen = dict(values)
+            changed = [name for name in SHARED if values[name] != VARIABLES[name].default]
+            self._names |= dict.fromkeys([*changed, *["sql_big_selects"] * ("max_join_size" in changed)])
+            # Setting max_join_size also changes sql_big_selects.
+            self._assignments = self._assigned(sorted(self._names, key=lambda name: name == "sql_big_selects"))
+            if "max_join_size" in self._names:
+                self._assignments["max_join_size"] += f", {self._assignments.pop('sql_big_selects')}"
+        return {NAMES: self._charsets(), **self._assignments}
+
+    def for_row_store(self, current: Mapping[str, str], *, in_transaction: bool) -> dict[str, str]:
+        """Return the assignments that the row store's statements depend on, which are always valid."""
+        names = current.get(NAMES, "")
+        is_utf8 = names.startswith("NAMES utf8mb4 ") and "character_set_results" not in names
+        wanted = self._assigned(() if in_transaction else ("autocommit", "transaction_isolation"))
+        return wanted if is_utf8 else {NAMES: UTF8MB4, **wanted}
+
+    def _assigned(self, names: Iterable[str]) -> dict[str, str]:
+        values = self._session.variables.values
+        zone = "+00:00" if self._session.zone() == "UTC" else values["time_zone"]
+        return {
+            name: f"{_NAMES_THERE.get(name, name)}={_written(zone if name == 'time_zone' else values[name])}" for name in names
+        }
+
+    def _charsets(self) -> str:
+        variables = self._session.variables
+        client, results = variables.values["character_set_client"], variables.values["character_set_results"]
+        connection = server_collation(variables.values["collation_connection"])
+        collation = server_collation(variables.results_collation or connection)
+        is_own = collation.partition("_")[0] == client
+        parts = [f"NAMES {client}" + f" COLLATE {collation}" * is_own]
+        parts += [f"character_set_results={results or 'NULL'}"] * (results != client)
+        parts += [f"collation_connection={connection}"] * (not is_own or connection != collation)
+        return ", ".join(parts)
+
+
+def _written(value: object) -> str:
+    if value is None:
+        return "NULL"
+    if isinstance(value, (int, float)):
+        return str(int(value) if isinstance(value, bool) else value)
+    return quote_string(str(value)) if value else "X''"  # '' may be NULL in the mode that is being replaced

@@ -1,0 +1,115 @@
+"""The catalog's half of the pass-through allow-list: the objects on which MariaDB does all that the local session would."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from fauna.catalog.mariadb import is_on_server
+from fauna.catalog.schema import Catalog, Sequence, Table, View
+from fauna.errors import SqlError
+from fauna.parser import parse, parse_expression
+from fauna.router.classify import Route
+from fauna.router.references import StatementReferences
+from fauna.session.privileges.row_visibility import is_held
+from fauna.session.state import State
+
+Key = tuple[str, str]
+
+
+class _Verdict(NamedTuple):
+    """What may pass through on a relation.
+
+    secured  the table, if it has row policies: only statements of accounts that are exempt pass through
+    below    the relation and all that it reads
+    """
+
+    reads: bool = False
+    writes: bool = False
+    secured: Table | None = None
+    below: frozenset[Key] = frozenset()
+
+
+class PassThrough:
+    """The verdicts on one version of the catalog, shared by all clients of a query node."""
+
+    def __init__(self) -> None:
+        self._known: tuple[Catalog | None, dict[Key, _Verdict]] = None, {}
+
+    def allows(self, session: State, route: Route) -> bool:
+        """Tell whether every object that the statement names allows it to pass through. This checks no privilege."""
+        catalog, database = session.storage.catalog, session.database or ""
+        cluster = session.instance.cluster
+        for schema, name in route.relations:
+            key = schema or database, name
+            if session.temporaries.by_name and key in session.temporaries.by_name:
+                return False
+            if schema is None and name.lower() in route.with_names and catalog.relation(*key) is None:
+                if catalog.database(database) is None:
+                    return False
+                continue
+            verdict = self._verdict(catalog, key)
+            if not (verdict.writes if (schema, name) in route.written else verdict.reads):
+                return False
+            if verdict.secured is not None and is_held(session.security.subject(), verdict.secured):
+                return False
+            if cluster is not None and cluster.changing and not cluster.changing.isdisjoint(verdict.below):
+                return False
+        return not (route.functions or route.procedure) or _are_only_on_server(session, route)
+
+    def _verdict(self, catalog: Catalog, key: Key) -> _Verdict:
+        known_for, verdicts = self._known
+        if known_for is not catalog:
+            verdicts = {}
+            self._known = catalog, verdicts
+        verdict = verdicts.get(key)
+        if verdict is None:
+            relation = catalog.relation(*key)
+            if relation is None or isinstance(relation, Sequence):
+                return _Verdict()
+            verdicts[key] = _Verdict()  # a view that reads itself
+            verdict = verdicts[key] = _of_table(relation) if isinstance(relation, Table) else self._of_view(catalog, relation)
+        return verdict
+
+    def _of_view(self, catalog: Catalog, view: View) -> _Verdict:
+        own = frozenset([(view.schema, view.name)])
+        if not is_on_server(catalog, view):
+            return _Verdict()
+        if view.native:  # its tables are unknown here
+            has_guards = catalog.is_secured or any(column.secret for table in catalog.tables() for column in table.columns)
+            return _Verdict(not has_guards, not has_guards, below=own)
+        used = StatementReferences(parse(view.text))
+        keys = [(schema or view.schema, name) for schema, name in used.relations]
+        keys = [key for key in keys if key[1].lower() not in used.with_names or catalog.relation(*key) is not None]
+        verdicts = [self._verdict(catalog, key) for key in keys]
+        reads = not (used.uses_session or used.functions) and all(each.reads and each.secured is None for each in verdicts)
+        return _Verdict(reads, reads and all(each.writes for each in verdicts), None, own.union(*[e.below for e in verdicts]))
+
+
+def _of_table(table: Table) -> _Verdict:
+    reads = not any(column.secret for column in table.columns)
+    writes = reads and all(trigger.native for trigger in table.triggers)
+    writes = writes and (bool(table.native) or not any(_uses_session(column.default_expr) for column in table.columns))
+    return _Verdict(reads, writes, table if table.row_security.enabled else None, frozenset([(table.schema, table.name)]))
+
+
+def _uses_session(expression: str) -> bool:
+    try:
+        return bool(expression) and StatementReferences(parse_expression(expression)).uses_session
+    except SqlError:
+        return True
+
+
+def _are_only_on_server(session: State, route: Route) -> bool:
+    """Tell whether the statement calls only what MariaDB alone understands, which an account with all privileges may do."""
+    catalog, database = session.storage.catalog, session.database or ""
+    if session.security.granted_privileges is not None:
+        return False
+    if route.procedure is not None:
+        procedure = catalog.procedure(route.procedure[0] or database, route.procedure[1])
+        if procedure is None or not procedure.native:
+            return False
+    for schema, name in route.functions:
+        function = catalog.routine("FUNCTION", schema or database, name)
+        if schema is not None if function is None else not function.native:
+            return False
+    return True

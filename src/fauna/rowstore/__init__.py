@@ -1,0 +1,25 @@
+"""The row store of a query node: it runs the embedded engine's plans on rows that a MariaDB server keeps.
+
+Each table of the cluster is a virtual table of a private SQLite connection. SQLite evaluates every expression of a planned
+statement, so policies, ciphers and functions exist once for both deployments. MariaDB sees only scans with simple conditions,
+and writes by key. SQLite tests each condition again, so a condition that is not pushed down costs time but never correctness.
+
+For      planned statements, temporary tables, and the transaction that they share with passed-through statements.
+Not for  routing, connections or failover (`router`), and DDL.
+
+    server.py        the interface to the session's MariaDB connection
+    store.py         a session's row store
+    engines.py       the SQLite connections and their pool
+    transaction.py   transactions and savepoints, on MariaDB and on the temporary tables
+    statements.py    the execution of SQLite statements, and the choice of lock modes
+    fetching.py      paged scans, and the cache for repeated ones
+    row_writes.py    batched writes, and the reservation of AUTO_INCREMENT values
+    row_numbers.py   rowids for tables without an integer key (pure)
+    tables.py        the virtual tables
+    scans.py         scan planning and the text of scans (pure)
+    layout.py        a table's names, keys and write statements on MariaDB (pure)
+    values.py        conversion between stored values and MariaDB's text (pure)
+    violations.py    MariaDB's constraint errors as engine errors (pure)
+    sequences.py     NEXTVAL and SETVAL
+    named_locks.py   GET_LOCK
+"""

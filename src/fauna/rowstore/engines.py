@@ -1,0 +1,102 @@
+"""The SQLite connections that evaluate planned statements and hold temporary tables."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable
+from typing import Any, Final
+
+import apsw
+
+from fauna.catalog.schema import Table
+from fauna.errors import unsupported
+from fauna.rowstore.layout import Layout
+from fauna.rowstore.tables import RemoteTable, RowAccess
+from fauna.shard.sqlite.connection import Configure, Guard
+from fauna.shard.sqlite.mvcc.skip_locked import FreeRows
+from fauna.shard.sqlite_files import connect_to_scratch
+
+_TABLE: Final = re.compile(r"\bt([0-9]{1,19})\b")
+_STEPS: Final = 20_000
+_IDLE_MAX: Final = 32
+_TABLES_MAX: Final = 2_000
+
+
+def names_tables(sql: str) -> bool:
+    """Return False if an engine statement certainly uses no table."""
+    return _TABLE.search(sql) is not None
+
+
+class Engine:
+    """A SQLite connection with a virtual table for each table that its statements have named.
+
+    running  the rows of the running statements; a stored function's statement follows its caller's
+    """
+
+    def __init__(self, configure: Configure) -> None:
+        self.connection = connection = connect_to_scratch()
+        connection.config(apsw.SQLITE_DBCONFIG_DQS_DML, 0)
+        connection.config(apsw.SQLITE_DBCONFIG_DQS_DDL, 0)
+        connection.execute("PRAGMA recursive_triggers = ON")
+        self.guard = guard = Guard(connection)
+        connection.create_scalar_function("fauna_tick", guard.tick, 0)
+        connection.create_scalar_function("fauna_long", guard.meet_long_row, 0)
+        for name in ("fauna_hold", "fauna_leave"):  # MariaDB has locked the row already
+            connection.create_scalar_function(name, lambda *row: 0, 2)
+        FreeRows(connection)
+        configure(connection)
+        connection.create_scalar_function("fauna_replaying", guard.is_replaying, 0)
+        guard.install(connection, _STEPS)
+        self.running: list[RowAccess] = []
+        self._layouts: dict[int, Layout] = {}
+        self._replaced = 0
+
+    def ready(self, sql: str, find: Callable[[int], Table | None]) -> str:
+        """Declare the tables that `sql` names, and return the text to execute."""
+        for number in _TABLE.findall(sql):
+            table = find(int(number))
+            if table is not None:
+                self.layout(table)
+        # A cached statement would keep using the virtual table that it was prepared with.
+        return f"/* {self._replaced} */ {sql}" if self._replaced else sql
+
+    def layout(self, table: Table) -> Layout:
+        layout = self._layouts.get(table.id)
+        if layout is None or layout.table is not table:
+            if table.native:
+                raise unsupported(f"this statement on the table {table.name}, whose definition only MariaDB understands")
+            self._replaced += layout is not None
+            layout = self._layouts[table.id] = Layout(table)
+            module: Any = RemoteTable(layout, lambda: self.running[-1])
+            self.connection.create_module(
+                table.physical, module, use_bestindex_object=True, use_no_change=True, eponymous_only=True
+            )
+        return layout
+
+    @property
+    def is_worn(self) -> bool:
+        """Tell whether the connection has accumulated too many virtual tables, most of which may have been dropped."""
+        return len(self._layouts) + self._replaced > _TABLES_MAX
+
+    def close(self) -> None:
+        self.connection.close(True)
+
+
+class Engines:
+    """The idle connections of a query node. Any thread may use the pool."""
+
+    def __init__(self, configure: Configure) -> None:
+        self._configure = configure
+        self._idle: list[Engine] = []
+
+    def take(self) -> Engine:
+        try:
+            return self._idle.pop()
+        except IndexError:
+            return Engine(self._configure)
+
+    def give(self, engine: Engine) -> None:
+        if len(self._idle) < _IDLE_MAX and not engine.is_worn:
+            self._idle.append(engine)
+        else:
+            engine.close()

@@ -1,0 +1,153 @@
+"""The scans of one statement: pages of rows from MariaDB, and a cache for the inner tables of joins."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Callable, Iterator, Sequence
+from itertools import islice
+from typing import Final
+
+from fauna.rowstore.layout import Layout
+from fauna.rowstore.row_numbers import RowNumbers
+from fauna.rowstore.scans import ROWID, Argument, Scan, condition_text, page_text
+from fauna.rowstore.server import RawRow
+from fauna.rowstore.tables import FetchedRow
+from fauna.sql.runtime.collation import casefold_key
+from fauna.sqltypes import CHARS, UINT64_MAX, Stored
+
+Ask = Callable[[Layout, str], Sequence[RawRow]]
+"""A function that runs a query on a table."""
+FIRST_PAGE_ROWS: Final = 256
+PAGE_ROWS_MAX: Final = 16_384
+_FIRST_LONG_ROWS: Final = 16
+_PAGE_BYTES: Final = 8 << 20
+_LOCKED_SINGLY_MAX: Final = 64
+_CACHED_ROWS_MAX: Final = 200_000
+_CACHED_LONG_ROWS_MAX: Final = 2_000
+# A table is cached once looking rows up has cost as much as fetching this many rows per lookup.
+_ROWS_PER_LOOKUP: Final = 32
+_LOOKUPS_BEFORE_CACHING: Final = (16, 256, 4096)
+
+
+class Fetcher:
+    """The scans of one statement. first_rows: the size of a scan's first page."""
+
+    def __init__(self, ask: Ask, numbers: RowNumbers, first_rows: int) -> None:
+        self._ask = ask
+        self._numbers = numbers
+        self._first_rows = first_rows
+        self._starts: Counter[tuple[int, Scan]] = Counter()
+        self._cached: dict[tuple[int, Scan], _CachedTable] = {}
+
+    def forget(self) -> None:
+        """Drop the cache, because the transaction has changed rows."""
+        self._cached.clear()
+
+    def rows(self, layout: Layout, scan: Scan, arguments: Sequence[Argument], lock: str) -> Iterator[FetchedRow]:
+        """Start a scan. `lock` is the locking clause of its queries."""
+        cached = None if lock else self._cached_table(layout, scan)
+        found = cached.matching(arguments) if cached is not None else None
+        if found is not None:
+            return iter(found)
+        conditions = [
+            self._by_rowid(layout, argument) if position == ROWID else condition_text(layout.codecs[position], operator, argument)
+            for (position, operator), argument in zip(scan.conditions, arguments, strict=True)
+        ]
+        if None in conditions:
+            return iter(())
+        if not scan.order and "" in conditions:  # it may find many rows after all
+            scan = scan._replace(order=layout.key_order)
+        rows = self._pages(layout, scan, [each for each in conditions if each], lock)
+        return rows if layout.key else self._of_keyless(layout, scan, arguments, rows)
+
+    def _by_rowid(self, layout: Layout, argument: Argument) -> str | None:
+        keys = [self._numbers.key(layout, rowid) for rowid in (argument if isinstance(argument, set) else (argument,))]
+        conditions = [layout.row_condition(key) for key in keys if key is not None]
+        return f"({' OR '.join(conditions)})" if conditions else None
+
+    def _of_keyless(
+        self, layout: Layout, scan: Scan, arguments: Sequence[Argument], rows: Iterator[FetchedRow]
+    ) -> Iterator[FetchedRow]:
+        """Number equal rows. Any of them can stand for the one with a given rowid."""
+        for (position, _), argument in zip(scan.conditions, arguments, strict=True):
+            if position == ROWID and not isinstance(argument, set):
+                key = self._numbers.key(layout, argument)
+                return iter([(*row, key[-1]) for row in islice(rows, 1) if key is not None])
+        return _counted(rows, [scan.fetched.index(at) for at in layout.identity])
+
+    def _pages(self, layout: Layout, scan: Scan, conditions: Sequence[str], lock: str) -> Iterator[FetchedRow]:
+        decoders = [layout.codecs[at].decode for at in scan.fetched]
+        wanted = self._first_rows if layout.long.isdisjoint(scan.fetched) else min(self._first_rows, _FIRST_LONG_ROWS)
+        last: dict[int, Stored] | None = None
+        fetched = 0
+        while True:
+            page = self._ask(layout, page_text(layout, scan, conditions, last, wanted if scan.order else UINT64_MAX) + lock)
+            rows = [
+                tuple([raw if raw is None else decode(raw) for decode, raw in zip(decoders, row, strict=False)]) for row in page
+            ]
+            yield from rows
+            if not scan.order or len(rows) < wanted:
+                return
+            last, fetched = dict(zip(scan.fetched, rows[-1], strict=True)), fetched + len(rows)
+            if wanted > 1 or fetched >= _LOCKED_SINGLY_MAX:
+                row_bytes = sum([len(raw or b"") for row in page[:: len(page) // 16 + 1] for raw in row]) // min(len(page), 16)
+                wanted = max(min(wanted * 4, PAGE_ROWS_MAX, _PAGE_BYTES // (row_bytes + 1)), 2)
+
+    def _cached_table(self, layout: Layout, scan: Scan) -> _CachedTable | None:
+        """Return the whole table if the scan is repeated often enough and the table is small enough."""
+        name = layout.table.id, scan
+        self._starts[name] += 1
+        starts = self._starts[name]
+        if starts in (_LOOKUPS_BEFORE_CACHING if scan.indexed else (2,)) and name not in self._cached and layout.key:
+            most = _CACHED_ROWS_MAX if layout.long.isdisjoint(scan.fetched) else _CACHED_LONG_ROWS_MAX
+            most = min(most, starts * _ROWS_PER_LOOKUP) if scan.indexed else most
+            rows = list(islice(self._pages(layout, scan._replace(order=scan.order or layout.key_order), (), ""), most + 1))
+            if len(rows) <= most:
+                self._cached[name] = _CachedTable(layout, scan, rows)
+        return self._cached.get(name)
+
+
+def _counted(rows: Iterator[FetchedRow], places: Sequence[int]) -> Iterator[FetchedRow]:
+    seen: Counter[FetchedRow] = Counter()
+    for row in rows:
+        identity = tuple([row[place] for place in places])
+        seen[identity] += 1
+        yield (*row, seen[identity])
+
+
+class _CachedTable:
+    """All rows of a table in a scan's order, with a hash index on the column of each equality."""
+
+    def __init__(self, layout: Layout, scan: Scan, rows: list[FetchedRow]) -> None:
+        self._layout = layout
+        self._scan = scan
+        self._rows = rows
+        self._indexes: dict[int, dict[object, list[FetchedRow]]] = {}
+
+    def matching(self, arguments: Sequence[Argument]) -> Sequence[FetchedRow] | None:
+        """Return at least the rows that meet the conditions, or None if MariaDB's index finds them faster."""
+        found = [
+            self._equal(position, argument)
+            for (position, operator), argument in zip(self._scan.conditions, arguments, strict=True)
+            if operator == "=" and position != ROWID and not isinstance(argument, set)
+            if argument is None or self._layout.codecs[position].accepts(argument)
+        ]
+        return min(found, key=len) if found else None if self._scan.indexed else self._rows
+
+    def _equal(self, position: int, value: Stored) -> Sequence[FetchedRow]:
+        if value is None:
+            return ()
+        column = self._layout.codecs[position].column
+        is_text = column.sql_type.kind in CHARS and not column.is_encrypted
+        key: Callable[..., object] = casefold_key(column.sql_type.collation) if is_text else _same
+        index = self._indexes.get(position)
+        if index is None:
+            index, place = self._indexes.setdefault(position, {}), self._scan.fetched.index(position)
+            for row in self._rows:
+                if row[place] is not None:
+                    index.setdefault(key(row[place]), []).append(row)
+        return index.get(key(value), ())
+
+
+def _same(value: object) -> object:
+    return value

@@ -1,0 +1,128 @@
+"""A table as the row store addresses it on MariaDB: its names, its keys and its write statements. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Final, NamedTuple
+
+from fauna.catalog.mariadb import ROW_KEY
+from fauna.catalog.schema import Column, Index, Table
+from fauna.catalog.sqlite.columns import column_class, column_collation
+from fauna.parser.deparse import quote_name
+from fauna.rowstore.values import Codec
+from fauna.sqltypes import BLOBS, TEXTS, Kind, Stored, varbinary
+
+Key = tuple[Stored, ...]
+_LONG: Final = TEXTS | BLOBS | {Kind.JSON}
+_ROW_KEY: Final = Column(ROW_KEY, -1, varbinary(16), nullable=False)
+_ABORT: Final = "~0 + 1"  # an overflow
+
+
+class OrderPart(NamedTuple):
+    position: int
+    descending: bool = False
+
+
+class Path(NamedTuple):
+    """An index that a scan can follow.
+
+    parts   its leading columns
+    unique  equal values of `parts` identify one row
+    sorts   the index holds whole values, so it returns rows in their order
+    """
+
+    parts: tuple[OrderPart, ...]
+    unique: bool
+    sorts: bool
+
+
+class Layout:
+    """The layout of one version of a table. A position is an index into `codecs`, where the hidden row key comes last.
+
+    key    the positions that identify a row; empty if there is no key, in which case equal rows are interchangeable
+    rowid  the position of the column that is the engine's rowid, or -1 if the row store numbers the rows
+    long   the positions of columns whose values may take megabytes
+    """
+
+    def __init__(self, table: Table) -> None:
+        self.table = table
+        self.name = f"{quote_name(table.schema)}.{quote_name(table.name)}"
+        self.width = len(table.columns)
+        self.codecs = [Codec(column) for column in (*table.columns, *[_ROW_KEY] * table.row_key)]
+        self._positions = {column.name.lower(): position for position, column in enumerate(table.columns)}
+        indexes = [each for each in table.indexes if each.kind in ("PRIMARY", "UNIQUE", "INDEX") and not each.ignored]
+        self.paths = [self._path(index) for index in sorted(indexes, key=lambda index: index.kind != "PRIMARY")]
+        self.key_order = self._key_order()
+        self.key = tuple([part.position for part in self.key_order])
+        self.identity = self.key or tuple([at for at, column in enumerate(table.columns) if not column.generated])
+        self.rowid = self.position(table.rowid_column) if table.rowid_column is not None else -1
+        self.long = frozenset([at for at, column in enumerate(table.columns) if column.sql_type.kind in _LONG])
+        self.written = tuple([at for at, column in enumerate(table.columns) if not column.generated])
+        self._columns = ", ".join([self.codecs[at].name for at in self.written])
+
+    def position(self, column: Column) -> int:
+        return self._positions[column.name.lower()]
+
+    def _path(self, index: Index) -> Path:
+        parts = tuple([OrderPart(self._positions[part.column.lower()], part.descending) for part in index.parts])
+        is_whole = all(
+            part.length is None and self.table.by_name[part.column.lower()].sql_type.kind not in _LONG for part in index.parts
+        )
+        return Path(parts, index.unique, is_whole)
+
+    def _key_order(self) -> tuple[OrderPart, ...]:
+        """Return InnoDB's clustered key."""
+        if self.table.row_key:
+            return (OrderPart(self.width),)
+        has_primary = self.table.primary_key is not None
+        for path in self.paths:
+            if has_primary or path.unique and path.sorts and not any(self.table.columns[at].nullable for at, _ in path.parts):
+                return path.parts
+        return ()
+
+    def declaration(self) -> str:
+        """Return the SQLite definition of the virtual table. A column without a type has no affinity, like ANY when STRICT."""
+        columns = [f"{c.physical} {column_class(c).replace('ANY', '')}{column_collation(c)}" for c in self.table.columns]
+        return f"CREATE TABLE x({', '.join(columns)})"
+
+    def selected(self, positions: Sequence[int]) -> str:
+        return ", ".join([self.codecs[at].selected for at in positions])
+
+    def row_condition(self, key: Key) -> str:
+        """Return the condition that finds a row by the values of `identity`."""
+        pairs = [(self.codecs[at], value) for at, value in zip(self.identity, key, strict=False)]
+        if self.key:
+            return " AND ".join([f"{codec.name} = {codec.literal(value)}" for codec, value in pairs])
+        return " AND ".join([codec.same(value) for codec, value in pairs]) or "1"
+
+    def row_text(self, values: Sequence[Stored]) -> str:
+        """Return a row of VALUES, given a value for each of the table's columns."""
+        return f"({', '.join([self.codecs[at].literal(values[at]) for at in self.written])})"
+
+    def insert(self, rows: Sequence[str], returned: Sequence[int] = ()) -> str:
+        returning = f" RETURNING {self.selected(returned)}" if returned else ""
+        return f"INSERT INTO {self.name} ({self._columns}) VALUES {', '.join(rows)}{returning}"
+
+    def update(self, key: Key, values: Mapping[int, Stored]) -> str:
+        sets = [f"{self.codecs[at].name} = {self.codecs[at].literal(value)}" for at, value in values.items()]
+        # The plan has already applied ON UPDATE CURRENT_TIMESTAMP; naming the column stops MariaDB from doing so again.
+        sets += [f"{c.name} = {c.name}" for at, c in enumerate(self.codecs) if c.column.on_update_now and at not in values]
+        return f"UPDATE {self.name} SET {', '.join(sets)} WHERE {self.row_condition(key)}{self._one}"
+
+    def delete(self, key: Key) -> str:
+        return f"DELETE FROM {self.name} WHERE {self.row_condition(key)}{self._one}"
+
+    @property
+    def _one(self) -> str:
+        return "" if self.key else " LIMIT 1"
+
+    def reservation(self, values: Sequence[Stored], count: int) -> str:
+        """Return a statement that reserves `count` consecutive AUTO_INCREMENT values and returns the first. It must be undone.
+
+        InnoDB reserves a value for every row of VALUES when it writes the first one. REPLACE writes that row even if it is a
+        duplicate, and the second row stops the statement."""
+        assert self.table.auto_column is not None
+        others = ", 0" * (len(self.written) - 1)
+        rows = [self.row_text(values), f"({_ABORT}{others})", *[f"(0{others})"] * (count - 2)][:count]
+        returned = f"CAST({quote_name(self.table.auto_column.name)} AS UNSIGNED)"
+        return f"REPLACE INTO {self.name} ({self._columns}) VALUES {', '.join(rows)} RETURNING {returned}"

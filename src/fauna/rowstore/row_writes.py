@@ -1,0 +1,91 @@
+"""The row writes of one statement, which are sent to MariaDB in batches."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from typing import Final
+
+from fauna.rowstore.layout import Layout
+from fauna.rowstore.row_numbers import RowNumbers
+from fauna.rowstore.server import Reply
+from fauna.shard.engine_errors import NotNullViolation
+from fauna.sqltypes import Kind, Stored
+
+Send = Callable[[Layout, Sequence[str], bool], list[Reply]]
+"""A function that runs statements on a table and raises the first error. The flag allows an ENUM's error value."""
+_BATCH_CHARACTERS: Final = 1 << 20
+_BATCH_STATEMENTS: Final = 500
+
+
+class RowWriter:
+    """The writes of one SQLite statement, all to one table. An error may surface as late as `flush`.
+
+    deleted  the rows that MariaDB has deleted; a cascade from an earlier row may have removed others
+    """
+
+    def __init__(self, send: Send, numbers: RowNumbers, *, batches_inserts: bool) -> None:
+        self.deleted: int | None = None
+        self.inserted: int | None = None  # the rowid of the last row that was inserted by itself
+        self._send = send
+        self._numbers = numbers
+        self._batches_inserts = batches_inserts
+        self._layout: Layout | None = None
+        self._pending: list[str] = []
+        self._characters = 0
+        self._has_enum_error = False
+
+    def insert(self, layout: Layout, values: Sequence[Stored]) -> int:
+        self._check(layout, {at: values[at] for at in layout.written if not layout.codecs[at].column.auto_increment})
+        row = layout.row_text(values)
+        if self._batches_inserts:
+            self._add(layout, row)
+            return 0
+        key = tuple([values[at] if at < layout.width else None for at in layout.identity])
+        asked = layout.key if None in key else ()  # MariaDB computes the hidden row key and generated columns
+        (reply,) = self._send(layout, [layout.insert([row], asked)], self._has_enum_error)
+        if asked:
+            key = tuple([layout.codecs[at].decode(raw or b"") for at, raw in zip(asked, reply.rows[0], strict=True)])
+        self.inserted = self._numbers.number(layout, key if layout.key else (*key, 0))
+        return self.inserted
+
+    def update(self, layout: Layout, rowid: int, values: Mapping[int, Stored]) -> None:
+        self._check(layout, values)
+        key = self._numbers.key(layout, rowid)
+        assert key is not None
+        self._numbers.changed(layout, rowid, values)
+        self._add(layout, layout.update(key, values))
+
+    def delete(self, layout: Layout, rowid: int) -> None:
+        key = self._numbers.key(layout, rowid)
+        assert key is not None
+        self.deleted = self.deleted or 0
+        self._add(layout, layout.delete(key))
+
+    def _check(self, layout: Layout, values: Mapping[int, Stored]) -> None:
+        """Refuse NULL in a NOT NULL column, for which MariaDB might store a default instead."""
+        table = layout.table
+        for at, value in values.items():
+            column = table.columns[at]
+            if value is None and not column.nullable:
+                self.flush()
+                raise NotNullViolation(
+                    f"NOT NULL constraint failed: {table.physical}.{column.physical}", table.physical, column.physical
+                )
+            if value == 0 and column.sql_type.kind is Kind.ENUM:
+                self._has_enum_error = True
+
+    def _add(self, layout: Layout, text: str) -> None:
+        if self._characters + len(text) > _BATCH_CHARACTERS or len(self._pending) >= _BATCH_STATEMENTS:
+            self.flush()
+        self._layout = layout
+        self._pending.append(text)
+        self._characters += len(text)
+
+    def flush(self) -> None:
+        layout, pending = self._layout, self._pending
+        if layout is None or not pending:
+            return
+        self._pending, self._characters = [], 0
+        replies = self._send(layout, [layout.insert(pending)] if self._batches_inserts else pending, self._has_enum_error)
+        if self.deleted is not None:
+            self.deleted += sum([reply.affected for reply in replies])

@@ -1,0 +1,145 @@
+"""Scan planning: which index, conditions and order a scan of a virtual table takes to MariaDB. Pure.
+
+A scan returns at least the rows that meet its conditions. It is read in pages, each of which continues after the last row of
+the previous one, so a query that stops early fetches and locks few rows.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Mapping, Sequence
+from typing import Final, NamedTuple
+
+from fauna.rowstore.layout import Layout, OrderPart, Path
+from fauna.rowstore.values import Codec
+from fauna.sqltypes import CHARS, Stored
+
+ROWID: Final = -1
+"""The position of a rowid that the row store has assigned."""
+EQUALITIES: Final = frozenset({"=", "IN", "IS", "IS NULL"})
+RANGES: Final = frozenset({"<", "<=", ">", ">="})
+Argument = Stored | set[Stored]
+_LISTED_MAX: Final = 65_536
+# Estimates in rows; a round trip costs as much as transferring `_ROUND_TRIP` rows.
+_TABLE_ROWS: Final = 100_000
+_ROWS_PER_VALUE: Final = 10
+_ROWS_PER_RANGE: Final = 2_000
+_ROUND_TRIP: Final = 30
+
+
+class Condition(NamedTuple):
+    """A comparison of a column with an argument that is known when the scan starts."""
+
+    position: int
+    operator: str
+
+
+class Scan(NamedTuple):
+    """The plan of a scan.
+
+    fetched   the positions to fetch, which include the row's identity and `order`
+    order     a total order; empty if the table has no key or the scan finds at most one row
+    is_sorted `order` is also the order that the query asks for
+    indexed   an index serves the conditions
+    """
+
+    conditions: tuple[Condition, ...]
+    fetched: tuple[int, ...]
+    order: tuple[OrderPart, ...]
+    is_sorted: bool
+    indexed: bool
+    rows: int
+    cost: int
+
+
+def is_usable(codec: Codec, operator: str, collation: str) -> bool:
+    """Tell whether MariaDB can test a comparison in this SQLite collation without losing a row."""
+    column = codec.column
+    if operator in ("IS NULL", "IS NOT NULL"):
+        return True
+    if column.sql_type.kind in CHARS and not column.is_encrypted and collation != column.sql_type.collation:
+        return collation == "BINARY" and operator in EQUALITIES
+    return operator in EQUALITIES or codec.ordered
+
+
+def plan_scan(layout: Layout, conditions: Sequence[Condition], wanted: Sequence[OrderPart], used: Collection[int]) -> Scan:
+    """Choose the cheapest scan. `wanted` is the query's ORDER BY, and `used` are the positions that it reads."""
+    paths = [Path(layout.key_order, unique=bool(layout.key), sorts=True), *layout.paths]
+    scans = [_along(layout, path, tuple(conditions), wanted) for path in paths]
+    scan = min(scans, key=lambda each: (each.rows, not each.is_sorted))
+    fetched = {*used, *layout.identity, *[part.position for part in scan.order]}
+    return scan._replace(fetched=tuple(sorted(fetched)))
+
+
+def _along(layout: Layout, path: Path, conditions: tuple[Condition, ...], wanted: Sequence[OrderPart]) -> Scan:
+    operators: dict[int, set[str]] = {}
+    for position, operator in conditions:
+        operators.setdefault(position, set()).add(operator)
+    equal = 0
+    while equal < len(path.parts) and operators.get(path.parts[equal].position, set()) & EQUALITIES:
+        equal += 1
+    is_one = path.unique and all("=" in operators.get(part.position, ()) for part in path.parts)
+    if is_one or "=" in operators.get(ROWID, ()):
+        return Scan(conditions, (), (), False, True, 1, _ROUND_TRIP)
+    bounds = len(operators.get(path.parts[equal].position, set()) & RANGES) if equal < len(path.parts) else 0
+    rows = _ROWS_PER_VALUE * (1 + len(path.parts) - equal) if equal else _ROWS_PER_RANGE // bounds if bounds else _TABLE_ROWS
+    if ROWID in operators:
+        rows = _ROWS_PER_VALUE
+    parts = path.parts if path.sorts and layout.key else ()
+    order = (*parts, *[part for part in layout.key_order if part.position not in dict(parts)])
+    sorted_order = _sorted(layout, order, wanted, {at for at, found in operators.items() if "=" in found})
+    return Scan(conditions, (), sorted_order or order, bool(sorted_order), rows < _TABLE_ROWS, rows, _ROUND_TRIP + rows)
+
+
+def _sorted(
+    layout: Layout, order: tuple[OrderPart, ...], wanted: Sequence[OrderPart], fixed: Collection[int]
+) -> tuple[OrderPart, ...]:
+    """Return the order or its reverse if that begins with the wanted order, not counting `fixed` columns; else nothing."""
+    if not wanted or any(at == ROWID or at in layout.long or not layout.codecs[at].ordered for at, _ in wanted):
+        return ()
+    # Fixed columns go last, so that the order is right even if MariaDB cannot test their conditions.
+    asked = {at for at, _ in wanted}
+    for each in (order, tuple([OrderPart(at, not descending) for at, descending in order])):
+        free = tuple([part for part in each if part.position in asked or part.position not in fixed])
+        if list(free[: len(wanted)]) == list(wanted):
+            return (*free, *[part for part in each if part not in free])
+    return ()
+
+
+def condition_text(codec: Codec, operator: str, argument: Argument) -> str | None:
+    """Return a condition for MariaDB: "" if it cannot test this argument, and None if no row can match."""
+    if operator in ("IS NULL", "IS NOT NULL"):
+        return f"{codec.name} {operator}"
+    if isinstance(argument, set):
+        values = [value for value in argument if value is not None]
+        if len(values) > _LISTED_MAX or not all(map(codec.accepts, values)):
+            return ""
+        return f"{codec.name} IN ({', '.join(sorted(map(codec.literal, values)))})" if values else None
+    if argument is None:
+        return f"{codec.name} IS NULL" if operator == "IS" else None
+    return f"{codec.name} {'=' if operator in EQUALITIES else operator} {codec.literal(argument)}" * codec.accepts(argument)
+
+
+def page_text(layout: Layout, scan: Scan, conditions: Sequence[str], last: Mapping[int, Stored] | None, rows: int) -> str:
+    """Return the query for the page after the row `last`."""
+    if last is not None:
+        conditions = [*conditions, _after(layout, scan.order, last)]
+    where = f" WHERE {' AND '.join(conditions)}" if conditions else ""
+    keys = ", ".join([layout.codecs[at].name + " DESC" * descending for at, descending in scan.order])
+    return f"SELECT {layout.selected(scan.fetched) or '1'} FROM {layout.name}{where}{keys and ' ORDER BY ' + keys} LIMIT {rows}"
+
+
+def _after(layout: Layout, order: Sequence[OrderPart], last: Mapping[int, Stored]) -> str:
+    """Return the condition for the rows that follow `last`, in a form that MariaDB turns into index ranges. NULL sorts first."""
+    alternatives: list[str] = []
+    equal: list[str] = []
+    for at, descending in order:
+        codec, value = layout.codecs[at], last[at]
+        if value is None:
+            beyond = "FALSE" if descending else f"{codec.name} IS NOT NULL"
+        elif descending:
+            beyond = f"({codec.name} < {codec.literal(value)} OR {codec.name} <=> NULL)"
+        else:
+            beyond = f"{codec.name} > {codec.literal(value)}"
+        alternatives.append(" AND ".join([*equal, beyond]))
+        equal.append(f"{codec.name} <=> {codec.literal(value)}")
+    return f"({' OR '.join(alternatives)})"

@@ -1,0 +1,76 @@
+"""The interface between a row store and its session on the MariaDB server."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from enum import Enum
+from typing import Final, NamedTuple, Protocol
+
+from fauna.errors import SqlError
+
+RawRow = Sequence[bytes | None]
+_INTERRUPTED: Final = 1317
+
+
+class Effect(Enum):
+    """What a request does, which decides how the loss of its reply is reported."""
+
+    READS = "reads"
+    WRITES = "writes"  # inside a transaction
+    COMMITS = "commits"
+    ROLLS_BACK = "rolls back"
+    AUTOCOMMITS = "autocommits"  # it may change data outside a transaction, as DDL does
+
+
+class Reply(NamedTuple):
+    """The reply to one statement. Rows may precede an error."""
+
+    rows: Sequence[RawRow] = ()
+    affected: int = 0
+    error: SqlError | None = None
+
+
+class Server(Protocol):
+    """A session's connection to the primary. Texts and results are in utf8mb4."""
+
+    def run(self, statements: Sequence[str], effect: Effect, check: Callable[[], None] | None = None) -> list[Reply]:
+        """Run the statements in one round trip, up to the first that fails, and block until they have replied.
+
+        With `check`, they run only under the latest catalog: it is called before each attempt, and raises if they are outdated.
+        Raise SqlError if there is no reply, for example after a failover, and MustMove in a statement on the event loop."""
+        ...
+
+    def abandon(self) -> None:
+        """Give up the connection, which rolls back and releases everything. This does not block."""
+        ...
+
+    def close(self) -> None:
+        """End the session. This does not block."""
+        ...
+
+    def settings_changed(self) -> None:
+        """Note that the connection's autocommit setting may differ from the session's."""
+        ...
+
+    def hold(self, state: str, *, taken: bool) -> None:
+        """Record whether the connection has state, described for the client, that another one could not get."""
+        ...
+
+    def holds(self, state: str) -> bool:
+        """Tell whether the connection still has that state."""
+        ...
+
+    @property
+    def aborts(self) -> int:
+        """Return the number of transactions that a deadlock or a failover has rolled back in this session."""
+        ...
+
+
+def first_row(server: Server, query: str, effect: Effect = Effect.READS, *, waits: bool = False) -> RawRow:
+    """Run a query that returns one row, and raise its error. waits: it may be interrupted, and then returns NULL."""
+    (reply,) = server.run([f"SET STATEMENT max_statement_time=0 FOR {query}"], effect)
+    if reply.error is not None:
+        if waits and reply.error.errno == _INTERRUPTED:
+            return (None,)
+        raise reply.error
+    return reply.rows[0]

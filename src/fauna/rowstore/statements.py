@@ -1,0 +1,336 @@
+"""The execution of a plan's SQLite statements in a transaction on MariaDB."""
+
+from __future__ import annotations
+
+import math
+import time
+from collections.abc import Collection, Hashable, Iterable, Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager, contextmanager
+from functools import partial
+from itertools import islice
+from typing import Any, Final, Protocol
+
+import apsw
+
+from fauna.catalog.schema import Catalog, Column, Table
+from fauna.errors import SqlError
+from fauna.execute.row_buffer import RowBuffer
+from fauna.plan.context import current
+from fauna.rowstore.engines import Engine
+from fauna.rowstore.fetching import FIRST_PAGE_ROWS, PAGE_ROWS_MAX, Fetcher
+from fauna.rowstore.layout import Layout
+from fauna.rowstore.row_writes import RowWriter
+from fauna.rowstore.scans import Argument, Scan
+from fauna.rowstore.server import Effect, RawRow, Reply
+from fauna.rowstore.tables import FetchedRow
+from fauna.rowstore.transaction import Owner, RemoteTransaction
+from fauna.rowstore.violations import engine_error
+from fauna.shard.engine_errors import CheckViolation, EngineError, NoSuchObject, RaisedByTrigger
+from fauna.shard.interrupt import Watch
+from fauna.shard.memory_rows import MemoryRows
+from fauna.shard.shard import LATEST, Into, Isolation, MatchCheck, Params, Rows, TableAccess, Written
+from fauna.shard.sqlite.connection import Mode
+from fauna.shard.sqlite.errors import translate
+from fauna.sqltypes import MustMove, Row, Stored
+
+_EXCLUSIVE: Final = " FOR UPDATE"
+_SHARED: Final = " LOCK IN SHARE MODE"
+_READY_ROWS: Final = 256
+_FIXED: Final = "time_zone='+00:00', sql_big_selects=1, sql_safe_updates=0, max_sort_length=16384"
+_COPIED: Final = ("foreign_key_checks", "check_constraint_checks", "lock_wait_timeout")
+_PROBE: Final = "fauna_reservation"
+_OVERFLOW: Final = 1690
+
+
+class Host(Owner, Protocol):
+    """The row store, as statements use it."""
+
+    @property
+    def watch(self) -> Watch: ...
+    @property
+    def settings(self) -> Mapping[str, Any]: ...
+    @property
+    def catalog(self) -> Catalog: ...
+    def table(self, number: int) -> Table | None: ...
+    def continuing(self, transaction: Transaction) -> Transaction: ...
+    def engine(self, *, keeps: bool = False) -> AbstractContextManager[Engine]:
+        """Lend the session's SQLite connection. keeps: it is going to hold temporary tables."""
+        ...
+
+
+class Transaction(RemoteTransaction):
+    """A `shard.Transaction` that is also its only branch and that branch's snapshot."""
+
+    def __init__(self, host: Host, isolation: Isolation, lock_wait_timeout_s: float, *, alone: bool) -> None:
+        super().__init__(host, isolation, lock_wait_timeout_s, alone=alone)
+        self.host = host
+        self.writing: list[RowWriter] = []  # of the running statements
+
+    @property
+    def snapshot(self) -> Transaction:
+        return self
+
+    def reader(self, shard: int) -> RemoteStatements:
+        return RemoteStatements(self, latest=False)
+
+    def writer(self, shard: int) -> RemoteStatements:
+        return RemoteStatements(self, latest=True)
+
+    def prefix(self, *, strict: bool = False, **overrides: object) -> str:
+        """Return the SET STATEMENT that makes a statement independent of the connection's settings."""
+        settings, deadline_s = self.host.settings, self.host.watch.deadline_s
+        modes = "NO_AUTO_VALUE_ON_ZERO,ALLOW_INVALID_DATES" + ",STRICT_ALL_TABLES" * strict
+        modes += ",ERROR_FOR_DIVISION_BY_ZERO" * ("ERROR_FOR_DIVISION_BY_ZERO" in settings["sql_mode"])
+        values = {
+            **{name: int(settings[name]) for name in _COPIED},
+            "innodb_lock_wait_timeout": math.ceil(self.lock_wait_timeout_s),
+            # A single statement has read nothing before, so a newer row is no conflict.
+            "innodb_snapshot_isolation": int(settings["innodb_snapshot_isolation"] and not self.alone),
+            "max_statement_time": f"{max(deadline_s - time.monotonic(), 0.001):.3f}" if deadline_s else 0,
+            **overrides,
+        }
+        return f"SET STATEMENT {_FIXED}, sql_mode='{modes}', {', '.join([f'{k}={v}' for k, v in values.items()])} FOR "
+
+    def run_on(self, layout: Layout, statements: Sequence[str], effect: Effect, prefix: str) -> list[Reply]:
+        """Run statements on a table, and raise the first error."""
+        reason = self.host.watch.stop_reason()
+        if reason is not None:
+            raise reason
+        replies = self.request([prefix + each for each in statements], effect, partial(self._must_be_current, layout.table))
+        problem = replies[-1].error
+        if problem is not None:
+            raise self.host.watch.stop_reason() or engine_error(problem, layout.table, self.host.catalog)
+        return replies
+
+    def _must_be_current(self, table: Table) -> None:
+        latest = self.host.catalog.table_by_id(table.id)
+        if latest is not table and (latest is None or _shape(latest) != _shape(table)):
+            raise NoSuchObject(f"the definition of {table.name} has changed")
+
+    def reserve_ids(self, table: Table, columns: Sequence[Column], row: Sequence[Stored], count: int) -> int:
+        """Reserve consecutive AUTO_INCREMENT values, starting with one for `row`, and return the first.
+
+        Return 0 if the row breaks a constraint for which MariaDB assigns no value: writing it then reports that."""
+        for writer in self.writing:  # an earlier row's own value may have raised the counter
+            writer.flush()
+        with self.host.engine() as engine:
+            layout = engine.layout(table)
+        values: list[Stored] = [None] * layout.width
+        for column, value in zip(columns, row, strict=False):
+            if value is None and not column.nullable and not column.auto_increment:
+                return 0
+            if not column.auto_increment:
+                values[layout.position(column)] = _placeholder(column) if column.is_encrypted else value
+        steps = {name: self.host.settings[name] for name in ("auto_increment_increment", "auto_increment_offset")}
+        probe = self.prefix(foreign_key_checks=0, **steps) + layout.reservation(values, count)
+        # With several values the probe fails by design, which undoes it.
+        statements = [probe] if count > 1 else [f"SAVEPOINT {_PROBE}", probe, f"ROLLBACK TO {_PROBE}"]
+        replies = self.request(statements, Effect.WRITES, partial(self._must_be_current, table))
+        problem, rows = replies[-1].error, [row for reply in replies for row in reply.rows]
+        if rows and (problem is None or problem.errno == _OVERFLOW):
+            return int(rows[0][0] or 0)
+        assert problem is not None
+        refusal = engine_error(problem, table, self.host.catalog)
+        if isinstance(refusal, (CheckViolation, RaisedByTrigger)):
+            return 0
+        raise refusal
+
+
+def _shape(table: Table) -> object:
+    return table.schema, table.name, table.columns, table.primary_key, table.row_key
+
+
+def _placeholder(column: Column) -> Stored:
+    return "" if column.is_folded else b""
+
+
+class _Execution:
+    """The `tables.RowAccess` of one SQLite statement."""
+
+    def __init__(self, transaction: Transaction, sql: str, locks: _Locks, *, batches_inserts: bool = False) -> None:
+        self._transaction = transaction
+        self._locks = locks
+        self._writes = transaction.writes
+        self._fetcher = Fetcher(self._ask, transaction.numbers, _first_page_rows(transaction, sql, locks))
+        self.writer = writer = RowWriter(self._send, transaction.numbers, batches_inserts=batches_inserts)
+        self.insert, self.update, self.delete = writer.insert, writer.update, writer.delete
+        self.rowid = transaction.numbers.number
+
+    def scan(self, layout: Layout, scan: Scan, arguments: Sequence[Argument]) -> Iterator[FetchedRow]:
+        self.writer.flush()
+        if self._writes != self._transaction.writes:
+            self._writes = self._transaction.writes
+            self._fetcher.forget()
+        return self._fetcher.rows(layout, scan, arguments, self._locks.clause(layout.table.physical))
+
+    def _ask(self, layout: Layout, query: str) -> Sequence[RawRow]:
+        transaction = self._transaction.host.continuing(self._transaction)
+        (reply,) = transaction.run_on(layout, [query], Effect.READS, transaction.prefix())
+        return reply.rows
+
+    def _send(self, layout: Layout, statements: Sequence[str], has_enum_error: bool) -> list[Reply]:
+        prefix = self._transaction.prefix(strict=current().strict and not has_enum_error)
+        self._transaction.changes_count += len(statements)
+        return self._transaction.run_on(layout, statements, Effect.WRITES, prefix)
+
+
+class _Locks:
+    """The locks that a statement takes on the rows that it reads, as InnoDB would for the client's statement.
+
+    match  as for `shard.Statements.lock_query`
+    takes  False for a consistent read
+    """
+
+    def __init__(self, transaction: Transaction, match: MatchCheck | None, *, shared: bool = False, takes: bool = True) -> None:
+        self.takes = takes
+        self._own = _SHARED if shared else _EXCLUSIVE
+        self._targets = transaction.targets
+        self._named = {each.table: each for each in (match, *match.also) if not each.looks} if match is not None else {}
+        if transaction.targets or match is not None and match.looks:
+            self._others = "" if transaction.reads_latest else _SHARED
+        else:
+            self._others = self._own if match is None else ""
+
+    def clause(self, table: str) -> str:
+        if not self.takes:
+            return ""
+        named = self._named.get(table)
+        if named is not None:
+            return self._own + " SKIP LOCKED" * named.skips_locked
+        return _EXCLUSIVE if table in self._targets else self._others
+
+
+def _first_page_rows(transaction: Transaction, sql: str, locks: _Locks) -> int:
+    if " LIMIT " in sql:
+        return 1 if locks.takes else FIRST_PAGE_ROWS
+    # At READ COMMITTED each page has a snapshot of its own.
+    return PAGE_ROWS_MAX * 8 if transaction.reads_latest else FIRST_PAGE_ROWS * 4
+
+
+class RemoteStatements:
+    """The `shard.Statements` of a transaction. latest: queries read the latest rows, with locks, instead of the snapshot."""
+
+    def __init__(self, transaction: Transaction, *, latest: bool) -> None:
+        self.branch = transaction
+        self._host = transaction.host
+        self._latest = latest
+
+    def query(self, sql: str, params: Params, reads: Sequence[TableAccess], *, inline: bool) -> Rows:
+        return self._read(sql, params, _Locks(self.branch, LATEST, takes=self._latest), inline)
+
+    def lock_query(
+        self, sql: str, params: Params, reads: Sequence[TableAccess], *, match: MatchCheck | None = None, inline: bool,
+        shared: bool = False,
+    ) -> Rows:  # fmt: skip
+        return self._read(sql, params, _Locks(self.branch, match, shared=shared), inline)
+
+    def _read(self, sql: str, params: Params, locks: _Locks, inline: bool) -> Rows:
+        """Read all rows at once, so that no scan is open while the session runs its next statement."""
+        if inline:
+            raise MustMove
+        with self._running(sql, _Execution(self.branch, sql, locks), Mode.READ) as (cursor, text):
+            cursor.execute(text, params)
+            first: list[Row] = list(islice(cursor, _READY_ROWS))
+            if len(first) < _READY_ROWS:
+                return MemoryRows(first)
+            return _BufferedRows(first, RowBuffer(lambda count: list(islice(cursor, count))))
+
+    def write(self, sql: str, params: Params, *, match: MatchCheck | None = None, inline: bool = False) -> Written:
+        if inline:
+            raise MustMove
+        execution = _Execution(self.branch, sql, _Locks(self.branch, LATEST))
+        with self._atomic(execution), self._running(sql, execution, Mode.LATER_WRITE) as (cursor, text):
+            rows: list[Row] = list(cursor.execute(text, params))
+            changes, rowid = cursor.connection.changes(), cursor.connection.last_insert_rowid()
+        writer = execution.writer
+        if writer.inserted is not None and rows:  # SQLite does not know a virtual table's rowid, which is all that is returned
+            rows = [(writer.inserted,)]
+        return Written(changes if writer.deleted is None else writer.deleted, rowid, rows)
+
+    def write_many(self, sql: str, rows: Iterable[Params], into: Into | None = None) -> Written:
+        execution = _Execution(self.branch, sql, _Locks(self.branch, LATEST), batches_inserts=True)
+        count = 0
+        try:
+            with self._atomic(execution), self._host.engine():
+                try:
+                    for count, row in enumerate(rows, 1):  # noqa: B007 (the count is the result)
+                        with self._running(sql, execution, Mode.LATER_WRITE) as (cursor, text):
+                            cursor.execute(text, row)
+                except SqlError:
+                    execution.writer.flush()  # the error of an earlier row comes first
+                    raise
+        except EngineError as problem:
+            problem.row = count
+            raise
+        return Written(count, 0)
+
+    def execute_ddl(self, script: Sequence[tuple[str, Params]], tables: Iterable[str] = ()) -> None:
+        """Run the script of DDL on temporary tables."""
+        execution = _Execution(self.branch, "", _Locks(self.branch, LATEST))
+        with self._host.engine(keeps=True), self._atomic(execution):
+            for sql, params in script:
+                self.write(sql, params)
+
+    @contextmanager
+    def _atomic(self, execution: _Execution) -> Iterator[None]:
+        transaction, local, kept = self.branch, self._host.local, False
+        transaction.begin_statement()
+        transaction.writing.append(execution.writer)
+        try:
+            if local is not None:
+                transaction.before_local_write(local)
+            yield
+            execution.writer.flush()
+            kept = True
+        finally:
+            transaction.writing.pop()
+            if local is not None and not local.in_transaction:  # SQLite rolls back everything when it interrupts a write
+                transaction.rollback()
+            transaction.end_statement(keep=kept)
+
+    @contextmanager
+    def _running(self, sql: str, execution: _Execution, mode: Mode) -> Iterator[tuple[apsw.Cursor, str]]:
+        with self._host.engine() as engine:
+            text = engine.ready(sql, self._host.table)
+            cursor, guard = engine.connection.cursor(), engine.guard
+            outer_mode = guard.mode
+            guard.start(self._host.watch, inline=False, mode=mode if self._host.local is not None else Mode.READ)
+            engine.running.append(execution)
+            try:
+                yield cursor, text
+            except apsw.Error as raised:
+                raise guard.stop or translate(raised) from None
+            finally:
+                cursor.close(True)
+                engine.running.pop()
+                guard.start(self._host.watch if engine.running else None, inline=False, mode=outer_mode)
+
+    def claim(self, keys: Sequence[tuple[Hashable, ...]]) -> None:
+        """Do nothing: MariaDB has locked the rows, and the gaps of missing ones, as they were read."""
+
+    def has_written_to(self, tables: Collection[str]) -> bool:
+        return True
+
+    def release_rows(self) -> None:
+        pass
+
+
+class _BufferedRows:
+    """A long result, which waits in memory or in a file. Implements `shard.Rows`."""
+
+    ready = False
+
+    def __init__(self, first: list[Row], rest: RowBuffer) -> None:
+        self._rows: Iterator[Row] = (row for part in (first, rest) for row in part)
+
+    def __iter__(self) -> Iterator[Row]:
+        return self
+
+    def __next__(self) -> Row:
+        return next(self._rows)
+
+    def fetch(self, rows_max: int) -> list[Row]:
+        return list(islice(self._rows, rows_max))
+
+    def close(self) -> None:
+        self._rows = iter(())

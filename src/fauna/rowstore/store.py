@@ -1,0 +1,160 @@
+"""The row store of one session on a query node."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from typing import Any, Final, NamedTuple
+
+import apsw
+
+from fauna.catalog.schema import Catalog, Table
+from fauna.catalog.sqlite.store import SYSTEM_TABLES
+from fauna.rowstore.engines import Engine, Engines
+from fauna.rowstore.named_locks import RemoteLocks
+from fauna.rowstore.sequences import RemoteSequences
+from fauna.rowstore.server import Effect, Reply, Server
+from fauna.rowstore.statements import Transaction
+from fauna.rowstore.transaction import COMMIT
+from fauna.shard.interrupt import Watch
+from fauna.shard.shard import Isolation, Params, Rows
+
+_TABLE_LOCKS: Final = "locks of LOCK TABLES"
+
+
+class SessionView(NamedTuple):
+    """The parts of a session that its row store reads. `catalogs` returns the plan's catalog and the latest one."""
+
+    watch: Watch
+    settings: Callable[[], Mapping[str, Any]]
+    catalogs: Callable[[], tuple[Catalog, Catalog]]
+
+
+class RowStore:
+    """A session's access to the rows of the cluster, and its temporary tables. One thread uses it at a time."""
+
+    def __init__(self, server: Server, engines: Engines, session: SessionView) -> None:
+        self.server = server
+        self.watch = session.watch
+        self.sequences = RemoteSequences(server)
+        self.named_locks = RemoteLocks(server)
+        self._session = session
+        self._engines = engines
+        self._engine: Engine | None = None
+        self._keeps_engine = False
+        self._latest: Transaction | None = None
+        self._reading: Transaction | None = None  # of a running query outside a transaction
+
+    @property
+    def settings(self) -> Mapping[str, Any]:
+        return self._session.settings()
+
+    @property
+    def catalog(self) -> Catalog:
+        return self._session.catalogs()[1]
+
+    def table(self, number: int) -> Table | None:
+        planned, latest = self._session.catalogs()
+        return planned.table_by_id(number) or latest.table_by_id(number)
+
+    def run(self, text: str) -> Reply:
+        """Run a statement outside the row store's transactions, such as DDL under LOCK TABLES, and raise its error."""
+        (reply,) = self.server.run([text], Effect.AUTOCOMMITS)
+        if reply.error is not None:
+            raise reply.error
+        return reply
+
+    # ── transactions ──
+
+    def begin(self, isolation: Isolation, lock_wait_timeout_s: float, *, alone: bool) -> Transaction:
+        """Begin a transaction. A single statement runs at the session's level, which decides about gap locks."""
+        transaction = Transaction(self, self._level if alone else isolation, lock_wait_timeout_s, alone=alone)
+        if self._reading is not None and self._reading is self._latest:
+            transaction.take_over(self._reading)
+        self._latest = transaction
+        return transaction
+
+    @property
+    def _level(self) -> Isolation:
+        return Isolation[str(self.settings["transaction_isolation"]).replace("-", "_")]
+
+    def starting(self, isolation: Isolation) -> tuple[list[str], list[str]]:
+        level = (
+            [] if isolation is self._level else [COMMIT, f"SET TRANSACTION ISOLATION LEVEL {isolation.name.replace('_', ' ')}"]
+        )
+        if self.holds_table_locks:  # START TRANSACTION would release them
+            return [*level, "SET autocommit = 0"], [f"SET autocommit = {int(self.settings['autocommit'])}"]
+        return [*level, "START TRANSACTION READ WRITE"], []
+
+    def continuing(self, transaction: Transaction) -> Transaction:
+        """Return the transaction in which a scan continues: its own, unless a stored function has taken that over."""
+        return self._latest if transaction is self._reading and self._latest is not None else transaction
+
+    def query(self, sql: str, params: Params) -> Rows:
+        """Run a query outside a transaction, on one snapshot."""
+        if self._reading is not None:  # it is in a stored function of another one
+            return self.continuing(self._reading).reader(0).query(sql, params, (), inline=False)
+        wait_s = float(self.settings["innodb_lock_wait_timeout"])
+        reading = self._reading = self._latest = Transaction(self, Isolation.REPEATABLE_READ, wait_s, alone=True)
+        try:
+            return reading.reader(0).query(sql, params, (), inline=False)
+        finally:
+            self._reading = None
+            if self._latest is reading:
+                reading.rollback()
+
+    # ── LOCK TABLES ──
+
+    @property
+    def holds_table_locks(self) -> bool:
+        return self.server.holds(_TABLE_LOCKS)
+
+    def lock_tables(self, locks: Sequence[str], timeout_s: float) -> None:
+        """Take table locks, each given as in LOCK TABLES. No transaction may be open."""
+        self.unlock_tables()
+        if locks:
+            self.server.hold(_TABLE_LOCKS, taken=True)
+            try:
+                self._control(f"LOCK TABLES {', '.join(locks)} WAIT {max(round(timeout_s), 0)}")
+            except BaseException:
+                self.server.hold(_TABLE_LOCKS, taken=False)
+                raise
+
+    def unlock_tables(self) -> None:
+        if self.holds_table_locks:
+            self._control("UNLOCK TABLES")
+            self.server.hold(_TABLE_LOCKS, taken=False)
+
+    def _control(self, text: str) -> None:
+        problem = self.server.run([text], Effect.READS)[0].error
+        if problem is not None:
+            raise problem
+
+    # ── the SQLite connection ──
+
+    @property
+    def local(self) -> apsw.Connection | None:
+        return self._engine.connection if self._keeps_engine and self._engine is not None else None
+
+    @contextmanager
+    def engine(self, *, keeps: bool = False) -> Iterator[Engine]:
+        borrowed = self._engine is None
+        engine = self._engine = self._engine or self._engines.take()
+        try:
+            if keeps and not self._keeps_engine:
+                self._keeps_engine = True
+                for sql, params in SYSTEM_TABLES:
+                    engine.connection.execute(sql, params)
+            yield engine
+        finally:
+            if borrowed and not self._keeps_engine:
+                self._engine = None
+                self._engines.give(engine)
+
+    def reset(self) -> None:
+        """Drop the temporary tables, and forget the locks of a connection that is being reset."""
+        engine, self._engine = self._engine, None
+        self._keeps_engine = False
+        self.named_locks.forget()
+        if engine is not None:
+            engine.close()

@@ -1,0 +1,250 @@
+"""A transaction of a query node's session, on MariaDB and on the session's temporary tables.
+
+The transaction and its savepoints begin lazily: their statements travel with the first request that needs them.
+"""
+
+from __future__ import annotations
+
+import itertools
+from collections.abc import Callable, Collection, Sequence
+from contextlib import AbstractContextManager, nullcontext
+from dataclasses import dataclass
+from typing import Final, Protocol
+
+import apsw
+
+from fauna.errors import SqlError, error
+from fauna.rowstore.row_numbers import RowNumbers
+from fauna.rowstore.server import Effect, Reply, Server
+from fauna.shard.shard import Isolation
+from fauna.sqltypes import MustMove, Ticket
+from fauna.ticket import done_ticket
+
+COMMIT: Final = "COMMIT AND NO CHAIN NO RELEASE"
+_ROLLBACK: Final = "ROLLBACK AND NO CHAIN NO RELEASE"
+_savepoints: Final = itertools.count(1)
+
+
+class Owner(Protocol):
+    """The row store of the transaction's session."""
+
+    server: Server
+
+    @property
+    def local(self) -> apsw.Connection | None:
+        """Return the connection with the temporary tables, if there are any."""
+        ...
+
+    def starting(self, isolation: Isolation) -> tuple[list[str], list[str]]:
+        """Return the statements that begin a transaction, and those that follow its end."""
+        ...
+
+
+@dataclass(slots=True)
+class _Savepoint:
+    """A client's savepoint, or with `name` None the start of a statement."""
+
+    name: str | None
+    label: str
+    on_server: bool = False
+    on_local: bool = False
+
+
+class RemoteTransaction:
+    """The part of `shard.Transaction` that concerns transaction control. Locks are MariaDB's, so most hooks do nothing.
+
+    alone    it lasts for one statement
+    begun    MariaDB has begun it
+    writes   the number of requests that have changed rows
+    targets  the physical names of the tables that the running statement writes
+    """
+
+    holds_lock = False
+    spans_shards = True
+    written: Sequence[int] = ()
+    slots = None
+    is_worker = reads_lock = is_binding = False
+
+    def __init__(self, owner: Owner, isolation: Isolation, lock_wait_timeout_s: float, *, alone: bool) -> None:
+        self.isolation = isolation
+        self.alone = alone
+        self.lock_wait_timeout_s = lock_wait_timeout_s
+        self.published: Callable[[], None] | None = None
+        self.begun = False
+        self.writes = self.changes_count = 0
+        self.targets: Collection[str] = ()
+        self.numbers = RowNumbers()
+        self._owner = owner
+        self._server = owner.server
+        self._aborts = self._server.aborts
+        self._ended = False
+        self._restoring: list[str] = []
+        self._savepoints: list[_Savepoint] = []
+
+    @property
+    def is_open(self) -> bool:
+        if not self._ended and self._server.aborts != self._aborts:
+            self.begun = False
+            self._end_local("ROLLBACK")
+            if self._restoring:
+                self._server.settings_changed()
+        return not self._ended
+
+    @property
+    def is_large(self) -> bool:
+        """Return True if ending the transaction needs a request, which the event loop cannot wait for."""
+        return self.begun
+
+    @property
+    def has_written(self) -> bool:
+        return self.writes > 0
+
+    @property
+    def reads_latest(self) -> bool:
+        return self.isolation < Isolation.REPEATABLE_READ
+
+    @property
+    def lock_owner(self) -> object:
+        return self
+
+    # ── requests ──
+
+    def request(self, statements: Sequence[str], effect: Effect, check: Callable[[], None]) -> list[Reply]:
+        """Run statements inside the transaction, and return their replies up to the first error."""
+        if not self.is_open:
+            raise error("TRANSACTION_LOST")
+        unsent = self.unsent(with_savepoints=effect is Effect.WRITES)
+        self.writes += effect is Effect.WRITES
+        replies = self._server.run([*unsent, *statements], effect, check)
+        self.sent(replies[: len(unsent)], with_savepoints=effect is Effect.WRITES)
+        return replies[len(unsent) :]
+
+    def unsent(self, *, with_savepoints: bool = True) -> list[str]:
+        """Return the statements that MariaDB has to run before the next one. Pass their replies to `sent`."""
+        starting: list[str] = []
+        if not self.begun:
+            starting, self._restoring = self._owner.starting(self.isolation)
+        return [*starting, *[f"SAVEPOINT {each.label}" for each in self._savepoints if with_savepoints and not each.on_server]]
+
+    def sent(self, replies: Sequence[Reply], *, with_savepoints: bool = True) -> None:
+        if replies and replies[-1].error is not None:
+            if not self.begun:  # it may have begun, or may have changed autocommit
+                self._server.abandon()
+            raise replies[-1].error
+        self.begun = True
+        for each in self._savepoints if with_savepoints else ():
+            each.on_server = True
+
+    def take_over(self, other: RemoteTransaction) -> None:
+        """Continue the server transaction of a query whose stored function has begun to write."""
+        self.begun, self._restoring, self.numbers = other.begun, other._restoring, other.numbers
+
+    def before_local_write(self, local: apsw.Connection) -> None:
+        """Begin the transaction and its savepoints on the temporary tables."""
+        if not local.in_transaction:
+            local.execute("BEGIN")
+        for each in self._savepoints:
+            if not each.on_local:
+                local.execute(f"SAVEPOINT {each.label}")
+                each.on_local = True
+
+    # ── savepoints ──
+
+    def savepoint(self, name: str | None) -> None:
+        # MariaDB replaces a savepoint of the same name, so reusing a statement's label bounds their number.
+        label = f"fauna_statement_{len(self._savepoints)}" if name is None else f"fauna_savepoint_{next(_savepoints)}"
+        self._savepoints.append(_Savepoint(name, label))
+
+    def _position(self, name: str | None) -> int:
+        return max([place for place, each in enumerate(self._savepoints) if each.name == name])
+
+    def rollback_to(self, name: str | None) -> None:
+        position = self._position(name)
+        savepoint, local = self._savepoints[position], self._owner.local
+        if savepoint.on_server:
+            self.writes += 1
+            problem = self._server.run([f"ROLLBACK TO {savepoint.label}"], Effect.READS)[0].error
+            if problem is not None:
+                self.rollback()
+                raise error("STOPPED_WITH_TRANSACTION", problem.message)
+        if savepoint.on_local and local is not None and local.in_transaction:
+            local.execute(f"ROLLBACK TO {savepoint.label}")
+        del self._savepoints[position + 1 :]
+
+    def release(self, name: str | None) -> None:
+        position = self._position(name)
+        savepoint, local = self._savepoints[position], self._owner.local
+        if savepoint.on_local and local is not None and local.in_transaction:
+            local.execute(f"RELEASE {savepoint.label}")
+        del self._savepoints[position:]
+
+    def begin_statement(self) -> None:
+        self.savepoint(None)
+
+    def end_statement(self, *, keep: bool) -> None:
+        if self.is_open and not keep:
+            self.rollback_to(None)
+        if self.is_open:
+            self.release(None)
+
+    # ── the end ──
+
+    def commit(self) -> Ticket:
+        if self.begun and self.is_open:
+            self._commit_on_server()
+        self._end_local("COMMIT")
+        return done_ticket()
+
+    def _commit_on_server(self) -> None:
+        try:
+            problem = self._server.run([COMMIT, *self._restoring], Effect.COMMITS)[-1].error
+        except SqlError as lost:
+            problem = lost
+        if problem is not None:
+            self.rollback()
+            raise problem
+        self.begun = False
+
+    def rollback(self) -> None:
+        if self.is_open and self.begun:
+            self.begun = False
+            try:
+                if self._server.run([_ROLLBACK, *self._restoring], Effect.ROLLS_BACK)[-1].error is not None:
+                    self._server.abandon()
+            except (MustMove, SqlError):
+                self._server.abandon()
+        self._end_local("ROLLBACK")
+
+    def _end_local(self, statement: str) -> None:
+        local = None if self._ended else self._owner.local
+        self._ended = True
+        self._savepoints.clear()
+        if local is not None and local.in_transaction:
+            local.execute(statement)
+
+    # ── hooks of the session ──
+
+    def open_snapshot(self) -> None:
+        if not self.begun:
+            starting, self._restoring = self._owner.starting(self.isolation)
+            if not self._restoring:
+                starting[-1] += ", WITH CONSISTENT SNAPSHOT"
+            self.sent(self._server.run(starting, Effect.READS), with_savepoints=False)
+
+    def pause(self) -> None:
+        self.numbers.clear()
+
+    def aside(self) -> AbstractContextManager[None]:
+        return nullcontext()
+
+    def lock(self) -> None:
+        pass
+
+    def stop_waiting(self) -> None:
+        pass
+
+    def keep_snapshot(self) -> None:
+        pass
+
+    def retreat(self) -> None:
+        pass

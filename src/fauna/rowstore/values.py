@@ -1,0 +1,200 @@
+"""Conversion between stored values (`sqltypes`) and the literals and text results of MariaDB. Pure.
+
+Literals mean the same in every sql_mode, and times are in UTC.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable
+from datetime import date
+from typing import Any, Final
+
+from fauna.catalog.charsets import charset_of, unfit_bytes
+from fauna.catalog.collation_revisions import is_outdated, public_name
+from fauna.catalog.mariadb import server_collation
+from fauna.catalog.schema import Column
+from fauna.catalog.values import format_scaled, format_time
+from fauna.parser.deparse import quote_name
+from fauna.sqltypes import (
+    BYTES,
+    CHARS,
+    DATETIMES,
+    DECIMAL_LARGEST,
+    FLOATS,
+    WIDE_BYTES,
+    Kind,
+    SqlType,
+    Stored,
+    from_unsigned,
+    scaled_of,
+    to_unsigned,
+    to_wide,
+)
+
+_NUMBERED: Final = frozenset({Kind.ENUM, Kind.SET, Kind.BIT})
+_TIME_MAX_US: Final = (839 * 3600) * 1_000_000 - 1
+_EXACT_IN_DOUBLE: Final = 1 << 53
+_YEARS: Final = range(1901, 2156)
+_MOMENT: Final = re.compile(r"(\d{4})-(\d\d)-(\d\d)(?: (?:[01]\d|2[0-3]):[0-5]\d:[0-5]\d(?:\.(\d{1,6}))?)?", re.ASCII)
+_CIPHERTEXT: Final = SqlType(Kind.VARBINARY, collation="binary")
+_FOLDED_CIPHERTEXT: Final = SqlType(Kind.VARCHAR, collation="utf8mb4_nopad_bin")
+
+
+class Codec:
+    """The conversions of one column.
+
+    name      the quoted name
+    selected  the expression that returns the stored value without loss
+    decode    converts a result that is not NULL
+    ordered   MariaDB orders the values as SQLite does, so that ranges and ORDER BY can be pushed down
+    """
+
+    __slots__ = ("_encode", "_type", "column", "decode", "name", "ordered", "selected")
+
+    def __init__(self, column: Column) -> None:
+        self.column = column
+        self._type = held = _held_type(column)
+        self.name = quote_name(column.name)
+        self.selected = _selected(self.name, held)
+        self.decode = _decoder(held)
+        self._encode = _encoder(held)
+        is_substitute = server_collation(held.collation) != public_name(held.collation) or is_outdated(held.collation)
+        self.ordered = not (column.is_encrypted or column.declared or held.kind in CHARS and is_substitute)
+
+    def literal(self, value: Stored) -> str:
+        return "NULL" if value is None else self._encode(value)
+
+    def same(self, value: Stored) -> str:
+        """Return the condition that the column holds exactly this value."""
+        if value is None:
+            return f"{self.name} IS NULL"
+        if isinstance(value, str) and self._type.kind in CHARS:
+            return f"CAST(CONVERT({self.name} USING utf8mb4) AS BINARY) = {_bytes(_utf8(value))}"
+        return f"{self.name} = {self._encode(value)}"
+
+    def accepts(self, value: Stored) -> bool:
+        """Tell whether MariaDB compares the column with this value's literal as SQLite compares it with the value."""
+        held = self._type
+        kind = held.kind
+        if self.column.is_folded:
+            return False
+        if kind in CHARS:
+            return isinstance(value, str) and _is_text_of(value, held)
+        if kind in BYTES:
+            return isinstance(value, bytes) and not self.column.declared
+        if kind in DATETIMES:
+            return isinstance(value, str) and _is_moment_of(value, held)
+        if kind in FLOATS:
+            return isinstance(value, (int, float)) and abs(value) < (1e308 if isinstance(value, float) else _EXACT_IN_DOUBLE)
+        if isinstance(value, bytes):
+            if kind is Kind.DECIMAL:
+                return held.wide and len(value) == WIDE_BYTES and abs(scaled_of(value)) <= DECIMAL_LARGEST
+            return held.is_big_unsigned and len(value) == 8 and value[0] > 0x7F
+        return isinstance(value, int) and _is_integer_of(value, held)
+
+
+def _held_type(column: Column) -> SqlType:
+    if not column.is_encrypted:
+        return column.sql_type
+    return _FOLDED_CIPHERTEXT if column.is_folded else _CIPHERTEXT
+
+
+def _selected(name: str, held: SqlType) -> str:
+    if held.kind in FLOATS:
+        return f"CAST({name} AS DOUBLE)"
+    return f"CAST({name} AS UNSIGNED)" if held.kind in _NUMBERED else name
+
+
+def _decoder(held: SqlType) -> Callable[[bytes], Stored]:
+    kind = held.kind
+    if kind in BYTES:
+        return bytes
+    if kind in CHARS or kind in DATETIMES:
+        return _decode_text
+    if kind in FLOATS:
+        return float
+    if kind is Kind.TIME:
+        return _decode_time
+    if kind is Kind.DECIMAL:
+        return (lambda raw: to_wide(_scaled(raw))) if held.wide else _scaled
+    return (lambda raw: to_unsigned(int(raw))) if held.is_big_unsigned or kind is Kind.SET else int
+
+
+def _decode_text(raw: bytes) -> str:
+    return raw.decode("utf-8", "surrogateescape")
+
+
+def _scaled(raw: bytes) -> int:
+    return int(raw.replace(b".", b""))
+
+
+def _decode_time(raw: bytes) -> int:
+    whole, _, fraction = raw.lstrip(b"-").partition(b".")
+    hours, minutes, seconds = map(int, whole.split(b":"))
+    microseconds = (hours * 3600 + minutes * 60 + seconds) * 1_000_000 + int(fraction.ljust(6, b"0"))
+    return -microseconds if raw[:1] == b"-" else microseconds
+
+
+def _encoder(held: SqlType) -> Callable[[Any], str]:
+    kind = held.kind
+    if kind in BYTES:
+        return _bytes
+    if kind in CHARS or kind in DATETIMES:
+        return text_literal
+    if kind in FLOATS:
+        return lambda value: f"{value:.17e}"
+    if kind is Kind.TIME:
+        return lambda value: f"TIME'{format_time(value, 6)}'"
+    if kind is Kind.DECIMAL:
+        return lambda value: format_scaled(scaled_of(value), held.scale)
+    if kind is Kind.SET:
+        return lambda value: str(from_unsigned(value) % (1 << 64))
+    return lambda value: str(from_unsigned(value))
+
+
+def _utf8(text: str) -> bytes:
+    return text.encode("utf-8", "surrogateescape")
+
+
+def _bytes(value: bytes) -> str:
+    return f"X'{value.hex()}'"
+
+
+def text_literal(text: str) -> str:
+    """Return a literal that takes the collation of the column that it meets."""
+    if text and text.isascii() and "\\" not in text and "'" not in text:
+        return f"_utf8mb4'{text}'"
+    return f"_utf8mb4 {_bytes(_utf8(text))}"
+
+
+def _is_text_of(text: str, held: SqlType) -> bool:
+    if text.isascii() and not held.collation.startswith("swe7"):
+        return True
+    try:
+        text.encode()
+    except UnicodeEncodeError:
+        return False
+    return unfit_bytes(charset_of(public_name(held.collation)), text) is None
+
+
+def _is_moment_of(text: str, held: SqlType) -> bool:
+    """Tell whether a text is a valid date with the column's digits, so that it compares alike as a text and as a time."""
+    found = _MOMENT.fullmatch(text)
+    if found is None or (len(text) > 10) == (held.kind is Kind.DATE) or len(found[4] or "") != held.scale:
+        return False
+    try:
+        date(int(found[1]), int(found[2]), int(found[3]))
+    except ValueError:
+        return False
+    return True
+
+
+def _is_integer_of(value: int, held: SqlType) -> bool:
+    if held.kind is Kind.YEAR:  # MariaDB reads a smaller number as a two-digit year
+        return value in _YEARS
+    if held.kind is Kind.TIME:
+        return abs(value) <= _TIME_MAX_US
+    if held.kind is Kind.SET:  # MariaDB compares the highest of 64 members as a sign
+        return value >= 0 and len(held.members) < 53
+    return not held.wide and (value >= 0 or held.kind not in _NUMBERED)

@@ -1,0 +1,1 @@
+"""The parts of a session that differ on a query node, whose rows are in a `rowstore`."""

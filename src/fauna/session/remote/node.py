@@ -1,0 +1,28 @@
+"""The services that a query node provides to its sessions."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from typing import Any, Protocol
+
+from fauna.rowstore.store import RowStore
+
+
+class QueryNode(Protocol):
+    """A query node, as `Instance.node`. Methods that reach other nodes block, so they are called in worker threads."""
+
+    def open_store(self, session: Any) -> RowStore:
+        """Return the row store of a new `State`, whose module imports this one."""
+        ...
+
+    def is_local(self, connection: int) -> bool:
+        """Tell whether a connection id can only belong to a client of this node."""
+        ...
+
+    def kill(self, connection: int, account: tuple[str, str] | None, *, query_only: bool) -> None:
+        """Run KILL for a client of another node. `account` is the only one whose connections may be killed, if not None."""
+        ...
+
+    def share_globals(self, names: Sequence[str], before: Mapping[str, Any]) -> None:
+        """Publish these global variables to all nodes; on failure, restore `before`."""
+        ...

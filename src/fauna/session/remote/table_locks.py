@@ -1,0 +1,60 @@
+"""LOCK TABLES on a cluster. MariaDB holds the locks, so they exclude the clients of all query nodes."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from itertools import pairwise
+
+from fauna.catalog.mariadb import is_on_server
+from fauna.catalog.schema import Catalog, Table, View
+from fauna.parser import ast
+from fauna.parser.deparse import quote_name
+from fauna.parser.lexer import QUOTED, WORD, tokenize
+from fauna.session.instance.table_locks import Accesses, TableKey
+
+
+def lock_clauses(catalog: Catalog, wanted: Accesses, statement: ast.LockTables, database: str | None) -> list[str]:
+    """Return the items of MariaDB's LOCK TABLES: the client's aliases, and by name each table that a plan may need."""
+    locks = {(*key, key[1]): writes for key, writes in _with_trigger_tables(catalog, wanted).items()}
+    for named, kind in statement.tables:
+        key = named.table.schema or database or "", named.table.name
+        if named.alias and key in wanted:
+            locks = {each: writes for each, writes in locks.items() if (each[0], each[2]) != (key[0], named.alias)}
+            locks[(*key, named.alias)] = kind == "WRITE"
+    return [
+        f"{quote_name(schema)}.{quote_name(name)} AS {quote_name(alias)} {'WRITE' if writes else 'READ'}"
+        for (schema, name, alias), writes in locks.items()
+        if (relation := catalog.relation(schema, name)) is not None
+        if not isinstance(relation, View) or is_on_server(catalog, relation)
+    ]
+
+
+def _with_trigger_tables(catalog: Catalog, wanted: Accesses) -> dict[TableKey, bool]:
+    """Add write locks on the tables that triggers may use. Like MariaDB, this does not ask which statements run."""
+    found, seen = dict(wanted), set()
+    waiting = [key for key, writes in wanted.items() if writes]
+    while waiting:
+        key = waiting.pop()
+        if key not in seen:
+            seen.add(key)
+            for named in [named for body in _bodies(catalog, key) for named in _names(body, key[0])]:
+                if catalog.relation(*named) is not None:
+                    found[named] = True
+                waiting.append(named)
+    return found
+
+
+def _bodies(catalog: Catalog, key: TableKey) -> Iterator[str]:
+    relation = catalog.relation(*key)
+    if isinstance(relation, Table):
+        yield from [trigger.body for trigger in relation.triggers]
+    elif isinstance(relation, View):
+        yield relation.text
+    yield from [routine.body for routine in (catalog.procedure(*key), catalog.routine("FUNCTION", *key)) if routine is not None]
+
+
+def _names(body: str, schema: str) -> Iterator[TableKey]:
+    """Yield each name in a text, alone and qualified by the name before it."""
+    names = [str(token.value) for token in tokenize(body) if token.kind in (WORD, QUOTED)]
+    yield from [(schema, name) for name in names]
+    yield from pairwise(names)
