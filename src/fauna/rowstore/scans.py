@@ -116,7 +116,9 @@ def condition_text(codec: Codec, operator: str, argument: Argument) -> str | Non
         return f"{codec.name} IN ({', '.join(sorted(map(codec.literal, values)))})" if values else None
     if argument is None:
         return f"{codec.name} IS NULL" if operator == "IS" else None
-    return f"{codec.name} {'=' if operator in EQUALITIES else operator} {codec.literal(argument)}" * codec.accepts(argument)
+    if not codec.accepts(argument):
+        return ""
+    return f"{codec.name} {'=' if operator in EQUALITIES else operator} {codec.literal(argument)}"
 
 
 def page_text(layout: Layout, scan: Scan, conditions: Sequence[str], last: Mapping[int, Stored] | None, rows: int) -> str:

@@ -1,0 +1,120 @@
+"""Planned statements on the row store: paged scans, joins, locks and ids agree with the same text passed through."""
+
+from __future__ import annotations
+
+import random
+from concurrent.futures import ThreadPoolExecutor
+
+import pymysql
+import pytest
+
+from tests.router.cluster import Cluster
+
+_VALUES = {
+    "n INT": ["-5", "0", "7", "2147483647"],
+    "u BIGINT UNSIGNED": ["0", "9", "9223372036854775808", "18446744073709551615"],
+    "d DECIMAL(30,3)": ["-1.5", "0", "0.001", "123456789012345678901234.5"],
+    "f FLOAT": ["-1.1", "0", "1.1", "3e30"],
+    "s VARCHAR(10) CHARSET latin1": ["''", "'a'", "'A '", "'ä'", "'it''s'"],
+    "b VARBINARY(4)": ["''", "x'00'", "x'61'", "x'ff'"],
+    "e ENUM('z','3','a')": ["'z'", "'3'", "'a'"],
+    "y YEAR": ["0", "1901", "2005"],
+    "t TIME(2)": ["'-838:00:00'", "'-00:00:00.5'", "'10:00:00'"],
+    "m TIMESTAMP(3) NULL": ["'1999-01-01 00:00:00'", "'2024-02-29 12:00:00.125'"],
+    "g DATE": ["'0000-00-00'", "'1000-01-01'", "'2024-02-29'"],
+}
+_COLUMNS = {definition.split()[0]: values for definition, values in _VALUES.items()}
+
+
+def rows(connection: pymysql.Connection, *statements: str) -> tuple:
+    with connection.cursor() as cursor:
+        for statement in statements:
+            cursor.execute(statement)
+        return tuple(cursor.fetchall())
+
+
+def condition(chance: random.Random, alias: str) -> str:
+    name = chance.choice(list(_COLUMNS))
+    one, other = chance.choices(_COLUMNS[name], k=2)
+    test = chance.choice([f"= {one}", f"< {one}", f">= {one}", f"IN ({one}, {other})", "IS NULL", f"<=> {one}"])
+    return f"{alias}.{name} {test}"
+
+
+@pytest.mark.parametrize(
+    "key",
+    ["PRIMARY KEY (part, id DESC)", *[pytest.param(key, marks=pytest.mark.long) for key in ("PRIMARY KEY (id)", "KEY (id)")]],
+)
+def test_scans_return_what_mariadb_returns(group: Cluster, client: pymysql.Connection, key: str) -> None:
+    """The table is several pages long, and each column has many equal values and NULLs at the page boundaries."""
+    chance = random.Random(key)
+    indexes = ", ".join(f"KEY ({name})" for name in _COLUMNS)
+    rows(client, f"CREATE TABLE t (id INT NOT NULL, part CHAR(1) NOT NULL, {', '.join(_VALUES)}, {key}, {indexes})")
+    listed = [
+        f"({number}, '{chance.choice('aB')}', {', '.join(chance.choice([*values, 'NULL']) for values in _COLUMNS.values())})"
+        for number in range(1500)
+    ]
+    rows(client, f"INSERT INTO t VALUES {', '.join(listed)}")
+    with group.node.connect(database="relay", init_command="SET plan_all_statements = ON") as planning:
+        for name in _COLUMNS:
+            direction = chance.choice(["", " DESC"])
+            for query in (
+                f"SELECT id, {name} FROM t WHERE {condition(chance, 't')} ORDER BY {name}{direction}, id LIMIT 5 OFFSET 300",
+                f"SELECT COUNT(*), SUM(id) FROM (SELECT id FROM t ORDER BY {name}{direction} LIMIT 2000) x",
+                f"SELECT COUNT(*), SUM(id) FROM t WHERE {condition(chance, 't')} OR {condition(chance, 't')}",
+                f"SELECT COUNT(*), SUM(b.id) FROM t a JOIN t b ON a.{name} = b.{name} WHERE a.id < 20 AND {condition(chance, 'b')}",
+            ):
+                assert rows(planning, query) == rows(client, query), query
+
+
+def test_a_statement_gets_consecutive_ids_among_other_writers(group: Cluster, client: pymysql.Connection) -> None:
+    """Drivers derive the ids of a multi-row INSERT from the first one."""
+    rows(client, "CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY, writer INT, place INT)")
+    rows(client, "CREATE TRIGGER placed BEFORE INSERT ON t FOR EACH ROW SET NEW.place = NEW.place + 0")
+
+    def write(writer: int) -> list[tuple[int, int, int]]:
+        expected = []
+        with group.node.connect(database="relay") as connection, connection.cursor() as cursor:
+            for _ in range(10):
+                cursor.execute(f"INSERT INTO t (writer, place) VALUES {', '.join(f'({writer}, {n})' for n in range(5))}")
+                expected += [(cursor.lastrowid + place, writer, place) for place in range(5)]
+        return expected
+
+    with ThreadPoolExecutor(4) as threads:
+        expected = sorted(row for written in threads.map(write, range(4)) for row in written)
+    assert list(rows(client, "SELECT * FROM t ORDER BY id")) == expected
+
+
+@pytest.mark.parametrize("level", ["REPEATABLE READ", "READ COMMITTED"])
+def test_concurrent_upserts_lose_no_update(group: Cluster, client: pymysql.Connection, level: str) -> None:
+    rows(client, "CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY, name VARCHAR(9) UNIQUE, hits INT)")
+
+    def count(writer: int) -> None:
+        with group.node.connect(database="relay") as connection:
+            rows(connection, f"SET SESSION TRANSACTION ISOLATION LEVEL {level}", f"SET plan_all_statements = {min(writer, 1)}")
+            for number in range(40):
+                rows(
+                    connection, f"INSERT INTO t (name, hits) VALUES ('n{number // 4}', 1) ON DUPLICATE KEY UPDATE hits = hits + 1"
+                )
+
+    with ThreadPoolExecutor(4) as threads:
+        list(threads.map(count, range(4)))
+    assert rows(client, "SELECT COUNT(*), MIN(hits), MAX(hits) FROM t") == ((10, 16, 16),)
+
+
+def test_skip_locked_locks_only_the_rows_that_it_returns(group: Cluster, client: pymysql.Connection) -> None:
+    rows(client, "CREATE TABLE jobs (id INT PRIMARY KEY, state INT, KEY (state))", "INSERT INTO jobs VALUES (1,0), (2,0), (3,0)")
+    take = "SELECT id FROM jobs WHERE state = @waiting ORDER BY id LIMIT 1 FOR UPDATE SKIP LOCKED"
+    with group.node.connect(database="relay") as other:
+        assert rows(client, "SET @waiting = 0", "BEGIN", take) == ((1,),)
+        assert rows(other, "SET @waiting = 0", "BEGIN", take) == ((2,),)
+        rows(other, "ROLLBACK")
+    rows(client, "ROLLBACK")
+
+
+def test_named_locks_exclude_the_clients_of_other_nodes(group: Cluster, client: pymysql.Connection) -> None:
+    with group.start_node("locks") as node, node.connect() as other:
+        ((got, holder),) = rows(client, "SELECT GET_LOCK('Job', 0) + GET_LOCK('job', 0), CONNECTION_ID()")
+        assert got == 2
+        assert rows(other, "SELECT GET_LOCK('JOB', 0), IS_USED_LOCK('job'), RELEASE_LOCK('job')") == ((0, holder, 0),)
+        assert rows(client, "SELECT RELEASE_ALL_LOCKS()") == ((2,),)
+        assert rows(other, "SELECT GET_LOCK('job', 0)") == ((1,),)

@@ -1,0 +1,95 @@
+"""Random state-changing statements from more clients than the pool has connections answer as on a plain MariaDB server."""
+
+from __future__ import annotations
+
+import random
+from contextlib import ExitStack
+
+import pymysql
+import pytest
+
+from tests.harness import Server
+from tests.router.cluster import Cluster
+
+_LOST = 1927
+_SCHEMA = (
+    "CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY, client INT, v INT, KEY (client))",
+    "CREATE TABLE fired (id INT AUTO_INCREMENT PRIMARY KEY, client INT)",
+    "CREATE TRIGGER firing BEFORE INSERT ON fired FOR EACH ROW SET @a = COALESCE(@a, 0) + 1",
+    "CREATE PROCEDURE doubled(INOUT n INT) SET n = COALESCE(n, 1) % 1000 * 2",
+    "CREATE SEQUENCE s NOCACHE",
+)
+# {c} is the client, {n} a small number and {own} an unused id below all generated ones.
+_CHANGES = (
+    "INSERT INTO t (client, v) VALUES ({c}, {n})",
+    "INSERT INTO t (client, v) VALUES ({c}, {n}), ({c}, @a)",
+    "INSERT INTO t VALUES ({own}, {c}, {n})",
+    "INSERT INTO fired (client) VALUES ({c})",
+    "UPDATE t SET v = {n} WHERE client = {c}",
+    "SELECT SQL_CALC_FOUND_ROWS id FROM t WHERE client = {c} ORDER BY id LIMIT 1",
+    "SELECT COUNT(*), 1 / 0 FROM t WHERE client = {c}",
+    "SELECT MAX(v) INTO @b FROM t WHERE client = {c}",
+    "SELECT LAST_INSERT_ID({n})",
+    "SELECT NEXTVAL(s)",
+    "SET @a = @b + {n}",
+    "SET @b = LAST_INSERT_ID()",
+    "SET time_zone = '+0{n}:00'",
+    "SET div_precision_increment = {n}",
+    "CALL doubled(@a)",
+    "CREATE OR REPLACE TEMPORARY TABLE own SELECT {n} AS n",
+)
+_QUESTIONS = (
+    "SELECT LAST_INSERT_ID(), @a, @b, LASTVAL(s)",
+    "SELECT FROM_UNIXTIME(0), SUM(v) / 7 FROM t WHERE client = {c}",
+    "SELECT * FROM own",
+)
+# The questions about the previous statement, by how it begins.
+_FOLLOWING = {"UPDATE": "SELECT ROW_COUNT()", "SELECT SQL_CALC": "SELECT FOUND_ROWS()", "SELECT COUNT": "SHOW WARNINGS"}
+
+
+def answer(connection: pymysql.Connection, statement: str) -> object:
+    with connection.cursor() as cursor:
+        try:
+            cursor.execute(statement)
+        except pymysql.MySQLError as problem:
+            return problem.args[0]
+        return cursor.fetchall(), cursor.lastrowid if statement.startswith("INSERT") else None
+
+
+@pytest.mark.parametrize(("clients", "rounds"), [(90, 6), pytest.param(140, 60, marks=pytest.mark.long)])
+def test_sessions_keep_their_state(group: Cluster, mariadb_server: Server, clients: int, rounds: int) -> None:
+    chance = random.Random(clients)
+    with ExitStack() as stack:
+        stack.enter_context(mariadb_server.database("plain"))
+        mariadb_server.query("SET GLOBAL max_connections = GREATEST(@@max_connections, 400)")
+        for statement in _SCHEMA:
+            group.node.query(statement, database="relay")
+            mariadb_server.query(statement, database="plain")
+        pairs = [
+            [
+                stack.enter_context(server.connect(database=name))
+                for server, name in ((group.node, "relay"), (mariadb_server, "plain"))
+            ]
+            for _ in range(clients)
+        ]
+        following: dict[int, str] = {}
+        told_lost = 0
+        for turn in range(rounds):
+            has_failed_over = turn % 4 == 3
+            if has_failed_over:
+                group.slam()
+                group.open_again()
+            for number, (ours, theirs) in enumerate(pairs):
+                template = following.pop(number, "") or chance.choice(_CHANGES + _QUESTIONS * 3)
+                if has_failed_over and template == "SHOW WARNINGS":
+                    continue
+                statement = template.format(c=number, n=chance.randrange(1, 9), own=-1 - turn * clients - number)
+                found = answer(ours, statement)
+                if found == _LOST and turn >= 3 and ("LAST_INSERT_ID(" in statement or template in _FOLLOWING.values()):
+                    told_lost += 1
+                    for each in (ours, theirs):
+                        answer(each, "SELECT LAST_INSERT_ID(99)")
+                    continue
+                assert found == answer(theirs, statement), (turn, number, statement)
+                following |= {number: asked for start, asked in _FOLLOWING.items() if statement.startswith(start)}
+        assert told_lost < clients * rounds // 20
