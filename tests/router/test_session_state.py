@@ -91,5 +91,7 @@ def test_sessions_keep_their_state(group: Cluster, mariadb_server: Server, clien
                         answer(each, "SELECT LAST_INSERT_ID(99)")
                     continue
                 assert found == answer(theirs, statement), (turn, number, statement)
-                following |= {number: asked for start, asked in _FOLLOWING.items() if statement.startswith(start)}
+                for start, asked in _FOLLOWING.items():
+                    if statement.startswith(start):
+                        following[number] = asked
         assert told_lost < clients * rounds // 20
