@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import random
+import threading
 from concurrent.futures import ThreadPoolExecutor
 
 import pymysql
@@ -118,3 +119,25 @@ def test_named_locks_exclude_the_clients_of_other_nodes(group: Cluster, client: 
         assert rows(other, "SELECT GET_LOCK('JOB', 0), IS_USED_LOCK('job'), RELEASE_LOCK('job')") == ((0, holder, 0),)
         assert rows(client, "SELECT RELEASE_ALL_LOCKS()") == ((2,),)
         assert rows(other, "SELECT GET_LOCK('job', 0)") == ((1,),)
+
+
+def test_reads_during_ddl_never_use_the_wrong_definition(group: Cluster, client: pymysql.Connection) -> None:
+    """A value that is fetched with another scale than the plan expects would be off by a factor."""
+    rows(client, "CREATE TABLE t (id INT PRIMARY KEY, price DECIMAL(10,2))", "INSERT INTO t VALUES (1, 12.5)")
+    done = threading.Event()
+
+    def read() -> set[tuple]:
+        seen = set()
+        with group.node.connect(database="relay", init_command="SET plan_all_statements = ON") as connection:
+            while not done.is_set():
+                seen.add(rows(connection, "SELECT price = 12.5 FROM t"))
+        return seen
+
+    with ThreadPoolExecutor(2) as threads:
+        readers = [threads.submit(read) for _ in range(2)]
+        try:
+            for scale in (4, 1, 3, 2) * 2:
+                rows(client, f"ALTER TABLE t MODIFY price DECIMAL(10,{scale})")
+        finally:
+            done.set()
+        assert [reader.result() for reader in readers] == [{((1,),)}] * 2

@@ -125,7 +125,8 @@ class Inserter:
             return
         # LOAD DATA does not count a row that breaks a CHECK: whether it does is known before the next one is read.
         checked = plan.table.checks or any(column.declared_json for column in plan.table.columns)
-        if home is None or each or plan.ignore and (self.rows_known or checked):
+        reserves = plan.auto >= 0 and not self.run.counts_ids(plan.table)  # a retried batch could not take its ids again
+        if home is None or each or plan.ignore and (self.rows_known or checked or reserves):
             for row in rows:
                 self._one(numbering.numbered(row))
             return

@@ -50,8 +50,13 @@ class NodeServices:
         self._engines = Engines(instance.configure)
 
     def open_store(self, session: State) -> RowStore:
+        assert session.instance.cluster is not None
         view = SessionView(
-            session.watch, lambda: session.variables.values, lambda: (session.scope.catalog, session.storage.catalog)
+            session.watch,
+            lambda: session.variables.values,
+            lambda: (session.scope.catalog, session.storage.catalog),
+            session.instance.cluster,
+            session.zone,
         )
         return RowStore(RowLink(self, session), self._engines, view)
 

@@ -36,11 +36,21 @@ class Path(NamedTuple):
     sorts: bool
 
 
+def _depends_on_zone(table: Table) -> bool:
+    texts = " ".join([*[column.generated for column in table.columns], *[check.text for check in table.checks]]).lower()
+    names = [quote_name(column.name.lower()) for column in table.columns if column.sql_type.kind is Kind.TIMESTAMP]
+    is_computed = any(column.generated and column.sql_type.kind is Kind.TIMESTAMP for column in table.columns)
+    return is_computed or any(
+        name in texts for name in (*names, "unixtime(", "unix_timestamp(", "current_timestamp(", "curdate(")
+    )
+
+
 class Layout:
     """The layout of one version of a table. A position is an index into `codecs`, where the hidden row key comes last.
 
     key    the positions that identify a row; empty if there is no key, in which case equal rows are interchangeable
     rowid  the position of the column that is the engine's rowid, or -1 if the row store numbers the rows
+    zoned  a generated column or a CHECK may depend on the time zone
     long   the positions of columns whose values may take megabytes
     """
 
@@ -48,7 +58,8 @@ class Layout:
         self.table = table
         self.name = f"{quote_name(table.schema)}.{quote_name(table.name)}"
         self.width = len(table.columns)
-        self.codecs = [Codec(column) for column in (*table.columns, *[_ROW_KEY] * table.row_key)]
+        self.zoned = _depends_on_zone(table)
+        self.codecs = [Codec(column, zoned=self.zoned) for column in (*table.columns, *[_ROW_KEY] * table.row_key)]
         self._positions = {column.name.lower(): position for position, column in enumerate(table.columns)}
         indexes = [each for each in table.indexes if each.kind in ("PRIMARY", "UNIQUE", "INDEX") and not each.ignored]
         self.paths = [self._path(index) for index in sorted(indexes, key=lambda index: index.kind != "PRIMARY")]

@@ -5,10 +5,11 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
+from fauna.plan.context import current
 from fauna.rowstore.layout import Layout
 from fauna.rowstore.row_numbers import RowNumbers
 from fauna.rowstore.server import Reply
-from fauna.shard.engine_errors import NotNullViolation
+from fauna.shard.engine_errors import CheckViolation, NotNullViolation, RaisedByTrigger, UniqueViolation
 from fauna.sqltypes import Kind, Stored
 
 Send = Callable[[Layout, Sequence[str], bool], list[Reply]]
@@ -31,6 +32,7 @@ class RowWriter:
         self._batches_inserts = batches_inserts
         self._layout: Layout | None = None
         self._pending: list[str] = []
+        self._row_numbers: list[int] = []  # of the pending rows in their statement
         self._characters = 0
         self._has_enum_error = False
 
@@ -39,6 +41,7 @@ class RowWriter:
         row = layout.row_text(values)
         if self._batches_inserts:
             self._add(layout, row)
+            self._row_numbers.append(current().row)
             return 0
         key = tuple([values[at] if at < layout.width else None for at in layout.identity])
         asked = layout.key if None in key else ()  # MariaDB computes the hidden row key and generated columns
@@ -86,6 +89,24 @@ class RowWriter:
         if layout is None or not pending:
             return
         self._pending, self._characters = [], 0
-        replies = self._send(layout, [layout.insert(pending)] if self._batches_inserts else pending, self._has_enum_error)
+        if self._batches_inserts:
+            self._insert_all(layout, pending)
+            return
+        replies = self._send(layout, pending, self._has_enum_error)
         if self.deleted is not None:
             self.deleted += sum([reply.affected for reply in replies])
+
+    def _insert_all(self, layout: Layout, rows: Sequence[str]) -> None:
+        """Insert with one statement. If a row is refused, find it by halves, so that the error has its number."""
+        numbers, self._row_numbers = self._row_numbers, []
+        spans = [(0, len(rows))]
+        while spans:
+            start, end = spans.pop()
+            try:
+                self._send(layout, [layout.insert(rows[start:end])], self._has_enum_error)
+            except (UniqueViolation, CheckViolation, RaisedByTrigger):
+                if end - start == 1:
+                    current().row = numbers[start]
+                    raise
+                middle = (start + end) // 2
+                spans += [(middle, end), (start, middle)]

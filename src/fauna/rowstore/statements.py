@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+import re
 import time
 from collections.abc import Collection, Hashable, Iterable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, contextmanager
@@ -13,7 +14,7 @@ from typing import Any, Final, Protocol
 import apsw
 
 from fauna.catalog.schema import Catalog, Column, Table
-from fauna.errors import SqlError
+from fauna.errors import SqlError, unsupported
 from fauna.execute.row_buffer import RowBuffer
 from fauna.plan.context import current
 from fauna.rowstore.engines import Engine
@@ -36,10 +37,16 @@ from fauna.sqltypes import MustMove, Row, Stored
 _EXCLUSIVE: Final = " FOR UPDATE"
 _SHARED: Final = " LOCK IN SHARE MODE"
 _READY_ROWS: Final = 256
-_FIXED: Final = "time_zone='+00:00', sql_big_selects=1, sql_safe_updates=0, max_sort_length=16384"
+_FIXED: Final = "sql_big_selects=1, sql_safe_updates=0, max_sort_length=16384"
 _COPIED: Final = ("foreign_key_checks", "check_constraint_checks", "lock_wait_timeout")
 _PROBE: Final = "fauna_reservation"
+_PINNED_WAIT_S: Final = 1.5
+_OFFSET: Final = re.compile(r"[+-][0-9]{1,2}:[0-9]{1,2}")
 _OVERFLOW: Final = 1690
+
+
+class _DdlIsRunning(Exception):
+    """The signal that MariaDB may already have the table's next definition."""
 
 
 class Host(Owner, Protocol):
@@ -52,6 +59,9 @@ class Host(Owner, Protocol):
     @property
     def catalog(self) -> Catalog: ...
     def table(self, number: int) -> Table | None: ...
+    def zone(self) -> str: ...
+    def is_changing(self, table: Table) -> bool: ...
+    def await_definition(self, table: Table, wait_s: float) -> None: ...
     def continuing(self, transaction: Transaction) -> Transaction: ...
     def engine(self, *, keeps: bool = False) -> AbstractContextManager[Engine]:
         """Lend the session's SQLite connection. keeps: it is going to hold temporary tables."""
@@ -65,6 +75,7 @@ class Transaction(RemoteTransaction):
         super().__init__(host, isolation, lock_wait_timeout_s, alone=alone)
         self.host = host
         self.writing: list[RowWriter] = []  # of the running statements
+        self._pinned: set[int] = set()  # tables whose metadata lock keeps running DDL from finishing
 
     @property
     def snapshot(self) -> Transaction:
@@ -76,7 +87,7 @@ class Transaction(RemoteTransaction):
     def writer(self, shard: int) -> RemoteStatements:
         return RemoteStatements(self, latest=True)
 
-    def prefix(self, *, strict: bool = False, **overrides: object) -> str:
+    def prefix(self, layout: Layout, *, strict: bool = False, **overrides: object) -> str:
         """Return the SET STATEMENT that makes a statement independent of the connection's settings."""
         settings, deadline_s = self.host.settings, self.host.watch.deadline_s
         modes = "NO_AUTO_VALUE_ON_ZERO,ALLOW_INVALID_DATES" + ",STRICT_ALL_TABLES" * strict
@@ -87,6 +98,7 @@ class Transaction(RemoteTransaction):
             # A single statement has read nothing before, so a newer row is no conflict.
             "innodb_snapshot_isolation": int(settings["innodb_snapshot_isolation"] and not self.alone),
             "max_statement_time": f"{max(deadline_s - time.monotonic(), 0.001):.3f}" if deadline_s else 0,
+            "time_zone": f"'{_offset(self.host.zone(), layout.table) if layout.zoned else '+00:00'}'",
             **overrides,
         }
         return f"SET STATEMENT {_FIXED}, sql_mode='{modes}', {', '.join([f'{k}={v}' for k, v in values.items()])} FOR "
@@ -96,13 +108,35 @@ class Transaction(RemoteTransaction):
         reason = self.host.watch.stop_reason()
         if reason is not None:
             raise reason
-        replies = self.request([prefix + each for each in statements], effect, partial(self._must_be_current, layout.table))
+        replies = self._request_on(layout, [prefix + each for each in statements], effect)
         problem = replies[-1].error
         if problem is not None:
             raise self.host.watch.stop_reason() or engine_error(problem, layout.table, self.host.catalog)
         return replies
 
+    def _request_on(self, layout: Layout, statements: Sequence[str], effect: Effect) -> list[Reply]:
+        """Send statements that are valid only while MariaDB has the layout's definition of the table."""
+        while True:
+            try:
+                replies = self.request(statements, effect, partial(self._must_be_current, layout.table))
+            except _DdlIsRunning:
+                self._pin(layout)
+            else:
+                self._pinned.add(layout.table.id)
+                return replies
+
+    def _pin(self, layout: Layout) -> None:
+        """Take the table's metadata lock, and make sure that running DDL has not changed the table before that."""
+        self.host.await_definition(layout.table, float(self.host.settings["lock_wait_timeout"]))
+        problem = self.request([f"{self.prefix(layout)}SELECT 1 FROM {layout.name} LIMIT 0"], Effect.READS, None)[-1].error
+        self.host.await_definition(layout.table, _PINNED_WAIT_S)  # briefly, because the DDL's last steps may need that lock
+        if problem is not None:
+            raise engine_error(problem, layout.table, self.host.catalog)
+        self._pinned.add(layout.table.id)
+
     def _must_be_current(self, table: Table) -> None:
+        if table.id not in self._pinned and self.host.is_changing(table):
+            raise _DdlIsRunning
         latest = self.host.catalog.table_by_id(table.id)
         if latest is not table and (latest is None or _shape(latest) != _shape(table)):
             raise NoSuchObject(f"the definition of {table.name} has changed")
@@ -122,10 +156,10 @@ class Transaction(RemoteTransaction):
             if not column.auto_increment:
                 values[layout.position(column)] = _placeholder(column) if column.is_encrypted else value
         steps = {name: self.host.settings[name] for name in ("auto_increment_increment", "auto_increment_offset")}
-        probe = self.prefix(foreign_key_checks=0, **steps) + layout.reservation(values, count)
+        probe = self.prefix(layout, foreign_key_checks=0, **steps) + layout.reservation(values, count)
         # With several values the probe fails by design, which undoes it.
         statements = [probe] if count > 1 else [f"SAVEPOINT {_PROBE}", probe, f"ROLLBACK TO {_PROBE}"]
-        replies = self.request(statements, Effect.WRITES, partial(self._must_be_current, table))
+        replies = self._request_on(layout, statements, Effect.WRITES)
         problem, rows = replies[-1].error, [row for reply in replies for row in reply.rows]
         if rows and (problem is None or problem.errno == _OVERFLOW):
             return int(rows[0][0] or 0)
@@ -134,6 +168,17 @@ class Transaction(RemoteTransaction):
         if isinstance(refusal, (CheckViolation, RaisedByTrigger)):
             return 0
         raise refusal
+
+
+def _offset(zone: str, table: Table) -> str:
+    """Return a session's time zone for MariaDB, which has no time zone tables."""
+    if zone == "UTC":
+        return "+00:00"
+    if zone != "SYSTEM" and not _OFFSET.fullmatch(zone):
+        raise unsupported(
+            f"a named time zone on a cluster for {table.name}, whose generated columns or checks depend on the zone"
+        )
+    return zone
 
 
 def _shape(table: Table) -> object:
@@ -165,11 +210,11 @@ class _Execution:
 
     def _ask(self, layout: Layout, query: str) -> Sequence[RawRow]:
         transaction = self._transaction.host.continuing(self._transaction)
-        (reply,) = transaction.run_on(layout, [query], Effect.READS, transaction.prefix())
+        (reply,) = transaction.run_on(layout, [query], Effect.READS, transaction.prefix(layout))
         return reply.rows
 
     def _send(self, layout: Layout, statements: Sequence[str], has_enum_error: bool) -> list[Reply]:
-        prefix = self._transaction.prefix(strict=current().strict and not has_enum_error)
+        prefix = self._transaction.prefix(layout, strict=current().strict and not has_enum_error)
         self._transaction.changes_count += len(statements)
         return self._transaction.run_on(layout, statements, Effect.WRITES, prefix)
 

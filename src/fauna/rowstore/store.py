@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from typing import Any, Final, NamedTuple
+from typing import Any, Final, NamedTuple, Protocol
 
 import apsw
 
 from fauna.catalog.schema import Catalog, Table
 from fauna.catalog.sqlite.store import SYSTEM_TABLES
+from fauna.errors import SqlError
 from fauna.rowstore.engines import Engine, Engines
 from fauna.rowstore.named_locks import RemoteLocks
 from fauna.rowstore.sequences import RemoteSequences
@@ -22,12 +23,22 @@ from fauna.shard.shard import Isolation, Params, Rows
 _TABLE_LOCKS: Final = "locks of LOCK TABLES"
 
 
+class RunningDdl(Protocol):
+    """The DDL statement that the cluster is running; see `session.ddl.cluster_catalog.ClusterCatalog`."""
+
+    @property
+    def changing(self) -> frozenset[tuple[str, str]]: ...
+    def await_definition(self, name: tuple[str, str], wait_s: float, stop: Callable[[], SqlError | None]) -> None: ...
+
+
 class SessionView(NamedTuple):
     """The parts of a session that its row store reads. `catalogs` returns the plan's catalog and the latest one."""
 
     watch: Watch
     settings: Callable[[], Mapping[str, Any]]
     catalogs: Callable[[], tuple[Catalog, Catalog]]
+    ddl: RunningDdl
+    zone: Callable[[], str]
 
 
 class RowStore:
@@ -56,6 +67,15 @@ class RowStore:
     def table(self, number: int) -> Table | None:
         planned, latest = self._session.catalogs()
         return planned.table_by_id(number) or latest.table_by_id(number)
+
+    def zone(self) -> str:
+        return self._session.zone()
+
+    def is_changing(self, table: Table) -> bool:
+        return (table.schema, table.name) in self._session.ddl.changing
+
+    def await_definition(self, table: Table, wait_s: float) -> None:
+        self._session.ddl.await_definition((table.schema, table.name), wait_s, self.watch.stop_reason)
 
     def run(self, text: str) -> Reply:
         """Run a statement outside the row store's transactions, such as DDL under LOCK TABLES, and raise its error."""

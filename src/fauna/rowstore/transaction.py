@@ -109,7 +109,7 @@ class RemoteTransaction:
 
     # ── requests ──
 
-    def request(self, statements: Sequence[str], effect: Effect, check: Callable[[], None]) -> list[Reply]:
+    def request(self, statements: Sequence[str], effect: Effect, check: Callable[[], None] | None) -> list[Reply]:
         """Run statements inside the transaction, and return their replies up to the first error."""
         if not self.is_open:
             raise error("TRANSACTION_LOST")

@@ -1,6 +1,6 @@
 """Conversion between stored values (`sqltypes`) and the literals and text results of MariaDB. Pure.
 
-Literals mean the same in every sql_mode, and times are in UTC.
+Literals mean the same in every sql_mode, and times are in UTC unless a table's expressions need the session's zone.
 """
 
 from __future__ import annotations
@@ -52,13 +52,17 @@ class Codec:
 
     __slots__ = ("_encode", "_type", "column", "decode", "name", "ordered", "selected")
 
-    def __init__(self, column: Column) -> None:
+    def __init__(self, column: Column, *, zoned: bool = False) -> None:
+        """zoned: statements run in the session's time zone instead of UTC."""
         self.column = column
         self._type = held = _held_type(column)
         self.name = quote_name(column.name)
         self.selected = _selected(self.name, held)
         self.decode = _decoder(held)
         self._encode = _encoder(held)
+        if zoned and held.kind is Kind.TIMESTAMP and not column.is_encrypted:
+            self.selected = f"IFNULL(CONVERT_TZ({self.name}, @@time_zone, '+00:00'), {self.name})"  # NULL for the zero date
+            self._encode = _local_time
         is_substitute = server_collation(held.collation) != public_name(held.collation) or is_outdated(held.collation)
         self.ordered = not (column.is_encrypted or column.declared or held.kind in CHARS and is_substitute)
 
@@ -151,6 +155,10 @@ def _encoder(held: SqlType) -> Callable[[Any], str]:
     if kind is Kind.SET:
         return lambda value: str(from_unsigned(value) % (1 << 64))
     return lambda value: str(from_unsigned(value))
+
+
+def _local_time(utc: str) -> str:
+    return text_literal(utc) if utc.startswith("0000") else f"CONVERT_TZ({text_literal(utc)}, '+00:00', @@time_zone)"
 
 
 def _utf8(text: str) -> bytes:

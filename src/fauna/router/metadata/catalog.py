@@ -14,7 +14,7 @@ from fauna.catalog.schema import Catalog, is_reserved
 from fauna.catalog.sqlite import store
 from fauna.ddl.mariadb.script import Name
 from fauna.ddl.planned import DdlPlan
-from fauna.errors import FaunaError, error
+from fauna.errors import FaunaError, SqlError, error
 from fauna.parser import ast
 from fauna.router.backend.connection import BackendClosed
 from fauna.router.backend.pool import Pool
@@ -37,6 +37,7 @@ from fauna.session.state import State
 
 log = logging.getLogger("fauna")
 _IMPORT_WAIT_S: Final = 3600.0  # for another query node's import
+_AWAIT_S: Final = 0.02
 _TEND_S: Final = 0.5
 _TEND_AGAIN_S: Final = 5.0
 
@@ -65,6 +66,15 @@ class GroupCatalog:
 
     def refresh(self) -> bool:
         return self.cache.refresh()
+
+    def await_definition(self, name: tuple[str, str], wait_s: float, stop: Callable[[], SqlError | None]) -> None:
+        deadline_s = time.monotonic() + wait_s
+        while name in self.changing and self._intents.has_taken_effect():
+            if not self.cache.refresh():
+                reason = stop() or (error("TABLE_DEF_CHANGED") if time.monotonic() > deadline_s else None)
+                if reason is not None:
+                    raise reason
+                time.sleep(_AWAIT_S)
 
     def define(self, session: State, statement: ast.Statement, plan: Planner) -> DdlPlan:
         return self._ddl.define(session, statement, plan)

@@ -136,6 +136,14 @@ class Intents:
             log.warning("An interrupted DDL statement on %s was %s.", names, "completed" if done else "undone")
             self._cache.refresh()
 
+    def has_taken_effect(self) -> bool:
+        """Return False if a DDL statement is under way and MariaDB still has the definitions from before it."""
+        found = self._stored.intent()
+        if found is None:
+            return True
+        intent = Intent.from_json(found[1])
+        return intent.shown is not None and self._digest(intent.script.watched) != intent.shown
+
     def _settle(self, runner: Runner, id_: int, intent: Intent, *, failed: bool) -> bool:
         """Finish or undo a script that has stopped; return whether it has taken effect.  failed: a step gave an error."""
         script = intent.script

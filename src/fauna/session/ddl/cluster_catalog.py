@@ -7,6 +7,7 @@ from typing import Any, NamedTuple, Protocol
 
 from fauna.catalog.schema import Catalog, Table
 from fauna.ddl.planned import DdlPlan
+from fauna.errors import SqlError
 from fauna.parser import ast
 from fauna.sql.information_schema import TableStatistics
 
@@ -34,6 +35,10 @@ class ClusterCatalog(Protocol):
 
     def refresh(self) -> bool:
         """Load every acknowledged change of definitions and accounts; return whether there was any."""
+        ...
+
+    def await_definition(self, name: tuple[str, str], wait_s: float, stop: Callable[[], SqlError | None]) -> None:
+        """Wait while MariaDB has a newer definition of a `changing` relation than the catalog; then raise error 1412."""
         ...
 
     def define(self, session: Any, statement: ast.Statement, plan: Callable[[ast.Statement, Catalog], DdlPlan]) -> DdlPlan:
