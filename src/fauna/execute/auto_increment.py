@@ -113,8 +113,10 @@ class Numbers:
         count = self._rows_left
         if self.source is not None:
             self.upcoming = self.source(count)
-            self._end = self.upcoming + count * step if self.upcoming else 0
-            self._intervals += bool(self.upcoming)
+            if self.upcoming:
+                self._end, self._intervals = self.upcoming + count * step, self._intervals + 1
+            else:
+                self._end = self._rows_left = 0
             return
         with counter.lock:
             self._moved_by_others += counter.next != self._left

@@ -17,6 +17,7 @@ from fauna.shard.sqlite.mvcc.skip_locked import FreeRows
 from fauna.shard.sqlite_files import connect_to_scratch
 
 _TABLE: Final = re.compile(r"\bt([0-9]{1,19})\b")
+_IN_QUERY: Final = re.compile(r"\bIN [( ]*(?:SELECT|WITH|VALUES)\b")
 _STEPS: Final = 20_000
 _IDLE_MAX: Final = 32
 _TABLES_MAX: Final = 2_000
@@ -50,9 +51,11 @@ class Engine:
         self.running: list[RowAccess] = []
         self._layouts: dict[int, Layout] = {}
         self._replaced = 0
+        self._has_only_lists = False
 
     def ready(self, sql: str, find: Callable[[int], Table | None]) -> str:
         """Declare the tables that `sql` names, and return the text to execute."""
+        self._has_only_lists = _IN_QUERY.search(sql) is None  # apsw fails on an empty list, which only a query can produce
         for number in _TABLE.findall(sql):
             table = find(int(number))
             if table is not None:
@@ -67,7 +70,7 @@ class Engine:
                 raise unsupported(f"this statement on the table {table.name}, whose definition only MariaDB understands")
             self._replaced += layout is not None
             layout = self._layouts[table.id] = Layout(table)
-            module: Any = RemoteTable(layout, lambda: self.running[-1])
+            module: Any = RemoteTable(layout, lambda: self.running[-1], lambda: self._has_only_lists)
             self.connection.create_module(
                 table.physical, module, use_bestindex_object=True, use_no_change=True, eponymous_only=True
             )

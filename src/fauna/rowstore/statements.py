@@ -75,6 +75,7 @@ class Transaction(RemoteTransaction):
         super().__init__(host, isolation, lock_wait_timeout_s, alone=alone)
         self.host = host
         self.writing: list[RowWriter] = []  # of the running statements
+        self.batches_inserts = False  # computing a row of the running INSERT cannot observe the rows before it
         self._pinned: set[int] = set()  # tables whose metadata lock keeps running DDL from finishing
 
     @property
@@ -293,7 +294,7 @@ class RemoteStatements:
         return Written(changes if writer.deleted is None else writer.deleted, rowid, rows)
 
     def write_many(self, sql: str, rows: Iterable[Params], into: Into | None = None) -> Written:
-        execution = _Execution(self.branch, sql, _Locks(self.branch, LATEST), batches_inserts=True)
+        execution = _Execution(self.branch, sql, _Locks(self.branch, LATEST), batches_inserts=self.branch.batches_inserts)
         count = 0
         try:
             with self._atomic(execution), self._host.engine():

@@ -42,11 +42,15 @@ class RowAccess(Protocol):
 
 
 class RemoteTable:
-    """The module of one table, and its only, eponymous, virtual table."""
+    """The module of one table, and its only, eponymous, virtual table.
 
-    def __init__(self, layout: Layout, access: Callable[[], RowAccess]) -> None:
+    takes_lists  tells whether the statement that is being prepared may pass all values of an IN at once
+    """
+
+    def __init__(self, layout: Layout, access: Callable[[], RowAccess], takes_lists: Callable[[], bool]) -> None:
         self.layout = layout
         self.access = access
+        self._takes_lists = takes_lists
 
     def Connect(self, *arguments: object) -> tuple[str, RemoteTable]:
         return self.layout.declaration(), self
@@ -81,7 +85,7 @@ class RemoteTable:
         if operator is None or not info.get_aConstraint_usable(number):
             return None
         position = self._position(info.get_aConstraint_iColumn(number))
-        if operator == "=" and info.get_aConstraintUsage_in(number):
+        if operator == "=" and info.get_aConstraintUsage_in(number) and self._takes_lists():
             operator = "IN"
         if position == ROWID:
             return Condition(position, operator) if operator in ("=", "IN") else None

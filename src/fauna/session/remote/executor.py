@@ -69,7 +69,12 @@ class RemoteRows:
 
     def insert(self, run: Run, plans: Sequence[tuple[InsertPlan, Iterable[Args]]], tail: Args) -> Counts:
         is_repeatable = all(isinstance(rows, (list, tuple, BulkRows)) for _, rows in plans)  # unlike a client's file
-        return self._writing(run, [plans[0][0].table], lambda: self._writes.insert(run, plans, tail), is_repeatable)
+        transaction = cast(RemoteTransaction, run.transaction)
+        outer, transaction.batches_inserts = transaction.batches_inserts, not any(_reads_between_rows(each) for each, _ in plans)
+        try:
+            return self._writing(run, [plans[0][0].table], lambda: self._writes.insert(run, plans, tail), is_repeatable)
+        finally:
+            transaction.batches_inserts = outer
 
     def change(self, run: Run, plan: ChangePlan, args: Args, step: WriteOnShards) -> Counts:
         tables = [plan.table] if isinstance(plan, (UpdatePlan, DeletePlan)) else [target.table for target in plan.targets]
@@ -104,3 +109,7 @@ class RemoteRows:
         return None
 
     packets = packet_source = write_row = insert_alone = insert_stored = _no_fast_path
+
+
+def _reads_between_rows(plan: InsertPlan) -> bool:
+    return plan.requirements.calls or any(row.evaluate is not None and names_tables(row.evaluate.sql) for row in plan.rows)
