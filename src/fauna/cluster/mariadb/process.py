@@ -179,6 +179,13 @@ class ServerProcess:
         """Remove the first-start script, now that the server has responded."""
         (self.place.data / _FIRST).unlink(missing_ok=True)
 
+    def exits_within(self, wait_s: float) -> bool:
+        """Wait for the server to exit, and tell whether it has."""
+        if self._process is not None:
+            with contextlib.suppress(subprocess.TimeoutExpired):
+                self._process.wait(wait_s)
+        return not self.running
+
     def kill(self) -> None:
         """Send SIGKILL. Any other way of stopping a primary lets commits succeed that no replica has."""
         if self._process is not None:

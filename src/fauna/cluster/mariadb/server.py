@@ -26,6 +26,7 @@ from fauna.errors import FaunaError, StartError
 ROOM_BYTES_MIN: Final = 64 << 20
 SHUT_S_MAX: Final = 0.5
 PULSE_S: Final = 1.0
+_EXIT_S_MAX: Final = 0.25  # a dying process closes its connections before its exit can be seen
 _UNREACHABLE_POSITION: Final = 1236  # the primary's binlog lacks this server's last transaction
 _DISK_FULL: Final = f"its disk has less than {ROOM_BYTES_MIN >> 20} MiB free"
 _CANNOT_COMMIT: Final = f"its server has not completed a test commit for {STALLED_S:g} s"
@@ -109,14 +110,17 @@ class Server:
 
     # ── status ──
 
+    def _stopped(self, *, room: bool) -> decide.Server:
+        installed = self.process.is_installed
+        return decide.Server(installed, running=False, able=not installed or room, failed=self.failed, problem=self.failure)
+
     def look(self, names: dict[tuple[str, int], str]) -> decide.Server:
         """Return the server's state. `names` maps server addresses to member names."""
         if self.process.running and not self.process.is_installed:
             self.process.kill()  # its files were deleted, so it would fail on the next one that it opens
         room = self.has_room()
         if not self.process.running:
-            installed = self.process.is_installed
-            return decide.Server(installed, running=False, able=not installed or room, failed=self.failed, problem=self.failure)
+            return self._stopped(room=room)
         began_s, before, self._answered = time.monotonic(), self._answered, None
         try:
             status = self.sql.replication()
@@ -126,6 +130,8 @@ class Server:
             listeners = self.progress.listeners(self.sql.acknowledgements(), time.monotonic())
             able = room and (not self.writable or self._can_commit(listeners))
         except ServerFailed as problem:
+            if before is not None and time.monotonic() < began_s + ANSWER_S_MAX and self.process.exits_within(_EXIT_S_MAX):
+                return self._stopped(room=room)
             if room and self._was_full:
                 self.process.kill()  # MariaDB waits a full minute before it checks for free space again
             self._was_full = not room
