@@ -19,6 +19,7 @@ from tests.harness import faunadb
 from tests.harness.local_cluster import LocalCluster, until
 from tests.harness.monitoring import health, scrape
 from tests.harness.server import free_port
+from tests.router.test_statements import run
 
 COORDINATOR = "etcd"
 
@@ -218,12 +219,32 @@ def test_a_new_cluster_starts_from_a_moment_in_a_backup(cluster: LocalCluster, t
         command = [sys.executable, "-m", "fauna", "backup", str(tmp_path / "backup"), "--data", str(cluster.directory)]
         subprocess.run(command, check=True, capture_output=True, timeout=120, env=faunadb.environment())
 
-    back_up()
+    with cluster.connect(database="shop") as root:
+        run(
+            root,
+            "CREATE TABLE notes (id INT PRIMARY KEY, owner VARCHAR(9))",
+            "CREATE TABLE trail (n INT)",
+            "CREATE FUNCTION twice(n INT) RETURNS INT DETERMINISTIC RETURN 2 * n",
+            "CREATE TRIGGER noted AFTER INSERT ON notes FOR EACH ROW INSERT INTO trail VALUES (twice(NEW.id))",
+            "INSERT INTO notes VALUES (1, 'ann')",
+        )
+        back_up()
+        run(  # the backup has these only in its binlog
+            root,
+            "CREATE USER ann IDENTIFIED BY 'pw'",
+            "GRANT SELECT, INSERT, EXECUTE ON shop.* TO ann",
+            "CREATE PROCEDURE listed() SQL SECURITY INVOKER SELECT id FROM notes ORDER BY id",
+            "CREATE POLICY own ON notes USING (owner = SUBSTRING_INDEX(CURRENT_USER(), '@', 1))",
+            "ALTER TABLE notes ENABLE ROW LEVEL SECURITY",
+            "INSERT INTO notes VALUES (2, 'bob')",
+        )
     written(cluster, 21)
     time.sleep(1.1)  # the binlog records whole seconds
     moment = datetime.now(UTC).isoformat()
     time.sleep(2.1)
     written(cluster, 22)
+    with cluster.connect(database="shop") as root:
+        run(root, "DROP TRIGGER noted", "DROP POLICY own ON notes", "DROP TABLE trail")
     back_up()
     new = LocalCluster(tmp_path / "new")
     try:
@@ -231,6 +252,10 @@ def test_a_new_cluster_starts_from_a_moment_in_a_backup(cluster: LocalCluster, t
         with new.connect() as connection, connection.cursor() as cursor:
             cursor.execute("SELECT id FROM shop.orders WHERE id IN (21, 22)")
             assert cursor.fetchall() == ((21,),)
+            cursor.execute("CREATE TABLE shop.later (id INT PRIMARY KEY)")
+        with new.connect(user="ann", password="pw", database="shop") as ann:
+            assert run(ann, "INSERT INTO notes VALUES (3, 'ann')", "SELECT n FROM trail ORDER BY n") == ((2,), (4,), (6,))
+            assert run(ann, "CALL listed()") == ((1,), (3,))
     finally:
         new.run("down")
 
