@@ -20,6 +20,7 @@ from fauna.parser.ast.policies import AlterPolicy, CreatePolicy, DropPolicy
 from fauna.parser.ast.routines import AlterRoutine
 from fauna.parser.ast.triggers import CreateTrigger, DropTrigger
 from fauna.parser.privilege_words import DECRYPT
+from fauna.parser.trees import walk
 from fauna.session.accounts.names import current_account, definer_named, lacks
 from fauna.session.privileges.definers import with_kept_clauses
 
@@ -78,12 +79,23 @@ def create_table(session: State, statement: ast.CreateTable) -> Iterator[Require
             yield RequiredPrivilege("DROP", schema, name)
     if statement.like is not None:
         yield from on_table(session, statement.like, "SELECT")
+    yield from _on_sequences(session, statement)
 
 
 def alter_table(session: State, statement: ast.AlterTable) -> Iterator[RequiredPrivilege]:
     """List the privileges on the table itself.  Those on other tables belong to its clauses."""
     drops = any(isinstance(action, (ast.RenameTableTo, DropPartitions, TruncatePartitions)) for action in statement.actions)
-    return on_table(session, statement.table, *(("DROP",) if drops else ()), "INDEX" if statement.of_index else "ALTER")
+    yield from on_table(session, statement.table, *(("DROP",) if drops else ()), "INDEX" if statement.of_index else "ALTER")
+    yield from _on_sequences(session, statement)
+
+
+def _on_sequences(session: State, statement: ast.Statement) -> Iterator[RequiredPrivilege]:
+    """List the privileges on the sequences in column defaults, which DDL evaluates for existing rows."""
+    for node in walk(statement, without=(ast.Query,)):
+        if isinstance(node, ast.NextValue):
+            yield from on_table(session, node.sequence, "SELECT", *(() if node.previous else ("INSERT",)))
+        elif isinstance(node, ast.SetValue):
+            yield from on_table(session, node.sequence, "INSERT")
 
 
 def policy(session: State, statement: CreatePolicy | AlterPolicy | DropPolicy) -> Iterator[RequiredPrivilege]:
