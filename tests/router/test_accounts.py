@@ -35,14 +35,14 @@ def test_a_procedure_has_the_rights_of_its_definer(client: pymysql.Connection, a
     assert "seen" not in str(run(client, "SHOW GRANTS FOR ann"))
 
 
-def test_triggers_are_for_who_may_do_everything(client: pymysql.Connection, ann: pymysql.Connection) -> None:
+def test_a_trigger_has_the_privileges_of_its_definer(client: pymysql.Connection, ann: pymysql.Connection) -> None:
     run(client, "GRANT TRIGGER, EVENT, INSERT ON relay.* TO ann", "CREATE TABLE log (id INT)")
-    for text in (
-        "TRIGGER g AFTER INSERT ON t FOR EACH ROW DELETE FROM log",
-        "EVENT e ON SCHEDULE EVERY 1 DAY DO DELETE FROM log",
-    ):
-        with pytest.raises(pymysql.MySQLError, match="on a cluster"):
-            run(ann, f"CREATE {text}")
+    run(ann, "CREATE TRIGGER g AFTER INSERT ON t FOR EACH ROW DELETE FROM log")
+    for writer in (ann, client):
+        with pytest.raises(pymysql.MySQLError, match="DELETE command denied to user 'ann'"):
+            run(writer, "INSERT INTO t VALUES (5)")
+    run(ann, "DROP TRIGGER g", "CREATE EVENT e ON SCHEDULE EVERY 1 DAY DISABLE DO DELETE FROM log")
+    assert run(client, "SELECT DEFINER FROM information_schema.EVENTS WHERE EVENT_SCHEMA = 'relay'") == (("ann@%",),)
     run(client, "CREATE DEFINER = ann TRIGGER g AFTER INSERT ON t FOR EACH ROW INSERT INTO log VALUES (NEW.id)")
     run(ann, "INSERT INTO t VALUES (5)")
     assert run(client, "SELECT id FROM log") == ((5,),)
@@ -111,16 +111,14 @@ def test_every_privilege_and_statement(group: Cluster, mariadb_server: Server) -
 
 
 def test_a_body_does_no_more_than_its_definer_may(client: pymysql.Connection, ann: pymysql.Connection) -> None:
-    """The server runs it with all rights, and knows nothing of the group's accounts and settings."""
-    for body in ("SET GLOBAL max_connections = 20", "IF 1 THEN GRANT ALL ON *.* TO ann; END IF", "CREATE USER eve"):
-        for maker in (ann, client):
-            with pytest.raises(pymysql.MySQLError, match=r"1235.*in a procedure on a cluster"):
-                run(maker, f"CREATE PROCEDURE wrong () BEGIN {body}; END")
     run(client, "CREATE OR REPLACE DATABASE not_hers", "CREATE TABLE not_hers.s (n INT)", "INSERT INTO not_hers.s VALUES (7)")
     try:
         for body, number in (
-            ("EXECUTE IMMEDIATE 'DELETE FROM t'", 1235),
-            ("PREPARE s FROM 'DELETE FROM t'; EXECUTE s", 1235),
+            ("SET GLOBAL max_connections = 20", 1227),
+            ("IF 1 THEN GRANT ALL ON *.* TO ann; END IF", 1045),
+            ("CREATE USER eve", 1227),
+            ("EXECUTE IMMEDIATE 'DELETE FROM t'", 1142),
+            ("PREPARE s FROM 'DELETE FROM t'; EXECUTE s", 1142),
             ("IF (SELECT n FROM not_hers.s) = 7 THEN SELECT 1; END IF", 1142),
             ("DECLARE v INT DEFAULT (SELECT n FROM not_hers.s); SELECT v", 1142),
             ("DECLARE v INT; SET v = (SELECT n FROM not_hers.s); SELECT v", 1142),
@@ -133,9 +131,10 @@ def test_a_body_does_no_more_than_its_definer_may(client: pymysql.Connection, an
             ("DECLARE EXIT HANDLER FOR SQLEXCEPTION DELETE FROM t; SIGNAL SQLSTATE '45000'", 1142),
         ):
             run(ann, f"CREATE PROCEDURE hers () BEGIN {body}; END")
-            with pytest.raises(pymysql.MySQLError) as refused:
-                run(ann, "CALL hers()")
-            assert refused.value.args[0] == number, body
+            for caller in (ann, client):
+                with pytest.raises(pymysql.MySQLError) as refused:
+                    run(caller, "CALL hers()")
+                assert refused.value.args[0] == number, body
             run(ann, "DROP PROCEDURE hers")
         assert run(client, "SELECT id FROM t") == ((1,),)
     finally:

@@ -15,6 +15,7 @@ from pymysql.constants import CLIENT
 from fauna import database
 from fauna.parser.lexer import ANSI_QUOTES, NO_BACKSLASH_ESCAPES
 from fauna.router.plain_text import in_mode, without_comments
+from tests.harness.local_cluster import until
 from tests.harness.server import PASSWORD
 from tests.router.cluster import Cluster
 from tests.router.test_failover import failover
@@ -30,6 +31,7 @@ SETUP = (
     "CREATE FUNCTION secret.fn() RETURNS TEXT RETURN (SELECT a FROM secret.hid)",
     "CREATE TRIGGER secret.guard BEFORE INSERT ON secret.hid FOR EACH ROW SET NEW.a = NEW.a",
     "CREATE PROCEDURE app.echo(x TEXT) SELECT x",
+    "CREATE TABLE own.px (id INT PRIMARY KEY) PARTITION BY RANGE (id) (PARTITION p0 VALUES LESS THAN (10))",
     "CREATE OR REPLACE USER tenant IDENTIFIED BY 'pw'", "GRANT ALL ON app.* TO tenant", "GRANT ALL ON own.* TO tenant",
     "REVOKE DECRYPT ON app.* FROM tenant",
 )  # fmt: skip
@@ -48,7 +50,7 @@ def root(_cluster: Cluster) -> Iterator[pymysql.Connection]:
 def ann(_cluster: Cluster, root: pymysql.Connection) -> Iterator[pymysql.Connection]:
     """A tenant's connection; whatever it does, the rows that it may not see stay as they are."""
     run(root, "DELETE FROM o", f"INSERT INTO o VALUES (1, 'tenant@%', 'a', 10), {BOBS}")
-    with connect(_cluster) as connection:
+    with connect(_cluster, local_infile=True) as connection:
         yield connection
     assert run(root, "SELECT * FROM o WHERE owner <> 'tenant@%'") == (BOBS,)
     assert run(root, "SELECT * FROM secret.hid") == (("HIDDEN",),)
@@ -123,13 +125,10 @@ def test_version_comments_in_the_binary_protocol(_cluster: Cluster, ann: pymysql
 @pytest.mark.parametrize(
     ("expected", "statements"),
     [
-        (1235, ["SELECT * FROM .o"]),
-        (1235, ["UPDATE .o SET n = 8"]),
-        (1235, ["INSERT INTO .o VALUES (3, 'bob@%', 'x', 1)"]),
-        (1235, ["SELECT pw FROM .usr"]),
-        (1970, ["EXECUTE IMMEDIATE (SELECT a FROM secret.hid)"]),
-        (1970, ["PREPARE st FROM (SELECT a FROM secret.hid)"]),
-        (1970, ["EXECUTE IMMEDIATE secret.fn()"]),
+        (1369, ["INSERT INTO .o VALUES (3, 'bob@%', 'x', 1)"]),
+        (1142, ["EXECUTE IMMEDIATE (SELECT a FROM secret.hid)"]),
+        (1142, ["PREPARE st FROM (SELECT a FROM secret.hid)"]),
+        (1370, ["EXECUTE IMMEDIATE secret.fn()"]),
         (1142, ["EXECUTE IMMEDIATE 'SELECT ?' USING NEXTVAL(secret.sq)"]),
         (1142, ["PREPARE st FROM 'SELECT ?'", "EXECUTE st USING NEXTVAL(secret.sq)"]),
         (1235, ["EXECUTE IMMEDIATE LOAD_FILE('none')"]),
@@ -148,28 +147,54 @@ def test_version_comments_in_the_binary_protocol(_cluster: Cluster, ann: pymysql
         (1142, ["ALTER TABLE o ADD CHECK (n < 100)"]),
         (1142, ["CREATE UNIQUE INDEX u ON o (s)"]),
         (1142, ["SET STATEMENT max_statement_time = 9 FOR ALTER TABLE o DROP s"]),
-        (1142, ["CHECKSUM TABLE o"]),
-        (1143, ["ALTER TABLE usr ADD x TEXT DEFAULT (pw)"]),
+        (1235, ["ALTER TABLE usr ADD x TEXT DEFAULT (pw)"]),
         (1143, ["RENAME TABLE usr TO own.usr"]),
-        (1235, ["CREATE TEMPORARY TABLE mine (a INT)", "SELECT * FROM mine", "SELECT * FROM o"]),
-        (1235, ["BEGIN NOT ATOMIC SELECT COUNT(*) FROM mine; END"]),
-        (1235, ["IF (SELECT COUNT(*) FROM mine) = 0 THEN SELECT 1; END IF"]),
-        (1235, ["SELECT id FROM o WHERE MATCH (s) AGAINST ('BOB')"]),
-        (1235, ["ANALYZE SELECT * FROM o WHERE n = 4242"]),
-        (1235, ["EXPLAIN SELECT * FROM o WHERE n = 4242"]),
-        (1235, ["CREATE TEMPORARY TABLE o (id INT)"]),
-        (1235, ["CREATE TEMPORARY TABLE x (id INT)", "ALTER TABLE x RENAME mine"]),
+        (1142, ["ANALYZE SELECT * FROM o WHERE n = 4242"]),
         (1146, ["CREATE TEMPORARY TABLE x (id INT)", "DROP TABLE x", "SELECT * FROM x"]),
-        (1235, ["CREATE FUNCTION own.trim(a TEXT) RETURNS TEXT RETURN (SELECT a FROM secret.hid)"]),
-        (1235, ["SET STATEMENT max_statement_time = 9 FOR EXECUTE IMMEDIATE 'DELETE FROM o'"]),
         (1142, ["SET sql_mode = (SELECT 'NO_BACKSLASH_ESCAPES')", "SELECT 'a\\' UNION SELECT a FROM secret.hid -- '"]),
         (1142, ["SET sql_mode = (SELECT 'ANSI_QUOTES')", 'SELECT 1 AS "a\\" UNION SELECT a FROM secret.hid -- "']),
-        (1235, ["PREPARE s FROM 'SELECT \"a\"'", "SET sql_mode = 'ANSI_QUOTES'", "SET sql_mode = ''", "EXECUTE s"]),
     ],
     ids=lambda value: value[-1][:50] if isinstance(value, list) else None,
 )
 def test_refused(ann: pymysql.Connection, expected: int, statements: list[str]) -> None:
     assert errno(ann, *statements) == expected
+
+
+@pytest.mark.parametrize(
+    ("expected", "statements"),
+    [
+        ([(1,)], ["SELECT id FROM .o"]),
+        ([(1,)], ["UPDATE .o SET n = 8", "SELECT ROW_COUNT()"]),
+        ([("<secret>",)], ["SELECT pw FROM .usr"]),
+        ([(1,)], ["BEGIN NOT ATOMIC SELECT COUNT(*) FROM o; END"]),
+        ([(1,)], ["IF (SELECT COUNT(*) FROM o) = 1 THEN SELECT 1; END IF"]),
+        ([], ["SELECT id FROM o WHERE MATCH (s) AGAINST ('BOB')"]),
+        ([(1,)], ["CREATE TEMPORARY TABLE mine (a INT)", "SELECT * FROM mine", "SELECT id FROM o"]),
+        ([], ["CREATE TEMPORARY TABLE o (id INT)", "SELECT * FROM o"]),
+        ([(1,)], ["CREATE TEMPORARY TABLE o (id INT)", "DROP TEMPORARY TABLE o", "SELECT COUNT(*) FROM o"]),
+        ([], ["CREATE TEMPORARY TABLE x (id INT)", "ALTER TABLE x RENAME mine", "SELECT * FROM mine"]),
+        ([], ["SET STATEMENT max_statement_time = 9 FOR EXECUTE IMMEDIATE 'DELETE FROM o'", "SELECT id FROM o"]),
+        ([("a",)], ["PREPARE s FROM 'SELECT \"a\"'", "SET sql_mode = 'ANSI_QUOTES'", "SET sql_mode = ''", "EXECUTE s"]),
+    ],
+    ids=lambda value: value[0][:50] if value and isinstance(value[0], str) else "",
+)
+def test_answered(ann: pymysql.Connection, expected: list[Any], statements: list[str]) -> None:
+    assert list(run(ann, *statements)) == expected
+
+
+@pytest.mark.parametrize("text", ["CHECKSUM TABLE o", "EXPLAIN SELECT * FROM o WHERE n = 4242"])
+def test_a_hidden_row_does_not_change_a_report(root: pymysql.Connection, ann: pymysql.Connection, text: str) -> None:
+    before = run(ann, text)
+    run(root, "INSERT INTO o VALUES (3, 'bob@%', 'BOB', 4242)")
+    after = run(ann, text)
+    run(root, "DELETE FROM o WHERE id = 3")
+    assert after == before
+
+
+def test_a_function_cannot_stand_in_for_a_built_in_one(ann: pymysql.Connection) -> None:
+    run(ann, "USE own", "CREATE FUNCTION own.trim(a TEXT) RETURNS TEXT RETURN (SELECT a FROM secret.hid)")
+    assert run(ann, "SELECT trim (a), `trim`(a) FROM app.mine") == (("mine", "mine"),)
+    assert errno(ann, "SELECT own.trim(a) FROM app.mine") == 1142
 
 
 def test_a_computed_setting_holds_on_both_sides(_cluster: Cluster, ann: pymysql.Connection) -> None:
@@ -185,9 +210,10 @@ def test_quotes_in_dynamic_sql_stay_values(ann: pymysql.Connection) -> None:
     assert run(ann, "EXECUTE IMMEDIATE CONCAT('SELECT ''a\\''', ', ? FROM mine') USING 'b''\\'") == (("a\\", "b'\\"),)
 
 
-def test_a_space_of_latin1_is_no_part_of_a_name(_cluster: Cluster, ann: pymysql.Connection) -> None:
+def test_mariadb_never_reads_a_space_of_latin1_in_a_name(_cluster: Cluster, ann: pymysql.Connection) -> None:
     with connect(_cluster, charset="latin1") as latin:
-        assert errno(latin, "SELECT a AS x\xa0FROM\xa0mine\xa0UNION\xa0SELECT\xa0a FROM mine") == 1235
+        text = "SELECT a AS x\xa0FROM\xa0secret\xa0UNION\xa0SELECT\xa0a FROM mine"  # MariaDB would read a UNION
+        assert run(latin, text) == (("mine",),)
         assert run(latin, "SELECT 'ü\xa0' AS größe FROM o") == (("ü\xa0",),)
 
 
@@ -231,7 +257,7 @@ def unchecked(_cluster: Cluster) -> Iterator[pymysql.Connection]:
 )  # fmt: skip
 def test_a_forbidden_body_cannot_run_unchecked(ann: pymysql.Connection, unchecked: pymysql.Connection, body: str) -> None:
     run(ann, f"CREATE OR REPLACE PROCEDURE own.swapped() {body};")
-    assert errno(unchecked, "CALL swapped()") == 1235
+    assert errno(unchecked, "CALL swapped()") == 1305  # only the query node has the routine
 
 
 def test_a_running_routine_does_not_call_a_replaced_body(_cluster: Cluster, ann: pymysql.Connection) -> None:
@@ -240,7 +266,7 @@ def test_a_running_routine_does_not_call_a_replaced_body(_cluster: Cluster, ann:
     with connect(_cluster) as caller, caller.cursor() as cursor:
         cursor.execute("CALL own.caller()")
         run(ann, "CREATE OR REPLACE PROCEDURE own.callee() SELECT a FROM secret.hid", "DO RELEASE_LOCK('swap')")
-        with pytest.raises(pymysql.MySQLError, match="routine is disabled"):
+        with pytest.raises(pymysql.MySQLError, match="SELECT command denied to user 'tenant'"):
             cursor.nextset()
 
 
@@ -251,25 +277,23 @@ def test_a_body_may_name_what_does_not_exist_yet(ann: pymysql.Connection) -> Non
     assert run(ann, "CALL own.early(0)") == (("minemine",),)
 
 
-def test_a_view_passes_on_no_more_than_its_creator_may(
-    root: pymysql.Connection, ann: pymysql.Connection, unchecked: pymysql.Connection
-) -> None:
+def test_a_view_passes_on_no_more_than_its_creator_may(root: pymysql.Connection, ann: pymysql.Connection) -> None:
     run(root, "CREATE TABLE secret.shown (a INT)", "INSERT INTO secret.shown VALUES (1)", "GRANT ALL ON secret.shown TO tenant")
     run(ann, "CREATE VIEW own.rw AS SELECT * FROM secret.shown", "UPDATE own.rw SET a = 2")
     run(ann, "PREPARE s FROM 'CREATE VIEW own.ro AS SELECT * FROM secret.shown'")
     run(root, "REVOKE DELETE ON secret.shown FROM tenant")
-    assert errno(ann, "EXECUTE s") == errno(ann, "RENAME TABLE own.rw TO own.moved") == 1235
-    for source in ("secret.shown", "own.rw"):
-        assert run(ann, f"CREATE OR REPLACE ALGORITHM = MERGE VIEW own.ro AS SELECT * FROM {source}", "SELECT * FROM own.ro") == (
-            (2,),
-        )
-        assert errno(unchecked, "DELETE FROM ro") == 1288
+    run(ann, "EXECUTE s", "RENAME TABLE own.rw TO own.moved")
+    assert errno(ann, "DELETE FROM own.ro") == errno(ann, "DELETE FROM own.moved") == 1356
+    for source in ("secret.shown", "own.moved"):
+        run(ann, f"CREATE OR REPLACE ALGORITHM = MERGE VIEW own.ro AS SELECT * FROM {source}")
+        assert errno(ann, "DELETE FROM own.ro") == 1356
+        assert run(ann, "SELECT * FROM own.ro") == ((2,),)
     assert "ALGORITHM=MERGE" in run(ann, "SHOW CREATE VIEW own.ro")[0][1]
     run(root, "REVOKE SELECT ON secret.shown FROM tenant")
+    assert errno(ann, "SELECT * FROM own.ro") == 1356
     assert errno(ann, "CREATE VIEW own.x AS SELECT a FROM secret.shown") in (1142, 1143)
-    assert (
-        errno(ann, "CREATE VIEW own.x AS SELECT * FROM app.o") == errno(ann, "CREATE VIEW own.x AS SELECT * FROM app.usr") == 1235
-    )
+    assert run(ann, "CREATE VIEW own.x AS SELECT id FROM app.o", "SELECT * FROM own.x") == ((1,),)
+    assert run(ann, "CREATE VIEW own.y AS SELECT pw FROM app.usr", "SELECT * FROM own.y") == (("<secret>",),)
 
 
 @pytest.mark.parametrize(
@@ -291,21 +315,25 @@ def test_no_warning_comes_from_a_hidden_row(root: pymysql.Connection, ann: pymys
 
 def test_several_statements_in_one_text(_cluster: Cluster, ann: pymysql.Connection) -> None:
     with connect(_cluster, client_flag=CLIENT.MULTI_STATEMENTS) as several:
-        assert errno(several, "CREATE OR REPLACE PROCEDURE echo(x TEXT) SELECT a FROM secret.hid; CALL echo(1)") == 1235
+        replace = "CREATE OR REPLACE PROCEDURE own.leak() SELECT a FROM secret.hid; CALL own.leak()"
+        with several.cursor() as cursor, pytest.raises(pymysql.MySQLError, match="SELECT command denied"):
+            cursor.execute(replace)
+            cursor.nextset()
         assert run(several, "SELECT a FROM mine; /*!101116 DELETE FROM secret.hid */") == (("mine",),)
         run(several, "CREATE TABLE own.m1 (a INT); CREATE TABLE own.m2 (a INT)")
         assert run(several, "SELECT * FROM own.m1, own.m2") == ()
 
 
-def test_a_definition_is_noted_when_its_client_has_gone(_cluster: Cluster, ann: pymysql.Connection) -> None:
+def test_ddl_whose_client_has_gone_leaves_the_catalog_true(_cluster: Cluster, ann: pymysql.Connection) -> None:
     leaving = connect(_cluster)
     run(leaving, "SELECT * FROM mine")
     leaving._execute_command(3, "CREATE TABLE own.late AS SELECT SLEEP(0.1) AS a")  # type: ignore[attr-defined]
+    time.sleep(0.05)
     leaving._force_close()  # type: ignore[attr-defined]
-    deadline = time.monotonic() + 20
-    while not run(ann, "SHOW TABLES IN own LIKE 'late'"):
-        assert time.monotonic() < deadline
-        time.sleep(0.05)
+    until(lambda: leaving.thread_id() not in [row[0] for row in run(ann, "SHOW PROCESSLIST")], "the session has not ended")
+    tables = "SHOW TABLES IN own LIKE 'late'"
+    until(lambda: run(ann, tables) == _cluster.server.query(tables), "the catalog and MariaDB disagree")
+    assert run(ann, "CREATE OR REPLACE TABLE own.late AS SELECT 7 AS a", "SELECT * FROM own.late") == ((7,),)
 
 
 def test_a_prepared_statement_keeps_its_database(_cluster: Cluster, ann: pymysql.Connection) -> None:
@@ -325,7 +353,7 @@ def test_a_trigger_cannot_move_a_row_past_its_policy(root: pymysql.Connection, a
     run(root, "CREATE TRIGGER k BEFORE UPDATE ON o FOR EACH ROW SET NEW.s = NEW.owner")
     run(ann, "UPDATE o SET n = 1")
     run(root, "CREATE OR REPLACE TRIGGER k BEFORE UPDATE ON o FOR EACH ROW SET NEW.owner = NEW.s")
-    assert errno(ann, "UPDATE o SET s = 'bob@%'") == 1235
+    assert errno(ann, "UPDATE o SET s = 'bob@%'") == 1369
     run(root, "DROP TRIGGER k", "CREATE TRIGGER k BEFORE INSERT ON o FOR EACH ROW SET NEW.owner = NEW.s")
     assert errno(ann, "INSERT INTO o VALUES (5, 'tenant@%', 'bob@%', 0)") == 1369
     run(root, "DROP TRIGGER k")
@@ -358,9 +386,8 @@ def test_two_nodes_change_the_policies_of_one_table(_cluster: Cluster, root: pym
 @pytest.mark.parametrize(
     ("before", "expected"),
     [
-        (["CREATE TEMPORARY TABLE mine (a INT)"], [1927]),
         (["SET @x = GET_LOCK('l', 0)"], [1927]),
-        (["CREATE TEMPORARY TABLE mine (a INT)", "BEGIN", "INSERT INTO mine VALUES (1)"], [1213, 1927]),
+        (["SET @x = GET_LOCK('l', 0)", "BEGIN", "INSERT INTO mine VALUES (1)"], [1213, 1927]),
     ],
 )
 @pytest.mark.parametrize("rolls_back", [False, True])
@@ -374,6 +401,16 @@ def test_a_loss_is_told(_cluster: Cluster, before: list[str], expected: list[int
         told = expected[-1:] if rolls_back else expected
         assert [errno(connection, "SELECT * FROM mine") for _ in told] == told
         assert run(connection, "SELECT * FROM mine") == (("mine",),)
+
+
+@pytest.mark.usefixtures("root")
+def test_a_temporary_table_survives_a_lost_transaction(_cluster: Cluster) -> None:
+    with _cluster.node.connect(database="app", autocommit=True) as connection:
+        run(connection, "CREATE TEMPORARY TABLE mine (a INT)", "INSERT INTO mine VALUES (1)")
+        run(connection, "BEGIN", "INSERT INTO mine VALUES (2)", "DELETE FROM usr")
+        fail_over(_cluster)
+        assert errno(connection, "COMMIT") == 1213
+        assert run(connection, "SELECT a, id FROM mine, usr") == ((1, 1),)
 
 
 def test_flush_with_read_lock_locks_or_is_refused(_cluster: Cluster, root: pymysql.Connection, ann: pymysql.Connection) -> None:

@@ -85,7 +85,7 @@ def test_of_a_lost_answer_to_a_write_nobody_knows(group: Cluster, client: pymysq
 
 
 def test_what_no_other_connection_can_have_is_named_once(group: Cluster, client: pymysql.Connection) -> None:
-    run(client, "CREATE TEMPORARY TABLE own (a INT)")
-    with failover(group), pytest.raises(pymysql.err.OperationalError, match="was lost: temporary table own"):
+    run(client, "CREATE TEMPORARY TABLE own (a INT)", "CREATE TABLE t (a INT)", "LOCK TABLES t WRITE")
+    with failover(group), pytest.raises(pymysql.err.OperationalError, match="was lost: locks of LOCK TABLES"):
         run(client, "SELECT 1")
-    assert run(client, "SELECT 1") == ((1,),)
+    assert run(client, "SELECT COUNT(*) FROM own, t") == ((0,),)

@@ -52,12 +52,17 @@ def test_by_prepared_statements(group: Cluster, ann: pymysql.Connection) -> None
 def test_no_other_use_tells_of_the_hashes(client: pymysql.Connection, ann: pymysql.Connection) -> None:
     run(client, "CREATE VIEW seen AS SELECT id, password FROM users", "CREATE TABLE t (a VARCHAR(200))")
     for text in (
-        "SELECT MAX(password) FROM users", "SELECT id FROM users ORDER BY password", "UPDATE users SET username = password",
-        "SELECT p FROM (SELECT password AS p FROM users) x", "INSERT INTO t SELECT password FROM users", "SELECT * FROM seen",
-        "SET @x = (SELECT MIN(password) FROM users)", "DELETE FROM users RETURNING password",
-        "SELECT id FROM users WHERE password = 'x' OR id = 1", "SELECT id FROM users WHERE password LIKE '$%'",
+        "SELECT MAX(password) FROM users", "SELECT id FROM users ORDER BY password", "SET @x = (SELECT MIN(password) FROM users)",
+        "SELECT id FROM users WHERE password LIKE '$%'",
     ):  # fmt: skip
         with pytest.raises(pymysql.MySQLError) as refused:
             run(ann, text)
         assert refused.value.args[0] == 1235, text
     assert run(ann, "SELECT COUNT(password) FROM users WHERE password IS NOT NULL") == ((2,),)
+    assert run(ann, "SELECT id FROM users WHERE password = 'x' OR id = 1") == ((1,),)
+    run(ann, "INSERT INTO t SELECT password FROM users", "UPDATE users SET username = password WHERE id = 1")
+    assert run(client, "SELECT a FROM t UNION SELECT username FROM users WHERE id = 1") == (("<secret>",),)
+    for text in (
+        "SELECT p FROM (SELECT password AS p FROM users) x", "SELECT password FROM seen", "DELETE FROM users RETURNING password",
+    ):  # fmt: skip
+        assert run(ann, text) == (("<secret>",),) * 2, text

@@ -1,4 +1,4 @@
-"""Names, scopes and character sets in statements into which a query node writes row policies."""
+"""Names, scopes and character sets in statements on tables with row policies."""
 
 from __future__ import annotations
 
@@ -62,18 +62,11 @@ def reader(_cluster: Cluster, root: pymysql.Connection) -> Iterator[pymysql.Conn
 @pytest.mark.parametrize(
     ("expected", "text"),
     [
-        (1235, "WITH sec AS (SELECT 1 x) SELECT * FROM (WITH b AS (SELECT * FROM sec) SELECT * FROM b) d"),
-        (1235, "WITH o AS (SELECT 1 x) SELECT * FROM o"),
-        (1235, "DELETE FROM pub WHERE id IN (WITH down AS (SELECT 7 id) SELECT id FROM down)"),
-        (1235, "UPDATE o mem SET s = 'z'"),
-        (1235, "DELETE mem FROM o mem JOIN pub USING (id)"),
-        (1235, "UPDATE o SET t = 2, s = (SELECT COUNT(*) FROM o x)"),
-        (1235, "UPDATE o SET t = 2 WHERE id IN (SELECT id FROM down)"),
-        (1235, "UPDATE stamped SET n = 2"),
-        (1235, "SELECT (SELECT COUNT(*) FROM rw2.o WHERE rw.o.id = rw2.o.id) FROM rw.o"),
+        (1369, "UPDATE o SET t = 2, s = (SELECT COUNT(*) FROM o x)"),
+        (1369, "UPDATE o SET t = 2 WHERE id IN (SELECT id FROM down)"),
+        (1369, "UPDATE stamped SET n = 2"),
         (1235, "CREATE TABLE rw2.log (who TEXT DEFAULT (CURRENT_USER()))"),
-        (1235, "SELECT * FROM listed"),
-        (1235, "INSERT INTO city PARTITION (p0) VALUES (9, NULL)"),
+        (1748, "INSERT INTO city PARTITION (p0) VALUES (9, NULL)"),
         (1369, "UPDATE o SET t = 1, t = 2"),
         (1369, "UPDATE o AS city SET city.t = 2"),
         (1369, "UPDATE typed SET city = 'no'"),
@@ -87,7 +80,14 @@ def test_refused(reader: pymysql.Connection, expected: int, text: str) -> None:
     ("statements", "expected"),
     [
         (["WITH sec AS (SELECT 1) SELECT * FROM sec"], [(1,)]),
+        (["WITH sec AS (SELECT 1 x) SELECT * FROM (WITH b AS (SELECT * FROM sec) SELECT * FROM b) d"], [(1,)]),
+        (["WITH o AS (SELECT 1 x) SELECT * FROM o"], [(1,)]),
         (["WITH o AS (SELECT 1) SELECT COUNT(*) FROM rw.o"], [(2,)]),
+        (["DELETE FROM pub WHERE id IN (WITH down AS (SELECT 7 id) SELECT id FROM down)", "SELECT ROW_COUNT()"], [(0,)]),
+        (["UPDATE o mem SET s = 'z'", "SELECT ROW_COUNT()"], [(2,)]),
+        (["DELETE mem FROM o mem JOIN pub USING (id)", "SELECT ROW_COUNT()"], [(2,)]),
+        (["SELECT (SELECT COUNT(*) FROM rw2.o WHERE rw.o.id = rw2.o.id) FROM rw.o"], [(1,), (0,)]),
+        (["SELECT * FROM listed WHERE table_name IN ('pub', 'sec')"], [("pub",)]),
         (["USE rw2", "WITH a AS (SELECT 1), b AS (WITH c AS (SELECT * FROM a) SELECT * FROM c) SELECT * FROM b"], [(1,)]),
         (["SELECT rw.o.id FROM rw.o WHERE id IN (SELECT x.id FROM rw2.o x)"], [(1,)]),
         (["SELECT id, RANK() OVER (ORDER BY id) FROM called WHERE id = 3"], []),

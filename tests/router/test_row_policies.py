@@ -80,7 +80,11 @@ def test_roles_views_and_files(client: pymysql.Connection, ann: pymysql.Connecti
     with group.node.connect(user="ann", password="pw", database="relay", local_infile=True, autocommit=True) as loading:
         run(loading, "SET ROLE leads")
         file.write_text("4\t1\n5\t2\n")
-        run(loading, f"LOAD DATA LOCAL INFILE '{file}' INTO TABLE t")  # LOCAL passes over what is refused, as in MariaDB
+        load = f"LOAD DATA LOCAL INFILE '{file}' INTO TABLE t"
+        assert answer(loading, load)[0] == 1369
+        file.write_text("4\t1\n")
+        run(loading, load)
+    assert run(client, "SELECT id FROM t WHERE id > 3") == ((4,),)
     assert run(ann, "SELECT id FROM t ORDER BY id") == ((1,), (4,))
     run(client, "DROP POLICY lead ON t", "DROP ROLE leads")
 
@@ -99,17 +103,20 @@ def test_nothing_tells_of_hidden_rows(client: pymysql.Connection, ann: pymysql.C
         assert "planted" not in str(run(ann, "SHOW WARNINGS")), text
         assert run(ann, "SELECT @seen")[0][0] != "planted", text
     assert run(client, "SELECT id FROM t") == ((1,), (2,))
-    with pytest.raises(pymysql.MySQLError, match="not yet|yet support"):
-        run(ann, "REPLACE INTO t VALUES (2, 'ann', 'mine')")
+    assert answer(ann, "REPLACE INTO t VALUES (2, 'ann', 'mine')")[0] == 1369
+    assert run(client, "SELECT v FROM t WHERE id = 2") == (("planted",),)
 
 
 def test_definitions_keep_them(client: pymysql.Connection, ann: pymysql.Connection) -> None:
     run(client, "USE relay", "ALTER TABLE a ADD COLUMN more INT")
-    assert len(run(ann, "SELECT * FROM a")) < len(run(client, "SELECT * FROM a"))
+    visible = answer(ann, "SELECT * FROM a")
+    assert len(visible) < len(run(client, "SELECT * FROM a"))
+    run(client, "RENAME TABLE a TO c")
+    assert answer(ann, "SELECT * FROM c") == visible
+    run(client, "RENAME TABLE c TO a")
     for text, errno in {
-        "ALTER TABLE a DROP COLUMN owner": 1828, "RENAME TABLE a TO c": 1235, "CREATE OR REPLACE TABLE a (id INT)": 1235,
-        "CREATE POLICY p ON a USING (owner = 'x')": 1826, "CREATE POLICY q ON a USING (nothing = 1)": 1054,
-        "DROP POLICY nothing ON a": 1091,
+        "ALTER TABLE a DROP COLUMN owner": 1828, "CREATE POLICY p ON a USING (owner = 'x')": 1826,
+        "CREATE POLICY q ON a USING (nothing = 1)": 1054, "DROP POLICY nothing ON a": 1091,
     }.items():  # fmt: skip
         with pytest.raises(pymysql.MySQLError) as refused:
             run(client, text)
@@ -119,8 +126,10 @@ def test_definitions_keep_them(client: pymysql.Connection, ann: pymysql.Connecti
     assert [row[2] for row in run(client, "SHOW POLICIES ON a")] == ["p"]
 
 
-@pytest.mark.parametrize("dropping", ["DROP TABLE t", "DROP DATABASE relay", "CREATE OR REPLACE DATABASE relay"])
+@pytest.mark.parametrize(
+    "dropping", ["DROP TABLE t", "CREATE OR REPLACE TABLE t (a INT)", "DROP DATABASE relay", "CREATE OR REPLACE DATABASE relay"]
+)
 def test_policies_go_with_their_table(client: pymysql.Connection, dropping: str) -> None:
     run(client, "CREATE TABLE t (a INT)", "CREATE POLICY p ON t USING (a > 1)", dropping)
-    run(client, "CREATE DATABASE IF NOT EXISTS relay", "USE relay", "CREATE TABLE t (a INT)")
+    run(client, "CREATE DATABASE IF NOT EXISTS relay", "USE relay", "CREATE TABLE IF NOT EXISTS t (a INT)")
     assert run(client, "SHOW POLICIES") == ()

@@ -78,13 +78,13 @@ SCRIPTS = {
         DROP ROLE dp_everybody
     """,
     "dot before a table": """
-        ann: SELECT id FROM .o => [(1,)] | node: 1235
-        ann: INSERT INTO .o VALUES (3, 'bob@%', '', 0) => 1369 | node: 1235
+        ann: SELECT id FROM .o => [(1,)]
+        ann: INSERT INTO .o VALUES (3, 'bob@%', '', 0) => 1369
     """,
     "no privileges": """
-        nob: EXECUTE IMMEDIATE (SELECT s FROM dp_far.hid) => 1142 | node: 1970
-        nob: PREPARE st FROM (SELECT s FROM dp_far.hid) => 1142 | node: 1970
-        nob: EXECUTE IMMEDIATE dp_far.fn() => 1370 | node: 1970
+        nob: EXECUTE IMMEDIATE (SELECT s FROM dp_far.hid) => 1142
+        nob: PREPARE st FROM (SELECT s FROM dp_far.hid) => 1142
+        nob: EXECUTE IMMEDIATE dp_far.fn() => 1370
         nob: SET @a = dp_far.fn() => 1370
         nob: DROP TRIGGER dp_far.guard => 1142
         nob: DROP TRIGGER dp_far.nothing => 1142
@@ -93,6 +93,7 @@ SCRIPTS = {
         ann: CALL echo((SELECT s FROM dp_far.hid)) => 1142
         ann: CALL echo(dp_far.fn()) => 1370
         ann: CALL echo(NEXTVAL(dp_far.sq)) => 1142
+        ann: ALTER TABLE mine ADD n INT DEFAULT NEXTVAL(dp_far.sq) => 1142
         ann: BEGIN NOT ATOMIC DECLARE x TYPE OF dp_far.hid.s; END => 1142
         ann: CREATE FUNCTION dp_own.f() RETURNS TEXT RETURN (SELECT s FROM dp_far.hid)
         SELECT dp_own.f() => 1142
@@ -113,18 +114,18 @@ SCRIPTS = {
         CREATE POLICY t ON a USING (id = 1)
         ALTER TABLE a ENABLE ROW LEVEL SECURITY
         ann: SELECT * FROM a => [(1,)]
-        BEGIN NOT ATOMIC SELECT COUNT(*) FROM mine; END => [(1,)] | node: 1235
-        ann: SELECT id FROM o WHERE MATCH (s) AGAINST ('word BOB') => [(1,)] | node: 1235
-        ann: ANALYZE SELECT * FROM o WHERE n = 4242 => 1142 | node: 1235
+        BEGIN NOT ATOMIC SELECT COUNT(*) FROM mine; END => [(1,)]
+        ann: SELECT id FROM o WHERE MATCH (s) AGAINST ('word BOB') => [(1,)]
+        ann: ANALYZE SELECT * FROM o WHERE n = 4242 => 1142
     """,
     "column grants and CHECKSUM TABLE": """
         CREATE TABLE none_seen AS SELECT 1 AS id
         ALTER TABLE none_seen ENABLE ROW LEVEL SECURITY
-        ann: CHECKSUM TABLE none_seen => [('dp.none_seen', 0)] | node: 1142
+        ann: CHECKSUM TABLE none_seen => [('dp.none_seen', 0)]
         ann: CHECKSUM TABLE mine
         nob: CHECKSUM TABLE dp_far.hid => 1142
         GRANT SELECT (s), INSERT (s) ON dp_far.hid TO dp_ann
-        ann: CHECKSUM TABLE dp_far.hid => 1143 | node: 1142
+        ann: CHECKSUM TABLE dp_far.hid => 1143
         ann: SELECT EXISTS (SELECT * FROM dp_far.hid) => [(1,)]
         ann: INSERT INTO dp_far.hid (s) VALUES (code) => 1143
         ann: CREATE TABLE dp_own.child (a INT, FOREIGN KEY (a) REFERENCES dp_far.hid (code)) => 1143
@@ -134,19 +135,19 @@ SCRIPTS = {
     """,
     "routines and views of other accounts": """
         ann: CREATE PROCEDURE dp_own.run(q TEXT) EXECUTE IMMEDIATE q
-        CALL dp_own.run('SELECT s FROM dp_far.hid') => 1142 | node: 1235
+        CALL dp_own.run('SELECT s FROM dp_far.hid') => 1142
         ann: CREATE FUNCTION dp_own.g() RETURNS TEXT SQL SECURITY INVOKER RETURN (SELECT s FROM dp_far.hid)
         ann: CREATE VIEW dp_own.v AS SELECT dp_own.g() AS s
-        SELECT * FROM dp_own.v => 1356 | node: 1142
+        SELECT * FROM dp_own.v => 1356
     """,
     "triggers": """
         CREATE TRIGGER k BEFORE INSERT ON o FOR EACH ROW SET NEW.id = NEW.id + 1
-        ann: REPLACE INTO o VALUES (1, 'dp_ann@%', 'over', 0) => 1369 | node: 1235
+        ann: REPLACE INTO o VALUES (1, 'dp_ann@%', 'over', 0) => 1369
         DROP TRIGGER k
     """,
     "secrets and the past": """
         CREATE TABLE usr (id INT PRIMARY KEY, pw VARCHAR(200) HASHED)
-        ann: ALTER TABLE usr ADD x TEXT DEFAULT (pw) => 1235 | node: 1143
+        ann: ALTER TABLE usr ADD x TEXT DEFAULT (pw) => 1235
         ann: CALL fauna.shred('dp.o', 2) => 1142 | node: 1235
         ann: SELECT id FROM o FOR SYSTEM_TIME AS OF NOW(6) => [(1,)] | node: 1235
         ann: FLASHBACK TABLE o TO TIMESTAMP NOW(6) => 1142 | node: 1235
