@@ -145,12 +145,12 @@ def conversation(node, seed, capabilities):
 
         usual = (
             BY_KEY, ADDS, "SELECT id, wide FROM t WHERE id < {}", "INSERT INTO t (n, wide) VALUES ({}, 'ü;')", "BEGIN", "COMMIT",
-            "SELECT n + 'x' FROM t WHERE id = {}", "SELECT LAST_INSERT_ID() FROM t WHERE id = 1", "ROLLBACK", "COMMIT",
+            "SELECT n + 'x' FROM t WHERE id = {}", "ROLLBACK", "COMMIT",
         )  # fmt: skip
         rare = (
             "SELECT id, wide FROM t WHERE id < 9{}", "INSERT INTO t (n, wide) VALUES ({}, '" + "y" * 1001 + "')", "SHOW WARNINGS",
             "SELECT @@in_transaction, @@autocommit", "SET autocommit = {} > 20", "SELECT USER() = ''", BY_KEY + ".5",
-            "INSERT INTO t (n, wide) VALUES ({}, 'it''s')", "SELECT nothing FROM t",
+            "INSERT INTO t (n, wide) VALUES ({}, 'it''s')", "SELECT nothing FROM t", "SELECT LAST_INSERT_ID() FROM t WHERE id = 1",
         )  # fmt: skip
         replies = []
         for _ in range(4_000):

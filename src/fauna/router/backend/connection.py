@@ -204,9 +204,11 @@ class BackendConnection(asyncio.Protocol):
 
     # --- relay thread offload ---
 
-    def is_tied_to(self, version: int) -> bool:
-        """Return whether the proxy checks the commands of a relay thread, which states no version, against this one."""
-        return version == self._version or not self._takes_commands
+    def tie_to(self, version: int) -> None:
+        """Have the proxy check the following commands, which may be a relay thread's, against this catalog version."""
+        if version != self._version and self._takes_commands:
+            self._version = version
+            self.transport.write(protocol.command(protocol.USE_VERSION, version))
 
     def idle_socket(self) -> tuple[int, TlsRecords | None] | None:
         """Return the socket and its TLS state if a relay thread can take them and no output is pending."""
@@ -269,9 +271,7 @@ class BackendConnection(asyncio.Protocol):
     def send(self, payload: bytes, reader: Reader, kind: int, version: int = UNCHECKED) -> None:
         """Send a command that is tied to a catalog version.  `kind` is as in `ResponseParser.begin`."""
         self.expect(reader, kind)
-        if version != self._version and self._takes_commands:
-            self._version = version
-            self.transport.write(protocol.command(protocol.USE_VERSION, version))
+        self.tie_to(version)
         self.tell(payload)
 
     def expect(self, reader: Reader, kind: int) -> None:

@@ -389,8 +389,7 @@ class BackendSession:
     ) -> RelayOffload | None:
         """Offload the connection and the client's socket to a relay thread.  `recall` ends the offload."""
         assert self.backend is not None
-        if self.backend._takes_commands and self.backend._version != self.catalog.for_attempt(0):
-            return None  # a relay thread states no version of its own
+        self.backend.tie_to(self.catalog.for_attempt(0))  # the last command may have been unchecked, as ROLLBACK is
         offload = self._backends.threads.offload_socket(socket, generations, self.backend, statements)
         if offload is not None:
             self.backend.transport.pause_reading()
