@@ -58,13 +58,17 @@ def test_session_state_is_respected(cursor, name: str) -> None:
     assert cursor.fetchall() == ((expected,),)
 
 
-def test_a_plain_query_runs_on_another_connection(group: Cluster, cursor) -> None:
-    group.server.query("CREATE VIEW relay.backend AS SELECT CONNECTION_ID() AS id")
-    seen = set()
-    for statement in ("SET @pinned = 1", "SELECT id FROM backend", "SELECT id FROM backend WHERE @pinned"):
-        cursor.execute(statement)
-        seen.update(cursor.fetchall())
-    assert len(seen) == 2
+def test_only_a_plain_query_runs_on_another_connection(group: Cluster, cursor) -> None:
+    texts = ("DELETE FROM t WHERE id = 77", "SELECT id FROM t WHERE id = 77 FOR UPDATE", "SELECT id FROM t WHERE id = 77")
+    group.server.query("SET GLOBAL log_output = 'TABLE', GLOBAL general_log = 1")
+    try:
+        for text in texts:
+            cursor.execute(text)
+    finally:
+        group.server.query("SET GLOBAL general_log = 0, GLOBAL log_output = DEFAULT")
+    ran_on = dict(group.server.query("SELECT argument, thread_id FROM mysql.general_log"))
+    write, locking, plain = [ran_on[text] for text in texts]
+    assert write == locking != plain
 
 
 @pytest.fixture

@@ -29,6 +29,7 @@ class Route:
     translated     its text is rewritten before it is sent; see `dialect`
     controls       it begins or ends a transaction
     is_repeatable  it is a read that changes nothing, so it may run again, or on a replica
+    locks          it is a locking read, which must wait for the writers on the primary
     outcome        the flags of `backend.outcome` for what it leaves on the connection
     counted        the SHOW STATUS counters of its statements
     confirms       in the local session it needs the latest catalog and accounts
@@ -48,6 +49,7 @@ class Route:
     translated: bool = False
     controls: bool = False
     is_repeatable: bool = False
+    locks: bool = False
     outcome: int = RAN
     counted: tuple[str, ...] = ()
     confirms: bool = True
@@ -95,7 +97,7 @@ def route_of(statement: ast.Statement, database: str) -> Route:
     if not route.passes:
         return route
     if isinstance(inner, ast.QueryStatement):
-        return replace(route, is_repeatable=inner is statement and not used.functions, outcome=RAN | FINDS)
+        return replace(route, is_repeatable=inner is statement and not used.functions, locks=used.locks, outcome=RAN | FINDS)
     return _of_write(inner, route)
 
 

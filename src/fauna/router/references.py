@@ -31,6 +31,7 @@ class StatementReferences:
     with_names  the names of its WITH queries, in lower case; `with_clauses` counts the clauses
     calls       the built-in functions, by name
     functions   the other functions
+    locks       it has a locking read
     refused     what it uses that a cluster does not have, or ""
     """
 
@@ -41,7 +42,7 @@ class StatementReferences:
         self.calls: set[str] = set()
         self.functions: dict[Name, None] = {}
         self.refused = ""
-        self._has_state = False
+        self.locks = self._has_state = False
         for node in walk(tree):
             self._use(node)
 
@@ -59,6 +60,8 @@ class StatementReferences:
                 self.calls.add(node.name)
             else:
                 self.functions[node.schema, node.name] = None
+        elif isinstance(node, ast.Locking):
+            self.locks = True
         elif isinstance(node, ast.SystemTime):
             self.refused = "FOR SYSTEM_TIME"
         elif isinstance(node, _STATE_NODES) or isinstance(node, ast.Select) and node.into_variables:

@@ -272,7 +272,7 @@ class RouterSession:
 
     def wants_replica(self, route: Route) -> bool:
         """Tell whether the client has asked for replica reads, and this is a read outside a transaction and without locks."""
-        if not route.is_repeatable or self.session.variables.values["read_from"] != "replica":
+        if not route.is_repeatable or route.locks or self.session.variables.values["read_from"] != "replica":
             return False
         is_free = self.server.status & IN_TRANSACTION == 0 and self.session.transactions.autocommit
         return is_free and not (self.session.transactions.explicit or self.server.remembered.lost)
