@@ -167,14 +167,14 @@ def test_the_proxys_internal_refusal_reaches_no_client(group: Cluster, monkeypat
     tell, pending = BackendConnection.tell, [refused]
 
     def refuse_once(backend: BackendConnection, payload: bytes) -> None:
-        if payload in pending:
+        if pending and payload.startswith(refused):
             pending.clear()
             payload = b"\x03SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = %d" % NOT_DONE
         tell(backend, payload)
 
     async def check(pool: Pool) -> None:
         session, control = session_of(pool), ControlConnection(pool)
-        session.remembered.variables["a"] = "@a=1"
+        session.remembered.settings["a"] = "@a=1"
         assert await ask(session, "SELECT DATABASE(), @a") == [("relay", "1")]
         assert await control.ask("SELECT 'control'") == [("control",)]
         assert not pending

@@ -31,6 +31,7 @@ SETUP = (
     "CREATE FUNCTION secret.fn() RETURNS TEXT RETURN (SELECT a FROM secret.hid)",
     "CREATE TRIGGER secret.guard BEFORE INSERT ON secret.hid FOR EACH ROW SET NEW.a = NEW.a",
     "CREATE PROCEDURE app.echo(x TEXT) SELECT x",
+    "CREATE TABLE app.ids (id INT PRIMARY KEY)", "ALTER TABLE app.ids ENABLE ROW LEVEL SECURITY",
     "CREATE TABLE own.px (id INT PRIMARY KEY) PARTITION BY RANGE (id) (PARTITION p0 VALUES LESS THAN (10))",
     "CREATE OR REPLACE USER tenant IDENTIFIED BY 'pw'", "GRANT ALL ON app.* TO tenant", "GRANT ALL ON own.* TO tenant",
     "REVOKE DECRYPT ON app.* FROM tenant",
@@ -141,8 +142,8 @@ def test_version_comments_in_the_binary_protocol(_cluster: Cluster, ann: pymysql
         (1142, ["LOAD DATA LOCAL INFILE 'none' INTO TABLE mine (@a) SET a = (SELECT a FROM secret.hid)"]),
         (1370, ["LOAD DATA LOCAL INFILE 'none' INTO TABLE mine (@a) SET a = secret.fn()"]),
         (1142, ["CREATE TABLE own.d (a INT DEFAULT NEXTVAL(secret.sq))"]),
-        (1142, ["ALTER TABLE own.px EXCHANGE PARTITION p0 WITH TABLE o"]),
-        (1142, ["ALTER TABLE own.px CONVERT TABLE o TO PARTITION p1 VALUES LESS THAN (20)"]),
+        (1142, ["ALTER TABLE own.px EXCHANGE PARTITION p0 WITH TABLE ids"]),
+        (1142, ["ALTER TABLE own.px CONVERT TABLE ids TO PARTITION p1 VALUES LESS THAN (20)"]),
         (1142, ["ALTER TABLE o DROP s"]),
         (1142, ["ALTER TABLE o ADD CHECK (n < 100)"]),
         (1142, ["CREATE UNIQUE INDEX u ON o (s)"]),
@@ -291,7 +292,8 @@ def test_a_view_passes_on_no_more_than_its_creator_may(root: pymysql.Connection,
     assert "ALGORITHM=MERGE" in run(ann, "SHOW CREATE VIEW own.ro")[0][1]
     run(root, "REVOKE SELECT ON secret.shown FROM tenant")
     assert errno(ann, "SELECT * FROM own.ro") == 1356
-    assert errno(ann, "CREATE VIEW own.x AS SELECT a FROM secret.shown") in (1142, 1143)
+    assert errno(ann, "CREATE VIEW own.unreadable AS SELECT a FROM secret.shown", "SELECT * FROM own.unreadable") == 1356
+    assert errno(ann, "CREATE VIEW own.x AS SELECT a FROM secret.hid") in (1142, 1143)
     assert run(ann, "CREATE VIEW own.x AS SELECT id FROM app.o", "SELECT * FROM own.x") == ((1,),)
     assert run(ann, "CREATE VIEW own.y AS SELECT pw FROM app.usr", "SELECT * FROM own.y") == (("<secret>",),)
 

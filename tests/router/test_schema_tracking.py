@@ -65,16 +65,14 @@ def test_a_view_that_a_procedure_replaces(client: pymysql.Connection, ann: pymys
 
 def test_a_procedure_keeps_policies(client: pymysql.Connection, ann: pymysql.Connection) -> None:
     run(client, *POLICY, GRANT, "CREATE VIEW v AS SELECT 1")
-    for body, expected in {
-        "ALTER TABLE t CHANGE o o2 VARCHAR(20), ADD o VARCHAR(20) DEFAULT 'a'": 1828, "RENAME TABLE t TO old": 1235,
-        "EXECUTE IMMEDIATE 'RENAME TABLE t TO old'": 1235, "RENAME TABLE v TO w": 1235,
+    run(client, "CREATE PROCEDURE p() ALTER TABLE t CHANGE o o2 VARCHAR(20), ADD o VARCHAR(20) DEFAULT 'a'")
+    assert errno(client, "CALL p()") == 1828
+    for body, name in {
+        "CREATE TABLE IF NOT EXISTS t (id INT)": "t", "RENAME TABLE t TO old, v TO w": "old",
+        "EXECUTE IMMEDIATE 'RENAME TABLE old TO older'": "older",
     }.items():  # fmt: skip
-        run(client, f"CREATE OR REPLACE PROCEDURE p() {body}")
-        assert errno(client, "CALL p()") == expected, body
-    run(client, "CREATE OR REPLACE PROCEDURE p() CREATE TABLE IF NOT EXISTS t (id INT)", "CALL p()")
-    assert run(ann, "SELECT id FROM t") == ((1,), (3,))
-    run(client, "CREATE OR REPLACE PROCEDURE p(x TEXT) EXECUTE IMMEDIATE x", "CALL p('RENAME TABLE t TO old')")
-    assert errno(ann, "SELECT id FROM old") == 1146
+        run(client, f"CREATE OR REPLACE PROCEDURE p() {body}", "CALL p()")
+        assert run(ann, f"SELECT id FROM {name}") == ((1,), (3,)), body
 
 
 def test_a_hashed_column_stays_hashed(client: pymysql.Connection, ann: pymysql.Connection) -> None:
@@ -98,11 +96,13 @@ def test_locking_through_a_view_with_policies(group: Cluster, client: pymysql.Co
             run(ann, "ROLLBACK")
 
 
-def test_locking_through_a_read_only_view_is_refused(client: pymysql.Connection, ann: pymysql.Connection) -> None:
+def test_locking_through_a_read_only_view(client: pymysql.Connection, ann: pymysql.Connection) -> None:
     run(client, "GRANT SELECT, UPDATE, CREATE VIEW ON relay.* TO ann")
     run(ann, "CREATE VIEW v AS SELECT * FROM t", "CREATE VIEW n AS SELECT COUNT(*) c FROM t")
     run(client, "CREATE VIEW w AS SELECT * FROM v")
-    assert errno(ann, "SELECT * FROM v FOR UPDATE") == errno(client, "SELECT * FROM w LOCK IN SHARE MODE") == 1235
+    run(ann, "BEGIN", "SELECT * FROM v FOR UPDATE")
+    assert errno(client, "SELECT * FROM w LOCK IN SHARE MODE NOWAIT") == 1205
+    run(ann, "ROLLBACK")
     assert len(run(ann, "SELECT * FROM v")) == 3
     assert run(ann, "SELECT * FROM n FOR UPDATE") == ((3,),)
 
@@ -120,15 +120,21 @@ def test_a_replaced_routine_keeps_its_grants(client: pymysql.Connection, ann: py
 def test_show_create_has_the_routines_definer(group: Cluster, client: pymysql.Connection, ann: pymysql.Connection) -> None:
     with group.node.connect(database="relay", charset="latin1") as latin1:
         run(latin1, "SET sql_mode = 'ANSI_QUOTES'", "CREATE DEFINER=ann PROCEDURE p() SELECT 'é'")
-    [shown], [stored] = run(client, "SHOW CREATE PROCEDURE p"), group.server.query("SHOW CREATE PROCEDURE relay.p")
-    assert shown[2] == 'CREATE DEFINER="ann"@"%" PROCEDURE "p"()\nSELECT \'é\''
-    assert (*shown[:2], *shown[3:]) == (*stored[:2], *stored[3:])
+    [shown] = run(client, "SHOW CREATE PROCEDURE p")
+    assert shown[:5] == (
+        "p",
+        "ANSI_QUOTES",
+        'CREATE DEFINER="ann"@"%" PROCEDURE "p"()\nSELECT \'é\'',
+        "latin1",
+        "latin1_swedish_ci",
+    )
 
 
-def test_insert_under_a_policy_with_a_variable_is_refused(client: pymysql.Connection, ann: pymysql.Connection) -> None:
+def test_insert_under_a_policy_with_a_variable(client: pymysql.Connection, ann: pymysql.Connection) -> None:
     run(client, *POLICY, GRANT, "ALTER POLICY own ON t USING (o = @tenant)")
     assert run(ann, "SET @tenant = 'b'", "SELECT id FROM t") == ((2,),)
-    assert errno(ann, "INSERT INTO t VALUES (9, 'b')") == 1235
+    assert errno(ann, "INSERT INTO t VALUES (9, 'a')") == 1369
+    assert run(ann, "INSERT INTO t VALUES (9, 'b')", "SELECT id FROM t") == ((2,), (9,))
 
 
 def test_a_role_as_definer(client: pymysql.Connection, ann: pymysql.Connection) -> None:
