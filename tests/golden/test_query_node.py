@@ -11,36 +11,33 @@ from tests.golden.sampling import sampled
 from tests.harness import NotAvailable, Server, mariadb
 from tests.router.cluster import cluster
 
-_ONE_SHARD = "a cluster has one shard: PARTITION BY KEY is read, and says nothing"
-_VIEW_S_COLLATION = "the catalog of a query node does not know in which collation a view was made"
-_IN_PREPARED = "USE and SET in a prepared statement are done as if they had been sent by themselves"
-_LITERAL = "the server gets a literal in the place of USER()"
-_VARIABLES = "variables are remembered by the query node: FLUSH leaves them, and a session that moves has them as plain values"
 _GLOBAL_READ_LOCK = "FLUSH TABLES WITH READ LOCK of all tables is error 1235 on a cluster"
 _XA = "clients' XA is error 1235 on a cluster"
 _SNAPSHOT = "data nodes have innodb_snapshot_isolation on, with which there are no lost updates; the recorded answers are without"
+_TABLE_LOCKS = "MariaDB holds the table locks, and the query node plans DDL before it asks MariaDB"
+_REPLICATION = "a query node does not describe itself as a data node"
+_RELEVANCE = "a planned search has no word statistics"
+_ROW_ORDER = "without ORDER BY the rows come in another order"
 
 # (script, line) -> why
 DIFFERENT = {
-    ("ddl/kept_texts", 97): _VIEW_S_COLLATION,
-    ("ddl/kept_texts", 106): _VIEW_S_COLLATION,
+    ("ddl/partition_by_key", 95): "a table of a cluster has no partitions to remove",
     ("ddl/sequences_as_tables", 60): "time travel is error 1235 on a cluster",
-    ("fulltext/elsewhere", 73): "every table of a cluster is InnoDB's, which searches by keys alone",
-    ("functions/collations", 63): _LITERAL,
-    ("functions/collations", 74): _LITERAL,
-    ("functions/information", 4): "the statement before it was one of the query node's own",
-    ("functions/information", 68): "IS_USED_LOCK gives the server's number of the session, CONNECTION_ID the query node's",
-    **{("information_schema/user_variables", line): _VARIABLES for line in (20, 35, 37)},
-    ("query/found_rows_elsewhere", 22): "the node has read the variable that the SELECT has set",
-    ("query/fetch_first", 93): "the server's own text of the view, which names the table once more",
-    **{("session/prepared_elsewhere", line): _IN_PREPARED for line in (120, 331, 338, 349, 352)},
-    **{("session/prepared", line): "a query node refuses to prepare a text that is only a comment" for line in (100, 102, 104)},
-    **{("write/load_and_locks", line): "SHOW statements about the binlog are error 1235 on a cluster" for line in (80, 82)},
     ("session/flush", 35): _GLOBAL_READ_LOCK,
+    **{("transactions/lock_tables", line): _TABLE_LOCKS for line in (39, 45)},
     **{("transactions/lock_tables", line): _GLOBAL_READ_LOCK for line in (49, 168, 173, 178, 180)},
     **{("transactions/basics", line): _XA for line in (201, 203, 205)},
     **{("transactions/one_row", line): _SNAPSHOT for line in (242, 245, 251)},
     **{("transactions/queue_snapshot", line): _SNAPSHOT for line in (17, 22, 29)},
+    **{("write/load_and_locks", line): _REPLICATION for line in (80, 82)},
+}
+# With plan_all_statements, besides those.
+DIFFERENT_WHEN_PLANNED = {
+    ("fulltext/boolean_mode", 144): _RELEVANCE,
+    ("fulltext/elsewhere", 6): _RELEVANCE,
+    ("fulltext/natural_language", 15): _RELEVANCE,
+    ("query/set_operations_sorted", 119): _ROW_ORDER,
+    ("query/set_operations_within", 94): _ROW_ORDER,
 }
 # Of tests/oracle and tests/drivers, with FAUNA_QUERY_NODE=1.
 PRIVILEGE_DIFFERENCES = {
@@ -52,20 +49,7 @@ PRIVILEGE_DIFFERENCES = {
     "test_an_invoker_function_in_a_view_has_the_rights_of_the_views_definer[faunadb]": "it is refused with 1142, not 1356",
     "test_needs_a_privilege[faunadb-BEGIN NOT ATOMIC DECLARE x ROW TYPE OF closed.t; END-1142]": "it is refused with 1235",
 }
-NOT_COMPARED = {
-    **dict.fromkeys(
-        [name for name in script.names() if name.startswith("transactions/xa")], "clients' XA is error 1235 on a cluster"
-    ),
-    "ddl/partition_by_key": _ONE_SHARD,
-    "programs/events_as_rows": "the database `mysql` is the query node's own, which keeps no events",
-    "triggers/rights": "triggers run with all rights on a cluster: who may not do everything makes none",
-    **{
-        name: "a body goes to the server as it is, like that of the others"
-        for name in script.names()
-        if name.startswith("routines/") and not any(word in name for word in ("function", "parameters", "cursors", "shown"))
-    },
-    "routines/compound_statements": "BEGIN NOT ATOMIC and its like are error 1235 on a cluster",
-}
+NAMES = [name for name in script.names() if not name.startswith("transactions/xa")]
 
 
 @pytest.fixture(scope="module")
@@ -79,12 +63,27 @@ def node() -> Iterator[Server]:
         yield found.node
 
 
-@pytest.mark.parametrize("name", sampled("query node", [name for name in script.names() if name not in NOT_COMPARED]))
+@pytest.mark.parametrize("name", sampled("query node", NAMES))
 def test_script(node: Server, name: str) -> None:
+    check(node, name, DIFFERENT)
+
+
+@pytest.mark.parametrize(
+    "name", [name if name.startswith("write/i") else pytest.param(name, marks=pytest.mark.long) for name in NAMES]
+)
+def test_script_when_everything_is_planned(node: Server, name: str) -> None:
+    node.query("SET GLOBAL plan_all_statements = ON")
+    try:
+        check(node, name, DIFFERENT | DIFFERENT_WHEN_PLANNED)
+    finally:
+        node.query("SET GLOBAL plan_all_statements = OFF")
+
+
+def check(node: Server, name: str, different: dict[tuple[str, int], str]) -> None:
     recorded = {statement.line: statement.expected for statement in script.load(name).statements}
     found = run.differences(node, script.load(name))
     unexpected = [
         each for each in found
-        if not run.same(recorded[each.line], each.actual) and (name, each.line) not in DIFFERENT
+        if not run.same(recorded[each.line], each.actual) and (name, each.line) not in different
     ]  # fmt: skip
     assert not unexpected, "\n\n".join(map(str, unexpected[:8]))

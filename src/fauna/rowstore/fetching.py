@@ -89,7 +89,7 @@ class Fetcher:
             if not scan.order or len(rows) < wanted:
                 return
             last, fetched = dict(zip(scan.fetched, rows[-1], strict=True)), fetched + len(rows)
-            if wanted > 1 or fetched >= _LOCKED_SINGLY_MAX:
+            if wanted > 1 or fetched >= _LOCKED_SINGLY_MAX and not lock.endswith("SKIP LOCKED"):  # others want the next rows
                 row_bytes = sum([len(raw or b"") for row in page[:: len(page) // 16 + 1] for raw in row]) // min(len(page), 16)
                 wanted = max(min(wanted * 4, PAGE_ROWS_MAX, _PAGE_BYTES // (row_bytes + 1)), 2)
 

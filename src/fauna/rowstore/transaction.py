@@ -42,10 +42,11 @@ class Owner(Protocol):
 
 @dataclass(slots=True)
 class _Savepoint:
-    """A client's savepoint, or with `name` None the start of a statement."""
+    """A client's savepoint, or with `name` None the start of a statement. `applied` is the transaction's count then."""
 
     name: str | None
     label: str
+    applied: int
     on_server: bool = False
     on_local: bool = False
 
@@ -77,6 +78,7 @@ class RemoteTransaction:
         self._owner = owner
         self._server = owner.server
         self._aborts = self._server.aborts
+        self._applied = 0  # requests that may have changed rows
         self._ended = False
         self._restoring: list[str] = []
         self._savepoints: list[_Savepoint] = []
@@ -115,7 +117,10 @@ class RemoteTransaction:
             raise error("TRANSACTION_LOST")
         unsent = self.unsent(with_savepoints=effect is Effect.WRITES)
         self.writes += effect is Effect.WRITES
+        self._applied += effect is Effect.WRITES
         replies = self._server.run([*unsent, *statements], effect, check)
+        if effect is Effect.WRITES and len(replies) == len(unsent) + 1 and replies[-1].error is not None:
+            self._applied -= 1  # MariaDB has undone the failed statement, and has kept its locks
         self.sent(replies[: len(unsent)], with_savepoints=effect is Effect.WRITES)
         return replies[len(unsent) :]
 
@@ -153,7 +158,7 @@ class RemoteTransaction:
     def savepoint(self, name: str | None) -> None:
         # MariaDB replaces a savepoint of the same name, so reusing a statement's label bounds their number.
         label = f"fauna_statement_{len(self._savepoints)}" if name is None else f"fauna_savepoint_{next(_savepoints)}"
-        self._savepoints.append(_Savepoint(name, label))
+        self._savepoints.append(_Savepoint(name, label, self._applied))
 
     def _position(self, name: str | None) -> int:
         return max([place for place, each in enumerate(self._savepoints) if each.name == name])
@@ -161,7 +166,7 @@ class RemoteTransaction:
     def rollback_to(self, name: str | None) -> None:
         position = self._position(name)
         savepoint, local = self._savepoints[position], self._owner.local
-        if savepoint.on_server:
+        if savepoint.on_server and (name is not None or savepoint.applied != self._applied):
             self.writes += 1
             problem = self._server.run([f"ROLLBACK TO {savepoint.label}"], Effect.READS)[0].error
             if problem is not None:
