@@ -65,9 +65,8 @@ def test_a_view_that_a_procedure_replaces(client: pymysql.Connection, ann: pymys
 
 def test_a_procedure_keeps_policies(client: pymysql.Connection, ann: pymysql.Connection) -> None:
     run(client, *POLICY, GRANT, "CREATE VIEW v AS SELECT 1")
-    run(client, "CREATE PROCEDURE p() ALTER TABLE t CHANGE o o2 VARCHAR(20), ADD o VARCHAR(20) DEFAULT 'a'")
-    assert errno(client, "CALL p()") == 1828
     for body, name in {
+        "ALTER TABLE t CHANGE o o2 VARCHAR(20), ADD o VARCHAR(20) DEFAULT 'a'": "t",
         "CREATE TABLE IF NOT EXISTS t (id INT)": "t", "RENAME TABLE t TO old, v TO w": "old",
         "EXECUTE IMMEDIATE 'RENAME TABLE old TO older'": "older",
     }.items():  # fmt: skip
