@@ -76,9 +76,10 @@ def test_commands_name_the_obstacles(tmp_path: Path, monkeypatch: pytest.MonkeyP
     out = capsys.readouterr().out
     assert "MariaDB 10.11.6 is not supported" in out and "10.11.8 or later" in out and f"/{LOCAL}" in out
     monkeypatch.setattr(cluster_check, "_group", lambda cluster, nodes: ())
+    monkeypatch.setattr(cluster_check, "examine_data", lambda *arguments: ())
     monkeypatch.setattr(cluster_check, "problem_of", lambda certificate: None)
     down = Mock(statuses=lambda: [NodeStatus("a", "data", None, 0, None, 0, None, None, "down")])
-    checked = cluster_check.examine(down, Mock(directory=tmp_path, certificates=tmp_path.joinpath))
+    checked = cluster_check.examine(down, Mock(directory=tmp_path, certificates=tmp_path.joinpath), 0, Mock())
     assert {"MariaDB, for a cluster", "AppArmor, for a cluster"} <= {each.check for each in checked if each.state == "wrong"}
     monkeypatch.setattr(run_as.RunAs, "of", lambda directory: run_as.RunAs("", directory, directory, ()))
     with pytest.raises(StartError, match=r"10\.11\.6 is not supported.*mariadb-install-db failed"):
