@@ -19,7 +19,8 @@ as
 long to compile and runs no faster.  The C is patched before it is compiled: see release_order.py.
 
 mypyc does not support: `continue` inside `with`; an attribute like `_thread` or `_inline` (C reads `__thread`); a subclass
-outside MODULES of a class inside; a Final tuple of floats, which is treated as unset.
+outside MODULES of a class inside; a Final tuple of floats, which is treated as unset.  release_order.py refuses an
+attribute that is a fixed-length tuple of objects.
 """
 
 from __future__ import annotations

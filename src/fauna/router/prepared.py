@@ -43,7 +43,7 @@ class _OnServer:
 
     text: str
     route: Route
-    context: tuple[Home, int, str]
+    context: tuple[Any, ...]  # the mypyc build refuses attributes that are tuples of a fixed length
     is_plain: bool
     is_local: bool = False
     ran_locally: bool = False
