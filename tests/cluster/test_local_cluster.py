@@ -222,11 +222,11 @@ def test_a_new_cluster_starts_from_a_moment_in_a_backup(cluster: LocalCluster, t
     with cluster.connect(database="shop") as root:
         run(
             root,
-            "CREATE TABLE notes (id INT PRIMARY KEY, owner VARCHAR(9))",
+            "CREATE TABLE notes (id INT PRIMARY KEY, owner VARCHAR(9), body TEXT ENCRYPTED)",
             "CREATE TABLE trail (n INT)",
             "CREATE FUNCTION twice(n INT) RETURNS INT DETERMINISTIC RETURN 2 * n",
             "CREATE TRIGGER noted AFTER INSERT ON notes FOR EACH ROW INSERT INTO trail VALUES (twice(NEW.id))",
-            "INSERT INTO notes VALUES (1, 'ann')",
+            "INSERT INTO notes VALUES (1, 'ann', 'first')",
         )
         back_up()
         run(  # the backup has these only in its binlog
@@ -236,7 +236,7 @@ def test_a_new_cluster_starts_from_a_moment_in_a_backup(cluster: LocalCluster, t
             "CREATE PROCEDURE listed() SQL SECURITY INVOKER SELECT id FROM notes ORDER BY id",
             "CREATE POLICY own ON notes USING (owner = SUBSTRING_INDEX(CURRENT_USER(), '@', 1))",
             "ALTER TABLE notes ENABLE ROW LEVEL SECURITY",
-            "INSERT INTO notes VALUES (2, 'bob')",
+            "INSERT INTO notes VALUES (2, 'bob', 'second')",
         )
     written(cluster, 21)
     time.sleep(1.1)  # the binlog records whole seconds
@@ -252,9 +252,10 @@ def test_a_new_cluster_starts_from_a_moment_in_a_backup(cluster: LocalCluster, t
         with new.connect() as connection, connection.cursor() as cursor:
             cursor.execute("SELECT id FROM shop.orders WHERE id IN (21, 22)")
             assert cursor.fetchall() == ((21,),)
+            assert run(connection, "SELECT body FROM shop.notes ORDER BY id") == (("first",), ("second",))
             cursor.execute("CREATE TABLE shop.later (id INT PRIMARY KEY)")
         with new.connect(user="ann", password="pw", database="shop") as ann:
-            assert run(ann, "INSERT INTO notes VALUES (3, 'ann')", "SELECT n FROM trail ORDER BY n") == ((2,), (4,), (6,))
+            assert run(ann, "INSERT INTO notes VALUES (3, 'ann', NULL)", "SELECT n FROM trail ORDER BY n") == ((2,), (4,), (6,))
             assert run(ann, "CALL listed()") == ((1,), (3,))
     finally:
         new.run("down")

@@ -29,7 +29,8 @@ class LocalCluster:
     def run(self, *arguments: str, succeeds: bool = True) -> str:
         """Run a `faunadb cluster` command and return its output, or its error if it fails."""
         command = [sys.executable, "-m", "fauna", "cluster", *arguments, "--data", str(self.directory)]
-        done = subprocess.run(command, capture_output=True, text=True, timeout=300, env=faunadb.environment())
+        environment = faunadb.environment() | {"FAUNADB_MASTER_KEY": "5a" * 32}
+        done = subprocess.run(command, capture_output=True, text=True, timeout=300, env=environment)
         assert (done.returncode == 0) is succeeds, done.stdout + done.stderr
         return done.stdout if succeeds else done.stderr
 

@@ -148,7 +148,7 @@ SCRIPTS = {
     "secrets and the past": """
         CREATE TABLE usr (id INT PRIMARY KEY, pw VARCHAR(200) HASHED)
         ann: ALTER TABLE usr ADD x TEXT DEFAULT (pw) => 1235
-        ann: CALL fauna.shred('dp.o', 2) => 1142 | node: 1235
+        ann: CALL fauna.shred('dp.o', 2) => 1142
         ann: SELECT id FROM o FOR SYSTEM_TIME AS OF NOW(6) => [(1,)] | node: 1235
         ann: FLASHBACK TABLE o TO TIMESTAMP NOW(6) => 1142 | node: 1235
         ann: CALL fauna.history('dp.o', 2) => 1032 | node: 1235

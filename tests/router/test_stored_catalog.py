@@ -170,23 +170,12 @@ def test_an_interrupted_alter_leaves_the_catalog_as_the_server(
     run(ann, "ALTER TABLE t ADD n INT")
 
 
-def test_encrypted_columns_are_refused(pair: tuple[pymysql.Connection, pymysql.Connection]) -> None:
-    """Only the second node has a master key, and only root's statements may go to MariaDB as written."""
-    run(pair[0], "CREATE TABLE t (id INT PRIMARY KEY, m VARCHAR(60))", "CREATE PROCEDURE p() CREATE TABLE u (m INT ENCRYPTED)")
-    for connection in pair:
-        for text in (
-            "CREATE TABLE u (id INT PRIMARY KEY, m VARCHAR(60) ENCRYPTED)",
-            "CREATE OR REPLACE TABLE t (id INT PRIMARY KEY, m VARCHAR(60) ENCRYPTED DETERMINISTIC)",
-            "CREATE TABLE u (id INT PRIMARY KEY, m VARCHAR(60) ENCRYPTED) SELECT * FROM t",
-            "CREATE TEMPORARY TABLE u (id INT PRIMARY KEY, m VARCHAR(60) ENCRYPTED)",  # LIKE and SELECT could copy it
-            "ALTER TABLE t ADD x TEXT ENCRYPTED",
-            "ALTER TABLE t MODIFY m VARCHAR(60) ENCRYPTED",
-            "ALTER TABLE t CHANGE m n VARCHAR(60) ENCRYPTED DETERMINISTIC",
-            "EXECUTE IMMEDIATE 'ALTER TABLE t ADD x INT ENCRYPTED'",
-            "CALL p()",
-        ):
-            with pytest.raises(pymysql.MySQLError, match="1235.*ENCRYPTED columns on a cluster"):
-                run(connection, text)
+def test_encrypted_columns_are_binary(two: tuple[Cluster, Server], pair: tuple[pymysql.Connection, pymysql.Connection]) -> None:
+    ann = pair[1]
+    run(ann, "CREATE TABLE t (id INT PRIMARY KEY, m VARCHAR(60) ENCRYPTED DETERMINISTIC UNIQUE, n INT ENCRYPTED)")
+    run(ann, "ALTER TABLE t ADD x TEXT ENCRYPTED, RENAME COLUMN m TO mail")
+    shown = on_server(two[0].server, "d.t")
+    assert "`mail` varbinary(388)" in shown and "(`mail`(44))" in shown and "`x` mediumblob" in shown
 
 
 def test_what_only_mariadb_understands_is_listed(pair: tuple[pymysql.Connection, pymysql.Connection]) -> None:

@@ -105,7 +105,8 @@ def _must_be_supported(statement: ast.Statement, used: StatementReferences, data
     if used.refused:
         raise unsupported(f"{used.refused} on a cluster")
     if isinstance(statement, ast.CallProcedure) and (database, *statement.name)[-2].lower() == "fauna":
-        raise unsupported(f"CALL fauna.{statement.name[-1]} on a cluster")
+        if statement.name[-1].lower() != "shred":
+            raise unsupported(f"CALL fauna.{statement.name[-1]} on a cluster")
     if any((schema or database).lower() == "fauna" and name.lower() != "statements" for schema, name in used.relations):
         raise unsupported("the database fauna on a cluster")
 

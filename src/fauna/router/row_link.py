@@ -57,6 +57,7 @@ class NodeServices:
             lambda: (session.scope.catalog, session.storage.catalog),
             session.instance.cluster,
             session.zone,
+            session.instance.secrets.settle_shared,
         )
         return RowStore(RowLink(self, session), self._engines, view)
 

@@ -39,6 +39,7 @@ class SessionView(NamedTuple):
     catalogs: Callable[[], tuple[Catalog, Catalog]]
     ddl: RunningDdl
     zone: Callable[[], str]
+    settle_keys: Callable[[], None]
 
 
 class RowStore:
@@ -70,6 +71,10 @@ class RowStore:
 
     def zone(self) -> str:
         return self._session.zone()
+
+    def settle_keys(self) -> None:
+        """Commit the new keys of ENCRYPTED values."""
+        self._session.settle_keys()
 
     def is_changing(self, table: Table) -> bool:
         return (table.schema, table.name) in self._session.ddl.changing

@@ -19,6 +19,7 @@ from cryptography.hazmat.primitives.keywrap import InvalidUnwrap, aes_key_unwrap
 from fauna.access.acl import NO_PRIVILEGES, AclSnapshot
 from fauna.access.privileges import RequiredPrivilege
 from fauna.access.secrets import key_lines
+from fauna.access.secrets.key_store import KeyStore
 from fauna.access.secrets.master_key import MasterKey
 from fauna.access.secrets.row_keys import FILE, RowKeys, WrappedKey
 from fauna.access.secrets.value_ciphers import (
@@ -59,10 +60,18 @@ def _must_be_no_mask(value: object, name: str) -> None:
         raise error("MASK_GIVEN", name)
 
 
+def _must_be_named(master: MasterKey, name: str) -> None:
+    if master.name != name:
+        raise StartError(
+            f"the given master key ({master.name}) differs from the one that encrypted columns were written with ({name})",
+            "provide the original master key; nothing has been changed",
+        )
+
+
 class ColumnSecrets:
     """The thread-safe encryption state of one instance.
 
-    keys  None until something is first encrypted
+    keys  the key file; None until something is first encrypted, and on a query node
     """
 
     def __init__(self, directory: Path, find_master: FindMaster, fold_of: Callable[[str], Callable[[str], str]]) -> None:
@@ -83,6 +92,7 @@ class ColumnSecrets:
         self._lock = threading.Lock()  # guards the following fields
         self._forgotten = 0  # counts invalidations; a result found before one is not cached after it
         self.keys: RowKeys | None = None
+        self._shared: KeyStore | None = None
         self._wrapping: dict[tuple[str, str], bytes] = {}  # by master key and column
         self._by_number: BoundedCache[bytes, tuple[Cipher | None]] = BoundedCache(_KNOWN_MAX)  # None: the key was destroyed
         self._by_place: BoundedCache[tuple[Any, ...], Cipher] = BoundedCache(_KNOWN_MAX)
@@ -104,12 +114,22 @@ class ColumnSecrets:
         handed_over = keys.handed_over(master.name)
         if handed_over is not None:
             self._rewrap(keys, master, master.taken(handed_over))
-        elif master.name != keys.master:
-            raise StartError(
-                f"the given master key ({master.name}) differs from the one that encrypted columns were written "
-                f"with ({keys.master})",
-                "provide the original master key; nothing has been changed",
-            )
+        else:
+            _must_be_named(master, keys.master)
+
+    def share(self, keys: KeyStore) -> None:
+        """Use a cluster's keys instead of the key file; raise StartError if they were written with another master key."""
+        if self._master is not None and keys.master:
+            _must_be_named(self._master, keys.master)
+        self._shared = keys
+
+    @property
+    def _store_name(self) -> str:
+        return FILE if self._shared is None else "the cluster's key table"
+
+    @property
+    def _store(self) -> KeyStore | None:
+        return self._shared if self._shared is not None else self.keys
 
     def must_be_there(self, catalog: Catalog) -> None:
         """Raise StartError if the key file is missing.  A new file would have different keys, so equality lookups would fail."""
@@ -124,7 +144,8 @@ class ColumnSecrets:
 
     def must_have_master(self) -> MasterKey:
         """Return the master key that wraps the keys; raise error 3185 if it is not available."""
-        wanted = self.keys.master if self.keys is not None else ""
+        keys = self._store
+        wanted = keys.master if keys is not None else ""
         known, former = self._master, self._former
         for master in (known, former):
             if master is not None and wanted in ("", master.name):
@@ -146,7 +167,7 @@ class ColumnSecrets:
     def rotate(self, new: MasterKey) -> int:
         """Rewrap all keys with a new master key, online, and return their count.  After a crash the next start resumes."""
         with self._rotating:
-            keys, former = self.open(), self.must_have_master()
+            keys, former = self._open_file(), self.must_have_master()
             if new.name == former.name:
                 raise error("UNKNOWN_ERROR", f"the master key is already {new.name}: provide a different key to rotate to")
             return self._rewrap(keys, new, former)
@@ -176,8 +197,18 @@ class ColumnSecrets:
 
     # -- keys
 
-    def open(self) -> RowKeys:
-        """Return the key file, creating it for the first encrypted column.  Raise error 3185 without a master key."""
+    def open(self) -> KeyStore:
+        """Return the key store, setting it up for the first encrypted column.  Raise error 3185 without a master key."""
+        shared = self._shared
+        if shared is None:
+            return self._open_file()
+        master = self.must_have_master()
+        if not shared.master:
+            shared.begin(master.name)
+            self.must_have_master()  # another node may have been first, with another key
+        return shared
+
+    def _open_file(self) -> RowKeys:
         master = self.must_have_master()
         with self._lock:
             if self.keys is None:
@@ -201,10 +232,10 @@ class ColumnSecrets:
             found = self._unwrapped_with(master, key) if master is not None else None
             if found is not None:
                 return found
-        again = self.keys.find(key.number) if self.keys is not None else None
+        again = self.keys.find(key.number) if self.keys is not None else None  # only a key file is rotated
         if again is not None and again.wrapped != key.wrapped:
             return self._unwrapped(again)
-        raise error("ENCRYPTED_VALUE_DAMAGED", f"the key {key.number.hex()} in {FILE}")
+        raise error("ENCRYPTED_VALUE_DAMAGED", f"the key {key.number.hex()} in {self._store_name}")
 
     def _cipher(self, kind: int, column: str, row: tuple[Stored, ...]) -> Cipher:
         """Return the cipher for this row, or for the column if `row` is empty."""
@@ -218,7 +249,8 @@ class ColumnSecrets:
             with self._adding:
                 key = keys.add(self._wrapped(_new_number(), column, marked, os.urandom(KEY_BYTES[kind])))
         cipher = CIPHERS[kind](key.number, self._unwrapped(key))
-        self._keep(self._by_place, (column, *row), cipher, forgotten)
+        if kind == DETERMINISTIC or self._shared is None:  # another query node may move a row's key
+            self._keep(self._by_place, (column, *row), cipher, forgotten)
         return cipher
 
     def _cipher_of(self, stored: bytes) -> Cipher | None:
@@ -228,10 +260,10 @@ class ColumnSecrets:
         if cached is not None:
             return cached[0]
         self.must_have_master()
-        forgotten = self._forgotten
-        key = self.keys.find(number) if self.keys is not None else None
-        if key is None and not (self.keys is not None and self.keys.is_shredded(number)):
-            raise error("ENCRYPTED_VALUE_DAMAGED", f"a value whose key {number.hex()} is not in {FILE}")
+        forgotten, keys = self._forgotten, self._store
+        key = keys.find(number) if keys is not None else None
+        if key is None and not (keys is not None and keys.is_shredded(number)):
+            raise error("ENCRYPTED_VALUE_DAMAGED", f"a value whose key {number.hex()} is not in {self._store_name}")
         cipher = CIPHERS[stored[0]](number, self._unwrapped(key)) if key is not None else None
         self._keep(self._by_number, number, (cipher,), forgotten)
         return cipher
@@ -316,15 +348,17 @@ class ColumnSecrets:
         """Destroy the keys of rows and of their former `values`, and return the number of keys.  table: the prefix of the
         columns' secret names; rows: primary keys.
         """
-        if self.keys is None:
+        keys = self._store
+        if keys is None or not keys.master:
             return 0
-        hashes = [self.keys.hash_of_row(place(table, row)) for row in rows]
+        hashes = [keys.hash_of_row(place(table, row)) for row in rows]
         numbers = [number_of_key(value) for value in values if value[:1] == bytes([RANDOMISED])]
-        count = self.keys.shred(hashes, numbers, time.time_ns() // 1000)
-        self._forget()
+        count = keys.shred(hashes, numbers, time.time_ns() // 1000)
+        self.forget()
         return count
 
-    def _forget(self) -> None:
+    def forget(self) -> None:
+        """Empty the caches of unwrapped keys, because some may have been destroyed."""
         with self._lock:
             self._forgotten += 1
             self._by_place.clear()
@@ -339,7 +373,7 @@ class ColumnSecrets:
         key_lines.take_over(keys, lines)
         if shredded:
             keys.destroy(shredded)
-            self._forget()
+            self.forget()
         keys.sync()
 
     # -- the engine
@@ -392,6 +426,11 @@ class ColumnSecrets:
         if self.keys is not None:
             self.keys.settle()
         return False
+
+    def settle_shared(self) -> None:
+        """Commit new keys to a cluster's key store, before rows encrypted with them are sent.  This blocks."""
+        if self._shared is not None:
+            self._shared.settle()
 
     def is_synced(self) -> bool:
         """Return whether all keys are on disk."""

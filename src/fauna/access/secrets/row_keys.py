@@ -25,6 +25,7 @@ from fauna.operating_system import SQLITE_FULL_SYNC, sync_data
 from fauna.shard.sqlite_files import connect
 
 FILE: Final = "row-keys.db"
+SALT_BYTES: Final = 32
 _TABLES: Final = """
 CREATE TABLE IF NOT EXISTS keys (
     number BLOB PRIMARY KEY, of_column TEXT NOT NULL, of_row BLOB NOT NULL, wrapped BLOB NOT NULL, change INTEGER NOT NULL
@@ -57,6 +58,10 @@ class WrappedKey:
     change: int = 0
 
 
+def row_hash(salt: bytes, place: bytes) -> bytes:
+    return hmac.digest(salt, place, "sha256")[:16]
+
+
 class RowKeys:
     """The open key file; thread-safe.  An added key survives a process crash after `settle`, and a power failure after
     `sync`.
@@ -80,7 +85,7 @@ class RowKeys:
         run(f"PRAGMA cache_size = -{_CACHE_KIB}")
         run(f"PRAGMA wal_autocheckpoint = {_LOG_PAGES}")
         run(_TABLES)
-        run("INSERT OR IGNORE INTO meta VALUES (?, ?)", (_SALT, os.urandom(32)))
+        run("INSERT OR IGNORE INTO meta VALUES (?, ?)", (_SALT, os.urandom(SALT_BYTES)))
         found = run("SELECT value FROM meta WHERE name = ?", (_MASTER,))
         self.master: str = found[0][0].decode() if found else ""
         self._salt: bytes = run("SELECT value FROM meta WHERE name = ?", (_SALT,))[0][0]
@@ -114,7 +119,7 @@ class RowKeys:
 
     def hash_of_row(self, place: bytes) -> bytes:
         """Return the hash that identifies a row here, because its primary key may itself be personal data."""
-        return hmac.digest(self._salt, place, "sha256")[:16]
+        return row_hash(self._salt, place)
 
     def find(self, number: bytes) -> WrappedKey | None:
         """Return the key with this number, or None if it does not exist or was destroyed."""

@@ -29,6 +29,8 @@ from fauna.printable import start_logging
 log = logging.getLogger("fauna")
 _LOCK: Final = "LOCK"
 _PASSWORD: Final = "FAUNADB_ROOT_PASSWORD"
+_KEY_FILE: Final = "FAUNADB_MASTER_KEY_FILE"
+_FOR_QUERY_NODES: Final = (_PASSWORD, _KEY_FILE, "FAUNADB_MASTER_KEY", "FAUNADB_MASTER_KEY_COMMAND")
 # A program that dies within this time of starting has a problem that will not go away at once.
 _STEADY_S: Final = 5.0
 _DELAY_S_MIN: Final = 0.1
@@ -49,7 +51,9 @@ class _Supervised:
 class Supervisor:
     def __init__(self, directory: Path) -> None:
         self._directory = directory
-        self._password = os.environ.pop(_PASSWORD, "")  # passed to the query nodes only
+        self._secrets = {name: value for name in _FOR_QUERY_NODES if (value := os.environ.pop(name, ""))}
+        if _KEY_FILE in self._secrets:  # a program runs in its own directory
+            self._secrets[_KEY_FILE] = os.path.abspath(self._secrets[_KEY_FILE])
         self._kept: dict[str, _Supervised] = {}
         self._late: dict[str, tuple[float, float]] = {}  # the time of the next restart, and the current delay
 
@@ -88,7 +92,7 @@ class Supervisor:
             at_s, delay_s = self._late.get(name, (0.0, _DELAY_S_MIN))
             if name not in self._kept and at_s <= now_s:
                 self._late.pop(name, None)
-                environment = {_PASSWORD: self._password} if program.kind == "query" and self._password else {}
+                environment = self._secrets if program.kind == "query" else {}
                 self._kept[name] = _Supervised(program, program.start(self._directory, environment), now_s, delay_s)
         self._late = {name: late for name, late in self._late.items() if name in wanted}
         write_processes(self._directory, {name: Process.of(kept.process.pid) for name, kept in self._kept.items()})

@@ -12,6 +12,7 @@ from fauna.catalog.partitions import partition_definition
 from fauna.catalog.schema import Table
 from fauna.ddl.mariadb.definitions import name_of, row_key_index
 from fauna.ddl.mariadb.script import Name, Script, Step
+from fauna.errors import unsupported
 from fauna.parser import ast
 from fauna.parser.ast import partitions as actions
 
@@ -48,6 +49,8 @@ def _with_other_table(
 ) -> Script:
     """Move rows between a partition and a table.  MariaDB requires equal keys, so the table's row key changes its index."""
     assert table.partitioning is not None
+    if any(column.is_encrypted for column in table.columns):  # ciphertext is bound to its table
+        raise unsupported("moving a partition with ENCRYPTED columns to or from another table, on a cluster")
     name = quote_name(*other)
     if isinstance(action, actions.ExchangePartition):
         text = f"EXCHANGE PARTITION {quote_name(action.name)} WITH TABLE {name}"

@@ -17,6 +17,7 @@ from fauna.ddl.mariadb.alter import alter_table
 from fauna.ddl.mariadb.definitions import name_of
 from fauna.ddl.mariadb.partitions import alter_partitions
 from fauna.ddl.mariadb.script import Name, Script, Step
+from fauna.ddl.mariadb.secrets import must_not_need_plaintext
 from fauna.ddl.planned import Temporaries
 from fauna.errors import error
 from fauna.parser import ast, parse_expression
@@ -109,6 +110,7 @@ def _create_table(statement: ast.CreateTable, change: Change) -> Script:
     table = change.made(statement.table)
     if not isinstance(table, Table):
         return Script()
+    must_not_need_plaintext(table)
     name = table.schema, table.name
     replaces = change.before.relation(*name) is not None
     if table.native and statement.like is not None:
@@ -130,6 +132,7 @@ def _alter_table(statement: ast.AlterTable, change: Change) -> Script:
     if found is None:
         return Script()
     old, new = found
+    must_not_need_plaintext(new)
     action = next((each for each in statement.actions if isinstance(each, ast.PartitionAction)), None)
     if action is not None and not isinstance(action, RemovePartitioning):
         return alter_partitions(action, old, new, change.resolve)

@@ -22,6 +22,7 @@ from fauna.router.metadata import migration
 from fauna.router.metadata.accounts import GroupAccounts
 from fauna.router.metadata.catalog_cache import CatalogCache
 from fauna.router.metadata.catalog_store import CatalogStore, Conflict
+from fauna.router.metadata.column_keys import GroupKeys
 from fauna.router.metadata.connection import ControlConnection
 from fauna.router.metadata.ddl import ClusterDdl
 from fauna.router.metadata.ddl_connection import DdlConnection, Runner
@@ -54,6 +55,8 @@ class GroupCatalog:
         self.stored = CatalogStore(self._control)
         self.cache = CatalogCache(instance, self.stored, accounts, pool.catalog)
         accounts.announce = self.cache.refresh
+        self._for_keys = ControlConnection(pool)
+        self._keys = GroupKeys(self._for_keys, self.cache.refresh)
         self._connection = DdlConnection(pool, self._control)
         self._intents = Intents(self.stored, self.cache, self._ask, self._adopt)
         self._ddl = ClusterDdl(self.cache, self._intents, self._connection, self._ask, self._must_allow_ddl)
@@ -86,6 +89,8 @@ class GroupCatalog:
 
     def start(self) -> None:
         """Load the catalog, importing it first if there is none.  This blocks."""
+        self._keys.create()
+        self._instance.secrets.share(self._keys)
         self.cache.refresh()
         if not self.cache.loaded.header.format:
             with self._connection.locked(_IMPORT_WAIT_S) as runner:
@@ -162,6 +167,7 @@ class GroupCatalog:
         self._connection.close()
         self._control.close()
         self._for_statistics.close()
+        self._for_keys.close()
 
 
 def drop_local_copies(instance: Instance) -> None:

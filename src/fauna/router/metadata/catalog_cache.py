@@ -51,6 +51,7 @@ class CatalogCache:
             known = self.loaded.header
             header, entries = await self._stored.read(known.version if known.format else -1)
             if header.version > known.version:
+                self._instance.secrets.forget()  # shredding raises the version too
                 await self._accounts.reload()
                 self._install(header, await asyncio.to_thread(self._with_entries, header, entries) if entries else None)
                 self._at_proxy.loaded = header.version

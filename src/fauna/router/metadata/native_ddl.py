@@ -45,6 +45,12 @@ def calls_server_function(statement: ast.Statement, server_functions: Collection
     )
 
 
+def would_see_ciphertext(statement: ast.Statement, change: Change) -> bool:
+    """Tell whether a view, routine or trigger names a table with ENCRYPTED columns, which MariaDB cannot read or write."""
+    named = [change.before.relation(*change.resolve(node)) for node in walk(statement) if isinstance(node, ast.TableName)]
+    return any(column.is_encrypted for table in named if isinstance(table, Table) for column in table.columns)
+
+
 def plan_program(statement: ast.CreateProcedure | CreateTrigger, catalog: Catalog, plan: Planner) -> DdlPlan:
     """Plan a native routine or trigger."""
     if isinstance(statement, CreateTrigger):

@@ -22,6 +22,7 @@ from fauna.catalog.sqlite.row_versions import ROW_START
 from fauna.changes.row_history import Secrets, row_history
 from fauna.errors import SqlError, StartError, error, unsupported
 from fauna.result import Result
+from fauna.rowstore.store import RowStore
 from fauna.session.privileges.check import must_hold
 from fauna.session.privileges.row_visibility import must_see_all
 from fauna.sql.convert import StoreLabel, store_conversion
@@ -37,6 +38,7 @@ _COLUMNS: Final = (
 )
 _ROTATED_COLUMNS: Final = (ResultColumn("keys", BIGINT_TYPE, False), ResultColumn("master_key", varchar(16), False))
 _KEYS_COLUMNS: Final = (ResultColumn("line", varchar(1024), False), ResultColumn("shredded_us", BIGINT_TYPE))
+_IN_BACKUPS: Final = "backups and binary logs written before now still contain the wrapped keys"
 Args = Sequence[tuple[SqlType, Stored]]
 
 
@@ -53,7 +55,7 @@ def shred(session: State, args: Args) -> Result:
     columns = [column for column in table.columns if column.is_encrypted]
     if not columns:
         raise error("UNKNOWN_ERROR", f"{table.schema}.{table.name} has no ENCRYPTED column: there is no key to destroy")
-    if session.instance.chain is None:
+    if session.instance.chain is None and session.remote is None:
         raise unsupported("fauna.shred in a database without a chain")
     if all(column.is_deterministic for column in columns):
         raise unsupported("fauna.shred of ENCRYPTED DETERMINISTIC columns, which have one key for all rows")
@@ -62,7 +64,8 @@ def shred(session: State, args: Args) -> Result:
     count = sum([instance.secrets.shred(str(origin), list(row.keys), row.values) for origin, row in found.items()])
     if not count:
         raise error("NO_ROW_KEY", f"{table.schema}.{table.name}", ", ".join([str(value) for _, value in args[1:]]))
-    assert instance.secrets.keys is not None
+    if instance.secrets.keys is None:  # a cluster has no list of destroyed keys
+        return Result(_COLUMNS, iter([(count, "", _IN_BACKUPS)]), status=session.status, ready=True)
     rows: list[tuple[Stored, ...]] = []
     for folder in (str(instance.storage.directory.path.absolute()), *instance.secrets.keys.folders()):
         problem = ""
@@ -83,6 +86,8 @@ def rotate(session: State, file: str | None) -> Result:
     Other sessions are not blocked.
     """
     session.must_be_writable()
+    if session.remote is not None:
+        raise unsupported("fauna.rotate_master_key on a cluster")
     try:
         new = find_master_key(file, "", "") if file else master_key_of(session.instance.settings)
     except StartError as problem:
@@ -162,10 +167,21 @@ def _find_row(session: State, table: Table, args: Args) -> dict[int, _Row]:
         row.look(column, stored)
 
     chain = session.instance.chain
-    if chain is not None:
+    if session.remote is not None:
+        _add_current(session.remote, table, columns, given, found[lineage(table)])
+    elif chain is not None:
         with contextlib.suppress(SqlError):  # the row is not in the retained history
             row_history(session.storage.shards, chain.past, table.schema, table.name, args, Secrets(look, find))
     return found
+
+
+def _add_current(store: RowStore, table: Table, key: Sequence[Column], given: Sequence[Stored], row: _Row) -> None:
+    """Add what a cluster, which keeps no history, knows of the row: its stored primary key and its current values."""
+    selected = [column.physical for column in (*key, *[each for each in table.columns if each.is_encrypted])]
+    condition = " AND ".join([f"{column.physical} = ?" for column in key])
+    for stored in list(store.query(f"SELECT {', '.join(selected)} FROM {table.physical} WHERE {condition}", given)):
+        row.keys.add(tuple(stored[: len(key)]))
+        row.values += [value for value in stored[len(key) :] if isinstance(value, bytes)]
 
 
 def _stored(session: State, table: Table, column: Column, source: SqlType, value: Stored) -> Stored:

@@ -9,7 +9,7 @@ from fauna.access.privileges import RequiredPrivilege
 from fauna.access.subjects import GOVERNING
 from fauna.catalog.schema import Catalog, Secret, Table
 from fauna.ddl.planned import DdlContext, DefinerPrivileges, SelectedColumn
-from fauna.errors import error, unsupported
+from fauna.errors import error
 from fauna.ir.operations import Converted
 from fauna.parser import ast
 from fauna.parser.ast.accounts import AccountName
@@ -67,15 +67,10 @@ def ddl_context(session: State) -> DdlContext:
                 session, [RequiredPrivilege(each, table.schema, table.name) for each in GOVERNING]
             ),
             grantee=lambda name: grantee(session, name),
-            must_have_master_key=session.instance.secrets.open if session.instance.cluster is None else _refuse_encryption,
+            must_have_master_key=session.instance.secrets.open,
             may_decrypt=session.security.may_decrypt,
         ),
     )
-
-
-def _refuse_encryption() -> None:
-    """Raise error 1235: a query node's key file is its own, so no other node could read what it encrypts."""
-    raise unsupported("ENCRYPTED columns on a cluster")
 
 
 def _store_expression(session: State) -> Callable[[SqlType, SqlType, str, str], str]:
