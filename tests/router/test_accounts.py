@@ -104,7 +104,9 @@ def test_the_same_text_is_another_statement_in_another_mode(client: pymysql.Conn
 def test_every_privilege_and_statement(group: Cluster, mariadb_server: Server) -> None:
     expected, found = answers(mariadb_server), answers(group.node)
     allowed = {case for case, answer in expected.items() if (answer[0], found[case][0]) == (TOLD, HIDDEN)}
-    allowed.add(("CREATE VIEW, INSERT ON shop.*", "CREATE VIEW shop.made AS SELECT id FROM shop.part"))  # needs SELECT here
+    refused = {case for case in expected if case[1] == "SHOW MASTER STATUS"}  # a query node has no binary log
+    assert {found[case][0] for case in refused} == {1235}
+    allowed |= refused
     assert {
         case: (answer, found[case]) for case, answer in expected.items() if found[case] != answer and case not in allowed
     } == {}
