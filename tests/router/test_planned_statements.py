@@ -10,6 +10,7 @@ import pymysql
 import pytest
 
 from tests.router.cluster import Cluster
+from tests.unit.wire.raw_client import RawClient
 
 _VALUES = {
     "n INT": ["-5", "0", "7", "2147483647"],
@@ -141,3 +142,10 @@ def test_reads_during_ddl_never_use_the_wrong_definition(group: Cluster, client:
         finally:
             done.set()
         assert [reader.result() for reader in readers] == [{((1,),)}] * 2
+
+
+def test_a_prepared_show_does_not_block_the_event_loop(group: Cluster, client: pymysql.Connection) -> None:
+    """Its columns come from running it, which asks MariaDB for the table's size."""
+    rows(client, "CREATE TABLE t (id INT PRIMARY KEY)")
+    with RawClient(group.node.port, group.node.user, group.node.password) as raw:
+        assert raw.prepare("SHOW INDEX FROM relay.t WHERE Key_name = ?")

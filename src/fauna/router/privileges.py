@@ -13,6 +13,7 @@ from fauna.parser.trees import walk
 from fauna.plan.plan import Plan
 from fauna.router.route_cache import TEXT_CHARACTERS_MAX
 from fauna.session.binding import bind_context, planned
+from fauna.session.charset import LONG_BYTES
 from fauna.session.privileges.check import may_explain, must_hold
 from fauna.session.session import CACHED, Session
 from fauna.session.statement import Statement
@@ -20,7 +21,7 @@ from fauna.session.statements.dispatch import KINDS
 from fauna.session.statements.load_data import as_insert
 from fauna.sql.bind.context import SlotTypes
 from fauna.sql.parameter_substitution import deciding, filled
-from fauna.sqltypes import NULL_TYPE
+from fauna.sqltypes import NULL_TYPE, MustMove
 
 _ALLOWED_MAX: Final = 1024
 
@@ -57,13 +58,15 @@ class PrivilegeChecker:
 
     def _binds(self, text: str, flags: int) -> bool:
         session = self._session
-        context, session.statement = session.diagnostics.context, Statement(text, (), False, time.time())
+        # A short text is routed on the event loop. If binding it takes long, the local session gets it.
+        context, session.statement = session.diagnostics.context, Statement(text, (), len(text) <= LONG_BYTES, time.time())
+        session.watch.clear()
         session.diagnostics.keep_context()
         session.current_scope()
         session.new_context(storing=False)
         try:
             return self._is_held(parse_full(text, flags).statement)
-        except SqlError:
+        except (SqlError, MustMove):
             return False
         finally:
             session.statement.runs = False

@@ -43,6 +43,7 @@ from fauna.serving.ports import Ports, advertised_address
 from fauna.session.client_info import ClientInfo
 from fauna.session.events.scheduler import EventScheduler
 from fauna.session.instance.instance import Instance
+from fauna.session.long_planning import supervise_planning
 from fauna.session.privileges.visible_changes import VisibleChanges
 from fauna.session.session import Session
 from fauna.session.variables import SERVER_VERSION
@@ -96,6 +97,7 @@ def serve(settings: Settings, coordinator: Coordinator, name: str, tls: ssl.SSLC
     # A planned statement keeps its thread while it waits for a row lock, and the lock's holder needs one too.
     settings = replace(settings, worker_threads=max(settings.worker_threads, settings.max_connections))
     prepare_process(settings)
+    supervise_planning()
     with contextlib.closing(Ports.take(settings)) as ports:
         instance = Instance.open(settings.data, settings)
         try:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import threading
 from collections.abc import Sequence
 from typing import Final
 
@@ -10,6 +11,7 @@ from fauna.errors import error
 from fauna.router.backend.connection import CLIENT_DEPRECATE_EOF, BackendClosed, BackendConnection, BackendRefused, NotExecuted
 from fauna.router.backend.pool import Pool
 from fauna.router.backend.text_rows import Row
+from fauna.sqltypes import MustMove
 
 _AGAIN_S: Final = 0.1
 
@@ -24,6 +26,7 @@ class ControlConnection:
         self.packet_bytes_max = 0
         self._pool = pool
         self._loop = asyncio.get_running_loop()
+        self._loop_thread = threading.get_ident()
         self._one = asyncio.Lock()
         self._backend: BackendConnection | None = None
 
@@ -54,7 +57,9 @@ class ControlConnection:
             await asyncio.sleep(_AGAIN_S)
 
     def ask_from_thread(self, statement: str) -> Sequence[Row]:
-        """Call `ask` from another thread, and wait for the result."""
+        """Call `ask` from another thread, and wait for the result.  Raise MustMove on the event loop, which would never reply."""
+        if threading.get_ident() == self._loop_thread:
+            raise MustMove
         return asyncio.run_coroutine_threadsafe(self.ask(statement), self._loop).result()
 
     def close(self) -> None:
