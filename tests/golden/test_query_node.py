@@ -42,12 +42,8 @@ DIFFERENT_WHEN_PLANNED = {
 # Of tests/oracle and tests/drivers, with FAUNA_QUERY_NODE=1.
 PRIVILEGE_DIFFERENCES = {
     "test_a_view_and_a_procedure_have_the_rights_of_their_definer[faunadb]": "who may do everything reads a view whose definer may no longer",
-    "test_a_temporary_table_hides_one_that_may_not_be_read[faunadb]": "that is error 1235: a failover would uncover the real one",
     "test_prepared_statements_of_all[faunadb]": "statements are prepared at the server: max_prepared_stmt_count is error 1235",
     "test_load_data[faunadb]": "LOAD DATA without LOCAL is error 1235 for everybody: it would read the server's files",
-    "test_what_a_definers_procedure_creates_is_the_definers[faunadb]": "an ordinary account's routine creates no views: error 1235",
-    "test_an_invoker_function_in_a_view_has_the_rights_of_the_views_definer[faunadb]": "it is refused with 1142, not 1356",
-    "test_needs_a_privilege[faunadb-BEGIN NOT ATOMIC DECLARE x ROW TYPE OF closed.t; END-1142]": "it is refused with 1235",
 }
 NAMES = [name for name in script.names() if not name.startswith("transactions/xa")]
 
