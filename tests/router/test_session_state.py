@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import random
+import struct
 from contextlib import ExitStack
 
 import pymysql
@@ -10,6 +11,7 @@ import pytest
 
 from tests.harness import Server
 from tests.router.cluster import Cluster
+from tests.unit.wire.raw_client import RawClient
 
 _LOST = 1927
 _SCHEMA = (
@@ -95,3 +97,17 @@ def test_sessions_keep_their_state(group: Cluster, mariadb_server: Server, clien
                     if statement.startswith(start):
                         following[number] = asked
         assert told_lost < clients * rounds // 20
+
+
+def test_a_statement_is_prepared_again_in_its_own_modes(group: Cluster) -> None:
+    with RawClient(group.node.port, group.node.user, group.node.password) as client:
+        execute = struct.pack("<IBI", client.prepare("SELECT '1' || '0' = '10'"), 0, 1)
+        before = client.rows(client.ask(0x17, execute))
+        client.query("SET @modes = @@sql_mode, sql_mode = 'PIPES_AS_CONCAT,NO_BACKSLASH_ESCAPES'")
+        execute_text = struct.pack("<IBI", client.prepare(r"SELECT CAST(LENGTH('\n') AS CHAR)"), 0, 1)
+        client.query("SET sql_mode = @modes")
+        group.slam()
+        group.open_again()
+        assert client.rows(client.ask(0x17, execute)) == before
+        client.query("SET sql_mode = 'PIPES_AS_CONCAT,NO_BACKSLASH_ESCAPES'")
+        assert client.rows(client.ask(0x17, execute_text)) == [b"\0\0\x012"]

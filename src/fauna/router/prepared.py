@@ -115,7 +115,8 @@ class RouterPrepared:
         session.status_counters["Com_stmt_prepare"] += 1
         number = self._last = session.prepared.take_number()
         there, parameters = int.from_bytes(reply[5:9], "little"), int.from_bytes(reply[11:13], "little")
-        self._prepared[number] = Prepared(number, there, command, parameters, self._server.remembered.database)
+        state = self._server.remembered
+        self._prepared[number] = Prepared(number, there, command, parameters, state.database, state.parsing_modes)
         self._on_server[number] = statement
         return reply[:5] + number.to_bytes(4, "little") + reply[9:]
 

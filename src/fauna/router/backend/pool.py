@@ -391,11 +391,17 @@ class Pool:
                 remembered.database = None
         for statement in remembered.statements():
             await backend.ask(statement)
+        modes = remembered.parsing_modes
         for prepared in remembered.prepared.values():
+            if prepared.modes != modes:  # the text was authorised as it reads in these
+                modes = prepared.modes
+                await backend.ask(f"SET {modes}")
             prepared.there, prepared.told = 0, False
             if await _enter(backend, prepared.database):
                 await backend.command(prepared.command, PREPARED)
                 prepared.there = 0 if backend.end.error else backend.end.statement_id
+        if modes != remembered.parsing_modes:
+            await backend.ask(f"SET {remembered.parsing_modes}")
         await _enter(backend, remembered.database)
 
     async def _reset(self, backend: BackendConnection) -> None:

@@ -22,6 +22,7 @@ class Prepared:
     there       its id on the current server
     command     COM_STMT_PREPARE as the client sent it
     database    the session's database when it was prepared, in which its names resolve
+    modes       the session's `parsing_modes` then
     types       the parameter types that the client last sent; it need not send them again
     told        the current server has those types
     long_data   the COM_STMT_SEND_LONG_DATA commands for the next execution
@@ -34,6 +35,7 @@ class Prepared:
     command: bytes
     parameters: int
     database: str | None = None
+    modes: str = ""
     types: bytes = b""
     told: bool = False
     long_data: list[bytes] = field(default_factory=list)
@@ -112,6 +114,11 @@ class BackendSessionState:
     def can_be_set_again(self) -> bool:
         """Return whether all state can be restored on another connection."""
         return not self.lost and not any(each.cursor for each in self.prepared.values())
+
+    @property
+    def parsing_modes(self) -> str:
+        """Return the assignments that decide how the server reads a text."""
+        return ", ".join([self.settings[name] for name in ("names", "sql_mode") if name in self.settings])
 
     def statements(self) -> list[str]:
         """Return the statements that restore the state, except the database and prepared statements."""
