@@ -133,6 +133,25 @@ SCRIPTS = {
         ann: CHECKSUM TABLE dp_far.hid
         REVOKE SELECT (s, code), INSERT (s) ON dp_far.hid FROM dp_ann
     """,
+    "names that MariaDB could read otherwise": """
+        CREATE TABLE dp_far.`größe` AS SELECT 'HIDDEN' AS s
+        CREATE TABLE dp_far.part AS SELECT 1 AS id, 'HIDDEN' AS s
+        CREATE TABLE dp_far.sizes AS SELECT 1 AS id, 'HIDDEN' AS `maß`
+        GRANT SELECT (id) ON dp_far.part TO dp_ann
+        GRANT SELECT (id) ON dp_far.sizes TO dp_ann
+        ann: USE dp_far
+        ann: WITH `gröẞe` AS (SELECT 1 AS s) SELECT * FROM `größe` => [(1,)]
+        ann: SELECT (SELECT `maß` FROM (SELECT 1 AS `maẞ`) AS d) FROM sizes => [(1,)]
+        ann: SELECT (SELECT s FROM (SELECT 's') AS d) FROM part => [('s',)]
+        ann: SELECT (SELECT s FROM (SELECT 'x') AS d) FROM part => 1143
+        ann: SELECT (SELECT s FROM (SELECT 1 AS 's') AS d) FROM part => [(1,)]
+        ann: SELECT (SELECT s FROM (SELECT 1 AS 'x') AS d) FROM part => 1143
+        ann: SELECT id FROM part NATURAL JOIN (SELECT 'HIDDEN' AS 'x') AS d => [(1,)]
+        ann: SELECT id FROM part NATURAL JOIN (SELECT 'HIDDEN' AS 's') AS d => 1143
+        ann: USE dp
+        REVOKE SELECT (id) ON dp_far.part FROM dp_ann
+        REVOKE SELECT (id) ON dp_far.sizes FROM dp_ann
+    """,
     "routines and views of other accounts": """
         ann: CREATE PROCEDURE dp_own.run(q TEXT) EXECUTE IMMEDIATE q
         CALL dp_own.run('SELECT s FROM dp_far.hid') => 1142

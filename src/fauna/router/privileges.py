@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import time
+from functools import partial
 from typing import Final
 
 from fauna.bounded_cache import BoundedCache
@@ -11,7 +12,9 @@ from fauna.parser import ast, parse_full
 from fauna.parser.normalize import normalize
 from fauna.parser.trees import walk
 from fauna.plan.plan import Plan
+from fauna.router.name_capture import may_capture
 from fauna.router.route_cache import TEXT_CHARACTERS_MAX
+from fauna.session.accounts.names import lacks
 from fauna.session.binding import bind_context, planned
 from fauna.session.charset import LONG_BYTES
 from fauna.session.privileges.check import may_explain, must_hold
@@ -65,7 +68,10 @@ class PrivilegeChecker:
         session.current_scope()
         session.new_context(storing=False)
         try:
-            return self._is_held(parse_full(text, flags).statement)
+            statement = parse_full(text, flags).statement
+            return self._is_held(statement) and not may_capture(
+                statement, session.storage.catalog, session.database or "", partial(lacks, session)
+            )
         except (SqlError, MustMove):
             return False
         finally:
