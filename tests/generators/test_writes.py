@@ -8,7 +8,8 @@ import pytest
 
 from tests.generators import writes
 from tests.generators.shrinking import shrink
-from tests.harness import Server, faunadb
+from tests.harness import Server, faunadb, mariadb
+from tests.router.cluster import cluster
 
 
 @pytest.fixture(scope="module")
@@ -26,6 +27,15 @@ def test_writes_agree(mariadb_server: Server, faunadb_server: Server, four_shard
     assert not report.differences, str(report.differences[0])
     assert report.changing > count // 3
     assert report.refused > count // 20
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("plans_all", [False, True])
+def test_writes_agree_through_a_query_node(mariadb_server: Server, faunadb_server: Server, plans_all: bool) -> None:
+    with mariadb.start() as behind, cluster(behind) as group:
+        group.node.query(f"SET GLOBAL plan_all_statements = {plans_all}")
+        report = writes.run([mariadb_server.port, faunadb_server.port, group.node.port], 1, 3000, differences_max=1)
+    assert not report.differences, str(report.differences[0])
 
 
 def test_shrinking_keeps_only_what_the_failure_needs() -> None:

@@ -52,7 +52,11 @@ class Cluster:
 
     def slam(self) -> None:
         """The primary dies."""
-        self._loop.call_soon_threadsafe(self.backend.slam)
+
+        async def slammed() -> None:
+            self.backend.slam()
+
+        self._run(slammed())
 
     def raise_catalog_version(self) -> int:
         """Store the next catalog version and give it to the proxy, as another query node does after DDL."""

@@ -105,4 +105,4 @@ class Reachability:
         nodes = {self._node, *(lease.name.removeprefix(prefix) for lease in self._coordinator.leases(prefix))}
         stored = [self._coordinator.read(_report_of(node)) for node in nodes]
         reports = [json.loads(each.value) if each is not None else {} for each in stored]
-        return set.intersection(*[set(report["reached"] if report.get("epoch") == epoch else ()) for report in reports])
+        return set.intersection(*[set(report.get("reached", ()) if report.get("epoch") == epoch else ()) for report in reports])
