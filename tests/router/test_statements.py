@@ -79,3 +79,13 @@ def test_a_file_is_loaded(group: Cluster, tmp_path: Any) -> None:
     with group.node.connect(database="relay", local_infile=True) as client:
         run(client, "CREATE TABLE t (id INT PRIMARY KEY, name VARCHAR(20))", f"LOAD DATA LOCAL INFILE '{path}' INTO TABLE t")
         assert run(client, "SELECT COUNT(*), MAX(name) FROM t") == ((50_000, "name 9999"),)
+
+
+@pytest.mark.parametrize("command", [b"\x0e", b"\x1b\x01\x00"], ids=["COM_PING", "COM_SET_OPTION"])
+def test_a_client_is_served_after_a_command_that_waits_for_the_server(client: pymysql.Connection, command: bytes) -> None:
+    run(client, "CREATE TABLE t (id INT PRIMARY KEY)", "BEGIN", "INSERT INTO t VALUES (1)")
+    raw: Any = client
+    raw._read_timeout = 10
+    raw._execute_command(command[0], command[1:])
+    raw._read_packet()
+    assert run(client, "SELECT id FROM t") == ((1,),)

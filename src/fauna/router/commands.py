@@ -29,6 +29,7 @@ from fauna.wire.framing import frame
 _Handler = Callable[[bytes], None]
 _NEED_CATALOG: Final = (protocol.COM_INIT_DB, protocol.COM_FIELD_LIST, protocol.COM_REFRESH)
 _NEED_STATUS: Final = (protocol.COM_PING, protocol.COM_PROCESS_INFO, protocol.COM_SET_OPTION)
+_NEVER_WAIT: Final = (protocol.COM_PING, protocol.COM_SET_OPTION)  # their handlers do not end a suspended command
 _OF_THE_NODE: Final = Route(confirms=False)
 
 
@@ -130,6 +131,8 @@ class RouterCommands(CommandPhase):
         def run(found: Forward | None) -> None:
             self._statements.hand_to_session(route)
             handler(payload)
+            if payload[0] in _NEVER_WAIT and not self._incoming.idle:
+                self.reply.end()
 
         if payload[0] == protocol.COM_PING and self._statements.is_synced and not self._server.has_transaction:
             handler(payload)  # its status flags are right, and it changes nothing
