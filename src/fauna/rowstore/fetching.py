@@ -25,8 +25,8 @@ _LOCKED_SINGLY_MAX: Final = 64
 _CACHED_ROWS_MAX: Final = 200_000
 _CACHED_LONG_ROWS_MAX: Final = 2_000
 # A table is cached once looking rows up has cost as much as fetching this many rows per lookup.
-_ROWS_PER_LOOKUP: Final = 32
-_LOOKUPS_BEFORE_CACHING: Final = (16, 256, 4096)
+_ROWS_PER_LOOKUP: Final = 128
+_LOOKUPS_BEFORE_CACHING: Final = (8, 64, 512, 2048)
 
 
 class Fetcher:
