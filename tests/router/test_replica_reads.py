@@ -90,15 +90,11 @@ def with_replica(group: Cluster) -> Iterator[Callable[[Check], None]]:
     group.publish(State.OPEN)
 
 
-def test_a_replica_that_lacks_the_last_write_never_serves(with_replica, monkeypatch: pytest.MonkeyPatch) -> None:
-    async def unreached(_: Replicas) -> str:
-        return "0-1-999999999"
-
+def test_a_replica_that_lacks_the_last_write_never_serves(with_replica) -> None:
     async def check(replicas: Replicas, on_primary: BackendSession) -> None:
         reader = replicas.session(on_primary)
         assert await replicas.ready(reader)
-        monkeypatch.setattr(Replicas, "_wanted", unreached)
-        monkeypatch.setattr("fauna.router.backend.replicas.WAIT_S", 0.2)
+        replicas._position = "0-1-999999999"  # compiled code would not call a patched method
         assert [await replicas.ready(reader) for _ in range(3)] == [False] * 3
 
     with_replica(check)

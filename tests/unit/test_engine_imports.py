@@ -13,6 +13,8 @@ MAY_IMPORT_IT = {
     "verification": "reads its files as they are, at rest too",
     "follow.file_copies": "copies a shard's file for a follower",
     "follow.first_copy": "completes a file that was copied",
+    "rowstore.engines": "opens the in-memory SQLite connections that evaluate a query node's statements",
+    "rowstore.statements": "runs statements on those connections and translates their errors",
     "cli.doctor": "says whether this version of SQLite can hold a database",
     "session.ddl.ddl_context": "writes the text of conversions for ALTER TABLE",
 }

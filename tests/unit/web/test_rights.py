@@ -20,6 +20,9 @@ ANN = ("ann", "Some-Pass_word1")
 # Method, address, body; and the error of who has been granted nothing.
 ROUTES: dict[str, tuple[str, str, dict[str, str] | None, int | None]] = {
     "/health": ("GET", "/health", None, None),
+    "/healthz": ("GET", "/healthz", None, None),
+    "/readyz": ("GET", "/readyz", None, None),
+    "/metrics": ("GET", "/metrics", None, None),  # a scrape from this machine needs no login
     "/changes": ("GET", "/changes?table=shop.item", None, 1142),
     "/query": ("POST", "/query", {"sql": "SELECT * FROM shop.item"}, 1142),
 }
