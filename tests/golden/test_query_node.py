@@ -17,12 +17,17 @@ _SNAPSHOT = "data nodes have innodb_snapshot_isolation on, with which there are 
 _TABLE_LOCKS = "MariaDB holds the table locks, and the query node plans DDL before it asks MariaDB"
 _REPLICATION = "a query node does not describe itself as a data node"
 _RELEVANCE = "a planned search has no word statistics"
+_ROW_NUMBER = "the conditions of a passed-through statement have no ROW_NUMBER"
 _ROW_ORDER = "without ORDER BY the rows come in another order"
 
 # (script, line) -> why
 DIFFERENT = {
     ("ddl/partition_by_key", 95): "a table of a cluster has no partitions to remove",
     ("ddl/sequences_as_tables", 60): "time travel is error 1235 on a cluster",
+    ("fulltext/elsewhere", 73): "a table of a cluster is InnoDB, which searches only through an index",
+    **{("fulltext/elsewhere", line): "the data nodes use InnoDB's own stopwords" for line in (97, 99)},
+    ("routines/numbered_writes", 38): _ROW_NUMBER,
+    ("routines/scopes_and_handlers", 94): _ROW_NUMBER,
     ("session/flush", 35): _GLOBAL_READ_LOCK,
     **{("transactions/lock_tables", line): _TABLE_LOCKS for line in (39, 45)},
     **{("transactions/lock_tables", line): _GLOBAL_READ_LOCK for line in (49, 168, 173, 178, 180)},

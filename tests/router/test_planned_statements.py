@@ -149,3 +149,33 @@ def test_a_prepared_show_does_not_block_the_event_loop(group: Cluster, client: p
     rows(client, "CREATE TABLE t (id INT PRIMARY KEY)")
     with RawClient(group.node.port, group.node.user, group.node.password) as raw:
         assert raw.prepare("SHOW INDEX FROM relay.t WHERE Key_name = ?")
+
+
+@pytest.mark.parametrize(
+    ("charset", "stored", "twin"),
+    [("cp932", "8790", "81E0"), ("ascii", "E9", "3F"), ("sjis", "5C", "815F"), ("cp1251", "98", "3F")],
+)
+def test_a_key_without_an_exact_unicode_form_is_refused(client: pymysql.Connection, charset: str, stored: str, twin: str) -> None:
+    """Both keys convert to one Unicode text, so a write by that text would change the other row."""
+    rows(client, f"CREATE TABLE t (k VARCHAR(4) CHARSET {charset} PRIMARY KEY, v INT, KEY (v))", "SET @one = 1")
+    rows(client, f"INSERT INTO t VALUES (x'{stored}', 1), (x'{twin}', 2)")
+    for statement in ("DELETE FROM t WHERE v = @one", "UPDATE t SET v = v + @one", "CREATE TEMPORARY TABLE c SELECT k FROM t"):
+        with pytest.raises(pymysql.MySQLError, match="1235.*exact Unicode form"):
+            rows(client, statement)
+    rows(client, "UPDATE t SET v = 3 WHERE v = @one + 1")
+    assert rows(client, "SELECT HEX(k), v FROM t ORDER BY v") == ((stored, 1), (twin, 3))
+
+
+def test_load_data_follows_character_set_database(group: Cluster, client: pymysql.Connection, tmp_path) -> None:
+    ((database,),) = rows(client, "SELECT DATABASE()")
+    rows(client, "CREATE TABLE t (s VARCHAR(8) CHARSET utf8mb4)")
+    changes = [
+        ("SET character_set_database = latin1", "latin1"),
+        (f"ALTER DATABASE {database} CHARSET cp1250", "cp1250"),
+        (f"ALTER DATABASE {database} CHARSET utf8mb4", "utf8"),
+    ]
+    with group.node.connect(database=database, local_infile=True, autocommit=True) as loader:
+        for change, codec in changes:
+            (tmp_path / "rows").write_bytes("café\n".encode(codec))
+            rows(loader, "DELETE FROM t", change, f"LOAD DATA LOCAL INFILE '{tmp_path / 'rows'}' INTO TABLE t")
+            assert rows(loader, "SELECT s FROM t") == (("café",),), change

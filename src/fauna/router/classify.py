@@ -32,6 +32,7 @@ class Route:
     locks          it is a locking read, which must wait for the writers on the primary
     outcome        the flags of `backend.outcome` for what it leaves on the connection
     counted        the SHOW STATUS counters of its statements
+    loads          it reads a file in the character set that character_set_database names
     confirms       in the local session it needs the latest catalog and accounts
     asks           the functions by which it asks about earlier statements
     digest         its key in the plan cache, if it has one
@@ -52,6 +53,7 @@ class Route:
     locks: bool = False
     outcome: int = RAN
     counted: tuple[str, ...] = ()
+    loads: bool = False
     confirms: bool = True
     asks: frozenset[str] = frozenset()
     digest: str = ""
@@ -121,7 +123,9 @@ def _of_write(statement: ast.Statement, route: Route) -> Route:
         columns = frozenset([name.lower() for name in statement.columns or ()]) if is_listed else None
         target = statement.table.schema, statement.table.name
         return replace(route, written=(target,), insert_columns=columns, outcome=RAN | INSERTS)
-    return replace(route, outcome=RAN | INSERTS | MAY_GIVE_IDS) if isinstance(statement, ast.LoadData) else route
+    if isinstance(statement, ast.LoadData):
+        return replace(route, loads=not statement.charset, outcome=RAN | INSERTS | MAY_GIVE_IDS)
+    return route
 
 
 def _of_transaction(statement: ast.Statement) -> Route:

@@ -139,6 +139,8 @@ class RouterSession:
             return False
         if self._refused and self._refused == self._link.settings.for_pass_through() or values["character_set_results"] in _WIDE:
             return False
+        if route.loads and values["character_set_database"] != session.database_charset():  # entering a database resets it
+            return False
         if not self._shared.pass_through.allows(session, route):
             return False
         return session.security.granted_privileges is None or route.controls or self._is_authorised(route, text)

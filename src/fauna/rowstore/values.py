@@ -8,6 +8,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable
 from datetime import date
+from functools import partial
 from typing import Any, Final
 
 from fauna.catalog.charsets import charset_of, unfit_bytes
@@ -15,6 +16,7 @@ from fauna.catalog.collation_revisions import is_outdated, public_name
 from fauna.catalog.mariadb import server_collation
 from fauna.catalog.schema import Column
 from fauna.catalog.values import format_scaled, format_time
+from fauna.errors import unsupported
 from fauna.parser.deparse import quote_name
 from fauna.sqltypes import (
     BYTES,
@@ -37,6 +39,9 @@ _TIME_MAX_US: Final = (839 * 3600) * 1_000_000 - 1
 _EXACT_IN_DOUBLE: Final = 1 << 53
 _YEARS: Final = range(1901, 2156)
 _MOMENT: Final = re.compile(r"(\d{4})-(\d\d)-(\d\d)(?: (?:[01]\d|2[0-3]):[0-5]\d:[0-5]\d(?:\.(\d{1,6}))?)?", re.ASCII)
+# The character sets in which every stored text converts to Unicode and back unchanged.
+_REVERSIBLE: Final = frozenset({"utf8mb4", "utf8mb3", "utf8", "ucs2", "utf16", "utf16le", "utf32", "latin1", "binary"})
+_IRREVERSIBLE: Final = b"\xff"  # never valid UTF-8
 _CIPHERTEXT: Final = SqlType(Kind.VARBINARY, collation="binary")
 _FOLDED_CIPHERTEXT: Final = SqlType(Kind.VARCHAR, collation="utf8mb4_nopad_bin")
 
@@ -60,6 +65,10 @@ class Codec:
         self.selected = _selected(self.name, held)
         self.decode = _decoder(held)
         self._encode = _encoder(held)
+        charset = server_collation(held.collation).partition("_")[0]
+        if held.kind in CHARS and charset not in _REVERSIBLE:
+            self.selected = _if_reversible(self.name, charset)
+            self.decode = partial(_decode_reversible, charset)
         if zoned and held.kind is Kind.TIMESTAMP and not column.is_encrypted:
             self.selected = f"IFNULL(CONVERT_TZ({self.name}, @@time_zone, '+00:00'), {self.name})"  # NULL for the zero date
             self._encode = _local_time
@@ -127,6 +136,21 @@ def _decoder(held: SqlType) -> Callable[[bytes], Stored]:
 
 def _decode_text(raw: bytes) -> str:
     return raw.decode("utf-8", "surrogateescape")
+
+
+def _if_reversible(name: str, charset: str) -> str:
+    """Return an expression for a text as UTF-8, or for `_IRREVERSIBLE` if writing that back would give other bytes.
+
+    MariaDB stores bytes without a Unicode character and second codes of a character. As a key, their text finds another row."""
+    text = f"CONVERT({name} USING utf8mb4)"
+    is_reversible = f"CAST(CONVERT({text} USING {charset}) AS BINARY) <=> CAST({name} AS BINARY)"
+    return f"IF({is_reversible}, CAST({text} AS BINARY), {_bytes(_IRREVERSIBLE)})"
+
+
+def _decode_reversible(charset: str, raw: bytes) -> str:
+    if raw == _IRREVERSIBLE:
+        raise unsupported(f"{charset} text without an exact Unicode form in a planned statement; convert the column to utf8mb4")
+    return _decode_text(raw)
 
 
 def _scaled(raw: bytes) -> int:

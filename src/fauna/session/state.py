@@ -369,11 +369,21 @@ class State:
         found = self.catalog.database(database)
         before, self.database = self.database, database if found is not None else database.lower()
         self.variables.schema_chosen = True
-        if found is not None:
-            self.variables.values["collation_database"] = found.collation
-            self.variables.values["character_set_database"] = found.collation.partition("_")[0]
+        self.adopt_database_collation()
         if self.database != before:
             self.scope_changed()
+
+    def adopt_database_collation(self) -> None:
+        """Set collation_database and character_set_database to those of the default database."""
+        found = self.catalog.database(self.database) if self.database else None
+        if found is not None:
+            self.variables.values["collation_database"] = found.collation
+            self.variables.values["character_set_database"] = self.database_charset()
+
+    def database_charset(self) -> str:
+        """Return the character set of the default database, or that of the server if there is none."""
+        found = self.catalog.database(self.database) if self.database else None
+        return str(self.variables.values["character_set_server"]) if found is None else found.collation.partition("_")[0]
 
     def has_database(self, name: str | None) -> bool:
         return name is not None and (self.catalog.database(name) is not None or name.lower() in SYSTEM_SCHEMAS)

@@ -27,7 +27,7 @@ _LOCAL_PREFIXES: Final = ("character_set_", "collation_", "session_track_", "log
 SHARED: Final = frozenset([
     name for name, variable in VARIABLES.items()
     if variable.scope != "global" and not variable.read_only and name not in _LOCAL and not name.startswith(_LOCAL_PREFIXES)
-])  # fmt: skip
+]) | {"character_set_database"}  # fmt: skip
 _ALWAYS: Final = ("sql_mode", "time_zone", "innodb_snapshot_isolation", "autocommit", "transaction_isolation")
 
 
@@ -71,7 +71,7 @@ class SharedSettings:
         variables = self._session.variables
         client, results = variables.values["character_set_client"], variables.values["character_set_results"]
         connection = server_collation(variables.values["collation_connection"])
-        collation = server_collation(variables.results_collation or connection)
+        collation = server_collation(variables.results_collation) if variables.results_collation else ""
         is_own = collation.partition("_")[0] == client
         parts = [f"NAMES {client}" + f" COLLATE {collation}" * is_own]
         parts += [f"character_set_results={results or 'NULL'}"] * (results != client)

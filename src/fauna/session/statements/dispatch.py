@@ -161,6 +161,13 @@ def _define(session: State, statement: ast.Statement) -> Result:
     return result
 
 
+def _alter_database(session: State, statement: ast.AlterDatabase) -> Result:
+    result = _define(session, statement)
+    if (statement.name or session.database) == session.database:
+        session.adopt_database_collation()
+    return result
+
+
 def _create_routine(session: State, statement: ast.CreateProcedure) -> Result:
     result = _define(session, statement)
     routine_grants.routine_made(session, statement)
@@ -194,7 +201,7 @@ KINDS: Final[dict[type[ast.Statement], Kind]] = {
     ast.CreateView: _ddl(required.create_view),
     ast.DropView: _ddl(required.drop_view),
     ast.CreateDatabase: _ddl(required.create_database),
-    ast.AlterDatabase: _ddl(required.alter_database),
+    ast.AlterDatabase: _ddl(required.alter_database, _alter_database),
     ast.DropDatabase: _ddl(required.drop_database),
     ast.CreateSequence: _ddl(required.create_sequence),
     ast.DropSequence: _ddl(required.drop_sequence),
