@@ -46,6 +46,7 @@ def test_the_last_id_is_a_clients_own_at_any_connection(group: Cluster) -> None:
         clients = [held.enter_context(group.node.connect(database="relay")) for _ in range(2 * SHARED_MAX + 20)]
         for client in clients[:SHARED_MAX]:
             run(client, "INSERT INTO t VALUES ()")
-        for _ in range(3):
-            found = [run(client, "SELECT LAST_INSERT_ID() FROM t LIMIT 1")[0][0] for client in clients]
+        passed_through = ("SELECT id FROM t LIMIT 1", "SELECT LAST_INSERT_ID()")
+        for statements in (passed_through, ("SELECT LAST_INSERT_ID() FROM t LIMIT 1",), passed_through):
+            found = [run(client, *statements)[0][0] for client in clients]
             assert found == [*range(1, SHARED_MAX + 1), *[0] * (SHARED_MAX + 20)]
