@@ -11,12 +11,10 @@ Session variables (`SET …`) are defined in `fauna.session`.
 
 from __future__ import annotations
 
-import difflib
 import ipaddress
 import math
 import os
 import re
-import tomllib
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, fields, replace
 from pathlib import Path
@@ -520,6 +518,8 @@ def must_get(name: str, source: str) -> Setting:
     """Return the setting called `name`, or raise an error that suggests the closest known one."""
     setting = BY_NAME.get(name.replace("-", "_"))
     if setting is None:
+        import difflib  # loaded on demand, to keep a server small
+
         near = difflib.get_close_matches(name.replace("-", "_"), BY_NAME, n=1)
         hint = f"did you mean {near[0]!r}?" if near else "see faunadb serve --help"
         raise SettingsError(f"{source}: unknown setting {name!r}", hint)
@@ -540,6 +540,8 @@ def _config_path(config: Path | None, environment: Mapping[str, str]) -> Path | 
 def _from_file(path: Path | None) -> dict[str, Value]:
     if path is None:
         return {}
+    import tomllib  # loaded on demand, to keep a server small
+
     try:
         given = tomllib.loads(path.read_text(encoding="utf-8"))
     except (OSError, UnicodeDecodeError, tomllib.TOMLDecodeError) as problem:

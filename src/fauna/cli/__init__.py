@@ -17,12 +17,11 @@ from __future__ import annotations
 
 import argparse
 import atexit
-import difflib
 import gc
 import importlib
 import os
 import sys
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from typing import Any, Final, NoReturn
 
@@ -107,7 +106,7 @@ class _Parser(argparse.ArgumentParser):
         hint = f"see {self.prog} --help"
         if message.startswith("unrecognized arguments: "):
             word = message.split(": ", 1)[1].split("=")[0].split()[0]
-            near = difflib.get_close_matches(word, self._option_string_actions, n=1)
+            near = _close_matches(word, self._option_string_actions)
             message, hint = f"unknown argument {word!r}", f"did you mean {near[0]}?" if near else hint
         self.exit(2, f"{self.prog}: {message} ({hint})\n")
 
@@ -141,8 +140,14 @@ def _without_command(arguments: list[str]) -> int:
     return 0 if asked else 2
 
 
+def _close_matches(word: str, known: Iterable[str]) -> list[str]:
+    import difflib  # loaded on demand, to keep a server small
+
+    return difflib.get_close_matches(word, known, n=1)
+
+
 def _nearest(word: str) -> str:
-    near = difflib.get_close_matches(word, [c.name for c in COMMANDS], n=1)
+    near = _close_matches(word, [c.name for c in COMMANDS])
     return f"; did you mean '{near[0]}'?" if near else "; see faunadb --help"
 
 

@@ -6,9 +6,6 @@ import re
 import secrets
 from typing import Final, NamedTuple
 
-from argon2.exceptions import Argon2Error, InvalidHashError
-from argon2.low_level import Type, hash_secret, verify_secret
-
 MEMORY_KIB_MAX: Final = 262_144
 PASSES_MAX: Final = 16
 LANES_MAX: Final = 16
@@ -34,6 +31,8 @@ class Cost(NamedTuple):
 
 def hash_of(text: str, cost: Cost) -> str:
     """Return a hash of the whole text, however long, with a new salt."""
+    from argon2.low_level import Type, hash_secret  # loaded on demand, to keep a server small
+
     salt = secrets.token_bytes(_SALT_BYTES)
     made = hash_secret(as_bytes(text), salt, cost.passes, cost.memory_kib, cost.lanes, _HASH_BYTES, Type.ID)
     return made.decode("ascii")
@@ -50,6 +49,9 @@ def is_hash(text: str) -> bool:
 
 def is_of(stored: str, text: str) -> bool:
     """Return whether `stored` is a hash of `text`.  An invalid hash matches nothing."""
+    from argon2.exceptions import Argon2Error, InvalidHashError
+    from argon2.low_level import Type, verify_secret
+
     if not is_hash(stored):
         return False
     try:
