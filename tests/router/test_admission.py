@@ -19,6 +19,7 @@ from fauna.router.backend.session import COMMIT, READ, WRITE, BackendSession, Co
 from fauna.router.backend.session_state import Prepared
 from fauna.router.backend.text_rows import rows_of
 from fauna.router.metadata.connection import ControlConnection
+from fauna.wire.framing import frame
 from tests.router.cluster import Cluster
 from tests.router.test_statements import run
 from tests.router.test_unread_replies import FixedPrimary
@@ -164,13 +165,27 @@ def test_a_transaction_that_is_lost_while_its_statement_waits_is_reported(group:
 
 @pytest.mark.parametrize("refused", [b"\x02relay", b"\x1f", b"\x03SET @a=1", b"\x03SELECT 'control'"])
 def test_the_proxys_internal_refusal_reaches_no_client(group: Cluster, monkeypatch: pytest.MonkeyPatch, refused: bytes) -> None:
-    tell, pending = BackendConnection.tell, [refused]
+    connect, pending = BackendConnection.connect, [refused]
 
-    def refuse_once(backend: BackendConnection, payload: bytes) -> None:
-        if pending and payload.startswith(refused):
-            pending.clear()
-            payload = b"\x03SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = %d" % NOT_DONE
-        tell(backend, payload)
+    class RefusingOnce:
+        """A transport that replaces one command.  Compiled code would not call a patched method of the connection."""
+
+        def __init__(self, transport: asyncio.Transport) -> None:
+            self._transport = transport
+
+        def __getattr__(self, name: str) -> object:
+            return getattr(self._transport, name)
+
+        def write(self, packet: bytes) -> None:
+            if pending and packet[4:].startswith(refused):
+                pending.clear()
+                packet = frame(b"\x03SIGNAL SQLSTATE 'HY000' SET MYSQL_ERRNO = %d" % NOT_DONE, 0)
+            self._transport.write(packet)
+
+    async def connect_refusing(*arguments, **options) -> BackendConnection:
+        backend = await connect(*arguments, **options)
+        backend.transport = RefusingOnce(backend.transport)
+        return backend
 
     async def check(pool: Pool) -> None:
         session, control = session_of(pool), ControlConnection(pool)
@@ -180,7 +195,7 @@ def test_the_proxys_internal_refusal_reaches_no_client(group: Cluster, monkeypat
         assert not pending
         control.close()
 
-    monkeypatch.setattr(BackendConnection, "tell", refuse_once)
+    monkeypatch.setattr(BackendConnection, "connect", connect_refusing)
     on_pools(group, check, wait_s=10)
 
 
