@@ -179,3 +179,27 @@ def test_load_data_follows_character_set_database(group: Cluster, client: pymysq
             (tmp_path / "rows").write_bytes("café\n".encode(codec))
             rows(loader, "DELETE FROM t", change, f"LOAD DATA LOCAL INFILE '{tmp_path / 'rows'}' INTO TABLE t")
             assert rows(loader, "SELECT s FROM t") == (("café",),), change
+
+
+@pytest.mark.parametrize(
+    ("setup", "statement"),
+    [
+        ("DO 0", "INSERT INTO t (n) SELECT MAX(n) + 1 + @zero FROM t"),
+        ("DO 0", "INSERT INTO t (n) VALUES ((SELECT MAX(n) + 1 + @zero FROM t x))"),
+        (
+            "CREATE TRIGGER g BEFORE INSERT ON t FOR EACH ROW SET NEW.n = (SELECT MAX(n) + 1 FROM t)",
+            "INSERT INTO t (n) VALUES (0)",
+        ),
+        ("DO 0", "REPLACE INTO t SELECT id, n + 1 + @zero FROM t WHERE id = 1"),
+    ],
+)
+def test_an_autocommit_write_locks_what_it_reads(group: Cluster, client: pymysql.Connection, setup: str, statement: str) -> None:
+    rows(client, "CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY, n INT)", "INSERT INTO t VALUES (1, 0)", setup)
+
+    def write(_: int) -> None:
+        with group.node.connect(database="relay") as connection:
+            rows(connection, "SET @zero = 0", *[statement] * 8)
+
+    with ThreadPoolExecutor(4) as threads:
+        list(threads.map(write, range(4)))
+    assert rows(client, "SELECT MAX(n) FROM t") == ((32,),)

@@ -84,7 +84,8 @@ class Transaction(RemoteTransaction):
         return self
 
     def reader(self, shard: int) -> RemoteStatements:
-        return RemoteStatements(self, latest=False)
+        """An autocommit write locks what it reads: the session expects that no other writer runs during such a statement."""
+        return RemoteStatements(self, latest=self.alone and bool(self.targets))
 
     def writer(self, shard: int) -> RemoteStatements:
         return RemoteStatements(self, latest=True)

@@ -18,7 +18,8 @@ FINDS: Final = 2
 INSERTS: Final = 4
 MAY_GIVE_IDS: Final = 8
 """An insert may have given its own AUTO_INCREMENT value, which its OK packet does not distinguish from a generated one."""
-_COUNTS: Final = "SELECT CAST(CONCAT_WS(' ', ROW_COUNT(), FOUND_ROWS(), LAST_INSERT_ID()) AS BINARY) LIMIT 1"
+# Numbers become text in character_set_connection, which may be UTF-16, unless a binary argument makes the result binary.
+_COUNTS: Final = "SELECT CONCAT_WS(X'20', ROW_COUNT(), FOUND_ROWS(), LAST_INSERT_ID()) LIMIT 1"
 
 
 class Outcome(NamedTuple):
