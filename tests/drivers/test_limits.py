@@ -18,9 +18,12 @@ TIMEOUTS = "SELECT @@wait_timeout, @@interactive_timeout"
 def boss(server: Server) -> Iterator[RawClient]:
     """Sets global variables; they are as they were afterwards."""
     with RawClient(server.port, server.user, server.password) as client:
+        names = ("wait_timeout", "interactive_timeout", "max_prepared_stmt_count")
+        before = {name: client.query(f"SELECT @@GLOBAL.{name}") for name in names}
         yield client
-        for name in ("wait_timeout", "interactive_timeout", "max_prepared_stmt_count"):
-            client.query(f"SET GLOBAL {name} = DEFAULT")
+        for name in names:
+            if client.query(f"SELECT @@GLOBAL.{name}") != before[name]:
+                client.query(f"SET GLOBAL {name} = DEFAULT")
 
 
 def connect(server: Server, capabilities: int = 0) -> RawClient:
