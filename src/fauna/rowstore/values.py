@@ -66,7 +66,7 @@ class Codec:
         self.decode = _decoder(held)
         self._encode = _encoder(held)
         charset = server_collation(held.collation).partition("_")[0]
-        if held.kind in CHARS and charset not in _REVERSIBLE:
+        if held.kind in CHARS and charset not in _REVERSIBLE and not column.declared:  # UUID and INET are not text there
             self.selected = _if_reversible(self.name, charset)
             self.decode = partial(_decode_reversible, charset)
         if zoned and held.kind is Kind.TIMESTAMP and not column.is_encrypted:
