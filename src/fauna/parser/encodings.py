@@ -12,7 +12,7 @@ from __future__ import annotations
 import codecs
 import json
 from functools import cache
-from importlib import resources
+from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final
 
 if TYPE_CHECKING:
@@ -69,7 +69,7 @@ _THREE_BYTES: Final = 0x8F  # in EUC-JP: two more follow
 
 @cache
 def _tables() -> dict[str, Any]:
-    text = resources.files("fauna.catalog").joinpath("encodings.json").read_text(encoding="utf-8")
+    text = Path(__file__).parents[1].joinpath("catalog/encodings.json").read_text(encoding="utf-8")
     tables: dict[str, Any] = json.loads(text)
     return tables
 

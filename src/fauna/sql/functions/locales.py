@@ -6,7 +6,7 @@ import json
 from collections.abc import Sequence
 from dataclasses import dataclass
 from functools import cache
-from importlib import resources
+from pathlib import Path
 from typing import Final
 
 from fauna.errors import error
@@ -46,7 +46,7 @@ ENGLISH: Final = Locale("en_US", _MONTHS, [name[:3] for name in _MONTHS], _DAYS,
 
 @cache
 def _locales() -> dict[str, Locale]:
-    text = resources.files("fauna.sql.functions").joinpath("locales.json").read_text("utf-8")
+    text = Path(__file__).parent.joinpath("locales.json").read_text("utf-8")
     return {each["name"].lower(): Locale(**each) for each in json.loads(text)}
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 import json
 import re
-from importlib import resources
+from pathlib import Path
 from typing import Final
 
 from fauna.sqltypes import BYTES_MAX, Kind, ResultColumn, SqlType, decimal_type
@@ -51,6 +51,6 @@ def _columns(schema: str, table: str, text: str) -> tuple[ResultColumn, ...]:
 
 def load(file: str = "definitions.json", schema: str = SCHEMA) -> dict[str, tuple[ResultColumn, ...]]:
     """Table name -> columns."""
-    text = resources.files(__package__).joinpath(file).read_text("utf-8")
+    text = Path(__file__).parent.joinpath(file).read_text("utf-8")
     saved: dict[str, str] = json.loads(text)
     return {table: _columns(schema, table, definition) for table, definition in saved.items()}

@@ -28,7 +28,7 @@ from __future__ import annotations
 import zlib
 from collections.abc import Callable, Mapping, Sequence
 from functools import lru_cache
-from importlib import resources
+from pathlib import Path
 from typing import Any, Final
 
 from fauna.catalog.charsets import CHARSETS, charset_of, find_collation
@@ -123,7 +123,7 @@ class WeightTable(dict[int, str]):
 
     def __init__(self, name: str) -> None:
         super().__init__()
-        packed = resources.files("fauna.sql").joinpath(f"collation_weights/{name}.bin").read_bytes()
+        packed = Path(__file__).parents[1].joinpath(f"collation_weights/{name}.bin").read_bytes()
         self._data = zlib.decompress(packed)
         # A language's table holds only what differs from the unicode one.
         self._rule = _table("unicode").__getitem__ if name in _LANGUAGES else _RULES.get(name, _identity_rule)

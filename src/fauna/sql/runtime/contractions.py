@@ -12,7 +12,7 @@ import re
 import zlib
 from collections.abc import Callable
 from functools import cache
-from importlib import resources
+from pathlib import Path
 
 
 class Contractions:
@@ -41,6 +41,6 @@ class Contractions:
 @cache
 def uca1400_contractions(level: int) -> Contractions:
     """Load the contractions of level 0, 1 or 2, which tools/uca_weights.py has generated."""
-    packed = resources.files("fauna.sql").joinpath("collation_weights/uca1400_contractions.bin").read_bytes()
+    packed = Path(__file__).parents[1].joinpath("collation_weights/uca1400_contractions.bin").read_bytes()
     found = json.loads(zlib.decompress(packed))
     return Contractions({sequence: "".join(map(chr, levels[level])) for sequence, levels in found.items()})
