@@ -9,6 +9,7 @@ from typing import Final, NamedTuple, Protocol
 from fauna.errors import SqlError
 
 RawRow = Sequence[bytes | None]
+COMMIT: Final = "COMMIT AND NO CHAIN NO RELEASE"
 _INTERRUPTED: Final = 1317
 
 

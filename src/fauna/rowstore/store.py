@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from typing import Any, Final, NamedTuple, Protocol
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol
 
 import apsw
 
@@ -14,11 +14,12 @@ from fauna.errors import SqlError
 from fauna.rowstore.engines import Engine, Engines
 from fauna.rowstore.named_locks import RemoteLocks
 from fauna.rowstore.sequences import RemoteSequences
-from fauna.rowstore.server import Effect, Reply, Server
-from fauna.rowstore.statements import Transaction
-from fauna.rowstore.transaction import COMMIT
+from fauna.rowstore.server import COMMIT, Effect, Reply, Server
 from fauna.shard.interrupt import Watch
 from fauna.shard.shard import Isolation, Params, Rows
+
+if TYPE_CHECKING:
+    from fauna.rowstore.statements import Transaction
 
 _TABLE_LOCKS: Final = "locks of LOCK TABLES"
 
@@ -91,9 +92,14 @@ class RowStore:
 
     # ── transactions ──
 
+    def _transaction(self, isolation: Isolation, lock_wait_timeout_s: float, *, alone: bool) -> Transaction:
+        from fauna.rowstore.statements import Transaction  # a standalone server imports this module, but never needs that one
+
+        return Transaction(self, isolation, lock_wait_timeout_s, alone=alone)
+
     def begin(self, isolation: Isolation, lock_wait_timeout_s: float, *, alone: bool) -> Transaction:
         """Begin a transaction. A single statement runs at the session's level, which decides about gap locks."""
-        transaction = Transaction(self, self._level if alone else isolation, lock_wait_timeout_s, alone=alone)
+        transaction = self._transaction(self._level if alone else isolation, lock_wait_timeout_s, alone=alone)
         if self._reading is not None and self._reading is self._latest:
             transaction.take_over(self._reading)
         self._latest = transaction
@@ -120,7 +126,7 @@ class RowStore:
         if self._reading is not None:  # it is in a stored function of another one
             return self.continuing(self._reading).reader(0).query(sql, params, (), inline=False)
         wait_s = float(self.settings["innodb_lock_wait_timeout"])
-        reading = self._reading = self._latest = Transaction(self, Isolation.REPEATABLE_READ, wait_s, alone=True)
+        reading = self._reading = self._latest = self._transaction(Isolation.REPEATABLE_READ, wait_s, alone=True)
         try:
             return reading.reader(0).query(sql, params, (), inline=False)
         finally:

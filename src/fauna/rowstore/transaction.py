@@ -15,12 +15,11 @@ import apsw
 
 from fauna.errors import SqlError, error
 from fauna.rowstore.row_numbers import RowNumbers
-from fauna.rowstore.server import Effect, Reply, Server
+from fauna.rowstore.server import COMMIT, Effect, Reply, Server
 from fauna.shard.shard import Isolation
 from fauna.sqltypes import MustMove, Ticket
 from fauna.ticket import done_ticket
 
-COMMIT: Final = "COMMIT AND NO CHAIN NO RELEASE"
 _ROLLBACK: Final = "ROLLBACK AND NO CHAIN NO RELEASE"
 _savepoints: Final = itertools.count(1)
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
-from fauna.cluster.topology import State
 from fauna.metrics.endpoints import UNAVAILABLE, Health, Monitor
 from fauna.metrics.exposition import Metric, counter, gauge, histogram
 from fauna.session.instance.instance import Instance
@@ -61,6 +60,8 @@ class QueryNodeMonitor(Monitor):
 
     def health(self) -> Health:
         """Judge by the poller too: if all agents die at once, the coordinator still names a primary."""
+        from fauna.cluster.topology import State  # a standalone server does not load the cluster's modules
+
         group = self._primary.group
         if group is None or group.state is not State.OPEN:
             return Health(UNAVAILABLE, "the replica group has no primary")

@@ -15,12 +15,12 @@ from fauna.plan.parameters import ShardStatement
 from fauna.plan.steps import ReadStep, WriteOnShards
 from fauna.plan.writing import ChangePlan, DeletePlan, InsertPlan, UpdatePlan
 from fauna.rowstore.engines import names_tables
-from fauna.rowstore.statements import Transaction as RemoteTransaction
 from fauna.rowstore.store import RowStore
 from fauna.shard.shard import Rows, TableAccess, Transaction
 from fauna.sqltypes import MustMove
 
 if TYPE_CHECKING:
+    from fauna.rowstore.statements import Transaction as RemoteTransaction
     from fauna.session.state import State
 
 _RESTARTS_MAX: Final = 5
@@ -69,7 +69,7 @@ class RemoteRows:
 
     def insert(self, run: Run, plans: Sequence[tuple[InsertPlan, Iterable[Args]]], tail: Args) -> Counts:
         is_repeatable = all(isinstance(rows, (list, tuple, BulkRows)) for _, rows in plans)  # unlike a client's file
-        transaction = cast(RemoteTransaction, run.transaction)
+        transaction = cast("RemoteTransaction", run.transaction)
         outer, transaction.batches_inserts = transaction.batches_inserts, not any(_reads_between_rows(each) for each, _ in plans)
         try:
             return self._writing(run, [plans[0][0].table], lambda: self._writes.insert(run, plans, tail), is_repeatable)
@@ -83,7 +83,7 @@ class RemoteRows:
     def _writing(self, run: Run, tables: Sequence[Table], write: Callable[[], Counts], is_repeatable: bool) -> Counts:
         if run.inline:
             raise MustMove
-        transaction = cast(RemoteTransaction, run.transaction)
+        transaction = cast("RemoteTransaction", run.transaction)
         outer, transaction.targets = transaction.targets, [table.physical for table in tables]
         run.reserve_ids = transaction.reserve_ids
         try:
