@@ -18,6 +18,7 @@ Not for  routing, connections or failover (`router`), and DDL.
     tables.py        the virtual tables
     scans.py         scan planning and the text of scans (pure)
     layout.py        a table's names, keys and write statements on MariaDB (pure)
+    table_names.py   the tables that an engine statement names (pure)
     values.py        conversion between stored values and MariaDB's text (pure)
     violations.py    MariaDB's constraint errors as engine errors (pure)
     sequences.py     NEXTVAL and SETVAL

@@ -11,21 +11,16 @@ import apsw
 from fauna.catalog.schema import Table
 from fauna.errors import unsupported
 from fauna.rowstore.layout import Layout
+from fauna.rowstore.table_names import TABLE_NAME
 from fauna.rowstore.tables import RemoteTable, RowAccess
 from fauna.shard.sqlite.connection import Configure, Guard
 from fauna.shard.sqlite.mvcc.skip_locked import FreeRows
 from fauna.shard.sqlite_files import connect_to_scratch
 
-_TABLE: Final = re.compile(r"\bt([0-9]{1,19})\b")
 _IN_QUERY: Final = re.compile(r"\bIN [( ]*(?:SELECT|WITH|VALUES)\b")
 _STEPS: Final = 20_000
 _IDLE_MAX: Final = 32
 _TABLES_MAX: Final = 2_000
-
-
-def names_tables(sql: str) -> bool:
-    """Return False if an engine statement certainly uses no table."""
-    return _TABLE.search(sql) is not None
 
 
 class Engine:
@@ -56,7 +51,7 @@ class Engine:
     def ready(self, sql: str, find: Callable[[int], Table | None]) -> str:
         """Declare the tables that `sql` names, and return the text to execute."""
         self._has_only_lists = _IN_QUERY.search(sql) is None  # apsw fails on an empty list, which only a query can produce
-        for number in _TABLE.findall(sql):
+        for number in TABLE_NAME.findall(sql):
             table = find(int(number))
             if table is not None:
                 self.layout(table)

@@ -11,7 +11,6 @@ import apsw
 from fauna.catalog.schema import Catalog, Table
 from fauna.catalog.sqlite.store import SYSTEM_TABLES
 from fauna.errors import SqlError
-from fauna.rowstore.engines import Engine, Engines
 from fauna.rowstore.named_locks import RemoteLocks
 from fauna.rowstore.sequences import RemoteSequences
 from fauna.rowstore.server import COMMIT, Effect, Reply, Server
@@ -19,6 +18,7 @@ from fauna.shard.interrupt import Watch
 from fauna.shard.shard import Isolation, Params, Rows
 
 if TYPE_CHECKING:
+    from fauna.rowstore.engines import Engine, Engines
     from fauna.rowstore.statements import Transaction
 
 _TABLE_LOCKS: Final = "locks of LOCK TABLES"

@@ -14,8 +14,8 @@ from fauna.execute.run import Args, Counts, Run
 from fauna.plan.parameters import ShardStatement
 from fauna.plan.steps import ReadStep, WriteOnShards
 from fauna.plan.writing import ChangePlan, DeletePlan, InsertPlan, UpdatePlan
-from fauna.rowstore.engines import names_tables
 from fauna.rowstore.store import RowStore
+from fauna.rowstore.table_names import names_tables
 from fauna.shard.shard import Rows, TableAccess, Transaction
 from fauna.sqltypes import MustMove
 
