@@ -17,7 +17,7 @@ def dispatch(statements: RouterSession, route: Route, text: str, *, primary_only
 
     This is not a coroutine, so that a statement that is forwarded at once costs no task."""
     if not route.passes:
-        needs_server = statements.owes_outcome or route is STATUS or route.confirms and statements.server.is_unconfirmed
+        needs_server = statements.has_unread_outcome or route is STATUS or route.confirms and statements.server.is_unconfirmed
         return _before_local(statements, route) if needs_server else None
     wants_replica = not primary_only and statements.wants_replica(route)
     if statements.is_synced and not wants_replica and not statements.is_switching(False):

@@ -302,7 +302,7 @@ class RouterSession:
     # --- from the server to the local session ---
 
     @property
-    def owes_outcome(self) -> bool:
+    def has_unread_outcome(self) -> bool:
         return bool(self._answered.unread) or self._reading is not None and not self._reading.done()
 
     async def take_outcome(self) -> None:
@@ -366,7 +366,7 @@ class RouterSession:
             diagnostics.last_insert_id = last_id
 
     def hand_to_session(self, route: Route) -> None:
-        """Leave the statement to the local session, which begins and ends it itself. No outcome may be owed."""
+        """Leave the statement to the local session, which begins and ends it itself. Call `take_outcome` first."""
         session = self.session
         session.routed = session.watch.stop_waiting = None
         self.is_synced = False
