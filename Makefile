@@ -12,8 +12,10 @@ QUIETLY := tools/quietly.sh
 PYTEST := $(BIN)/python -m pytest
 # Three workers for two processors, because tests spend a third of their time waiting for servers. The tests of a file stay
 # in one worker, because they share its servers. Files run in name order, so the short unit tests come last.
+# A worker that tests/watchdog.py has ended is not replaced, because its successor would run the same test again.
 PROCESSORS := $(shell getconf _NPROCESSORS_ONLN 2>/dev/null || echo 2)
-PARALLEL := --numprocesses $(shell expr $(PROCESSORS) '*' 3 / 2) --maxprocesses 8 --dist loadfile --no-loadscope-reorder
+PARALLEL := --numprocesses $(shell expr $(PROCESSORS) '*' 3 / 2) --maxprocesses 8 --dist loadfile --no-loadscope-reorder \
+	--max-worker-restart 0
 # The tests start hundreds of servers: without bytecode each would compile all modules again.
 unexport PYTHONDONTWRITEBYTECODE
 QUICK := tests/unit tests/golden/test_scripts.py
@@ -42,7 +44,8 @@ test-quick: .venv/.tests .venv/.sources ## run the unit tests and golden scripts
 	$(PYTEST) $(PARALLEL) -m "not long" --quick $(QUICK) $(ARGS)
 
 test-long: .venv/.tests .venv/.compiled ## also run the long tests: compliance suites, crashes, fuzzing, other server releases
-	FAUNA_TEST_FORK=0 FAUNA_TEST_SERVERS="$$(tools/test_servers.sh)" $(PYTEST) $(ARGS)
+	tools/system_packages.sh containers
+	PATH="$$PATH:$$(tools/deploy_tools.sh)" FAUNA_TEST_FORK=0 FAUNA_TEST_SERVERS="$$(tools/test_servers.sh)" $(PYTEST) $(ARGS)
 
 durations: .venv/.tests .venv/.compiled ## run the tests of `make test` and record how long they take
 	$(PYTEST) $(PARALLEL) -m "not long" --record-durations
@@ -51,12 +54,12 @@ bench: .venv/.bench ## compare speed with MariaDB and write docs/benchmarks.md (
 	$(BIN)/python -m bench $(ARGS)
 
 check: .venv/.dev ## check formatting, lint and check types
-	$(BIN)/ruff format --check src tests bench tools setup.py
+	$(BIN)/ruff format --check src tests bench tools examples setup.py
 	$(BIN)/ruff check .
 	$(BIN)/mypy
 
 format: .venv/.dev ## format all Python code
-	$(BIN)/ruff format src tests bench tools setup.py
+	$(BIN)/ruff format src tests bench tools examples setup.py
 
 docs: .venv/.tests ## regenerate the reference pages that come from code
 	$(BIN)/python -m fauna.settings > docs/reference/settings.md
@@ -99,12 +102,12 @@ clean: ## remove the files that these targets created
 .SECONDEXPANSION:
 .venv/.compiled: .venv/.installed tools/compile.py $$(shell $$(PYTHON) tools/compile.py --list 2>/dev/null)
 	@test "$(FAUNA_COMPILE)" = 0 || { PYTHON=$(BIN)/python tools/system_packages.sh compile; $(PIP) --editable '.[compile]'; }
-	@$(BIN)/python tools/compile.py
+	@$(if $(REQUIRE_COMPILED),FAUNA_COMPILE=1) $(BIN)/python tools/compile.py
 	@touch $@
 
 .venv/.tests: .venv/.installed pyproject.toml tools/system_packages.sh tests/drivers/node/package.json clients/node/package.json | .venv/.native
 	@PYTHON=$(BIN)/python tools/system_packages.sh test
-	@$(PIP) --editable '.[test]'
+	@$(PIP) --no-compile --editable '.[test]'
 	@$(PIP) --editable '.[native]' 2>/dev/null || echo "mysqlclient could not be compiled: its tests are skipped"
 	@if command -v npm >/dev/null; then for each in tests/drivers/node clients/node; do \
 		(cd $$each && npm install --silent --no-audit --no-fund --no-package-lock >/dev/null) || \

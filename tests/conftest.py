@@ -29,7 +29,7 @@ from tests.harness.forking import ForkServer, forked_starts
 from tests.router.cluster import cluster
 from tools.compile import stale
 
-pytest_plugins = ["tests.durations"]
+pytest_plugins = ["tests.durations", "tests.watchdog"]
 
 LONG_MAX_S = 7200
 RSA_KEYS = 8

@@ -3,6 +3,7 @@
 Without a C compiler the modules run from source, and Python fallbacks replace the C extension.
 
     python tools/compile.py              compile; if that is impossible, print the reason and exit with status 0
+                                         (status 1 with FAUNA_COMPILE=1, which CI sets; also for --native)
     python tools/compile.py --native     compile only the C extension, if it has changed (a few seconds)
     python tools/compile.py --list       list the modules' files
     python tools/compile.py --remove     remove the compiled modules
@@ -81,6 +82,7 @@ MODULES = [
     wire/row_codec wire/row_sender wire/rows wire/short_texts wire/simple_commands wire/text_statements
     """.split()
 ]
+LOG_SHOWN_CHARACTERS = 8000
 NATIVE = SOURCES / "fauna" / "native"
 NATIVE_MADE = NATIVE / "library.abi3.so"
 NATIVE_FLAGS = ["-std=c11", "-O2", "-g1", "-Wall", "-Wextra", "-fPIC", "-fvisibility=hidden", "-fno-plt"]
@@ -201,6 +203,17 @@ def _failed(made: subprocess.CompletedProcess[str], name: str) -> str:
     return f"the compiler failed, see {log}"
 
 
+def _status_after_failure(log_name: str) -> int:
+    """Return the exit status after a failed build, which is an error only if FAUNA_COMPILE=1 demands the build."""
+    if os.environ.get("FAUNA_COMPILE") != "1":
+        return 0
+    log = ROOT / "build" / log_name
+    if not obstacle() and log.exists():
+        print(log.read_text(errors="replace")[-LOG_SHOWN_CHARACTERS:], file=sys.stderr)
+    print("FAUNA_COMPILE=1 requires compiled code: fix the build, or unset the variable to run from source", file=sys.stderr)
+    return 1
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--list", action="store_true", help="print the files")
@@ -213,7 +226,7 @@ def main() -> int:
         reason = build_native()
         if reason:
             print(f"the C extension fauna.native is not compiled, because {reason}: slower Python fallbacks are used")
-        return 0
+        return _status_after_failure("native.log") if reason else 0
     if arguments.list:
         print(*(f"src/{name}" for name in MODULES))
         return 0
@@ -237,7 +250,7 @@ def main() -> int:
         remove()
         reason = _failed(made, "compile.log")
     print(f"not compiled, because {reason}: FaunaDB runs from its sources, about a fifth slower")
-    return 0
+    return _status_after_failure("compile.log")
 
 
 if __name__ == "__main__":

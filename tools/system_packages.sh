@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # Installs the system packages for a purpose: `compile` for tools/compile.py, `test`, `bench`, or `apps` for phpMyAdmin,
-# ZooKeeper and other programs that the tests use if they are installed.
+# ZooKeeper and other programs that the tests use if they are installed, or `containers` for podman.
 #
 # As root on a machine with apt-get: installs what is missing (and updates the package lists only if that fails).
 # Otherwise: lists the missing packages; steps and tests that need them are skipped.  Never fails.
@@ -27,6 +27,11 @@ if [ "$purpose" = apps ]; then
   need "redmine redmine-mysql dbconfig-no-thanks" test -e /usr/share/doc/redmine-mysql
   need dovecot-imapd have dovecot
   need "wordpress wordpress-theme-twentytwentythree" test -e /usr/share/wordpress/wp-login.php
+elif [ "$purpose" = containers ]; then
+  need "podman runc netavark aardvark-dns catatonit" eval 'have podman && have runc && test -e /usr/lib/podman/aardvark-dns'
+  need mmdebstrap have mmdebstrap
+  need iproute2 have ip
+  need iptables have iptables
 elif [ "$purpose" != bench ]; then
   need gcc have gcc
   need libc6-dev test -e /usr/include/stdlib.h

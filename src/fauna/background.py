@@ -12,13 +12,32 @@ from __future__ import annotations
 import asyncio
 import logging
 import os
+import signal
 import threading
-from collections.abc import Coroutine
+from collections.abc import Callable, Coroutine
 from typing import Any, Final
 
 log = logging.getLogger("fauna")
 EXIT_STATUS: Final = 70  # EX_SOFTWARE
 _supervised = threading.Event()
+STOP_HOOKS: Final[list[Callable[[], None]]] = []
+"""The callbacks of startup work that must be undone. While there is one, SIGTERM calls it, and the work ends the process."""
+
+
+def exit_on_sigterm() -> None:
+    """Exit with status 0 on SIGTERM until the process installs its own handler. It has no clients yet, so nothing is lost.
+
+    The first process of a container gets only the signals that it handles.
+    """
+
+    def stop(*_: object) -> None:
+        if not STOP_HOOKS:
+            os._exit(0)
+        for hook in list(STOP_HOOKS):
+            hook()
+
+    if threading.current_thread() is threading.main_thread():
+        signal.signal(signal.SIGTERM, stop)
 
 
 def supervise() -> None:

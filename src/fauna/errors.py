@@ -250,6 +250,12 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
         "The SELECT would examine more than MAX_JOIN_SIZE rows; check your WHERE and use SET SQL_BIG_SELECTS=1 or "
         "SET MAX_JOIN_SIZE=# if the SELECT is okay",
     ),
+    "TOO_MANY_GATHERED_ROWS": (
+        1104,
+        "42000",
+        "The query would gather more than {} rows of a table from the shards; add a condition, join on the shard key or raise "
+        "gather_rows_max (table {})",
+    ),
     "UPDATE_WITHOUT_KEY_IN_SAFE_MODE": (
         1175,
         "HY000",
@@ -535,6 +541,13 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
         "HY000",
         "Cannot run DDL here while query nodes of the previous release are running ({}); upgrade or stop them",
     ),
+    "ROLLED_BACK_ON_SHARDS": (1213, "40001", "The transaction was rolled back because {}; try restarting transaction"),
+    "TOO_LARGE_FOR_SHARDS": (
+        1197,
+        "HY000",
+        "The transaction has written more than {} MB to each of two shards, and is rolled back; commit in smaller batches",
+    ),
+    "SHARD_DOWN": (1429, "HY000", "Shard {} is unavailable. {}"),
     "NO_PRIMARY": (1429, "HY000", "Unable to connect to the primary of the cluster: {}"),
     "MALFORMED_COMMUNICATION_PACKET": (1835, "HY000", "Malformed communication packet: {}"),
     "ILLEGAL_PARAMETER_DATA_TYPES": (4078, "HY000", "Illegal parameter data types {} and {} for operation '{}'"),

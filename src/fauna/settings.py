@@ -31,7 +31,13 @@ VERSION: Final = "0.1.0"
 ENV_PREFIX: Final = "FAUNADB_"
 CONFIG_FILE: Final = "faunadb.toml"
 # FAUNADB_ environment variables that are not server settings.
-_ENV_OTHER: Final = frozenset({"FAUNADB_CONFIG", "FAUNADB_PASSWORD", "FAUNADB_HISTORY", "FAUNADB_NEW_ENCRYPT_KEY"})
+_ENV_OTHER: Final = frozenset(
+    {"FAUNADB_CONFIG", "FAUNADB_PASSWORD", "FAUNADB_PASSWORD_FILE", "FAUNADB_HISTORY", "FAUNADB_NEW_ENCRYPT_KEY"}
+)
+# The secrets that `load` reads from the file in the setting NAME_file.
+_PASSWORDS: Final = ("root_password", "backup_passphrase")
+_PASSWORD_BYTES_MAX: Final = 4096
+_HOST_NAME: Final = re.compile(r"(?=.{1,253}$)[\w-]{1,63}(\.[\w-]{1,63})*", re.ASCII)
 # Variables that Kubernetes adds to every container's environment when a service is called "faunadb".
 _ENV_KUBERNETES: Final = re.compile(r"FAUNADB_(SERVICE_(HOST|PORT)|PORT_\d+_(TCP|UDP))")
 _SIZE_SUFFIXES: Final = {"k": 1 << 10, "m": 1 << 20, "g": 1 << 30, "t": 1 << 40}
@@ -77,6 +83,13 @@ class Settings:
     port: int = _setting(3306, "port", "port for the MySQL protocol; 0 picks a free one", low=0, high=65_535, variable="port")
     http: bool = _setting(True, "on/off", "serve HTTPS on http_port in addition to the MySQL protocol")
     http_port: int = _setting(8443, "port", "port for HTTPS; 0 picks a free one", low=0, high=65_535)
+    advertise_address: str = _setting(
+        "", "host[:port]", "address at which clients reach this process, if not host and port. A query node registers it, "
+        "and the self-signed certificate has its host",
+    )  # fmt: skip
+    init_sql: str = _setting(
+        "", "directory", "directory whose .sql files are run, in order of name, before a new database accepts clients"
+    )
     shards: int = _setting(
         0, "shards", "number of shards of a new data directory; with 0, a new directory gets one and an existing one is kept",
         low=0, high=1024,
@@ -100,6 +113,9 @@ class Settings:
     )  # fmt: skip
     http_connections_max: int = _setting(
         256, "connections", "maximum number of HTTPS connections; further ones are dropped", low=1, high=100_000
+    )
+    api_requests_per_s: int = _setting(
+        200, "requests", "rate limit of one account at /api, with bursts of five times as many; 0: none", low=0, high=1_000_000
     )
     change_streams_max: int = _setting(
         32,
@@ -196,6 +212,7 @@ class Settings:
     archive_interval: int = _setting(60, "seconds", "how often the server updates archive_target", low=1, high=365 * DAY_S)
     backup_key_file: str = _setting("", "file", "default key file for encrypting backups, with at least 32 random bytes")
     backup_passphrase: str = _setting("", "text", "default passphrase for encrypting backups", secret=True)
+    backup_passphrase_file: str = _setting("", "file", "file whose first line is backup_passphrase")
 
     # encryption at rest
     encrypt: bool = _setting(
@@ -223,6 +240,9 @@ class Settings:
         "", "file", "server certificate in PEM format; empty: a self-signed one is generated in the data directory"
     )
     tls_key: str = _setting("", "file", "private key of tls_cert, in PEM format")
+    tls_names: str = _setting(
+        "", "names", "host names and IP addresses of the self-signed certificate besides localhost, separated by commas"
+    )
     tls_ca: str = _setting(
         "",
         "file",
@@ -239,6 +259,7 @@ class Settings:
     root_password: str = _setting(
         "", "text", "root's password for a new data directory; empty: one is generated and printed once", secret=True
     )
+    root_password_file: str = _setting("", "file", "file whose first line is root_password")
 
     event_scheduler: str = _setting(
         "OFF", "OFF or ON", "whether events run (CREATE EVENT)", choices=("OFF", "ON"), variable="event_scheduler",
@@ -313,12 +334,29 @@ class Settings:
         """Return whether `host` is reachable only from this machine."""
         return _is_loopback(self.host)
 
+    @property
+    def advertised(self) -> tuple[str, int | None] | None:
+        """Return the host of `advertise_address` and its port if it has one, or None if it is not set."""
+        return split_address(self.advertise_address, "advertise_address") if self.advertise_address else None
+
+    @property
+    def certificate_names(self) -> tuple[str, ...]:
+        """Return the names that were chosen for the self-signed certificate."""
+        names = [name.strip() for name in self.tls_names.split(",") if name.strip()]
+        for name in names:
+            if not is_host(name.removeprefix("*.")):
+                raise SettingsError(f"tls_names: {name!r} is neither a host name nor an IP address", "give no port or scheme")
+        advertised = self.advertised
+        return (*names, advertised[0]) if advertised is not None else tuple(names)
+
     def checked(self) -> Settings:
         """Return the settings with implied values filled in; raise SettingsError if they contradict each other."""
         if bool(self.tls_cert) != bool(self.tls_key):
             raise SettingsError(
                 "tls_cert and tls_key must be given together", "give both, or neither for a self-signed certificate"
             )
+        if self.certificate_names and self.tls_names and self.tls_cert:
+            raise SettingsError("tls_names applies only to the self-signed certificate", "remove tls_names or tls_cert")
         self._check_key()
         if self.backup_key_file and self.backup_passphrase:
             raise SettingsError("backup_key_file and backup_passphrase are mutually exclusive", "set only one of them")
@@ -364,6 +402,48 @@ def problem_of_target(target: str) -> str:
     if parts.scheme == "http" and not _is_loopback(parts.hostname):
         return f"{target!r} is not encrypted: use https:// (http:// is allowed only for this machine)"
     return ""
+
+
+def is_host(text: str) -> bool:
+    """Return whether the text is a host name, or an IP address other than the wildcard."""
+    try:
+        return not ipaddress.ip_address(text).is_unspecified
+    except ValueError:
+        return _HOST_NAME.fullmatch(text) is not None
+
+
+def split_address(text: str, source: str) -> tuple[str, int | None]:
+    """Split `host`, `host:port` or `[IPv6]:port`; raise SettingsError, which names `source`, for anything else."""
+    found = re.fullmatch(r"(\[.*\]|[^:]*):([0-9]{1,5})", text)
+    host, port = (found[1].strip("[]"), int(found[2])) if found else (text.strip("[]"), None)
+    if not is_host(host) or port is not None and not 0 < port < 65_536:
+        raise SettingsError(f"{source}: {text!r} is not an address that others can connect to", "give HOST or HOST:PORT")
+    return host, port
+
+
+def password_from(variable: str) -> str:
+    """Return the password in an environment variable, or in the file that VARIABLE_FILE names; "" if neither is set."""
+    return _password(os.environ.get(variable, ""), os.environ.get(f"{variable}_FILE", ""), variable, f"{variable}_FILE")
+
+
+def _password(text: str, file: str, name: str, file_name: str) -> str:
+    """Return `text`, or else the first line of `file`. A file that yields no password is an error, never a default."""
+    if not file:
+        return text
+    if text:
+        raise SettingsError(f"{name} and {file_name} are mutually exclusive", "set only one of them")
+    try:
+        with Path(file).expanduser().open("rb") as opened:
+            line = opened.readline(_PASSWORD_BYTES_MAX + 3).rstrip(b"\r\n")
+        found = line.decode("utf-8-sig")
+    except OSError as problem:
+        hint = "provide the secret, and let this user read it"
+        raise SettingsError(f"{file_name}: cannot read '{file}': {problem.strerror}", hint) from None
+    except UnicodeDecodeError:
+        found = ""
+    if not found or len(line) > _PASSWORD_BYTES_MAX:
+        raise SettingsError(f"{file_name}: '{file}' is empty, or its first line is not 1 to {_PASSWORD_BYTES_MAX} bytes of text")
+    return found
 
 
 def _is_loopback(host: str) -> bool:
@@ -501,6 +581,8 @@ def load(
     values = _from_file(_config_path(config, environment))
     values |= _from_environment(environment)
     values |= _from_flags(flags or {})
+    for name in _PASSWORDS:
+        values[name] = _password(str(values.get(name, "")), str(values.get(f"{name}_file", "")), name, f"{name}_file")
     return Settings(**values).checked()  # type: ignore[arg-type]
 
 

@@ -17,11 +17,14 @@ class OneShot:
 
     It needs no lock: list.append and list.pop are atomic, so each callback is popped, and hence called, by exactly one
     thread.
+
+    commit  on the ticket of a commit that has sealed a block, the transaction's name in `fauna.transactions`
     """
 
-    __slots__ = ("_callbacks", "_done", "_error")
+    __slots__ = ("_callbacks", "_done", "_error", "commit")
 
     def __init__(self) -> None:
+        self.commit = ""
         self._done = False
         self._error: FaunaError | None = None
         self._callbacks: list[Callable[[], None]] = []
@@ -111,9 +114,14 @@ class TimedWait(OneShot):
         self.complete(error("QUERY_INTERRUPTED"))
 
 
-def done_ticket() -> OneShot:
-    """Return a ticket that is already done."""
-    return _DONE
+def done_ticket(after: object = None) -> OneShot:
+    """Return a ticket that is already done. It takes the place of the ticket `after`, and names the same commit."""
+    if not isinstance(after, OneShot) or not after.commit:
+        return _DONE
+    ticket = OneShot()
+    ticket.commit = after.commit
+    ticket.complete()
+    return ticket
 
 
 _DONE = OneShot()

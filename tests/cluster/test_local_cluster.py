@@ -273,7 +273,7 @@ def test_mistakes_are_named(cluster: LocalCluster, tmp_path: Path) -> None:
     assert "the cluster has no node 'node99'; its nodes are" in cluster.run("kill", "node99", succeeds=False)
     elsewhere = LocalCluster(tmp_path / "elsewhere")
     assert "there is no cluster in" in elsewhere.run("status", succeeds=False)
-    assert "one shard" in elsewhere.run("up", "--shards", "2", succeeds=False)
+    assert "--shards must be from 1 to" in elsewhere.run("up", "--shards", "0", succeeds=False)
     assert "1 to 9 data nodes" in elsewhere.run("up", "--nodes", "0", succeeds=False)
     assert "--to-time needs a backup" in elsewhere.run("up", "--to-time", "2026-12-01", succeeds=False)
     assert "needs a replica" in elsewhere.run("up", "--nodes", "1", succeeds=False)

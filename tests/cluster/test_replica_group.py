@@ -13,6 +13,7 @@ from collections.abc import Iterator
 from contextlib import ExitStack
 from dataclasses import replace
 from pathlib import Path
+from types import SimpleNamespace
 
 import pymysql
 import pytest
@@ -139,7 +140,9 @@ def test_a_primary_that_no_query_node_reaches_hands_over(nodes: Nodes) -> None:
     until(lambda: _all_equal(nodes))
     group = nodes.group()
     assert group is not None
-    watch = Reachability(nodes.coordinator, None, "query", client_context(nodes.directory / "certificates" / "query"), bool)
+    watch = Reachability(
+        nodes.coordinator, SimpleNamespace(shard=0), "query", client_context(nodes.directory / "certificates" / "query"), bool
+    )
     watch._escape(group, float("-inf"))
     assert nodes.group() == group  # it does reach the primary
     with socket.socket() as closed:

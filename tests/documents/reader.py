@@ -30,7 +30,8 @@ GOES_ON = {
     r"\bflask\b.* run\b": "Running on",
     r"\bgunicorn\b": "Booting worker",
     r"\buvicorn\b": "startup complete",
-    r"\bmanage\.py runserver\b": "Starting development server|Quit the server",
+    r"\bmanage\.py (runserver|start)\b": "Starting development server|Quit the server",
+    r"\bnpm start\b": "Listening on",
 }
 START_TIMEOUT_S = 120
 README_SERVER = """\
@@ -167,6 +168,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("page", type=Path)
     parser.add_argument("--server", action="store_true")
+    parser.add_argument("--before", default="", help="shell commands to run first")
     parser.add_argument("--from", type=int, default=0, help="leave out as many blocks at the beginning", dest="first")
     arguments = parser.parse_args()
     reader = Reader()
@@ -174,6 +176,7 @@ def main() -> int:
     try:
         if arguments.server:
             reader.follow(Block("sh", README_SERVER))
+        reader.follow(Block("sh", arguments.before))
         for block in blocks(arguments.page)[arguments.first :]:
             place = f"the block that ends in line {block.line}"
             if block.reason:

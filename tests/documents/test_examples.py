@@ -27,6 +27,7 @@ CLUSTER = ("mariadbd", "mariadb-backup", "etcd")
 NEEDS = {
     "README.md": CLUSTER,
     "cluster.md": CLUSTER,
+    "cluster-shards.md": CLUSTER,
     "backup.md": CLUSTER,
     "accounts.md": ("mariadb-dump",),
     "from-mysql.md": ("mariadb-dump",),
@@ -40,8 +41,8 @@ TYPED = ("sh", "sql", "python")
 ALONE = ["unshare", "--net", "--pid", "--mount-proc", "--fork", "--kill-child"]
 
 
-def follow(page: Path, directory: Path, *options: str, node_module: Path | None = None) -> str:
-    """Run all examples of a page and return the output."""
+def follow(page: Path, directory: Path, *options: str, node_module: Path | None = None, files: Path | None = None) -> str:
+    """Run all examples of a page and return the output. The working directory is empty, or a copy of `files`."""
     if shutil.which("ip") is None or subprocess.run([*ALONE, "true"], capture_output=True, check=False).returncode:
         pytest.skip("this user cannot have a network of its own (unshare --net)")
     missing = [program for program in NEEDS.get(page.name, ()) if not shutil.which(program, path=SYSTEM_PATH)]
@@ -49,6 +50,9 @@ def follow(page: Path, directory: Path, *options: str, node_module: Path | None 
         pytest.skip(f"not installed: {', '.join(missing)}")
     (directory / "bin").mkdir()
     (directory / "empty").mkdir()
+    if files:
+        left_by_runs = shutil.ignore_patterns("data", "auditor", "delivery", "cookies", "node_modules", ".password")
+        shutil.copytree(files, directory / "empty", ignore=left_by_runs, dirs_exist_ok=True)
     if node_module:
         (directory / "node_modules").mkdir()
         (directory / "node_modules" / "fauna-db").symlink_to(node_module)

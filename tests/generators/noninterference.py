@@ -1,10 +1,11 @@
 """Non-interference test: what an account may not see has no effect on its answers, and its writes have none on that.
 
-    python -m tests.generators.noninterference --seed 1 --statements 100000 [--shards 4 | --query-node | --port PORT]
+    python -m tests.generators.noninterference --seed 1 --statements 100000 [--shards 4 | --query-node | --port PORT] [--api]
 
 A seed decides the account's statements and two worlds that differ only in what is hidden from it.  The statements run in one world
 after the other, on the same server and under the same names.  Rows, column names, affected rows, errors and warnings must be equal,
 no answer may have a hidden text, and root must find the hidden part unchanged.  A failure is shrunk to a short script.
+With --api, the account sends its statements through the HTTP API, and the whole response is compared.
 
 Left out, as documented exceptions: unique and foreign keys (hidden rows have the same keys in both worlds wherever the account
 writes), TRUNCATE and DROP of a shared table, AUTO_INCREMENT, relevance scores, optimizer statistics, status counters, times, and
@@ -26,6 +27,7 @@ from typing import Any
 
 import pymysql
 
+from tests.api.client import Client
 from tests.generators import noninterference_statements as statements
 from tests.generators.noninterference_statements import MARKER, OTHER, ROLES, USER, Step
 from tests.generators.shrinking import shrink
@@ -57,7 +59,44 @@ def _comparable(names: list[str], rows: Sequence[tuple[Any, ...]]) -> list[str]:
     return sorted(map(repr, rows))
 
 
-def answer(link: pymysql.Connection[Any], sql: str) -> str:
+class ApiSession:
+    """A session of the account at the HTTP API."""
+
+    def __init__(self, http_port: int) -> None:
+        self._client = Client(http_port).logged_in(USER, PASSWORD)
+        self._session = self._client.session(database="ni")
+
+    def _page(self, sql: str) -> dict[str, Any]:
+        page = self._client.query(sql, session=self._session, rows=10_000, inline_errors=True)
+        assert page["cursor"] is None
+        return page
+
+    def answer(self, sql: str) -> str:
+        page = self._page(sql)
+        if page["error"] is not None:
+            return _TIME.sub("<time>", f"ERROR {(page['error']['errno'], page['error']['message'])}")
+        parts = [str((page["in_transaction"], page["database"]))]
+        for result in page["results"]:
+            names = [column["name"] for column in result["columns"] or ()]
+            texts = [
+                tuple(
+                    bytes.fromhex(cell) if cell and column["binary"] else cell
+                    for cell, column in zip(row, result["columns"], strict=True)
+                )
+                for row in result["rows"]
+            ]
+            parts.append(str(result | {"rows": _comparable(names, texts)}))
+        if page["results"][-1]["warnings"]:
+            parts.append(str(sorted(self._page("SHOW WARNINGS")["results"][0]["rows"])))
+        return _TIME.sub("<time>", " ".join(parts))
+
+    def close(self) -> None:
+        self._client.ok("DELETE", f"/api/sessions/{self._session}")
+
+
+def answer(link: pymysql.Connection[Any] | ApiSession, sql: str) -> str:
+    if isinstance(link, ApiSession):
+        return link.answer(sql)
     cursor, parts = link.cursor(), []
     try:
         cursor.execute(sql)
@@ -77,7 +116,8 @@ def answer(link: pymysql.Connection[Any], sql: str) -> str:
 class Subject:
     """A server or a query node, on which the worlds are made."""
 
-    def __init__(self, port: int, *, is_query_node: bool) -> None:
+    def __init__(self, port: int, *, is_query_node: bool, http_port: int | None = None) -> None:
+        self._http_port = http_port
         self._port = port
         self._is_query_node = is_query_node
         self._root = self._connect("root")
@@ -114,7 +154,7 @@ class Subject:
         for sql in statements.setup(seed, world, encrypts=self._encrypts):
             self._as_root(sql)
         hidden, found = self._hidden_part(), []
-        with closing(self._connect(USER, "ni")) as link:
+        with closing(self._connect(USER, "ni") if self._http_port is None else ApiSession(self._http_port)) as link:
             for sql in statements.OPENING:
                 answer(link, sql)
             for step in (*steps, Step(None)):
@@ -142,11 +182,12 @@ def first_failure(subject: Subject, seed: int, steps: Sequence[Step], report: Re
 
 
 def run(
-    port: int, seed: int, count: int, *, failures_max: int = 1, shrink_attempts: int = 30, is_query_node: bool = False
-) -> Report:
-    """Run `count` statements in both worlds, and print the progress and each failure."""
+    port: int, seed: int, count: int, *, failures_max: int = 1, shrink_attempts: int = 30, is_query_node: bool = False,
+    http_port: int | None = None,
+) -> Report:  # fmt: skip
+    """Run `count` statements in both worlds, and print the progress and each failure. With `http_port`, use the API."""
     report = Report()
-    with closing(Subject(port, is_query_node=is_query_node)) as subject:
+    with closing(Subject(port, is_query_node=is_query_node, http_port=http_port)) as subject:
         while report.statements < count and len(report.failures) < failures_max:
             steps = statements.steps_of(seed, min(STATEMENTS_PER_SEED, count))
             found = first_failure(subject, seed, steps, report)
@@ -182,7 +223,7 @@ def own_server(shards: int) -> Iterator[Server]:
     """Start a server that has a master key."""
     with tempfile.NamedTemporaryFile("w") as key:
         Path(key.name).write_text("ab" * 32)
-        with faunadb.start("--shards", str(shards), "--master-key-file", key.name) as server:
+        with faunadb.start("--shards", str(shards), "--master-key-file", key.name, "--api-requests-per-s", "0") as server:
             yield server
 
 
@@ -196,18 +237,22 @@ def main(argv: Sequence[str] | None = None) -> int:
     where.add_argument("--shards", type=int, default=1, help="start a server with this many shards")
     where.add_argument("--query-node", action="store_true", help="start a query node and a MariaDB")
     where.add_argument("--port", type=int, help="use a running test server or query node")
+    parser.add_argument("--api", action="store_true", help="send the account's statements through the HTTP API")
     options = parser.parse_args(argv)
+    if options.api and (options.port or options.query_node):
+        parser.error("--api starts its own server")
     with ExitStack() as stack:
         if options.query_node:
             options.port = stack.enter_context(cluster(stack.enter_context(mariadb.start()))).node.port
-        port = options.port or stack.enter_context(own_server(options.shards)).port
+        server = None if options.port else stack.enter_context(own_server(options.shards))
         report = run(
-            port,
+            options.port or server.port,
             options.seed,
             options.statements,
             failures_max=options.failures,
             shrink_attempts=options.shrink,
             is_query_node=options.query_node,
+            http_port=faunadb.http_port(server) if options.api else None,
         )
     print(f"{report.statements} statements in both worlds, {report.answered} without an error: {len(report.failures)} failures")
     return 1 if report.failures else 0

@@ -225,7 +225,7 @@ GRAMMAR: dict[str, list[str]] = {
         "DROP TABLE <far>",
         "CREATE OR REPLACE TABLE ni_own.child (a INT REFERENCES ni_hr.staff (pay))",
         "GRANT SELECT ON <any_table> TO CURRENT_USER",
-        "FLASHBACK TABLE <any_table> TO TIMESTAMP @then",
+        "FLASHBACK TABLE <any_table> TO TIMESTAMP @then", "FLASHBACK TABLE <any_table> TO TIMESTAMP @then DRY RUN",
     ],
     "security": ["", "SQL SECURITY INVOKER"],
     "any_table": ["<secured>", "<far>", "ni_hr.staff", "ni_hr.vault"],

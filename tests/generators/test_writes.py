@@ -9,7 +9,7 @@ import pytest
 from tests.generators import writes
 from tests.generators.shrinking import shrink
 from tests.harness import Server, faunadb, mariadb
-from tests.router.cluster import cluster
+from tests.router.cluster import cluster, sharded_cluster
 
 
 @pytest.fixture(scope="module")
@@ -35,6 +35,14 @@ def test_writes_agree_through_a_query_node(mariadb_server: Server, faunadb_serve
     with mariadb.start() as behind, cluster(behind) as group:
         group.node.query(f"SET GLOBAL plan_all_statements = {plans_all}")
         report = writes.run([mariadb_server.port, faunadb_server.port, group.node.port], 1, 3000, differences_max=1)
+    assert not report.differences, str(report.differences[0])
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("shards", [2, 3])
+def test_writes_agree_on_a_cluster_with_several_shards(mariadb_server: Server, faunadb_server: Server, shards: int) -> None:
+    with sharded_cluster(shards) as group:
+        report = writes.run([mariadb_server.port, faunadb_server.port, group.node.port], shards * 100, 3000, differences_max=1)
     assert not report.differences, str(report.differences[0])
 
 

@@ -13,7 +13,7 @@ from tests.harness.replay import differences
 
 @pytest.mark.parametrize("shards", [pytest.param(1, marks=pytest.mark.long), 4])
 @pytest.mark.parametrize(
-    "step", [pytest.param(8, id="sample"), pytest.param(1, id="all", marks=[pytest.mark.long, pytest.mark.timeout(900)])]
+    "step", [pytest.param(16, id="sample"), pytest.param(1, id="all", marks=[pytest.mark.long, pytest.mark.timeout(900)])]
 )
 def test_the_golden_suite(tmp_path: Path, shards: int, step: int) -> None:
     with faunadb.start("--shards", str(shards), data=tmp_path / "data") as server:

@@ -262,7 +262,7 @@ STRINGS: Final = (
         ("SELECT id FROM t WHERE la = {}", "'a'", STRINGS),
     ],
 )
-@pytest.mark.parametrize("names", ["utf8mb4", "gbk"])
+@pytest.mark.parametrize("names", [pytest.param("utf8mb4", marks=pytest.mark.long), "gbk"])
 def test_a_text_that_is_nearly_the_same(
     servers: tuple[Server, Server], names: str, text: str, usual: str, others: tuple[str, ...]
 ) -> None:

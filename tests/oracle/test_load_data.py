@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import threading
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pytest
@@ -37,3 +39,26 @@ def test_set_reads_loaded_fields_as_their_columns(mariadb_server: Server, faunad
             found.append(cursor.fetchall())
             cursor.execute("DROP DATABASE loaded_columns")
     assert found[0] == found[1]
+
+
+def test_ddl_on_other_tables_does_not_fail_a_load(faunadb_server: Server, tmp_path: Path) -> None:
+    file = tmp_path / "rows.tsv"
+    file.write_text("1\n2\n3\n")
+    done = threading.Event()
+
+    def define(database):
+        with faunadb_server.connect(database=database) as connection, connection.cursor() as cursor:
+            while not done.is_set():
+                cursor.execute("CREATE OR REPLACE TABLE other (a INT)")
+
+    with faunadb_server.database("loads") as name, ThreadPoolExecutor(1) as pool:
+        with faunadb_server.connect(database=name, local_infile=True) as connection, connection.cursor() as cursor:
+            cursor.execute("CREATE TABLE t (a INT)")
+            defining = pool.submit(define, name)
+            try:
+                counts = [cursor.execute("LOAD DATA LOCAL INFILE %s INTO TABLE t", (str(file),)) for _ in range(40)]
+            finally:
+                done.set()
+        defining.result()
+        assert counts == [3] * 40
+        assert faunadb_server.query("SELECT COUNT(*) FROM t", database=name) == ((120,),)

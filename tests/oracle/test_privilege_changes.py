@@ -177,10 +177,14 @@ def test_a_foreign_key_does_not_tell_of_hidden_tables(faunadb_server: Server) ->
         with closing(connected(faunadb_server)) as somebody:
             told = "Cannot delete or update a parent row: a foreign key constraint fails"
             assert outcome(somebody, "DELETE FROM shop.item WHERE id = 1") == (1451, told)
+            run(somebody, "DELETE IGNORE FROM shop.item WHERE id = 1")
+            assert rows(somebody, "SHOW WARNINGS") == [("Warning", 1451, told)]
             assert outcome(somebody, "TRUNCATE TABLE shop.item") == (
                 1701,
                 "Cannot truncate a table referenced in a foreign key constraint",
             )
             run(root, "GRANT SELECT ON shop.part TO somebody")
             assert "`secret`" in outcome(somebody, "DELETE FROM shop.item WHERE id = 1")[1]
+            run(somebody, "DELETE IGNORE FROM shop.item WHERE id = 1")
+            assert "`secret`" in str(rows(somebody, "SHOW WARNINGS"))
         run(root, "DROP DATABASE shop", "DROP DATABASE other", "DROP USER somebody, maker")

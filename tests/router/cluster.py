@@ -4,27 +4,28 @@ from __future__ import annotations
 
 import asyncio
 import functools
+import json
 import subprocess
 import sys
 import tempfile
 import threading
-from collections.abc import Iterator
-from contextlib import contextmanager
+from collections.abc import Iterator, Sequence
+from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 import pymysql
 
 from fauna.cluster.tls import server_context
 from fauna.cluster.topology import Group, Member, State
-from tests.harness import faunadb
+from tests.harness import faunadb, mariadb
 from tests.harness.server import PASSWORD, Server, free_port
 from tests.router.fake_proxy import TestBackend
 
 
-class Cluster:
-    """A MariaDB server, a query node and the fake proxy between them, whose `slam` and `open_again` simulate a failover."""
+class FakeGroup:
+    """A MariaDB server and its fake proxy, whose `slam` and `open_again` simulate a failover."""
 
-    def __init__(self, server: Server, directory: Path, certificates: Path | None = None) -> None:
+    def __init__(self, server: Server, directory: Path, certificates: Path | None = None, shard: int = 0) -> None:
         """Set up the parts.  certificates: those of the proxy and the query nodes, or None for no TLS."""
         self._certificates = certificates
         self.server = server
@@ -34,9 +35,9 @@ class Cluster:
         self.backend = TestBackend((server.host, server.port, "root", PASSWORD), certificates and server_context(certificates))
         self._port = self._run(self.backend.listen())
         self._epoch = 0
+        self._file = directory / (f"group-{shard}" if shard else "group")
         self.publish(State.OPEN)
         server.query("CREATE OR REPLACE DATABASE fauna_cluster")  # as an agent makes it
-        self.node = self.start_node("query1")
 
     def _run(self, work):  # type: ignore[no-untyped-def]
         return asyncio.run_coroutine_threadsafe(work, self._loop).result(30)
@@ -46,9 +47,9 @@ class Cluster:
         self._epoch += 1
         member = Member(f"127.0.0.1:{self._port}", f"127.0.0.1:{self.server.port}")
         group = Group("test", self._epoch, state, "node1", 1, dict.fromkeys(["node1", "node2"][: 1 + with_replica], member))
-        written = self.directory / "group.new"
+        written = self._file.with_suffix(".new")
         written.write_bytes(group.to_json())
-        written.rename(self.directory / "group")
+        written.rename(self._file)
 
     def slam(self) -> None:
         """The primary dies."""
@@ -75,6 +76,25 @@ class Cluster:
         self.backend.open = True
         self.publish(State.OPEN)
 
+    def close(self) -> None:
+        self._loop.call_soon_threadsafe(self._loop.stop)
+
+
+class Cluster(FakeGroup):
+    """A query node in front of a fake group, which is shard 0, and of one more for each of `others`."""
+
+    def __init__(self, server: Server, directory: Path, certificates: Path | None = None, others: Sequence[Server] = ()) -> None:
+        if others:
+            (directory / "shards").write_text(json.dumps({"format": 1, "count": len(others) + 1}))
+        super().__init__(server, directory, certificates)
+        self.shards = [self, *[FakeGroup(each, directory, certificates, shard) for shard, each in enumerate(others, 1)]]
+        self.node = self.start_node("query1")
+
+    def add_group(self, server: Server) -> None:
+        """Provide a replica group to which resharding can move rows."""
+        self.shards.append(FakeGroup(server, self.directory, self._certificates, len(self.shards)))
+        (self.directory / "shards").write_text(json.dumps({"format": 1, "count": len(self.shards)}))
+
     def start_node(self, name: str, **environment: str) -> Server:
         port = free_port()
         places = [str(self.directory / "group"), str(self.directory / name), str(port), str(self._certificates or "")]
@@ -91,7 +111,8 @@ class Cluster:
 
     def close(self) -> None:
         self.node.stop()
-        self._loop.call_soon_threadsafe(self._loop.stop)
+        for shard in self.shards:
+            FakeGroup.close(shard)
 
 
 def _answers(server: Server) -> bool:
@@ -103,10 +124,18 @@ def _answers(server: Server) -> bool:
 
 
 @contextmanager
-def cluster(server: Server, certificates: Path | None = None) -> Iterator[Cluster]:
+def cluster(server: Server, certificates: Path | None = None, others: Sequence[Server] = ()) -> Iterator[Cluster]:
     with tempfile.TemporaryDirectory(prefix="fauna-relay-") as directory:
-        found = Cluster(server, Path(directory), certificates)
+        found = Cluster(server, Path(directory), certificates, others)
         try:
             yield found
         finally:
             found.close()
+
+
+@contextmanager
+def sharded_cluster(shards: int) -> Iterator[Cluster]:
+    """Run a query node in front of new MariaDB servers that have a data node's client-visible settings."""
+    with ExitStack() as stack:
+        first, *others = [stack.enter_context(mariadb.start("--innodb-snapshot-isolation=ON")) for _ in range(shards)]
+        yield stack.enter_context(cluster(first, others=others))

@@ -18,15 +18,21 @@ class GroupFile(Coordinator):
     def read(self, name: str) -> Versioned | None:
         if name == "query/old":
             return Versioned(b'{"address": "127.0.0.1:1"}', 1)
-        return Versioned(self._path.read_bytes(), self._path.stat().st_mtime_ns) if self._path.exists() else None
+        path = self._file(name)
+        return Versioned(path.read_bytes(), path.stat().st_mtime_ns) if path.exists() else None
+
+    def _file(self, name: str) -> Path:
+        """Shard K's group is in `group-K` beside shard 0's, and the number of shards in `shards`."""
+        is_own = name == "shards" or name.startswith("group/") and name != "group/0"
+        return self._path.with_name(name.replace("/", "-")) if is_own else self._path
 
     def watch(self, name: str, changed: Callable[[], None]) -> Callable[[], None]:
         def look() -> None:
-            seen = 0
+            seen, path = 0, self._file(name)
             while not self._closed:
                 time.sleep(0.05)
-                if self._path.exists() and self._path.stat().st_mtime_ns != seen:
-                    seen = self._path.stat().st_mtime_ns
+                if path.exists() and path.stat().st_mtime_ns != seen:
+                    seen = path.stat().st_mtime_ns
                     changed()
 
         threading.Thread(target=look, daemon=True).start()

@@ -7,7 +7,7 @@ from contextlib import ExitStack
 
 import pytest
 
-from fauna.server.query_node import SHARED_MAX
+from fauna.router.shards.groups import SHARED_MAX
 from tests.router.cluster import Cluster
 from tests.router.test_statements import run
 

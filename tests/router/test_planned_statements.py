@@ -203,3 +203,13 @@ def test_an_autocommit_write_locks_what_it_reads(group: Cluster, client: pymysql
     with ThreadPoolExecutor(4) as threads:
         list(threads.map(write, range(4)))
     assert rows(client, "SELECT MAX(n) FROM t") == ((32,),)
+
+
+def test_a_key_that_ignore_has_refused_still_belongs_to_its_own_row(client: pymysql.Connection) -> None:
+    with client.cursor() as cursor:
+        cursor.execute("CREATE TABLE refused (a VARCHAR(8), b INT, PRIMARY KEY (a, b))")
+        cursor.execute("INSERT INTO refused VALUES ('x', 3), ('x', 4)")
+        cursor.execute("SET plan_all_statements = ON")
+        assert cursor.execute("UPDATE IGNORE refused SET b = b + 1 ORDER BY a, b") == 1
+        cursor.execute("SELECT b FROM refused ORDER BY b")
+        assert cursor.fetchall() == ((3,), (5,))

@@ -11,7 +11,7 @@ from contextlib import contextmanager
 import pytest
 
 from fauna import native
-from fauna.server.query_node import SHARED_MAX
+from fauna.router.shards.groups import SHARED_MAX
 from fauna.session.status.session_counters import RELAYED
 from fauna.wire import protocol
 from fauna.wire.offload import STREAK_MAX, STREAK_MIN, WORTH_IT

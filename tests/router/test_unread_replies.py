@@ -18,6 +18,8 @@ from tests.router.cluster import Cluster
 
 
 class FixedPrimary:
+    shard = 0
+
     def __init__(self, cluster: Cluster) -> None:
         self.group = Group.from_json((cluster.directory / "group").read_bytes())
         self.address = self.group.members["node1"].address

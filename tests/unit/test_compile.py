@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import ast
+import os
 import subprocess
 import sys
 from pathlib import Path
@@ -167,3 +168,21 @@ def test_no_private_attribute_becomes_a_word_of_c() -> None:
         ]
         found += [(path, name) for name in attributes if name.removeprefix("_") in words and name.startswith("_")]
     assert found == []
+
+
+@pytest.mark.parametrize("options", [(), ("--native",)])
+@pytest.mark.parametrize(("demanded", "status"), [("", 0), ("1", 1)])
+def test_a_failed_build_is_an_error_only_if_it_was_demanded(
+    tmp_path: Path, options: tuple[str, ...], demanded: str, status: int
+) -> None:
+    script = tmp_path / "tools" / "compile.py"
+    script.parent.mkdir()
+    script.write_text((ROOT / "tools" / "compile.py").read_text().replace("build(SOURCES, MODULES)", "sys.exit('broken')"))
+    native = tmp_path / "src" / "fauna" / "native"
+    native.mkdir(parents=True)
+    (native / "library.c").write_text("broken")
+    done = subprocess.run(
+        [sys.executable, script, *options], env={**os.environ, "FAUNA_COMPILE": demanded}, capture_output=True, text=True
+    )
+    assert (done.returncode, "not compiled" in done.stdout) == (status, True)
+    assert ("broken" in done.stderr) == (status == 1 and not compiling.obstacle())

@@ -86,3 +86,28 @@ def test_broken_keys_are_named_and_the_advice_repairs_them(data: Path, capsys: p
         ):  # fmt: skip
             cursor.execute(sql)
         assert not wrong(data, capsys)
+
+
+def test_misplaced_rows_are_named_and_the_advice_repairs_them(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    data = tmp_path / "data"
+    keys = {"INT": "seq", "BIGINT UNSIGNED": "seq", "VARCHAR(9)": "CONCAT('Ké', seq)", "DECIMAL(30, 2)": "seq / 4",
+            "DATETIME": "'2020-01-01' + INTERVAL seq HOUR", "VARBINARY(9)": "CHAR(seq)"}  # fmt: skip
+    numbers = "WITH RECURSIVE n (seq) AS (SELECT 1 UNION ALL SELECT seq + 1 FROM n WHERE seq < 40)"
+    with faunadb.start("--shards", "4", data=data) as server:
+        server.query("CREATE DATABASE d")
+        for number, (sql_type, value) in enumerate(keys.items()):
+            server.query(f"CREATE TABLE d.t{number} (k {sql_type}, v INT) PARTITION BY KEY (k{', v' * (number % 2)})")
+            server.query(f"INSERT INTO d.t{number} {numbers} SELECT IF(seq = 1, NULL, {value}), seq FROM n")
+    assert not wrong(data, capsys)
+
+    (key,), *_ = in_file(data, 1, "t0", "SELECT c1 FROM {t} WHERE c1 IS NOT NULL")
+    moved = len(in_file(data, 2, "t0", f"UPDATE {{t}} SET c1 = {key} RETURNING 1"))
+    [(detail, finding)] = wrong(data, capsys).items()
+    assert detail == f"{moved} rows of `d`.`t0` are on the wrong shard, so lookups by `k` miss them"
+    assert finding["rows"] == [f"`k` = {key}"] * moved
+
+    with faunadb.start(data=data) as server:
+        for sql in ("CREATE TABLE new LIKE t0", "INSERT INTO new SELECT * FROM t0", "DROP TABLE t0", "RENAME TABLE new TO t0"):
+            server.query(sql, database="d")
+        assert server.query(f"SELECT COUNT(*) FROM d.t0 WHERE k = {key}") == ((moved + 1,),)
+    assert not wrong(data, capsys)

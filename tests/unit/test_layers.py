@@ -20,9 +20,9 @@ LAYERS = """
     cli
     dialects database aio
     demo
-    importing exporting
     server
     web
+    importing exporting
     router
     wire
     client

@@ -39,6 +39,17 @@ class Name(NamedTuple):
         return f"'{self.user}'@'{self.host}'" if self.host else f"'{self.user}'"
 
 
+class ApiToken(NamedTuple):
+    """A stored API token (see `api_tokens`). The times are in seconds since 1970."""
+
+    id: str
+    name: str
+    scope: str
+    created_s: int
+    expires_s: int
+    verifier: str
+
+
 @dataclass(frozen=True, slots=True)
 class Document:
     """The stored properties of an account or role, apart from its password.
@@ -51,6 +62,7 @@ class Document:
     previous      password history, if reuse is restricted: the time and hash of each password, latest first
     retained      the hash of a secondary password that is also accepted; "" for none
     until_flush   whether FLUSH PRIVILEGES or a restart discards the secondary password
+    tokens        its API tokens
     """
 
     grants: Grants = Grants()
@@ -61,6 +73,7 @@ class Document:
     proxies: Mapping[Name, bool] = field(default_factory=dict)
     retained: str = ""
     until_flush: bool = False
+    tokens: tuple[ApiToken, ...] = ()
 
 
 DEFAULT_ROOT_DOCUMENT: Final = Document(Grants(EVERYTHING))

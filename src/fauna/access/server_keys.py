@@ -6,6 +6,7 @@ import datetime
 import ipaddress
 import os
 import ssl
+from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
@@ -36,39 +37,51 @@ class Keys:
     rsa_key: rsa.RSAPrivateKey
 
 
-def load_keys(directory: Path, certificate: str = "", key: str = "", authority: str = "") -> Keys:
+def load_keys(directory: Path, certificate: str = "", key: str = "", authority: str = "", names: Sequence[str] = ()) -> Keys:
     """Load the keys of the server whose data is in `directory`, generating missing ones there with owner-only permissions.
 
-    `certificate` and `key` name the user's own PEM files, and `authority` the CA of client certificates.  Raise StartError if
-    a file cannot be read or written.
+    `certificate` and `key` name the user's own PEM files, and `authority` the CA of client certificates.  `names` are the
+    hosts of a generated certificate besides localhost; it is replaced if it has others.  Raise StartError if a file cannot be
+    read or written.
     """
     try:
         if bool(certificate) != bool(key):
             raise StartError("tls_cert and tls_key must be given together")
         if not certificate:
             certificate, key = str(directory / CERTIFICATE_FILE), str(directory / KEY_FILE)
-            if not (os.path.exists(certificate) and os.path.exists(key)) or _is_over(Path(certificate)):
-                _make_certificate(Path(certificate), Path(key))
+            if not (os.path.exists(certificate) and os.path.exists(key)) or _is_over(Path(certificate), names):
+                _make_certificate(Path(certificate), Path(key), names)
         return Keys(TlsFiles(certificate, key, authority), _rsa_key(directory / RSA_KEY_FILE))
     except (OSError, ssl.SSLError, ValueError) as problem:
         hint = "check tls_cert, tls_key and tls_ca; omit the first two to have a certificate and key generated"
         raise StartError(f"cannot use the TLS keys: {problem}", hint) from None
 
 
-def _is_over(certificate: Path) -> bool:
-    """Return whether the certificate was generated here and is expiring, or is not valid yet because the clock was wrong."""
+def _is_over(certificate: Path, names: Sequence[str]) -> bool:
+    """Return whether the certificate was generated here, and is not valid for long or has other names than the chosen ones."""
     found = x509.load_pem_x509_certificate(certificate.read_bytes())
-    return found.issuer == found.subject == _OWN_NAME and bool(problem_of(certificate))
+    if not found.issuer == found.subject == _OWN_NAME:
+        return False
+    if problem_of(certificate):
+        return True
+    return bool(names) and set(found.extensions.get_extension_for_class(x509.SubjectAlternativeName).value) != set(_hosts(names))
 
 
-def _make_certificate(certificate: Path, key: Path) -> None:
+def alternative_name(host: str) -> x509.GeneralName:
+    """Return a host name or an IP address as a certificate stores it."""
+    try:
+        return x509.IPAddress(ipaddress.ip_address(host))
+    except ValueError:
+        return x509.DNSName(host)
+
+
+def _hosts(names: Sequence[str]) -> list[x509.GeneralName]:
+    return list(dict.fromkeys(alternative_name(name.lower()) for name in ("localhost", "127.0.0.1", "::1", *names)))
+
+
+def _make_certificate(certificate: Path, key: Path, names: Sequence[str] = ()) -> None:
     private_key = ec.generate_private_key(ec.SECP256R1())
     now = datetime.datetime.now(datetime.UTC)
-    names = [
-        x509.DNSName("localhost"),
-        x509.IPAddress(ipaddress.ip_address("127.0.0.1")),
-        x509.IPAddress(ipaddress.ip_address("::1")),
-    ]
     made = (
         x509.CertificateBuilder()
         .subject_name(_OWN_NAME)
@@ -77,7 +90,7 @@ def _make_certificate(certificate: Path, key: Path) -> None:
         .serial_number(x509.random_serial_number())
         .not_valid_before(now - datetime.timedelta(days=1))
         .not_valid_after(now + datetime.timedelta(days=_VALID_DAYS))
-        .add_extension(x509.SubjectAlternativeName(names), critical=False)
+        .add_extension(x509.SubjectAlternativeName(_hosts(names)), critical=False)
         .add_extension(x509.BasicConstraints(ca=True, path_length=0), critical=True)
         .sign(private_key, hashes.SHA256())
     )

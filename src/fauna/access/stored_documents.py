@@ -11,7 +11,7 @@ import json
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
-from fauna.access.acl import DEFAULT_ROOT_DOCUMENT, AclSnapshot, Document, Name
+from fauna.access.acl import DEFAULT_ROOT_DOCUMENT, AclSnapshot, ApiToken, Document, Name
 from fauna.access.privilege_names import EVERYTHING
 from fauna.access.privileges import GRANT_OPTION, Grants, Privileges
 from fauna.catalog.schema import ScriptLine
@@ -76,6 +76,7 @@ def dump(document: Document) -> str:
         "proxies": [[*name, may_grant] for name, may_grant in document.proxies.items()],
         "retained": document.retained,
         "until_flush": document.until_flush,
+        "tokens": document.tokens,
     }
     return json.dumps({key: value for key, value in saved.items() if value}, ensure_ascii=False, separators=(",", ":"))
 
@@ -97,5 +98,5 @@ def document_of(saved: dict[str, Any]) -> Document:
     proxies = {Name(user, host): bool(may_grant) for user, host, may_grant in saved.get("proxies", ())}
     return Document(
         grants, saved.get("roles", {}), saved.get("default_role", ""), saved.get("options", {}), previous, proxies,
-        saved.get("retained", ""), saved.get("until_flush", False),
+        saved.get("retained", ""), saved.get("until_flush", False), tuple([ApiToken(*each) for each in saved.get("tokens", ())]),
     )  # fmt: skip

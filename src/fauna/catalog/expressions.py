@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from typing import Final
+from dataclasses import replace
+from typing import Final, cast
 
 from fauna.errors import error
 from fauna.parser import ast
@@ -20,6 +21,17 @@ def names_in(expr: ast.Expr) -> list[str]:
 
 def has_subquery(expr: ast.Expr) -> bool:
     return any(isinstance(node, ast.Query) for node in walk(expr))
+
+
+def with_sequences_in(expr: ast.Expr, database: str) -> ast.Expr:
+    """Qualify the names of sequences that have no database."""
+
+    def qualified(node: object) -> object:
+        if isinstance(node, (ast.NextValue, ast.SetValue)) and not node.sequence.schema:
+            return replace(node, sequence=replace(node.sequence, schema=database))
+        return node
+
+    return cast(ast.Expr, rebuilt(expr, qualified)) if database else expr
 
 
 def rename_columns(expr: ast.Expr, names: Mapping[str, str]) -> ast.Expr:

@@ -85,10 +85,11 @@ def naming(problem: SqlError, table: Table, key: ForeignKey) -> SqlError:
 def is_enforced_by_query_node(catalog: Catalog, table: Table, key: ForeignKey) -> bool:
     """Return whether the query node, rather than triggers, enforces this key.
 
-    That is so if the child or the parent is not entirely on the first shard, or if the key cascades to such a key.
+    That is so if the child or the parent is not entirely on the first shard, or if the key cascades to such a key.  The
+    servers of a sharded cluster have no foreign keys at all.
     """
-    if catalog.slots.shards == 1:
-        return False
+    if catalog.slots.shards == 1 or catalog.on_cluster:
+        return catalog.slots.shards > 1
     seen: set[tuple[int, int]] = set()
     ahead = [(table, key)]
     while ahead:

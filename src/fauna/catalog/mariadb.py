@@ -6,6 +6,7 @@ from functools import lru_cache
 from typing import Final
 
 from fauna.catalog.collation_revisions import public_name
+from fauna.catalog.placement import Placement, placement_of
 from fauna.catalog.schema import Catalog, Table, View
 from fauna.parser import ast, parse
 from fauna.parser.trees import walk
@@ -14,7 +15,11 @@ from fauna.sqltypes import BLOBS, TEXTS, Kind
 SHARED: Final = "fauna_cluster"
 """The internal database of agents and query nodes in the replica group."""
 ROW_KEY: Final = "fauna_row"
-"""The invisible BINARY(16) key column of a table with `row_key`.  MariaDB fills it, and `Table.columns` does not list it."""
+"""The invisible BINARY(16) key column of a table with `row_key`.  `Table.columns` does not list it.
+
+With one shard MariaDB fills it.  With several the query node does, and its first eight bytes are the row's hidden id."""
+FROZEN: Final = ("", "")
+"""The entry among the changing tables with which DDL on several shards, or resharding, refuses all commits on the others."""
 SUBSTITUTE_COLLATIONS: Final = {
     "utf8mb4_0900_ai_ci": "utf8mb4_unicode_520_nopad_ci",
     "utf8mb4_0900_as_ci": "utf8mb4_uca1400_nopad_as_ci",
@@ -31,8 +36,10 @@ def server_collation(collation: str) -> str:
     return SUBSTITUTE_COLLATIONS.get(name, name)
 
 
-def needs_row_key(table: Table) -> bool:
-    """Tell whether a replica would have no unique key by which to find a changed row."""
+def needs_row_key(table: Table, *, sharded: bool = False) -> bool:
+    """Tell whether a replica would have no unique key by which to find a changed row, or the hidden row id picks its shard."""
+    if sharded and placement_of(table) == Placement("HASH"):
+        return True
     if table.primary_key is not None or table.column(ROW_KEY) is not None:
         return False
     for index in table.indexes:

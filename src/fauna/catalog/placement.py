@@ -65,7 +65,12 @@ def keeps_rows_on_shards(old: Table, new: Table) -> bool:
     before, after = placement_of(old), placement_of(new)
     if before.kind != after.kind or len(before.columns) != len(after.columns):
         return False
-    return all(
+    return all(_keeps_hashes(was, now) for was, now in zip(before.columns, after.columns, strict=True))
+
+
+def _keeps_hashes(was: Column, now: Column) -> bool:
+    if was.nullable > now.nullable or was.auto_increment < now.auto_increment:  # NULL or zero is replaced
+        return False
+    return (
         was.number == now.number and comparison_class(was) == comparison_class(now) and keeps_values(was.sql_type, now.sql_type)
-        for was, now in zip(before.columns, after.columns, strict=True)
     )

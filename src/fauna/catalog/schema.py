@@ -411,6 +411,7 @@ def _age(found: tuple[Table, ForeignKey]) -> tuple[int, int]:
 class Catalog:
     """An immutable version of all definitions.  `slots` maps the rows of sharded tables to shards.
 
+    `on_cluster` is set in a query node's catalog, whose tables are on MariaDB servers.
     `_lookup` is carried from one version to the next, so code that changes `databases` must update it too.
     """
 
@@ -418,6 +419,7 @@ class Catalog:
     next_id: int = 1
     databases: Mapping[str, Database] = field(default_factory=dict)
     slots: SlotMap = ONE_SHARD
+    on_cluster: bool = False
     _lookup: _Lookup | None = field(default=None, compare=False, repr=False)
     _shared: Catalog | None = field(default=None, compare=False, repr=False)
 

@@ -32,11 +32,13 @@ class SlotMap:
     shards   the number of shards, which are numbered from 0; a shard may own no slot
     owners   the shard of each slot
     version  increases by one with each change
+    moving   on a cluster, slots are being moved, so writes record their keys
     """
 
     shards: int
     owners: tuple[int, ...] = field(repr=False)
     version: int = 1
+    moving: bool = False
 
     def __post_init__(self) -> None:
         if not 1 <= self.shards <= SHARDS_MAX:
@@ -55,7 +57,7 @@ class SlotMap:
         """Return the map with additional shards, which own no slots yet."""
         if shards < self.shards:
             raise error("UNKNOWN_ERROR", f"There are already {self.shards} shards")
-        return SlotMap(shards, self.owners, self.version + 1)
+        return SlotMap(shards, self.owners, self.version + 1, self.moving)
 
     def moved(self, slots: Iterable[int], to: int) -> SlotMap:
         """Return the map with these slots assigned to the shard `to`."""
@@ -65,7 +67,7 @@ class SlotMap:
             if not 0 <= slot < SLOTS:
                 raise error("UNKNOWN_ERROR", f"There is no slot {slot}: slots are numbered from 0 to {SLOTS - 1}")
             owners[slot] = to
-        return SlotMap(self.shards, tuple(owners), self.version + 1)
+        return SlotMap(self.shards, tuple(owners), self.version + 1, self.moving)
 
     def must_have(self, shard: int) -> None:
         """Raise error 1105 if the shard does not exist."""
@@ -85,7 +87,8 @@ class SlotMap:
     def to_json(self) -> dict[str, Any]:
         """Return the stored form, in which `runs` lists [first slot, shard]; a run ends where the next begins."""
         runs = [[run.start, owner] for run, owner in self.runs()]
-        return {"hash": HASH_FORMAT, "slots": SLOTS, "version": self.version, "shards": self.shards, "runs": runs}
+        saved = {"hash": HASH_FORMAT, "slots": SLOTS, "version": self.version, "shards": self.shards, "runs": runs}
+        return saved | {"moving": True} if self.moving else saved
 
     @classmethod
     def from_json(cls, saved: Mapping[str, Any]) -> SlotMap:
@@ -99,7 +102,7 @@ class SlotMap:
             raise StartError(f"The slot map is damaged: {json.dumps(saved)[:200]}", "restore it from a backup")
         ends = [first for first, _ in runs[1:]] + [SLOTS]
         owners = [owner for (first, owner), end in zip(runs, ends, strict=True) for _ in range(first, end)]
-        return cls(shards, tuple(owners), saved["version"])
+        return cls(shards, tuple(owners), saved["version"], saved.get("moving", False))
 
 
 def _covers(runs: list[list[int]]) -> bool:

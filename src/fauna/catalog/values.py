@@ -9,6 +9,7 @@ from __future__ import annotations
 import datetime
 import math
 import struct
+import sys
 from collections.abc import Callable
 from decimal import Decimal
 from enum import Enum
@@ -23,6 +24,8 @@ from fauna.sqltypes import (
     BYTES,
     CHARS,
     DATE_TYPE,
+    DECIMAL_DIGITS_MAX,
+    DECIMAL_SCALE_MAX,
     DOUBLE_TYPE,
     FLOATS,
     INT64_MAX,
@@ -308,6 +311,9 @@ def _from_decimal(value: Decimal) -> tuple[SqlType, Stored]:
     assert isinstance(exponent, int)
     scale = max(0, -exponent)
     scaled = int("".join(map(str, digits)) or "0") * 10 ** max(0, exponent)
+    excess = min(scale, max(scale - DECIMAL_SCALE_MAX, len(str(scaled)) - DECIMAL_DIGITS_MAX))
+    if 0 < excess < len(str(scaled)) - sys.float_info.dig:  # round as a literal is rounded, unless a DOUBLE keeps more digits
+        scaled, scale = (scaled + 5 * 10 ** (excess - 1)) // 10**excess, scale - excess
     sql_type = decimal_type(max(len(str(scaled)), scale), scale)
     if len(str(scaled)) > sql_type.length or scale > sql_type.scale:
         return _from_float(float(value))  # more digits than a DECIMAL has: MySQL reads such a literal as a DOUBLE

@@ -77,14 +77,16 @@ class Fields:
         """Take a Merkle path, which is a list of hashes."""
         return tuple([from_hex(f"{self.what}: {name!r}", each, HASH_BYTES) for each in self.items(name, PATH_MAX)])
 
-    def kind(self, kind: str, version: int) -> None:
-        """Take `type` and `version`, and refuse a document of another type or of a later version."""
+    def kind(self, kind: str, *versions: int) -> int:
+        """Take `type` and `version`, refuse a document of another type or version, and return the version."""
         found = self.text("type")
         if found != kind:
             raise ProofError(f"expected {self.what}, got a document of type {found!r}", f"the document's type must be {kind!r}")
         number = self.number("version")
-        if number != version:
-            raise ProofError(f"{self.what} has unsupported format version {number} (expected {version})", "upgrade FaunaDB")
+        if number not in versions:
+            expected = " or ".join(map(str, versions))
+            raise ProofError(f"{self.what} has unsupported format version {number} (expected {expected})", "upgrade FaunaDB")
+        return number
 
     def done(self) -> None:
         if self._left:

@@ -3,15 +3,15 @@
     change  ── RFC 9162 inclusion ──>  root in the block's header  ── block hash ── inclusion ──>  root in the checkpoint
 
 A proof is valid for one tree size, that of the checkpoint it was made for. `consistency` links an earlier checkpoint to a
-later one.
+later one. A proof of version 2 also proves the names of a row change's table and columns (`table_names`).
 
     proof = fauna.verify_proof("proof.json", "checkpoint.json", public_key="…")
-    proof.header.time_us, proof.change.table, proof.change.after
+    proof.header.time_us, proof.change.table_name, proof.change.values_after
 """
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any, Final
 
 from fauna.chain.checkpoint import Checkpoint, PublicKey, ShardHead
@@ -20,10 +20,12 @@ from fauna.chain.document import Fields, Given, ProofError, read_document, write
 from fauna.chain.encoding import KINDS, PRUNED, Header, Malformed, block_hash, decode_change, decode_header, genesis
 from fauna.chain.merkle import in_memory, includes, inclusion_path, leaf_hash
 from fauna.chain.source import ChainSource, subtrees
+from fauna.chain.table_names import ENTRIES, table_names
 from fauna.sqltypes import Stored
 
 TYPE: Final = "fauna-proof"
 VERSION: Final = 1
+NAMED_VERSION: Final = 2
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,6 +35,15 @@ class ChangeProof:
     index: int
     data: bytes
     path: tuple[bytes, ...]
+
+
+@dataclass(frozen=True, slots=True)
+class Naming:
+    """The names that a proof claims, as `TableNames.as_json` gives them, and the proofs of the changes that they follow from."""
+
+    table: Any
+    definition: Proof
+    creation: Proof
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,12 +63,18 @@ class Proof:
     change: ChangeProof | None
     tree_size: int
     path: tuple[bytes, ...]
+    naming: Naming | None = None
 
     def as_json(self) -> dict[str, Any]:
-        change = self.change
+        change, naming = self.change, self.naming
+        names = naming and {
+            "table": naming.table,
+            "definition": naming.definition.as_json(),
+            "creation": naming.creation.as_json(),
+        }
         return {
             "type": TYPE,
-            "version": VERSION,
+            "version": VERSION if naming is None else NAMED_VERSION,
             "database": self.database,
             "shard": self.shard,
             "height": self.height,
@@ -67,6 +84,7 @@ class Proof:
             },
             "tree_size": self.tree_size,
             "path": [each.hex() for each in self.path],
+            **(names or {}),
         }  # fmt: skip
 
     def to_text(self) -> str:
@@ -83,6 +101,12 @@ class ProvedChange:
     key            the row id; 0 where rows are identified only by their values
     before, after  the row's stored values; None if the kind has none
     statement      the statement of a SCHEMA change
+
+    The other fields are None unless the proof has names:
+
+    table_name                   database.table
+    values_before, values_after  the row's Python values by column name
+    defined_us                   the commit time of the definition that the names come from
     """
 
     index: int
@@ -92,6 +116,10 @@ class ProvedChange:
     before: tuple[Stored, ...] | None
     after: tuple[Stored, ...] | None
     statement: str
+    table_name: str | None = None
+    values_before: dict[str, Any] | None = None
+    values_after: dict[str, Any] | None = None
+    defined_us: int | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -133,6 +161,14 @@ def make(database: str, source: ChainSource, height: int, change: int | None, tr
     return Proof(database, source.shard, height, source.header(height), part, tree_size, tuple(path))
 
 
+def with_names(proof: Proof, definition: Proof, creation: Proof) -> Proof:
+    """Add the proofs of the table's definition and creation to the proof of a row change."""
+    assert proof.change is not None and definition.change is not None and creation.change is not None
+    physical, entry = decode_change(proof.change.data).table, decode_change(definition.change.data).row_after
+    names = table_names(physical, entry, decode_change(creation.change.data).statement)
+    return replace(proof, naming=Naming(names.as_json(), definition, creation))
+
+
 def _change_proof(source: ChainSource, height: int, index: int) -> ChangeProof:
     changes = source.changes(height)
     if not 0 <= index < len(changes):
@@ -154,8 +190,14 @@ def _change_proof(source: ChainSource, height: int, index: int) -> ChangeProof:
 
 def parse(given: Given) -> Proof:
     """Parse a proof from a dict, JSON text or a file, without verifying it. Raise ProofError if it is invalid."""
-    fields = Fields("a proof", read_document("a proof", given))
-    fields.kind(TYPE, VERSION)
+    return _parse("a proof", read_document("a proof", given), VERSION, NAMED_VERSION)
+
+
+def _parse(what: str, document: Any, *versions: int) -> Proof:
+    fields, naming = Fields(what, document), None
+    if fields.kind(TYPE, *versions) == NAMED_VERSION:
+        parts = [_parse(f"the {name} in the proof", fields.take(name), VERSION) for name in ("definition", "creation")]
+        naming = Naming(fields.take("table"), *parts)
     proof = Proof(
         fields.text("database"),
         fields.number("shard"),
@@ -164,6 +206,7 @@ def parse(given: Given) -> Proof:
         _parse_change(fields.take("change")),
         fields.number("tree_size"),
         fields.path("path"),
+        naming,
     )
     fields.done()
     return proof
@@ -214,7 +257,26 @@ def check(proof: Proof, checkpoint: Checkpoint) -> VerifiedProof:
         )
     _check_ends(proof, header, found, head)
     change = None if proof.change is None else _check_change(proof.change, header)
+    if proof.naming is not None:
+        change = _check_names(proof.naming, header, change, checkpoint)
     return VerifiedProof(proof.database, found, header, change, checkpoint)
+
+
+def _check_names(naming: Naming, header: Header, change: ProvedChange | None, checkpoint: Checkpoint) -> ProvedChange:
+    definition, creation = check(naming.definition, checkpoint), check(naming.creation, checkpoint)
+    if change is None or definition.change is None or creation.change is None:
+        raise ProofError("a proof with names must prove a change, the table's definition and its creation")
+    if (definition.header.shard, definition.change.table, creation.header.shard) != (0, ENTRIES, header.shard):
+        raise ProofError("the definition in the proof is not from the catalog, or the creation is from another shard")
+    if definition.header.time_us > header.time_us:
+        raise ProofError("the definition in the proof is later than the change")
+    names = table_names(change.table, definition.change.after, creation.change.statement)
+    if naming.table != names.as_json():
+        raise ProofError("the table and column names do not match the proved definition", "the names have been altered")
+    return replace(
+        change, table_name=f"{names.database}.{names.name}", values_before=names.values(change.before),
+        values_after=names.values(change.after), defined_us=definition.header.time_us,
+    )  # fmt: skip
 
 
 def _check_header(proof: Proof) -> Header:

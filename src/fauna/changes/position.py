@@ -54,10 +54,11 @@ def parse(text: str) -> Position | BlockName | None:
     found = _BLOCK.fullmatch(word)
     if found is not None:
         return BlockName(int(found[1]), int(found[2]))
-    return Position(_time_us(word), 0)
+    return Position(parse_time(word), 0)
 
 
-def _time_us(word: str) -> int:
+def parse_time(word: str) -> int:
+    """Parse an ISO 8601 time, in UTC unless it has an offset. Raise error 1236 for anything else."""
     try:
         moment = datetime.fromisoformat(word)
     except ValueError:

@@ -71,7 +71,7 @@ class Told:
     of_table: int = 0
     transaction: str = ""
     ddl: Sequence[TableChange] = ()
-    shape: _Shape | None = None
+    shape: RowShape | None = None
     row_id: int = 0
     before: bytes = b""
     after: bytes = b""
@@ -105,7 +105,7 @@ class TransactionEvents:
         self._before = before
         self._after = after
         self._resets = resets
-        self._shapes: dict[tuple[int, str], _Shape | None] = {}
+        self._shapes: dict[tuple[int, str], RowShape | None] = {}
         self._rebuilt: set[str] = set()  # tables whose rows this transaction rewrote
 
     def told(self) -> Iterator[Told]:
@@ -159,7 +159,7 @@ class TransactionEvents:
 
     # -- rows
 
-    def _rows(self, part: Part) -> Iterator[tuple[Change, Table, _Shape]]:
+    def _rows(self, part: Part) -> Iterator[tuple[Change, Table, RowShape]]:
         """Yield the row changes of user tables."""
         shard = part.header.shard
         for encoded in part.changes():
@@ -170,11 +170,11 @@ class TransactionEvents:
             if shape is not None:
                 yield change, shape.table, shape
 
-    def _told(self, header: Header, change: Change, table: Table, shape: _Shape) -> Told:
+    def _told(self, header: Header, change: Change, table: Table, shape: RowShape) -> Told:
         op = events.READ if change.kind == INSERT and table.physical in self._rebuilt else _OPS[change.kind]
         return Told(op, table, header, shape=shape, row_id=change.key, before=change.before, after=change.after)
 
-    def _shape(self, shard: int, name: str) -> _Shape | None:
+    def _shape(self, shard: int, name: str) -> RowShape | None:
         """Return a table's row decoder; None if the table is internal, is dropped by the end, or is reported by another shard."""
         place = shard, name
         if place not in self._shapes:
@@ -182,7 +182,7 @@ class TransactionEvents:
             if table is None or (shard != SINGLE_SHARD and placement_of(table).kind == "BROADCAST"):
                 self._shapes[place] = None
             else:
-                self._shapes[place] = _Shape(table, self._after.layouts.get(place, ()))
+                self._shapes[place] = RowShape(table, self._after.layouts.get(place, ()))
         return self._shapes[place]
 
     def _netted(self) -> set[str]:
@@ -219,7 +219,7 @@ class TransactionEvents:
             yield Told(op, shape.table, header, shape=shape, row_id=row_id, before=net.before or b"", after=net.after or b"")
 
 
-def _net(netting: Netting, part: int, change: Change, shape: _Shape) -> None:
+def _net(netting: Netting, part: int, change: Change, shape: RowShape) -> None:
     before = shape.key_of(change.before, change.key) if change.before else None
     after = shape.key_of(change.after, change.key) if change.after else None
     if before == after and before is not None:
@@ -244,7 +244,7 @@ def _mask(value: Stored) -> str:
     return MASK
 
 
-class _Shape:
+class RowShape:
     """A decoder for the stored rows of one table on one shard."""
 
     __slots__ = ("_columns", "_key", "_layout", "_row_id", "_width", "is_keyed_by_row_id", "table")
@@ -265,9 +265,9 @@ class _Shape:
         self._row_id = place.get(_ROW_ID, -1)
         self.is_keyed_by_row_id = key is None or table.rowid_column is not None
 
-    def masking(self, names: frozenset[str]) -> _Shape:
+    def masking(self, names: frozenset[str]) -> RowShape:
         """Return a decoder that masks the values of these columns."""
-        masked = _Shape(self.table, self._layout)
+        masked = RowShape(self.table, self._layout)
         masked._columns = [(name, at, _mask if name in names else convert) for name, at, convert in self._columns]
         return masked
 

@@ -47,6 +47,7 @@ COMMANDS: Final = (
     Command("follow", "fauna.cli.follow", "run a read-only copy that follows another server"),
     Command("node", "fauna.cli.node", "run a data node of a cluster: a MariaDB server and its agent"),
     Command("sql", "fauna.cli.sql", "open a SQL shell on a server or a data directory"),
+    Command("console", "fauna.cli.console", "open the web console for a data directory or a server"),
     Command("import", "fauna.cli.import_", "import CSV files, dumps, SQLite files or another server's database"),
     Command("export", "fauna.cli.export", "export tables and databases as CSV, JSON lines, SQL or SQLite"),
     Command("status", "fauna.cli.status", "show the status of a running server"),

@@ -19,7 +19,6 @@ from __future__ import annotations
 
 import argparse
 import json
-import os
 import secrets
 import sys
 import tempfile
@@ -37,7 +36,7 @@ from fauna.cli.sql import add_connection, connector
 from fauna.errors import FaunaError, SqlError
 from fauna.link.interface import Link
 from fauna.progress import Progress, shown_bytes
-from fauna.settings import Settings, with_key
+from fauna.settings import Settings, password_from, with_key
 
 _POLL_S: Final = 0.1
 _NOT_SUPPORTED: Final = 1235  # returned by a cluster's query node, which stores no data
@@ -96,7 +95,7 @@ def _of_directory(args: argparse.Namespace, target: Path) -> int:
 
     if not (args.data / "shard-0.db").exists():
         raise BackupError(f"'{args.data}' is not a data directory: it has no shard-0.db")
-    secret = secret_of(args.passphrase_file or "", args.key_file or "", os.environ.get(PASSPHRASE, ""))
+    secret = secret_of(args.passphrase_file or "", args.key_file or "", password_from(PASSPHRASE))
     progress = Progress("backup", quiet=args.json)
     instance = Instance.open(args.data, with_key(args.data, vars(args)))
     try:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import argparse
-import os
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Final
@@ -14,7 +13,7 @@ from fauna.backup.secrets import Secret
 from fauna.cli.serve import add_key
 from fauna.errors import StartError
 from fauna.progress import Progress, shown_bytes
-from fauna.settings import with_key
+from fauna.settings import password_from, with_key
 
 PASSPHRASE: Final = "FAUNADB_BACKUP_PASSPHRASE"
 TO_TIME_HELP: Final = "restore to this time: YYYY-MM-DD HH:MM:SS[.ffffff][+HH:MM], UTC by default"
@@ -30,7 +29,7 @@ def add_secret(parser: argparse.ArgumentParser) -> None:
 
 def given_secret(args: argparse.Namespace) -> Secret | None:
     """Return the backup's secret, which defaults to the key of the data directory."""
-    found = secret_of(args.passphrase_file or "", args.key_file or "", os.environ.get(PASSPHRASE, ""))
+    found = secret_of(args.passphrase_file or "", args.key_file or "", password_from(PASSPHRASE))
     key = with_key(Path(), vars(args)).key
     return found or (Secret(key.read()) if key else None)
 

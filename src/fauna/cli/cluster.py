@@ -1,6 +1,7 @@
 """Run a trial cluster on this machine (MariaDB data nodes, a coordinator and a query node), or manage a cluster.
 
   faunadb cluster up                   start it in ./faunadb-cluster and wait until it accepts writes
+  faunadb cluster up --shards 2        start it with two shards, each a replica group of --nodes data nodes
   faunadb cluster status               show each node's state and the latest role changes; refreshes on a terminal
   faunadb cluster kill primary         send SIGKILL to a node's server; with --machine, to its agent too
   faunadb cluster pause node1          suspend a node's server; `resume node1` continues it
@@ -8,16 +9,20 @@
   faunadb cluster upgrade              do a rolling restart with the installed versions of FaunaDB and MariaDB
   faunadb cluster add-node             add a data node; with --reader, a non-voting replica that only serves reads
   faunadb cluster remove-node node3    remove a data node permanently; use --dead if it will never come back
+  faunadb cluster add-shard            add a shard and move rows to it while clients keep writing; `split 0` halves one shard
+  faunadb cluster move 0-99 --to 1     move hash slots to another shard
+  faunadb cluster remove-shard         move the rows of the last shard to the others, and remove it
   faunadb cluster resume               re-enable automatic failover after too many failovers paused it
   faunadb cluster check                compare the nodes' data, and report risks to the next failover, with advice
   faunadb cluster down                 stop the cluster; `up` restarts it with the same data
   faunadb cluster certificates a b c   generate TLS certificates for nodes on several machines
 
-All actions accept --data. Root's password is FAUNADB_ROOT_PASSWORD; if that is unset, the first `up` generates a password and
+All actions accept --data. With several shards, --shard K selects the one for `kill primary`, `pause primary`, `switchover` and
+`add-node`; the default is 0. Root's password is FAUNADB_ROOT_PASSWORD; if that is unset, the first `up` generates a password and
 prints it once.
 
-For a cluster on several machines, give --cluster URI and --certificates DIR to status, switchover, remove-node, resume and
-check, and add nodes with `faunadb node`.
+For a cluster on several machines, give --cluster URI and --certificates DIR to status, switchover, remove-node, resume,
+check, upgrade and the actions on shards, and add nodes with `faunadb node`.
 """
 
 from __future__ import annotations
@@ -25,7 +30,6 @@ from __future__ import annotations
 import argparse
 import contextlib
 import json
-import os
 import shutil
 import sys
 import textwrap
@@ -35,14 +39,18 @@ from dataclasses import asdict
 from pathlib import Path
 from typing import Final
 
+from fauna.cli import cluster_shards
 from fauna.cli.backup_options import TO_TIME_HELP, add_secret, time_us_of
 from fauna.cli.cluster_target import cluster_target_of
 from fauna.cluster.local.local_cluster import AUTHORITY, FILE_NAME, SERVICES, LocalCluster
 from fauna.cluster.role_changes import RoleChange
+from fauna.cluster.status import NodeStatus, shards_in
+from fauna.cluster.topology import shard_count
 from fauna.errors import FaunaError, StartError
 from fauna.operating_system import require_linux
 from fauna.printable import printable
 from fauna.progress import Progress
+from fauna.settings import password_from
 
 _DATA: Final = "faunadb-cluster"
 _CERTIFICATES: Final = "faunadb-certificates"
@@ -69,6 +77,10 @@ def configure(parser: argparse.ArgumentParser) -> None:
             action.add_argument(
                 "--certificates", type=Path, metavar="DIR", help="with --cluster: directory with ca.pem, cert.pem and key.pem"
             )
+        if name in cluster_shards.ACTIONS:
+            cluster_shards.configure(action, name)
+        if name in _OF_SHARD:
+            action.add_argument("--shard", type=int, metavar="K", help=_OF_SHARD[name])
         if name == "certificates":
             action.add_argument("names", nargs="+", metavar="NAME", help="node name, as given to `faunadb node --name`")
         if name in ("status", "check"):
@@ -101,7 +113,14 @@ def configure(parser: argparse.ArgumentParser) -> None:
             action.add_argument("--dead", action="store_true", help="remove a node that is down and will never come back")
 
 
-_ANYWHERE: Final = ("status", "switchover", "remove-node", "resume", "check", "upgrade")
+_ANYWHERE: Final = ("status", "switchover", "remove-node", "resume", "check", "upgrade", *cluster_shards.ACTIONS)
+_OF_SHARD: Final = {
+    **dict.fromkeys(("kill", "pause"), "the shard whose `primary` is meant [0]"),
+    "switchover": "the shard that gets another primary [that of NAME, or 0]",
+    "add-node": "the shard that gets the node [0]",
+    "resume": "the shard whose automatic failover is re-enabled [all]",
+    "upgrade": "restart only the data nodes of this shard [all]",
+}
 _OPTIONAL: Final = {
     "switchover": "the new primary [the replica with the least lag]",
     "resume": "the paused node to continue; omit to re-enable automatic failover",
@@ -109,14 +128,10 @@ _OPTIONAL: Final = {
 
 
 def _configure_up(action: argparse.ArgumentParser) -> None:
+    action.add_argument("--shards", type=int, metavar="N", help="number of shards of a new cluster [1]")
     action.add_argument(
-        "--shards",
-        type=int,
-        default=1,
-        metavar="N",
-        help="number of shards; this release supports only one shard in a cluster [1]",
+        "--nodes", type=int, default=3, metavar="N", help="number of data nodes per shard, each with a MariaDB server [3]"
     )
-    action.add_argument("--nodes", type=int, default=3, metavar="N", help="number of data nodes, each with a MariaDB server [3]")
     action.add_argument("--coordinator", choices=list(SERVICES), help="coordination service [whichever is installed]")
     action.add_argument("--port", type=int, default=0, metavar="P", help="port for clients [any free port]")
     action.add_argument(
@@ -135,20 +150,25 @@ def _up(args: argparse.Namespace) -> int:
     from fauna.access.accounts import new_password
     from fauna.cluster.local.starting import start
 
-    if args.shards != 1:
-        raise StartError("this release supports only one shard per cluster", "omit --shards")
     if args.nodes == 1 and not (args.data / FILE_NAME).exists():
         raise StartError("a cluster needs a replica that acknowledges commits", "use --nodes 2 or more, or `faunadb serve`")
     if args.from_backup is not None:
         return _up_from_backup(args)
     if args.to_time is not None:
         raise StartError("--to-time needs a backup to restore", "give its directory with --from-backup")
+    given = password_from("FAUNADB_ROOT_PASSWORD")
     is_new = not (args.data / FILE_NAME).exists()
     if is_new:
-        cluster = LocalCluster.make(args.data, args.nodes, args.coordinator or "", args.port)
+        cluster = LocalCluster.make(
+            args.data, args.nodes, args.coordinator or "", args.port, 1 if args.shards is None else args.shards
+        )
     else:
         cluster = LocalCluster.load(args.data)
-    given = os.environ.get("FAUNADB_ROOT_PASSWORD", "")
+        if args.shards not in (None, cluster.shards):
+            raise StartError(
+                f"the number of shards of the cluster in {args.data} is {cluster.shards}, not {args.shards}",
+                "omit --shards to start it, or give another directory with --data",
+            )
     password = given or (new_password() if is_new else "")
     if password and not given:
         print(f"root's password is {password}  (shown once; change it with SET PASSWORD)", flush=True)
@@ -169,6 +189,8 @@ def _up_from_backup(args: argparse.Namespace) -> int:
 
     if (args.data / FILE_NAME).exists():
         raise StartError(f"{args.data} already contains a cluster", "give another directory with --data")
+    if args.shards not in (None, 1):
+        raise StartError("a backup of one shard cannot start a cluster of several", "omit --shards")
     at_us = time_us_of(args.to_time) if args.to_time is not None else None
     tell, progress = _steps(), Progress("restore", quiet=not sys.stderr.isatty())
     cluster = LocalCluster.make(args.data, 1, args.coordinator or "", args.port)
@@ -196,7 +218,10 @@ def _status(args: argparse.Namespace) -> int:
     shown = 0
     while True:
         nodes = cluster.statuses()
-        lines = _picture([asdict(node) for node in nodes], _ELSEWHERE if args.cluster else _COLUMNS)
+        columns: tuple[str, ...] = _ELSEWHERE if args.cluster else _COLUMNS
+        if len(shards_in(nodes)) > 1:
+            columns = (*columns[:2], "shard", *columns[2:])
+        lines = _picture([asdict(node) for node in nodes], columns)
         lines += ["", *_history(cluster.role_changes(nodes))]
         if not sys.stdout.isatty():
             print("\n".join(lines))
@@ -215,7 +240,7 @@ _ELSEWHERE: Final = ("name", "kind", "state", "role", "host", "port", "lag_ms", 
 
 def _picture(nodes: list[dict[str, object]], columns: tuple[str, ...]) -> list[str]:
     rows = [columns, *(tuple("-" if node[column] is None else str(node[column]) for column in columns) for node in nodes)]
-    widths = [max(len(row[place]) for row in rows) for place in range(len(_COLUMNS))]
+    widths = [max(len(row[place]) for row in rows) for place in range(len(columns))]
     return ["  ".join(text.ljust(width) for text, width in zip(row, widths, strict=True)).rstrip() for row in rows]
 
 
@@ -231,7 +256,7 @@ def _kill(args: argparse.Namespace) -> int:
     from fauna.cluster.local.faults import kill
 
     cluster = LocalCluster.load(args.data)
-    name = _named(cluster, args.name)
+    name = _named(cluster, args.name, args.shard)
     print(f"killed {name}: process {_listed(kill(cluster, name, machine=args.machine))}")
     return 0
 
@@ -240,25 +265,49 @@ def _pause(args: argparse.Namespace) -> int:
     from fauna.cluster.local.faults import pause
 
     cluster = LocalCluster.load(args.data)
-    name = _named(cluster, args.name)
+    name = _named(cluster, args.name, args.shard)
     paused = _listed(pause(cluster, name, machine=args.machine))
     print(f"paused {name}: process {paused}; continue it with faunadb cluster resume {name}")
     return 0
 
 
-def _named(cluster: LocalCluster, name: str) -> str:
-    """Return the node name, resolving `primary` to the current primary."""
+def _named(cluster: LocalCluster, name: str, shard: int | None) -> str:
+    """Return the node name, resolving `primary` to the shard's current primary."""
     from fauna.cluster.local.status import node_statuses
 
     if name != _PRIMARY:
+        _must_be_in(shard, name, cluster.program(name).shard)
         return name
+    shard = _existing(shard, cluster.shards)
     end_s = time.monotonic() + _TAKEOVER_S_MAX
     while time.monotonic() < end_s:
-        found = next((node.name for node in node_statuses(cluster) if node.role == _PRIMARY), None)
+        found = next((node.name for node in node_statuses(cluster) if (node.role, node.shard) == (_PRIMARY, shard)), None)
         if found is not None:
             return found
         time.sleep(0.1)
-    raise FaunaError("the cluster has no primary now; see faunadb cluster status")
+    raise FaunaError(
+        f"{f'shard {shard}' if cluster.shards > 1 else 'the cluster'} has no primary now; see faunadb cluster status"
+    )
+
+
+def _existing(shard: int | None, count: int) -> int:
+    """Return the value of --shard, or 0 if it is not given; raise StartError if there is no such shard."""
+    if shard is not None and not 0 <= shard < count:
+        raise StartError(f"the cluster has no shard {shard}", f"its shards are {', '.join(map(str, range(count)))}")
+    return shard or 0
+
+
+def _must_be_in(shard: int | None, name: str, its_shard: int | None) -> None:
+    if shard not in (None, its_shard):
+        raise StartError(f"'{name}' is not a data node of shard {shard}", "omit --shard when you give a node's name")
+
+
+def _nodes_of(nodes: list[NodeStatus], shard: int | None, names: list[str]) -> list[NodeStatus]:
+    """Return the data nodes of --shard, after checking that the named nodes are among them."""
+    chosen = _existing(shard, max(shards_in(nodes), default=0) + 1)
+    for name in names:
+        _must_be_in(shard, name, next((node.shard for node in nodes if node.name == name), None))
+    return [node for node in nodes if node.shard == chosen]
 
 
 def _listed(pids: list[int]) -> str:
@@ -274,10 +323,13 @@ def _resume(args: argparse.Namespace) -> int:
             "a node on another machine can only be resumed on that machine", "omit the name to re-enable automatic failover"
         )
     if args.name is not None:
-        print(f"resumed {args.name}: process {_listed(wake(LocalCluster.load(args.data), args.name))}")
+        cluster = LocalCluster.load(args.data)
+        _must_be_in(args.shard, args.name, cluster.program(args.name).shard)
+        print(f"resumed {args.name}: process {_listed(wake(cluster, args.name))}")
         return 0
     with contextlib.closing(cluster_target_of(args).coordinator.open()) as coordinator:
-        changed = allow_failovers(coordinator)
+        _existing(args.shard, shard_count(coordinator))
+        changed = allow_failovers(coordinator, args.shard)
     print(
         "automatic failover is enabled again"
         if changed
@@ -287,17 +339,19 @@ def _resume(args: argparse.Namespace) -> int:
 
 
 def _switchover(args: argparse.Namespace) -> int:
-    from fauna.cluster.admin import switch_over
+    from fauna.cluster.admin import group_of, switch_over
 
     cluster = cluster_target_of(args)
     name = args.name
-    if name is None:
-        replicas = [node for node in cluster.statuses() if node.role == "replica" and node.lag_ms is not None]
-        if not replicas:
-            raise FaunaError("cannot switch over: no replica is replicating from the primary")
-        name = min(replicas, key=lambda node: (node.lag_ms, node.name)).name
-    begun_s = time.monotonic()
+    nodes = _nodes_of(cluster.statuses(), args.shard, [name] if name else []) if name is None or args.shard is not None else []
     with contextlib.closing(cluster.coordinator.open()) as coordinator:
+        if name is None:
+            voters = group_of(coordinator, args.shard or 0).voters
+            replicas = [node for node in nodes if node.role == "replica" and node.lag_ms is not None and node.name in voters]
+            if not replicas:
+                raise FaunaError("cannot switch over: no replica is replicating from the primary")
+            name = min(replicas, key=lambda node: (node.lag_ms, node.name)).name
+        begun_s = time.monotonic()
         switch_over(coordinator, name, _SWITCHOVER_S_MAX)
     print(f"{name} is the primary now; the switchover took {time.monotonic() - begun_s:.1f} s")
     return 0
@@ -307,8 +361,12 @@ def _upgrade(args: argparse.Namespace) -> int:
     from fauna.cluster.local.faults import restart_query_nodes
     from fauna.cluster.upgrading import upgrade
 
-    upgrade(cluster_target_of(args), args.names, lambda step: print(step, flush=True))
-    if not args.cluster and not args.names:
+    cluster, names = cluster_target_of(args), args.names
+    if args.shard is not None:
+        nodes = _nodes_of(cluster.statuses(), args.shard, names)
+        names = names or [node.name for node in nodes]
+    upgrade(cluster, names, lambda step: print(step, flush=True))
+    if not args.cluster and not names:
         for name in restart_query_nodes(LocalCluster.load(args.data)):
             print(f"{name} is serving clients again")
     return 0
@@ -319,7 +377,8 @@ def _add_node(args: argparse.Namespace) -> int:
 
     cluster = LocalCluster.load(args.data)
     with contextlib.closing(cluster.coordinator.open()) as coordinator:
-        print(f"{add_node(cluster, coordinator, reader=args.reader)} has cloned the data and joined the cluster")
+        name = add_node(cluster, coordinator, reader=args.reader, shard=_existing(args.shard, shard_count(coordinator)))
+    print(f"{name} has cloned the data and joined the cluster")
     return 0
 
 
@@ -383,6 +442,7 @@ _ACTIONS: Final[dict[str, tuple[Callable[[argparse.Namespace], int], str]]] = {
     "upgrade": (_upgrade, "restart the data nodes one by one with the installed versions"),
     "add-node": (_add_node, "add a data node"),
     "remove-node": (_remove_node, "remove a data node permanently"),
+    **{name: (cluster_shards.run, about) for name, about in cluster_shards.ACTIONS.items()},
     "check": (_check, "report risks to the data or to the next failover"),
     "certificates": (_certificates, "generate TLS certificates for the nodes"),
     "down": (_down, "stop the cluster and keep its data"),

@@ -2,19 +2,21 @@
 
 from __future__ import annotations
 
+import contextlib
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Final
 
 from fauna.access.tls_files import problem_of
-from fauna.cli.cluster_data_check import examine_data
+from fauna.cli.cluster_data_check import examine_data, of_shard
 from fauna.cli.doctor import FREE_MIN_BYTES, Finding, data_node_findings
+from fauna.cluster.admin import read_group
 from fauna.cluster.local.local_cluster import LocalCluster
 from fauna.cluster.mariadb.settings import FILE_NAME, must_be_safe
 from fauna.cluster.mariadb.versions import release_of
 from fauna.cluster.status import ClusterTarget, NodeStatus
 from fauna.cluster.tls import CERTIFICATE
-from fauna.cluster.topology import GROUP, Group, State
+from fauna.cluster.topology import Group, State, shard_count
 from fauna.errors import FaunaError, StartError
 from fauna.progress import Progress, shown_bytes
 
@@ -54,14 +56,14 @@ def _versions(nodes: list[NodeStatus]) -> Finding:
     found = sorted({" on MariaDB ".join(versions) for versions in running.values()})
     if len(found) <= 1:
         return Finding("versions", "ok", *found or ["no node responds"])
-    leads = next((node.name for node in nodes if node.role == "primary" and node.versions is not None), "")
-    newest = release_of(running[leads][1]) if leads else None
-    older = [name for name, (_, mariadb) in running.items() if newest and (release_of(mariadb) or newest) < newest]
-    if older:
-        problem = f"{', '.join(older)} has an older MariaDB than the primary '{leads}': replication may fail"
-        return Finding(
-            "versions", "wrong", problem, f"install the newer MariaDB there, then run faunadb cluster upgrade {' '.join(older)}"
-        )
+    for primary in nodes:
+        newest = release_of(primary.versions[1]) if primary.role == "primary" and primary.versions is not None else None
+        peers = [node.name for node in nodes if node.shard == primary.shard and node.name in running]
+        older = [name for name in peers if newest and (release_of(running[name][1]) or newest) < newest]
+        if older:
+            problem = f"{', '.join(older)} has an older MariaDB than the primary '{primary.name}': replication may fail"
+            advice = f"install the newer MariaDB there, then run faunadb cluster upgrade {' '.join(older)}"
+            return Finding("versions", "wrong", problem, advice)
     said = "; ".join(f"{name}: {' on MariaDB '.join(versions)}" for name, versions in running.items())
     return Finding("versions", "warning", f"{said}. Versions may differ only during an upgrade, replicas first",
                    "install the newer versions everywhere, then run faunadb cluster upgrade")  # fmt: skip
@@ -92,15 +94,16 @@ def _coordinator(nodes: list[NodeStatus]) -> Finding:
 
 def _group(cluster: ClusterTarget, nodes: list[NodeStatus]) -> Iterator[Finding]:
     try:
-        coordinator = cluster.coordinator.open()
-        try:
-            stored = coordinator.read(GROUP)
-            group = Group.from_json(stored.value) if stored is not None else None
-        finally:
-            coordinator.close()
+        with contextlib.closing(cluster.coordinator.open()) as coordinator:
+            groups = [read_group(coordinator, shard) for shard in range(shard_count(coordinator))]
     except FaunaError as problem:
         yield Finding("group", "wrong", str(problem))
         return
+    for shard, group in enumerate(groups):
+        yield from of_shard(_group_findings(group, nodes), shard, len(groups))
+
+
+def _group_findings(group: Group | None, nodes: list[NodeStatus]) -> Iterator[Finding]:
     if group is None or group.state is not State.OPEN:
         yield Finding("group", "wrong", "there is no primary: clients can neither read nor write", "see the nodes' logs")
         return

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 import contextlib
 import json
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from typing import Final
 
 from fauna.cli.doctor import Finding
@@ -13,7 +14,7 @@ from fauna.cluster.consistency.comparison import Agents, Comparison, Outcome, St
 from fauna.cluster.consistency.inspector import DEFINITIONS_S_MAX
 from fauna.cluster.mariadb.lag import CAUGHT_UP_MS
 from fauna.cluster.peer_client import Peers
-from fauna.cluster.status import NEARLY_FULL, ClusterTarget, NodeStatus
+from fauna.cluster.status import NEARLY_FULL, ClusterTarget, NodeStatus, shards_in
 from fauna.cluster.tls import client_context
 from fauna.cluster.topology import query_lease
 from fauna.coordinator.protocol import Coordinator
@@ -25,21 +26,35 @@ _LISTED_MAX: Final = 50
 
 
 def examine_data(cluster: ClusterTarget, nodes: list[NodeStatus], seconds: float, progress: Progress) -> Iterator[Finding]:
-    """Run the checks if there is a primary. `seconds` limits the time for checksums; 0 skips the comparison."""
-    up = {node.name: node for node in nodes if node.kind == "data" and node.state == "up"}
+    """Run the checks on each shard that has a primary. The shards share `seconds` for checksums; 0 skips the comparison."""
+    shards = shards_in(nodes)
+    for shard in shards:
+        yield from of_shard(_examine_shard(cluster, nodes, shard, seconds / len(shards), progress), shard, len(shards))
+
+
+def of_shard(findings: Iterable[Finding], shard: int, count: int) -> Iterator[Finding]:
+    """Name the shard in each finding if the cluster has several."""
+    for finding in findings:
+        yield replace(finding, check=f"shard {shard}, {finding.check}") if count > 1 else finding
+
+
+def _examine_shard(
+    cluster: ClusterTarget, nodes: list[NodeStatus], shard: int, seconds: float, progress: Progress
+) -> Iterator[Finding]:
+    up = {node.name: node for node in nodes if node.shard == shard and node.state == "up"}
     primary = next((name for name, node in up.items() if node.role == "primary"), None)
     if primary is None:
         return
     try:
         with (
             contextlib.closing(cluster.coordinator.open()) as coordinator,
-            contextlib.closing(Peers("check", client_context(cluster.certificates))) as peers,
+            contextlib.closing(Peers("check", client_context(cluster.certificates), shard)) as peers,
         ):
-            members = {name: member.address for name, member in group_of(coordinator).members.items()}
+            members = {name: member.address for name, member in group_of(coordinator, shard).members.items()}
             agents = Agents(peers, members)
             limits = agents.ask("limits", up.keys() & members)
             used = {name: (reply["connections"], reply["connections_max"]) for name, reply in limits.items()}
-            yield _connections(used | _busy_query_nodes(coordinator))
+            yield _connections(used if shard else used | _busy_query_nodes(coordinator))
             tables = [StoredTable(*each) for each in agents.ask("tables", [primary], DEFINITIONS_S_MAX)[primary]["tables"]]
             yield _keys(tables)
             if seconds:

@@ -2,6 +2,8 @@
 
 By default they run on a fresh embedded server in a temporary directory, which is removed afterwards. With --uri they run on
 an existing server, where they drop and recreate the databases demo_blog, demo_shop and demo_inventory.
+
+With --console, it opens the web console on a temporary shop that has a past, until Ctrl-C.
 """
 
 from __future__ import annotations
@@ -10,16 +12,28 @@ import argparse
 import json
 import sys
 from collections.abc import Callable
+from contextlib import closing
+from pathlib import Path
+from tempfile import TemporaryDirectory
 from typing import Any
+
+from fauna.cli.console import add_browser, browser
 
 
 def configure(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("scenario", nargs="*", metavar="SCENARIO", help="blog, shop, inventory or ledger [all]")
     parser.add_argument("--uri", help="mysql://user:password@host:port of a running server")
     parser.add_argument("--json", action="store_true", help="print one JSON document instead of text")
+    parser.add_argument("--console", action="store_true", help="open the web console on a sample shop instead")
+    add_browser(parser)
 
 
 def run(args: argparse.Namespace) -> int:
+    if args.console:
+        return _console(args)
+    if args.port is not None or args.no_browser:
+        print("faunadb demo: --port and --no-browser apply only with --console", file=sys.stderr)
+        return 2
     from fauna.client import database
     from fauna.demo.runner import SCENARIOS, fresh_server, run_all
 
@@ -39,6 +53,20 @@ def run(args: argparse.Namespace) -> int:
         print(json.dumps({"scenarios": results}, ensure_ascii=False, indent=1))
     else:
         print("\n".join(summary(results)))
+    return 0
+
+
+def _console(args: argparse.Namespace) -> int:
+    if args.scenario or args.uri or args.json:
+        print("faunadb demo: --console takes no scenario, --uri or --json; see faunadb console", file=sys.stderr)
+        return 2
+    from fauna.demo.console import fill
+    from fauna.demo.runner import SHARDS
+    from fauna.server.local_console import serve_directory, take_port
+    from fauna.settings import Settings
+
+    with closing(take_port(args.port or 0)) as port, TemporaryDirectory(prefix="faunadb-demo-") as directory:
+        serve_directory(Settings(data=Path(directory), shards=SHARDS, log_level="warning"), port, browser(args), fill)
     return 0
 
 

@@ -47,6 +47,10 @@ KEY_FINDINGS: Final = {
         "unique key", "wrong", "{count} rows of {table} share their value of key {key} with another row",
         "keep one row per value, and UPDATE or DELETE the others; use the listed conditions in WHERE",
     ),
+    "misplaced": (
+        "shard key", "wrong", "{count} rows of {table} are on the wrong shard, so lookups by {key} miss them",
+        "create a table with the same definition, fill it with INSERT … SELECT * FROM {table}, and replace {table} with it",
+    ),
     "orphans": (
         "foreign key", "wrong", "{count} rows of {table} have no parent row for {key}",
         "insert the missing parent rows, or UPDATE or DELETE the child rows; use the listed conditions in WHERE",
@@ -165,7 +169,7 @@ def _keys(settings: Settings, *, quiet: bool) -> list[Finding]:
         more = f" (the first {len(each.rows)} are listed)" if each.count > len(each.rows) else ""
         words = {"table": each.table, "key": each.key, "count": each.count}
         findings.append(Finding(check, state, detail.format(**words) + more, advice.format(**words), rows=each.rows))
-    return findings or [Finding("keys", "ok", "unique keys, foreign keys and BROADCAST copies are consistent")]
+    return findings or [Finding("keys", "ok", "shard keys, unique keys, foreign keys and BROADCAST copies are consistent")]
 
 
 def _python() -> Finding:

@@ -4,7 +4,7 @@
   faunadb follow "mysql://root@db.example.com?tls=verify&tls_ca=ca.pem" --data ./copy
 
 A follower resumes after a restart, and reconnects after an outage of the source. Clients log in with the source's accounts;
-writes fail with error 1290. If the URI has no password, FAUNADB_PASSWORD is used.
+writes fail with error 1290. If the URI has no password, FAUNADB_PASSWORD or FAUNADB_PASSWORD_FILE is used.
 
 To turn the copy permanently into an independent database: faunadb serve --promote --data ./copy
 """
@@ -12,13 +12,13 @@ To turn the copy permanently into an independent database: faunadb serve --promo
 from __future__ import annotations
 
 import argparse
-import os
 from pathlib import Path
 
+from fauna import background
 from fauna.cli.serve import add_setting, settings_of
-from fauna.settings import SETTINGS
+from fauna.settings import SETTINGS, password_from
 
-_OF_THE_SOURCE = frozenset({"shards", "chain"})
+_OF_THE_SOURCE = frozenset({"shards", "chain", "init_sql"})
 
 
 def configure(parser: argparse.ArgumentParser) -> None:
@@ -34,11 +34,12 @@ def configure(parser: argparse.ArgumentParser) -> None:
 
 
 def run(args: argparse.Namespace) -> int:
+    background.exit_on_sigterm()
     settings = settings_of(args)
     from fauna.link.address import address_of
     from fauna.server.standalone import follow
 
     address = address_of(args.source, {})
     if not address.password:
-        address = address_of(args.source, {"password": os.environ.get("FAUNADB_PASSWORD")})
+        address = address_of(args.source, {"password": password_from("FAUNADB_PASSWORD") or None})
     return follow(settings, address)

@@ -2,9 +2,11 @@
 
   faunadb node --name a --data ./a --cluster etcd://10.0.0.1:2379/shop --certificates ./certificates/a --host 10.0.0.11
 
-The first node bootstraps the replica group; each further node clones the primary and joins. Query nodes connect to --port,
-and the other nodes' MariaDB servers to --server-port. Put MariaDB settings, such as its memory size, in mariadb.cnf in the
-data directory. A setting that would endanger data is refused with an error that names it.
+In a cluster of several shards, give each node its --shard and the number of --shards.
+
+The first node of a shard bootstraps its replica group; each further node clones the primary and joins. Query nodes connect to
+--port, and the other nodes' MariaDB servers to --server-port. Put MariaDB settings, such as its memory size, in mariadb.cnf in
+the data directory. A setting that would endanger data is refused with an error that names it.
 """
 
 from __future__ import annotations
@@ -17,8 +19,11 @@ from pathlib import Path
 from typing import Final
 
 from fauna import background
+from fauna.directories.occupied import must_be_writable
+from fauna.errors import StartError
 from fauna.operating_system import require_linux
 from fauna.printable import start_logging
+from fauna.settings import split_address
 
 _PORT: Final = 4306
 
@@ -39,8 +44,18 @@ def configure(parser: argparse.ArgumentParser) -> None:
         metavar="DIRECTORY",
         help="directory with the cluster's ca.pem and this node's cert.pem and key.pem",
     )
+    parser.add_argument("--shard", type=int, default=0, metavar="K", help="the shard that this node stores, from 0 [0]")
     parser.add_argument(
-        "--host", default="127.0.0.1", metavar="ADDRESS", help="address at which the other nodes reach this one [127.0.0.1]"
+        "--shards", type=int, metavar="N", help="number of shards with which a new cluster starts [1, or that of the cluster]"
+    )
+    parser.add_argument(
+        "--spare", action="store_true", help="allow --shard to be the next shard, which `faunadb cluster add-shard` will fill"
+    )
+    parser.add_argument("--host", default="127.0.0.1", metavar="ADDRESS", help="address to listen on [127.0.0.1]")
+    parser.add_argument(
+        "--advertise-address",
+        metavar="HOST",
+        help="host name or IP address at which the other nodes reach this one [--host; for 0.0.0.0, this machine's address]",
     )
     parser.add_argument(
         "--port", type=int, default=_PORT, help=f"port on which query nodes and other data nodes reach this node [{_PORT}]"
@@ -61,7 +76,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
     parser.add_argument(
         "--found",
         action="store_true",
-        help="re-create the cluster with this node as primary, after the coordinator has lost its data",
+        help="re-create the shard with this node as primary, after the coordinator has lost its data",
     )
     parser.add_argument(
         "--reader",
@@ -76,11 +91,27 @@ def configure(parser: argparse.ArgumentParser) -> None:
     )
 
 
+def _advertised(args: argparse.Namespace) -> str:
+    """Return the host at which the other nodes reach this one. An IPv6 address is in brackets."""
+    from fauna.coordinator.addresses import coordinator_address
+    from fauna.serving.ports import advertised_address
+
+    host, port = (
+        (args.host, None) if args.advertise_address is None else split_address(args.advertise_address, "--advertise-address")
+    )
+    if port is not None:
+        raise StartError("--advertise-address takes no port on a data node", "the other nodes use --port and --server-port")
+    return advertised_address(host, 0, coordinator_address(args.cluster).members).removesuffix(":0")
+
+
 def run(args: argparse.Namespace) -> int:
     require_linux("faunadb node")
+    background.exit_on_sigterm()
     from fauna.cluster.data_node import DataNode, NodeOptions
+    from fauna.cluster.enrollment import Placement
     from fauna.cluster.monitoring import AgentMonitor, MonitoringPort
-    from fauna.coordinator.addresses import open_coordinator
+    from fauna.cluster.tls import server_context
+    from fauna.coordinator.addresses import reach_coordinator
 
     start_logging(logging.INFO, "%(asctime)s %(levelname)s %(message)s", args.log_format)
     background.supervise()
@@ -94,8 +125,13 @@ def run(args: argparse.Namespace) -> int:
         reader=args.reader,
         failovers_max=args.failovers_max,
         bootstraps=args.found,
+        placement=Placement(args.shard, args.shards, args.spare),
+        advertised=_advertised(args),
     )
-    coordinator = open_coordinator(args.cluster)
+    options.placement.check()  # local problems first: the coordinator may take seconds to fail
+    server_context(args.certificates)
+    must_be_writable(args.data)
+    coordinator = reach_coordinator(args.cluster)
     try:
         node = DataNode(options, coordinator)
         if args.http_port is not None:

@@ -22,6 +22,7 @@ from fauna.chain.checkpoint import CHECKPOINT_MAX
 from fauna.chain.document import ProofError, read_document
 from fauna.cli.checkpoint import add_out, call, put
 from fauna.cli.sql import add_connection, connector
+from fauna.printable import printable
 
 
 def configure(parser: argparse.ArgumentParser) -> None:
@@ -84,11 +85,15 @@ def _verify(args: argparse.Namespace) -> int:
             "change": change.index, "op": change.op, "table": change.table, "key": change.key,
             "before": _shown(change.before), "after": _shown(change.after), "statement": change.statement,
         }  # fmt: skip
+    if change is not None and change.table_name is not None:
+        before, after = _named(change.values_before), _named(change.values_after)
+        found |= {"table_name": change.table_name, "values_before": before, "values_after": after}
     if args.json:
         put(json.dumps(found, indent=1), args.out)
         return 0
     widest = max(map(len, found))
-    put("\n".join([f"{name:<{widest}}  {'-' if value in (None, '') else value}" for name, value in found.items()]), args.out)
+    lines = [printable(f"{name:<{widest}}  {'-' if value in (None, '') else value}") for name, value in found.items()]
+    put("\n".join(lines), args.out)
     return 0
 
 
@@ -104,3 +109,11 @@ def given_key(given: str) -> str:
 def _shown(row: tuple[Any, ...] | None) -> list[Any] | None:
     """Convert a row for JSON output, with bytes as X'…'."""
     return None if row is None else [f"X'{each.hex()}'" if isinstance(each, bytes) else each for each in row]
+
+
+def _named(values: dict[str, Any] | None) -> dict[str, Any] | None:
+    """Convert named values for JSON output; decimals and times become text."""
+    if values is None:
+        return None
+    shown = _shown(tuple(values.values())) or []
+    return {name: each if isinstance(each, int | float | None) else str(each) for name, each in zip(values, shown, strict=True)}

@@ -19,7 +19,6 @@ from __future__ import annotations
 
 import argparse
 import json
-import os
 import re
 import sys
 import time
@@ -31,7 +30,7 @@ from fauna.backup.manifest import shown_utc
 from fauna.cli.backup_options import TO_TIME_HELP, add_secret, given_secret, progress_watcher, time_us_of
 from fauna.errors import StartError
 from fauna.progress import Progress
-from fauna.settings import with_key
+from fauna.settings import password_from, with_key
 
 if TYPE_CHECKING:
     from fauna.access.secrets.shredded_keys import ShreddedKeys
@@ -82,7 +81,7 @@ def run(args: argparse.Namespace) -> int:
         instance = Instance.open(directory, replace(settings, data=directory))
         try:
             if args.reset_root_password:
-                password = os.environ.get(ROOT_PASSWORD, "")
+                password = password_from(ROOT_PASSWORD)
                 if not password:
                     password = made = new_password()
                 instance.accounts.reset_root(password)

@@ -4,7 +4,8 @@
   faunadb serve --data ./shop-data --port 3307 --http-port 8444     if the default ports are in use
 
 The server prints one line containing "ready for connections" once both ports accept clients. The first start on an empty
-directory creates the user root, with the password in FAUNADB_ROOT_PASSWORD or a generated one that is printed once.
+directory creates the user root, with the password in FAUNADB_ROOT_PASSWORD or --root-password-file, or else a generated one
+that is printed once.
 
 To reset a forgotten password, stop the server and run:
 
@@ -19,7 +20,8 @@ import tempfile
 from dataclasses import replace
 from pathlib import Path
 
-from fauna.directories.occupied import must_be_free
+from fauna import background
+from fauna.directories.occupied import must_be_free, must_be_writable
 from fauna.errors import StartError
 from fauna.operating_system import require_linux
 from fauna.settings import BY_NAME, KEYS, SETTINGS, Setting, Settings, load
@@ -70,6 +72,7 @@ def settings_of(args: argparse.Namespace) -> Settings:
 
 
 def run(args: argparse.Namespace) -> int:
+    background.exit_on_sigterm()
     settings = settings_of(args)
     if args.cluster or args.certificates:
         return _query_node(args, settings)
@@ -96,11 +99,13 @@ def _query_node(args: argparse.Namespace, settings: Settings) -> int:
         raise StartError("--promote cannot be used with a query node, which stores no data", "omit --promote")
     from fauna.cluster.certificates import node_in
     from fauna.cluster.tls import client_context
-    from fauna.coordinator.addresses import open_coordinator
+    from fauna.coordinator.addresses import reach_coordinator
     from fauna.server.query_node import serve
 
     name, tls = node_in(args.certificates), client_context(args.certificates)
-    with contextlib.closing(open_coordinator(args.cluster)) as coordinator:
+    if args.data is not None:
+        must_be_writable(settings.data)
+    with contextlib.closing(reach_coordinator(args.cluster)) as coordinator:
         if args.data is not None:
             return serve(settings, coordinator, name, tls)
         with tempfile.TemporaryDirectory(prefix="faunadb-query-") as directory:

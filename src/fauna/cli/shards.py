@@ -25,7 +25,7 @@ from fauna.link.interface import Link
 _BAR: Final = 30
 _POLL_S: Final = 0.2
 _LINE_S: Final = 5.0
-_ENDED: Final = ("done", "stopped", "none")
+ENDED: Final = ("done", "stopped", "none")
 
 
 def configure(parser: argparse.ArgumentParser) -> None:
@@ -51,24 +51,29 @@ def run(args: argparse.Namespace) -> int:
     values = {"add": (args.what or "1",), "split": (args.what,), "move": (args.what, args.to)}.get(args.action, ())
     link = connector(args, ask=sys.stdin.isatty(), existing=True)()
     try:
-        found = _call(link, f"shards_{args.action}", values)
+        found = call(link, f"shards_{args.action}", values)
         if args.action in ("add", "move", "split") and not (args.detach and args.path is None):
-            found = _wait(link, quiet=args.json)
-        shards = link.run("SELECT * FROM fauna.shards ORDER BY shard")
+            found = wait(link, quiet=args.json)
+        show(link, found, as_json=args.json)
     finally:
         link.close()
-    assert shards.shape is not None
-    if args.json:
-        rows = [dict(zip(shards.shape.names, row, strict=True)) for row in shards.rows]
-        print(json.dumps({"reshard": found, "shards": rows}, indent=1))
-        return 0
-    for line in table(shards.shape, shards.rows):
-        print(line)
-    print(_line(found))
     return 0
 
 
-def _call(link: Link, name: str, values: tuple[Any, ...]) -> dict[str, Any]:
+def show(link: Link, found: dict[str, Any], *, as_json: bool) -> None:
+    """Print the shards, and the outcome or progress of a resharding."""
+    shards = link.run("SELECT * FROM fauna.shards ORDER BY shard")
+    assert shards.shape is not None
+    if as_json:
+        rows = [dict(zip(shards.shape.names, row, strict=True)) for row in shards.rows]
+        print(json.dumps({"reshard": found, "shards": rows}, indent=1))
+        return
+    for line in table(shards.shape, shards.rows):
+        print(line)
+    print(_line(found))
+
+
+def call(link: Link, name: str, values: tuple[Any, ...]) -> dict[str, Any]:
     marks = ", ".join(["%s"] * len(values))
     answer = link.run(f"CALL fauna.{name}({marks})", values or None)
     assert answer.shape is not None
@@ -76,18 +81,18 @@ def _call(link: Link, name: str, values: tuple[Any, ...]) -> dict[str, Any]:
     return dict(zip(answer.shape.names, row, strict=True))
 
 
-def _wait(link: Link, *, quiet: bool) -> dict[str, Any]:
+def wait(link: Link, *, quiet: bool) -> dict[str, Any]:
     """Wait until resharding finishes or is stopped, showing a progress bar on a terminal and periodic lines otherwise."""
     drawn = sys.stderr.isatty()
     told = time.monotonic()
     while True:
-        found = _call(link, "shards_status", ())
+        found = call(link, "shards_status", ())
         if drawn and not quiet:
             print(f"\r\x1b[K{_bar(found)} {_line(found)}", end="", file=sys.stderr, flush=True)
         elif not quiet and time.monotonic() - told >= _LINE_S:
             print(_line(found), flush=True)
             told = time.monotonic()
-        if found["state"] in _ENDED:
+        if found["state"] in ENDED:
             if drawn and not quiet:
                 print(file=sys.stderr)
             return found

@@ -5,7 +5,7 @@
   faunadb sql -u root shop -NBe "SELECT COUNT(*) FROM t"   print a bare value for a script
   faunadb sql -u root shop < dump.sql                      run a file, which may be compressed (.gz, .bz2, .xz, .zst, .zip)
 
-The password is taken from FAUNADB_PASSWORD or MYSQL_PWD, or prompted for.
+The password is taken from FAUNADB_PASSWORD, the file that FAUNADB_PASSWORD_FILE names or MYSQL_PWD, or prompted for.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ from fauna.errors import StartError
 from fauna.link.address import options_of
 from fauna.link.exceptions import Error
 from fauna.link.interface import Link
-from fauna.settings import KEYS
+from fauna.settings import KEYS, password_from
 
 if TYPE_CHECKING:
     from fauna.client.shell import Options, Shell
@@ -174,7 +174,7 @@ def connector(args: argparse.Namespace, *, ask: bool, existing: bool = False) ->
     if server["password"] == "":
         args.password = server["password"] = getpass.getpass("Password: ")
     elif server["password"] is None and not _uri_has_password(args.uri):
-        server["password"] = os.environ.get("FAUNADB_PASSWORD") or os.environ.get("MYSQL_PWD")
+        server["password"] = password_from("FAUNADB_PASSWORD") or os.environ.get("MYSQL_PWD")
     names = ("tls", "tls_ca", "tls_cert", "tls_key", "local_infile", "connect_timeout", "multi_statements")
     options = {name: getattr(args, name, None) for name in names}
 

@@ -1,9 +1,10 @@
-"""A replica group of MariaDB servers with automatic failover.
+"""Replica groups of MariaDB servers with automatic failover, one group for each shard.
 
 This package holds the group's shared state and the agent that runs one server: startup, proxy and leader election.
 Statements and sessions belong to the query nodes, consensus to the coordinator, and storage and replication to MariaDB.
 
-    topology.py         the group and its members, as stored in the coordinator
+    topology.py         the shards, their groups and the members, as stored in the coordinator
+    enrollment.py       the checks of a starting node's shard and name
     failover/decide.py  the agent's next action, as a pure function of its view (start reading here)
     failover/           leader election, heartbeats, fencing and GTID positions
     agent.py            the control loop around `decide`

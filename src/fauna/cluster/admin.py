@@ -1,6 +1,6 @@
-"""Operator commands on a replica group: switchover, removing a member and resuming automatic failover.
+"""Operator commands on replica groups: switchover, removing a member, resuming automatic failover and adding or removing a shard.
 
-Each command is one compare-and-set of the group. The agents see the change and act on it.
+Each change is one compare-and-set of a group. The agents see the change and act on it.
 """
 
 from __future__ import annotations
@@ -14,31 +14,78 @@ from typing import Final
 
 from fauna.cluster.peer_client import Peers
 from fauna.cluster.tls import client_context
-from fauna.cluster.topology import GROUP, Group, State, node_lease
+from fauna.cluster.topology import SHARDS, Group, State, count_to_json, group_key, node_lease, shard_count
 from fauna.coordinator.protocol import Coordinator
 from fauna.errors import FaunaError
 
-_NONE_YET: Final = "the cluster has no replica group yet: start its first data node"
 _ACKNOWLEDGED_S_MAX: Final = 15.0
 
 
-def group_of(coordinator: Coordinator) -> Group:
-    """Return the replica group; raise FaunaError if it does not exist yet."""
-    stored = coordinator.read(GROUP)
-    if stored is None:
-        raise FaunaError(_NONE_YET)
-    return Group.from_json(stored.value)
+def read_group(coordinator: Coordinator, shard: int) -> Group | None:
+    """Return a shard's replica group, or None if it does not exist yet."""
+    return Group.stored_in(coordinator.read(group_key(shard)))
 
 
-def change_group(coordinator: Coordinator, change: Callable[[Group], Group]) -> Group:
-    """Replace the group with `change(group)`, retrying after a concurrent update."""
+def is_retired(coordinator: Coordinator, shard: int) -> bool:
+    """Return whether the shard has been removed and not added again."""
+    return coordinator.read(group_key(shard)) is not None and read_group(coordinator, shard) is None
+
+
+def group_of(coordinator: Coordinator, shard: int = 0) -> Group:
+    """Return a shard's replica group; raise FaunaError if it does not exist yet."""
+    group = read_group(coordinator, shard)
+    if group is None:
+        raise _no_group(shard)
+    return group
+
+
+def groups_of(coordinator: Coordinator) -> dict[int, Group]:
+    """Return the existing groups by shard, including that of a shard which is being added."""
+    found = {shard: read_group(coordinator, shard) for shard in range(shard_count(coordinator) + 1)}
+    return {shard: group for shard, group in found.items() if group is not None}
+
+
+def shard_of(coordinator: Coordinator, name: str) -> int:
+    """Return the shard of a data node; raise FaunaError if it is not a member of any group."""
+    shards = {member: shard for shard, group in groups_of(coordinator).items() for member in group.members}
+    if not shards:
+        raise _no_group(0)
+    if name not in shards:
+        raise FaunaError(f"'{name}' is not a member; the members are: {', '.join(sorted(shards))}")
+    return shards[name]
+
+
+def _no_group(shard: int) -> FaunaError:
+    return FaunaError(f"{f'shard {shard}' if shard else 'the cluster'} has no replica group yet: start its first data node")
+
+
+def change_group(coordinator: Coordinator, change: Callable[[Group], Group], shard: int = 0) -> Group:
+    """Replace a shard's group with `change(group)`, retrying after a concurrent update."""
     while True:
-        stored = coordinator.read(GROUP)
-        if stored is None:
-            raise FaunaError(_NONE_YET)
-        group = change(Group.from_json(stored.value))
-        if coordinator.compare_and_set(GROUP, stored, group.to_json()) is not None:
+        stored = coordinator.read(group_key(shard))
+        if (before := Group.stored_in(stored)) is None:
+            raise _no_group(shard)
+        group = change(before)
+        if coordinator.compare_and_set(group_key(shard), stored, group.to_json()) is not None:
             return group
+
+
+def set_shard_count(coordinator: Coordinator, count: int) -> None:
+    """Change the number of shards, whose groups must all exist. Repeat the call if it fails."""
+    for shard in range(count):
+        group_of(coordinator, shard)
+    for shard in range(count):  # first, so that a release that knows only one shard never sees a part of a larger cluster
+        change_group(coordinator, lambda group: replace(group, shards=count), shard)
+    while coordinator.compare_and_set(SHARDS, coordinator.read(SHARDS), count_to_json(count)) is None:
+        pass
+
+
+def retire_group(coordinator: Coordinator, shard: int) -> None:
+    """Forget the group of a shard that is not counted, if it has one. Its agents exit."""
+    if shard < shard_count(coordinator):
+        raise FaunaError(f"shard {shard} is in use, so its replica group cannot be removed")
+    if read_group(coordinator, shard) is not None:
+        change_group(coordinator, lambda group: Group(group.cluster, group.epoch, origin=group.origin, retired=True), shard)
 
 
 def wait_for_change(coordinator: Coordinator, name: str, is_so: Callable[[], bool], timeout_s: float) -> bool:
@@ -57,7 +104,8 @@ def wait_for_change(coordinator: Coordinator, name: str, is_so: Callable[[], boo
 
 
 def switch_over(coordinator: Coordinator, name: str, timeout_s: float, *, cut_off: bool = False) -> None:
-    """Make the named voter the primary. After a refusal or a timeout, the current primary stays. `cut_off` is as in `Group`."""
+    """Make the named voter its shard's primary. After a refusal or a timeout, the primary stays. `cut_off` is as in `Group`."""
+    shard = next((shard for shard, group in groups_of(coordinator).items() if name in group.members), 0)
 
     def want(group: Group) -> Group:
         if name not in group.voters:
@@ -67,16 +115,16 @@ def switch_over(coordinator: Coordinator, name: str, timeout_s: float, *, cut_of
         return replace(group, candidate=name, cut_off=cut_off)
 
     def is_primary() -> bool:
-        group = group_of(coordinator)
+        group = group_of(coordinator, shard)
         return group.primary == name and group.state is State.OPEN
 
     if is_primary():
         return
-    change_group(coordinator, want)
-    if not wait_for_change(coordinator, GROUP, is_primary, timeout_s):
-        change_group(coordinator, lambda group: replace(group, candidate=None))
+    change_group(coordinator, want, shard)
+    if not wait_for_change(coordinator, group_key(shard), is_primary, timeout_s):
+        change_group(coordinator, lambda group: replace(group, candidate=None), shard)
         raise FaunaError(
-            f"'{name}' did not become primary within {timeout_s:.0f} s; '{group_of(coordinator).primary}' remains primary"
+            f"'{name}' did not become primary within {timeout_s:.0f} s; '{group_of(coordinator, shard).primary}' remains primary"
         )
 
 
@@ -96,7 +144,8 @@ def take_out(coordinator: Coordinator, name: str, certificates: Path) -> None:
     Commits that only this node acknowledged would be lost if the primary failed. The node therefore stays a member until a
     remaining voter has acknowledged a new commit, and so has all earlier ones.
     """
-    group = group_of(coordinator)
+    shard = shard_of(coordinator, name)
+    group = group_of(coordinator, shard)
     must_be_removable(group, name)
     remaining = sorted(group.voters - {name, group.primary})
     if group.leader is None:
@@ -114,20 +163,22 @@ def take_out(coordinator: Coordinator, name: str, certificates: Path) -> None:
             raise FaunaError("the primary changed during the removal: try again")
         return now.without_member(name)
 
-    change_group(coordinator, without)
+    change_group(coordinator, without, shard)
 
 
 def remove_stopped_member(coordinator: Coordinator, name: str, certificates: Path) -> None:
     """Remove a node on another machine, whose agent the operator has stopped or which is permanently dead."""
-    must_be_removable(group_of(coordinator), name)
+    must_be_removable(group_of(coordinator, shard_of(coordinator, name)), name)
     if coordinator.lease(node_lease(name)) is not None:
         raise FaunaError(f"'{name}' is still running: stop its agent first (systemctl stop, or SIGTERM), and wait a few seconds")
     take_out(coordinator, name, certificates)
 
 
-def allow_failovers(coordinator: Coordinator) -> bool:
-    """Resume automatic failover. Return False if it was not paused."""
-    if not group_of(coordinator).paused:
-        return False
-    change_group(coordinator, lambda group: replace(group, paused=False, failovers=()))
-    return True
+def allow_failovers(coordinator: Coordinator, shard: int | None = None) -> bool:
+    """Resume automatic failover on one shard or on all. Return False if it was not paused."""
+    groups = groups_of(coordinator) if shard is None else {}
+    groups = groups or {shard or 0: group_of(coordinator, shard or 0)}
+    paused = [each for each, group in groups.items() if group.paused]
+    for each in paused:
+        change_group(coordinator, lambda group: replace(group, paused=False, failovers=()), each)
+    return bool(paused)

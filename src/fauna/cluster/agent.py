@@ -6,12 +6,12 @@ import logging
 import random
 import threading
 import time
-import uuid
 from collections.abc import Callable, Iterable
 from dataclasses import replace
 from typing import Final
 
 from fauna import background
+from fauna.cluster.enrollment import new_group
 from fauna.cluster.failover import narration
 from fauna.cluster.failover.decide import Action, Do, View, after_resigning, decide, is_complete
 from fauna.cluster.failover.fence import FenceState
@@ -49,18 +49,20 @@ _HOUR_S: Final = 3600
 
 class Agent:
     def __init__(self, node: Node, server: Server, coordinator: Coordinator, fence_state: FenceState, peers: Peers) -> None:
+        shard = node.node_identity.shard
         self.node = node
         self.server = server
         self.fence_state = fence_state
         self.promises = Promises()
-        self.role_changes = RoleChanges(coordinator, node.name)
+        self.role_changes = RoleChanges(coordinator, node.name, shard)
         self.end_sessions: Callable[[], None] = lambda: None
         self.dismiss_sessions: Callable[[], None] = lambda: None
         self.is_quiet: Callable[[], bool] = lambda: True
+        self._coordinator = coordinator
         self._peers = peers
         self._wake = threading.Event()
-        self._watcher = TopologyWatcher(coordinator, self._wake.set)
-        self._heartbeat = Heartbeat(coordinator, node.name)
+        self._watcher = TopologyWatcher(coordinator, self._wake.set, shard)
+        self._heartbeat = Heartbeat(coordinator, node.name, shard)
         self._observer = Observer(node, server, self._watcher, self.promises, self._heartbeat.lives)
         self.leader_lease = LeaderLease(
             coordinator,
@@ -68,11 +70,12 @@ class Agent:
             fence_state.extend,
             lambda epoch: _all_confirm(peers, self._observer.others(), epoch),
             self._lease_expired,
+            shard,
         )
         self.handlers = PeerHandlers(
             server, fence_state, self.promises, lambda: self.leader_lease.epoch > 0, self._is_complete, self.stop, self._changed
         )
-        self._monitor = ReplicaMonitor(coordinator, peers, server.progress, self._led_group)
+        self._monitor = ReplicaMonitor(coordinator, peers, server.progress, self._led_group, shard)
         self._stopping = False
         self._position = 0  # at the last look
         self._failed: tuple[Action | None, str] = None, ""  # the last action and its error
@@ -203,8 +206,12 @@ class Agent:
             self.leader_lease.give_up()
             if not self.leader_lease.take():
                 return
-        group = Group(self.node.node_identity.cluster or uuid.uuid4().hex, primary=me, members={me: self.node.member})
-        self._observer.publish(group)
+        while (group := new_group(self._coordinator, self.node.node_identity)) is None:
+            self._log_once(f"{me} waits for the first node of shard 0, which creates the cluster.")
+            self._pause(_BUSY_S * 2)
+            if self._stopping or not self.leader_lease.epoch:
+                raise FaunaError("shard 0 has no replica group yet")
+        self._observer.publish(self._observer.placed(replace(group, primary=me, members={me: self.node.member})))
         (self.server.process.place.directory / RESTORED).unlink(missing_ok=True)
         self.handlers.admit(me)
 
@@ -226,7 +233,7 @@ class Agent:
         assert self._observer.group is not None
         lag_ms = self.server.lag_ms()
         if lag_ms is not None and lag_ms < CAUGHT_UP_MS:
-            self._observer.publish(self._observer.group.with_member(self.node.name, self.node.member))
+            self._observer.publish(self._observer.placed(self._observer.group.with_member(self.node.name, self.node.member)))
         else:
             self._pause(_IDLE_S)
 
@@ -312,6 +319,7 @@ class Agent:
         for name, address in self._observer.others():
             question = {
                 "ask": "follow",
+                "to": name,
                 "epoch": epoch,
                 "address": members[self.node.name].replication,
                 "user": replica_user(name),

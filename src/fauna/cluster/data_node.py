@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-import hashlib
 import threading
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
 from typing import Final
@@ -14,18 +13,21 @@ import uvloop
 
 from fauna.cluster.agent import Agent
 from fauna.cluster.consistency.inspector import Inspector
+from fauna.cluster.enrollment import Placement, enroll
 from fauna.cluster.failover.fence import FenceState
 from fauna.cluster.failover.observer import Node
 from fauna.cluster.identity import NodeIdentity
+from fauna.cluster.mariadb.clone import RESTORED
 from fauna.cluster.mariadb.process import Place
 from fauna.cluster.mariadb.server import Server
 from fauna.cluster.mariadb.settings import FILE_NAME, must_be_safe
 from fauna.cluster.peer_client import Peers, Reply
+from fauna.cluster.peer_handlers import Refused
 from fauna.cluster.proxy.kill import end_statement
 from fauna.cluster.proxy.listener import Proxy
 from fauna.cluster.proxy.stored_version import stored_catalog_version
 from fauna.cluster.tls import client_context, server_context
-from fauna.cluster.topology import Member
+from fauna.cluster.topology import Member, server_id
 from fauna.coordinator.protocol import Coordinator
 from fauna.operating_system import raise_open_files_limit
 
@@ -37,7 +39,8 @@ _THREADS: Final = 32
 class NodeOptions:
     """The options of `faunadb node`.
 
-    host        the address at which other nodes reach this machine
+    host        the address to listen on
+    advertised  the host at which other nodes reach this one, if not `host`
     port        the proxy's port; the MariaDB server uses the next one
     bootstraps  recreate the group from this node's data, because the coordinator has lost it
     """
@@ -51,25 +54,37 @@ class NodeOptions:
     reader: bool = False
     failovers_max: int = FAILOVERS_MAX
     bootstraps: bool = False
+    placement: Placement = field(default_factory=Placement)
+    advertised: str = ""
 
 
 class DataNode:
     def __init__(self, options: NodeOptions, coordinator: Coordinator) -> None:
-        node_identity = NodeIdentity(options.data, options.name, bootstraps=options.bootstraps)
-        if (options.data / FILE_NAME).exists():
-            must_be_safe(options.data / FILE_NAME)  # check before cloning starts
-        fence_state = FenceState()
+        options.placement.check()
+        shard = options.placement.shard
+        self._tls = server_context(options.certificates)
+        node_identity = NodeIdentity(options.data, options.name, bootstraps=options.bootstraps, shard=shard)
+        try:
+            if (options.data / FILE_NAME).exists():
+                must_be_safe(options.data / FILE_NAME)  # check before cloning starts
+            enroll(coordinator, options.name, options.placement, node_identity, restored=(options.data / RESTORED).exists())
+        except BaseException:
+            node_identity.close()
+            raise
+        fence_state = FenceState(shard)
         place = Place(
             options.data.absolute(),
             options.host,
             options.server_port,
-            _server_id(options.name),
+            server_id(options.name),
             not options.reader,
             options.certificates,
+            shard,
         )
         server = Server(place)
-        member = Member(f"{options.host}:{options.port}", f"{options.host}:{options.server_port}", options.reader)
-        peers = Peers(options.name, client_context(options.certificates))
+        host = options.advertised or options.host
+        member = Member(f"{host}:{options.port}", f"{host}:{options.server_port}", options.reader)
+        peers = Peers(options.name, client_context(options.certificates), shard)
         self.agent = Agent(
             Node(options.name, member, options.failovers_max, node_identity), server, coordinator, fence_state, peers
         )
@@ -82,7 +97,6 @@ class DataNode:
             fence_state, self._answer, self.agent.handlers.copy, kill, lambda: server.process.socket,
             partial(stored_catalog_version, server.sql), self._threads,
         )  # fmt: skip
-        self._tls = server_context(options.certificates)
         self._loop = uvloop.new_event_loop()
 
     def run(self) -> None:
@@ -105,12 +119,9 @@ class DataNode:
 
     def _answer(self, question: Reply) -> Reply:
         """Answer a request from another agent or from an operator's command."""
+        if question.get("to", self._options.name) != self._options.name:  # its reply would count as another node's
+            raise Refused(f"this address now belongs to '{self._options.name}', not to '{question['to']}'")
         return self._inspector(question) if question.get("ask") == "inspect" else self.agent.handlers(question)
 
     def _call(self, do: object) -> None:
         self._loop.call_soon_threadsafe(do)  # type: ignore[arg-type]
-
-
-def _server_id(name: str) -> int:
-    """Derive MariaDB's server_id, which must be unique in the group, from the node name."""
-    return int.from_bytes(hashlib.blake2s(name.encode(), digest_size=4).digest(), "big") % (2**32 - 2) + 1

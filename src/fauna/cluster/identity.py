@@ -1,4 +1,4 @@
-"""A data node's identity: a file in its directory with the node's name and, once it is a member, the cluster's id.
+"""A data node's identity: a file in its directory with the node's name, its shard and, once it is a member, the cluster's id.
 
 Without it, an agent pointed at the wrong cluster could become its primary or clone it, and an agent that found an empty
 coordinator would bootstrap a new group from a server that may be behind the others.
@@ -9,7 +9,7 @@ from __future__ import annotations
 import fcntl
 import json
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
 from fauna.cluster.topology import Group
 from fauna.directories import write_private
@@ -20,8 +20,13 @@ _LOCK: Final = "LOCK"
 
 
 class NodeIdentity:
-    def __init__(self, directory: Path, name: str, *, bootstraps: bool = False) -> None:
-        """Read the identity; raise StartError if the directory belongs to another node.
+    """The identity of the node in a directory.
+
+    cluster, shards, origin  those of its `Group`; `cluster` is empty until the node has been a member
+    """
+
+    def __init__(self, directory: Path, name: str, *, bootstraps: bool = False, shard: int = 0) -> None:
+        """Read the identity; raise StartError if the directory belongs to another node or shard.
 
         `bootstraps` means that the operator asked to recreate the group from this node's data.
         """
@@ -29,21 +34,33 @@ class NodeIdentity:
         self._directory = directory
         self._name = name
         self._founds = bootstraps
+        self.shard = shard
         file = directory / _FILE
-        if not file.exists():
-            write_private(file, json.dumps({"name": name}).encode())
-        known = json.loads(file.read_bytes())
+        known: dict[str, Any] = json.loads(file.read_bytes()) if file.exists() else {"name": name, "shard": shard}
         if known["name"] != name:  # its acknowledgements would be counted as another node's
             raise StartError(
                 f"{directory} is the directory of node '{known['name']}', not of '{name}'", "give each node its own directory"
             )
         self.cluster: str = known.get("cluster", "")
+        self.shards: int = known.get("shards", 1)
+        self.origin: str = known.get("origin", "")
+        if (its := known.get("shard", 0)) != shard and (self.cluster or (directory / "mariadb").exists()):
+            raise StartError(
+                f"{directory} has the data of shard {its}, not of shard {shard}",
+                f"give --shard {its}; a node of shard {shard} needs an empty directory and another name",
+            )
         self._lock = open(directory / _LOCK, "ab")
         try:
             fcntl.flock(self._lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
         except BlockingIOError:
             self._lock.close()
             raise StartError(f"another agent is running in {directory}", "stop that agent first") from None
+        if not file.exists() or its != shard:
+            self._save()
+
+    def _save(self) -> None:
+        content = {"name": self._name, "cluster": self.cluster, "shard": self.shard, "shards": self.shards, "origin": self.origin}
+        write_private(self._directory / _FILE, json.dumps(content).encode())
 
     def close(self) -> None:
         """Unlock the directory."""
@@ -56,14 +73,21 @@ class NodeIdentity:
                 f"{self._directory} belongs to cluster {self.cluster}, but the coordinator has cluster {group.cluster}",
                 "check --cluster; to make this node join the other cluster, give it an empty directory",
             )
-        if not self.cluster and self._name in group.members:
-            self.cluster = group.cluster
-            write_private(self._directory / _FILE, json.dumps({"name": self._name, "cluster": self.cluster}).encode())
+        if self.cluster and group.origin != self.origin:
+            raise StartError(
+                f"{self._directory} has data of shard {self.shard}, but another node has bootstrapped that shard without it",
+                "if the shard was removed since, delete this data; otherwise stop all nodes, use an empty coordinator, and "
+                "start each shard's last primary with --found before the others",
+            )
+        if self._name in group.members and (self.cluster, self.shards) != (group.cluster, group.shards):
+            self.cluster, self.shards, self.origin = group.cluster, group.shards, group.origin
+            self._save()
 
     def must_be_new(self) -> None:
         """Raise StartError if this node has belonged to a group. Called when the coordinator has none."""
         if self.cluster and not self._founds:
+            part = f"shard {self.shard} of " if self.shard else ""
             raise StartError(
-                f"{self._directory} belongs to cluster {self.cluster}, which the coordinator does not know",
+                f"{self._directory} belongs to {part}cluster {self.cluster}, which the coordinator does not know",
                 "check --cluster; if the coordinator has lost its data, start the last primary with --found, then the others",
             )

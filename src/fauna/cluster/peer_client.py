@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import contextlib
 import json
-import socket
 import ssl
 from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import FIRST_COMPLETED, Future, ThreadPoolExecutor, wait
@@ -12,6 +11,7 @@ from typing import IO, Any, Final
 
 from fauna.cluster.tls import shown
 from fauna.cluster.topology import host_and_port
+from fauna.coordinator.host_lookup import connect
 from fauna.errors import FaunaError, SqlError
 
 Reply = dict[str, Any]
@@ -25,8 +25,9 @@ class Unreachable(FaunaError):
 
 
 class Peers:
-    def __init__(self, me: str, tls: ssl.SSLContext) -> None:
-        self._me = me
+    def __init__(self, me: str, tls: ssl.SSLContext, shard: int | None = None) -> None:
+        """Set up the client. With `shard`, the nodes of other shards refuse its requests."""
+        self._sender: Reply = {"node": me} if shard is None else {"node": me, "shard": shard}
         self._tls = tls
         self._threads = ThreadPoolExecutor(_PEERS_MAX, "peer")
 
@@ -34,10 +35,10 @@ class Peers:
     def asked(self, address: str, question: Reply, answer_s_max: float) -> Iterator[tuple[Reply, IO[bytes]]]:
         """Yield the reply and the rest of the stream; raise SqlError if the peer refuses."""
         try:
-            with socket.create_connection(host_and_port(address), _CONNECT_S_MAX) as plain:
+            with connect(host_and_port(address), _CONNECT_S_MAX) as plain:
                 plain.settimeout(answer_s_max)
                 with self._tls.wrap_socket(plain) as line, line.makefile("rb") as answers:
-                    line.sendall(json.dumps({"node": self._me, **question}).encode() + b"\n")
+                    line.sendall(json.dumps(self._sender | question).encode() + b"\n")
                     answer = json.loads(answers.readline() or b"null")
                     if not isinstance(answer, dict):
                         raise Unreachable(f"{address} closed the connection without a reply")
@@ -63,13 +64,13 @@ class Peers:
         Once `enough` returns True for the names that have replied, the others get only a short grace period.
         """
 
-        def one(address: str) -> Reply | FaunaError:
+        def one(name: str, address: str) -> Reply | FaunaError:
             try:
-                return self.ask(address, question, answer_s_max)
+                return self.ask(address, question | {"to": name}, answer_s_max)
             except FaunaError as problem:
                 return problem
 
-        asked = {name: self._threads.submit(one, address) for name, address in addresses}
+        asked = {name: self._threads.submit(one, name, address) for name, address in addresses}
         found: dict[str, Reply | FaunaError] = {}
         left = {future: name for name, future in asked.items()}
         while left:

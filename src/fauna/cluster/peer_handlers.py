@@ -108,6 +108,7 @@ class PeerHandlers:
         self._changed = changed
 
     def __call__(self, question: Reply) -> Reply:
+        self._check_shard(question)
         if "status" in question:
             return self.status()
         node = str(question["node"])
@@ -123,10 +124,15 @@ class PeerHandlers:
             raise Refused(f"unknown request '{question['ask']}': this agent and '{node}' run different versions of FaunaDB")
         return answer(node, question)
 
+    def _check_shard(self, question: Reply) -> None:
+        if "shard" in question:
+            self._fence_state.check_shard(int(question["shard"]))
+
     def status(self) -> Reply:
         fence_state, process = self._fence_state, self._server.process
         found: Reply = {
             "role": "primary" if fence_state.is_primary else "replica",
+            "shard": fence_state.shard,
             "epoch": fence_state.epoch,
             "lag_ms": None,
             "pid": process.pid,
@@ -205,6 +211,7 @@ class PeerHandlers:
 
     def copy(self, question: Reply) -> Iterator[bytes]:
         """Stream the server's files for a backup, or for a new member together with its replication account."""
+        self._check_shard(question)
         if "backup" in question:
             return send(self._server, str(question["backup"]), str(question["has"]))
         if not self._complete():

@@ -1,7 +1,8 @@
 """The history of role changes in a replica group, each with its reason.
 
-Agents log each change and append it to one bounded value in the coordinator, so that the history survives the node. A separate
-thread does the writing: a failover never waits for it, and changes made while the coordinator is unreachable are stored later.
+Agents log each change and append it to their shard's bounded value in the coordinator, so that the history survives the node. A
+separate thread does the writing: a failover never waits for it, and changes made while the coordinator is unreachable are stored
+later.
 """
 
 from __future__ import annotations
@@ -16,11 +17,11 @@ from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Final
 
+from fauna.cluster.topology import shard_count
 from fauna.coordinator.protocol import Coordinator, Versioned
 from fauna.errors import FaunaError
 
 log = logging.getLogger("fauna")
-ROLE_CHANGES: Final = "role-changes/0"
 KINDS: Final = ("promotion", "resignation", "switchover", "fencing", "reattach", "clone")
 KEPT_MAX: Final = 100
 _MESSAGE_CHARACTERS_MAX: Final = 600
@@ -44,17 +45,26 @@ class RoleChange:
     kind: str
     epoch: int
     message: str
+    shard: int = 0
+
+
+def _key(shard: int) -> str:
+    return f"role-changes/{shard}"
+
+
+ROLE_CHANGES: Final = _key(0)
 
 
 def read_role_changes(coordinator: Coordinator) -> list[RoleChange]:
-    """Return the stored role changes, oldest first."""
-    return _decoded(coordinator.read(ROLE_CHANGES))
+    """Return the stored role changes of all shards, oldest first."""
+    shards = range(shard_count(coordinator))
+    return sorted(change for shard in shards for change in _decoded(coordinator.read(_key(shard)), shard))
 
 
-def _decoded(stored: Versioned | None) -> list[RoleChange]:
+def _decoded(stored: Versioned | None, shard: int) -> list[RoleChange]:
     try:
         found = json.loads(stored.value) if stored is not None else []
-        return [RoleChange(each["time"], each["node"], each["kind"], each["epoch"], each["message"]) for each in found]
+        return [RoleChange(each["time"], each["node"], each["kind"], each["epoch"], each["message"], shard) for each in found]
     except (ValueError, TypeError, KeyError):
         return []  # a damaged history must not stop an agent; the next change replaces it
 
@@ -72,7 +82,8 @@ class RoleChanges:
     counts  the changes recorded since the start, by kind
     """
 
-    def __init__(self, coordinator: Coordinator, node: str) -> None:
+    def __init__(self, coordinator: Coordinator, node: str, shard: int = 0) -> None:
+        self._shard = shard
         self.counts: dict[str, int] = {}
         self._coordinator = coordinator
         self._node = node
@@ -92,7 +103,7 @@ class RoleChanges:
             if message == previous and now_s < previous_s + _REPEAT_S:
                 return
             self.counts[kind] = self.counts.get(kind, 0) + 1
-            self._unstored.append(RoleChange(moment, self._node, kind, epoch, message))
+            self._unstored.append(RoleChange(moment, self._node, kind, epoch, message, self._shard))
             self._changed.notify()
         log.info("%s", message, extra={"fields": {"event": kind, "node": self._node, "epoch": epoch}})
 
@@ -124,7 +135,7 @@ class RoleChanges:
     def _store(self, changes: set[RoleChange]) -> None:
         """Merge changes into the stored history. Repeating this after an unknown outcome adds no duplicates."""
         while True:
-            stored = self._coordinator.read(ROLE_CHANGES)
-            merged = sorted({*_decoded(stored), *changes})[-KEPT_MAX:]
-            if self._coordinator.compare_and_set(ROLE_CHANGES, stored, _encoded(merged)) is not None:
+            stored = self._coordinator.read(_key(self._shard))
+            merged = sorted({*_decoded(stored, self._shard), *changes})[-KEPT_MAX:]
+            if self._coordinator.compare_and_set(_key(self._shard), stored, _encoded(merged)) is not None:
                 return

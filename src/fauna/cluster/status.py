@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import contextlib
 import json
-import socket
 import time
 from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
@@ -12,12 +11,13 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Final
 
-from fauna.cluster.admin import group_of
+from fauna.cluster.admin import group_of, groups_of
 from fauna.cluster.peer_client import Peers
 from fauna.cluster.role_changes import RoleChange, read_role_changes
 from fauna.cluster.tls import client_context
 from fauna.cluster.topology import Member, host_and_port, node_lease, query_lease
 from fauna.coordinator.addresses import CoordinatorAddress
+from fauna.coordinator.host_lookup import connect
 from fauna.coordinator.protocol import Coordinator
 from fauna.errors import FaunaError
 
@@ -33,6 +33,7 @@ class NodeStatus:
 
     kind        `data`, `query` or `coordinator`
     role        `primary` or `replica`, for a responding data node
+    shard       a data node's shard
     pid         for a data node, that of its MariaDB server; None if not running or unknown
     state       `up`, `down`, or `silent` (running but not responding)
     clock_ms    how far a data node's clock is ahead of the local one; 0 if within the round-trip time
@@ -60,20 +61,20 @@ class NodeStatus:
     http_port: int | None = None
 
 
-def asked(name: str, address: str, peers: Peers) -> NodeStatus:
+def asked(name: str, address: str, peers: Peers, shard: int = 0) -> NodeStatus:
     """Ask a data node's agent for its status, which is `silent` if there is no reply."""
     host, port = host_and_port(address)
     asked_us = time.time_ns() // 1000
     answer: dict[str, Any] = {}
     problem = ""
     try:
-        answer = peers.ask(address, {"status": True}, ANSWER_S_MAX)
+        answer = peers.ask(address, {"status": True, "shard": shard}, ANSWER_S_MAX)
         problem = answer.get("problem", "")
     except FaunaError as silent:
         problem = str(silent)
     state = "silent" if problem else "down" if answer["pid"] is None else "up"
     return NodeStatus(
-        name, "data", answer.get("role") if state == "up" else None, 0, answer.get("pid"), int(answer.get("port", port + 1)),
+        name, "data", answer.get("role") if state == "up" else None, shard, answer.get("pid"), int(answer.get("port", port + 1)),
         answer.get("lag_ms"), answer.get("epoch"), state, _ahead_ms(answer.get("utc_us"), asked_us),
         (answer["faunadb"], answer["mariadb"]) if answer.get("mariadb") else None, answer.get("free_bytes"), host, problem,
     )  # fmt: skip
@@ -91,20 +92,27 @@ def statuses(address: CoordinatorAddress, certificates: Path) -> list[NodeStatus
     with contextlib.closing(address.open()) as coordinator, ThreadPoolExecutor(_THREADS) as threads:
         peers = Peers("status", client_context(certificates))
         try:
-            data = [
-                threads.submit(_data, name, member, peers, coordinator)
-                for name, member in sorted(group_of(coordinator).members.items())
-            ]
-            members = list(threads.map(_member, *zip(*address.members, strict=True)))
-            return [*(each.result() for each in data), *_query_nodes(coordinator), *members]
+            members = threads.map(_member, *zip(*address.members, strict=True))
+            return [*node_statuses(coordinator, peers), *members]
         finally:
             peers.close()
 
 
-def _data(name: str, member: Member, peers: Peers, coordinator: Coordinator) -> NodeStatus:
-    status = asked(name, member.address, peers)
+def node_statuses(coordinator: Coordinator, peers: Peers) -> list[NodeStatus]:
+    """Return the status of the data nodes, then that of the query nodes."""
+    with ThreadPoolExecutor(_THREADS) as threads:
+        data = [
+            threads.submit(_data, name, member, shard, peers, coordinator)
+            for shard, group in (groups_of(coordinator) or {0: group_of(coordinator)}).items()
+            for name, member in sorted(group.members.items())
+        ]
+        return [*(each.result() for each in data), *_query_nodes(coordinator)]
+
+
+def _data(name: str, member: Member, shard: int, peers: Peers, coordinator: Coordinator) -> NodeStatus:
+    status = asked(name, member.address, peers, shard)
     if status.state == "silent" and coordinator.lease(node_lease(name)) is None:
-        return _plain(name, "data", member.address, "down")
+        return _plain(name, "data", member.address, "down", shard)
     return status
 
 
@@ -118,15 +126,20 @@ def _query_nodes(coordinator: Coordinator) -> Iterator[NodeStatus]:
 
 def _member(host: str, port: int) -> NodeStatus:
     try:
-        socket.create_connection((host, port), _CONNECT_S_MAX).close()
+        connect((host, port), _CONNECT_S_MAX).close()
     except OSError:
         return _plain(f"{host}:{port}", "coordinator", f"{host}:{port}", "down")
     return _plain(f"{host}:{port}", "coordinator", f"{host}:{port}", "up")
 
 
-def _plain(name: str, kind: str, address: str, state: str) -> NodeStatus:
+def _plain(name: str, kind: str, address: str, state: str, shard: int | None = None) -> NodeStatus:
     host, port = host_and_port(address)
-    return NodeStatus(name, kind, None, 0 if kind == "data" else None, None, port, None, None, state, host=host)
+    return NodeStatus(name, kind, None, shard, None, port, None, None, state, host=host)
+
+
+def shards_in(nodes: list[NodeStatus]) -> list[int]:
+    """Return the shards that these nodes belong to, in order."""
+    return sorted({node.shard for node in nodes if node.shard is not None})
 
 
 @dataclass(frozen=True, slots=True)

@@ -7,11 +7,12 @@ from collections.abc import Callable, Sequence
 from contextlib import closing
 from typing import Final
 
-from fauna.cluster.admin import group_of, switch_over
+from fauna.cluster.admin import group_of, groups_of, shard_of, switch_over
 from fauna.cluster.mariadb.lag import CAUGHT_UP_MS
 from fauna.cluster.peer_client import Peers
 from fauna.cluster.status import ClusterTarget, NodeStatus
 from fauna.cluster.tls import client_context
+from fauna.cluster.topology import Group
 from fauna.coordinator.protocol import Coordinator
 from fauna.errors import FaunaError
 
@@ -25,35 +26,38 @@ Tell = Callable[[str], None]
 
 
 def upgrade(cluster: ClusterTarget, names: Sequence[str], tell: Tell) -> None:
-    """Restart the named nodes, or all if `names` is empty. The primary goes last, after a switchover.
+    """Restart the named nodes, or all if `names` is empty, shard by shard. Each primary goes last, after a switchover.
 
     The upgrade stops at the first node that does not come back, and leaves the others as they are.
     """
     with closing(cluster.coordinator.open()) as coordinator:
-        group = group_of(coordinator)
-        unknown = sorted(set(names) - group.members.keys())
-        if unknown:
-            raise FaunaError(f"'{unknown[0]}' is not a member; the members are: {', '.join(sorted(group.members))}")
-        for name in sorted(names or group.members, key=lambda name: (name == group.primary, name in group.voters, name)):
-            before = _wait_until_healthy(cluster)
-            if before[name].role == "primary":
-                others = [each for each in before.values() if each.name != name and each.name in group.voters]
-                if not others:
-                    raise FaunaError(
-                        f"'{name}' is the primary, and no other node can take over: add a node first (faunadb cluster add-node)"
-                    )
-                target = min(others, key=lambda each: (each.lag_ms, each.name)).name
-                switch_over(coordinator, target, _SWITCHOVER_S_MAX)
-                tell(f"{target} is the primary")
-            tell(f"{name} runs {_restart(cluster, coordinator, name)}")
+        for name in names:
+            shard_of(coordinator, name)
+        for shard, group in (groups_of(coordinator) or {0: group_of(coordinator)}).items():
+            chosen = [name for name in group.members if not names or name in names]
+            for name in sorted(chosen, key=lambda name: (name == group.primary, name in group.voters, name)):
+                _hand_over(coordinator, name, group, _wait_until_healthy(cluster, shard), tell)
+                tell(f"{name} runs {_restart(cluster, coordinator, name, shard)}")
 
 
-def _restart(cluster: ClusterTarget, coordinator: Coordinator, name: str) -> str:
+def _hand_over(coordinator: Coordinator, name: str, group: Group, nodes: dict[str, NodeStatus], tell: Tell) -> None:
+    """Switch to the voter with the least lag if the named node is the primary."""
+    if nodes[name].role != "primary":
+        return
+    others = [each for each in nodes.values() if each.name != name and each.name in group.voters]
+    if not others:
+        raise FaunaError(f"'{name}' is the primary, and no other node can take over: add a node first (faunadb cluster add-node)")
+    target = min(others, key=lambda each: (each.lag_ms, each.name)).name
+    switch_over(coordinator, target, _SWITCHOVER_S_MAX)
+    tell(f"{target} is the primary")
+
+
+def _restart(cluster: ClusterTarget, coordinator: Coordinator, name: str, shard: int) -> str:
     """Restart a node, wait until it replicates again, and return its versions."""
-    former = _wait_until_healthy(cluster)[name].pid
+    former = _wait_until_healthy(cluster, shard)[name].pid
     peers = Peers("upgrade", client_context(cluster.certificates))
     try:
-        peers.ask(group_of(coordinator).members[name].address, {"ask": "restart"}, _ASKED_S_MAX)
+        peers.ask(group_of(coordinator, shard).members[name].address, {"ask": "restart"}, _ASKED_S_MAX)
     finally:
         peers.close()
     ends_s, steady_s = time.monotonic() + _BACK_S_MAX, 0.0
@@ -73,11 +77,11 @@ def _restart(cluster: ClusterTarget, coordinator: Coordinator, name: str) -> str
     )
 
 
-def _wait_until_healthy(cluster: ClusterTarget) -> dict[str, NodeStatus]:
-    """Wait until all data nodes are healthy, so that a replica remains during a restart. A failover may be in progress."""
+def _wait_until_healthy(cluster: ClusterTarget, shard: int) -> dict[str, NodeStatus]:
+    """Wait until a shard's nodes are healthy, so that a replica remains during a restart. A failover may be in progress."""
     ends_s = time.monotonic() + _SWITCHOVER_S_MAX
     while True:
-        nodes = {node.name: node for node in cluster.statuses() if node.kind == "data"}
+        nodes = {node.name: node for node in cluster.statuses() if node.shard == shard}
         problems = [f"{name} {problem}" for name, node in nodes.items() if (problem := _problem(node))]
         if not problems and any(node.role == "primary" for node in nodes.values()):
             return nodes

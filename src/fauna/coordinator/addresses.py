@@ -5,16 +5,19 @@ Credentials are handled in `access`.
 
 from __future__ import annotations
 
+import contextlib
 import re
+import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Final
 
 from fauna.coordinator.access import FREE, Access, BadAddress, access_of
-from fauna.coordinator.protocol import Coordinator
+from fauna.coordinator.protocol import Coordinator, CoordinatorUnreachable
 from fauna.errors import StartError
 
 _NAME: Final = re.compile(r"[A-Za-z0-9_-]{1,64}")
+_REACH_S: Final = 10.0  # the coordinator may be starting at the same time
 _PORTS: Final = {"zookeeper": 2181, "etcd": 2379}
 
 
@@ -62,6 +65,21 @@ def coordinator_address(text: str) -> CoordinatorAddress:
 
 def open_coordinator(text: str) -> Coordinator:
     return coordinator_address(text).open()
+
+
+def reach_coordinator(text: str) -> Coordinator:
+    """Connect for a process that is starting, and wait for an answer; raise StartError if there is none."""
+    address, ends_s = coordinator_address(text), time.monotonic() + _REACH_S
+    while True:
+        try:
+            with contextlib.ExitStack() as failed:
+                coordinator = failed.enter_context(contextlib.closing(address.open()))
+                coordinator.read("reachable")
+                failed.pop_all()
+                return coordinator
+        except CoordinatorUnreachable as problem:
+            if time.monotonic() > ends_s:
+                raise StartError(f"the coordinator is unreachable: {problem}", "start it, or check --cluster") from None
 
 
 def _member(text: str, member: str, port: int) -> tuple[str, int]:

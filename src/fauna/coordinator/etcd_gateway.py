@@ -14,6 +14,7 @@ from http.client import HTTPConnection, HTTPException, HTTPSConnection
 from typing import Any, Final
 
 from fauna.coordinator.access import Access
+from fauna.coordinator.host_lookup import connect
 from fauna.coordinator.protocol import CoordinatorClosed, CoordinatorRefused, CoordinatorUnreachable, OutcomeUnknown
 from fauna.errors import CONDITIONS, error
 from fauna.operating_system import readable
@@ -127,6 +128,7 @@ class EtcdGateway:
             connection = HTTPSConnection(host, port, timeout=timeout_s, context=self._tls)
         else:
             connection = HTTPConnection(host, port, timeout=timeout_s)
+        connection._create_connection = connect  # type: ignore[attr-defined]
         connection.connect()
         connection.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         return connection

@@ -14,6 +14,7 @@ from fauna.catalog.expressions import (
     has_subquery,
     names_in,
     with_bare_columns,
+    with_sequences_in,
 )
 from fauna.catalog.literals import NAME_MAX
 from fauna.catalog.schema import Catalog, Check, Column, ForeignKey, Index, Table
@@ -77,6 +78,7 @@ def finish(draft: Draft, catalog: Catalog, context: DdlContext, notes: Notes) ->
     keys.check_auto_column(draft.columns, resolved)
     keys.note_duplicates(resolved, notes)
     checks = _name_columns_alone(draft, _name_checks(draft, named), context)
+    _qualify_sequences(draft, context)
     _check_expressions(draft, checks, columns, context)
     if sum(keys.row_bytes(column) for column in draft.columns if not column.is_functional) > ROW_BYTES_MAX:
         raise error("ROW_SIZE_LIMIT")
@@ -124,6 +126,20 @@ def _name_columns_alone(draft: Draft, checks: list[Check], context: DdlContext) 
         replace(check, text=bare(check.text, "CHECK", check.column or check.name)[1]) if _QUALIFIED in check.text else check
         for check in checks
     ]
+
+
+def _qualify_sequences(draft: Draft, context: DdlContext) -> None:
+    """Bind the sequences of new defaults to the session's database.  In the catalog, a bare name means the table's."""
+    if context.database is None or context.database == draft.table.schema:
+        return
+    had = {(column.number, column.default_expr) for column in draft.table.columns}
+    for at, column in enumerate(draft.columns):
+        if column.default_expr and (column.number, column.default_expr) not in had:
+            written = context.parse_expression(column.default_expr)
+            expr = with_sequences_in(written, context.database)
+            if expr != written:
+                text = context.deparse(expr)
+                draft.columns[at] = replace(column, default_expr=text, default_text=expression_default_text(expr, text))
 
 
 def _primary_columns_not_null(draft: Draft, named: list[Key]) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import re
 from pathlib import Path
 from typing import Final
@@ -39,6 +40,17 @@ def must_hold_no_other_database(path: Path) -> None:
         )
         raise StartError(f"'{path}' is a data directory of {system}, which FaunaDB cannot read",
                          bring or "give another directory")  # fmt: skip
+
+
+def must_be_writable(path: Path) -> None:
+    """Create the directory if it is missing; raise StartError if this user cannot write to it."""
+    hint = f"give user {os.geteuid()} a writable directory or volume with --data"
+    try:
+        path.mkdir(0o700, parents=True, exist_ok=True)
+    except OSError as problem:
+        raise StartError(f"cannot create the data directory '{path}': {problem.strerror}", hint) from None
+    if not os.access(path, os.R_OK | os.W_OK | os.X_OK):
+        raise StartError(f"cannot write to the data directory '{path}'", hint)
 
 
 def must_be_free(path: Path) -> None:

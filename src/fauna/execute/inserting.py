@@ -189,7 +189,7 @@ class Inserter:
         if place is None:
             return _FIRST
         if self.plan.numbers_rows:
-            self.row_id = self.run.row_ids.next(self.plan.table)
+            self.row_id = (self.run.next_row_id or self.run.row_ids.next)(self.plan.table)
         if place.everywhere:
             return range(self.run.shards)
         return (place.shard_of([row[position] for position in place.positions] or [self.row_id]),)
@@ -209,7 +209,8 @@ class Inserter:
     def _taken(self, row: Sequence[Stored], shards: Sequence[int]) -> Taken | None:
         """Return the conflict if a row on another shard already has one of this row's unique keys."""
         keys: Sequence[CrossShardKey] = self.plan.spread_keys
-        if self.numbering.generated:  # no other row has been given this number
+        # No other row has been given this number.  On a cluster, another query node may be inserting it explicitly.
+        if self.numbering.generated and self.run.counts_ids(self.plan.table):
             auto = self.names[self.plan.auto : self.plan.auto + 1]
             keys = [key for key in keys if [*key.columns] != auto]
         if not keys:
@@ -414,11 +415,7 @@ class Inserter:
         if replacement.delete and not self.children and not triggered:
             values = [row[position] for position in replacement.positions]
             writers = [run.transaction.writer(shard) for shard in (_FIRST if place is None else range(run.shards))]
-            if replacement.identical:
-                same = list(writers[0].query(replacement.identical, values, (), inline=False))
-                key = values[: len(set(replacement.finds[0][0]))]
-                return replaced(Written(writers[0].write(replacement.delete, key).changes, 0, same)) if same else 0
-            counts = [replaced(writer.write(replacement.delete, values, inline=run.inline)) for writer in writers]
+            counts = [_replace_on(writer, replacement, values, inline=run.inline) for writer in writers]
             return counts[0] if everywhere else sum(counts)
         target = TargetDelete(table, COMPILER.row_statement(DeleteRow(table)), 0, None, tuple(self.children), triggered)
         gone, named = 0, self._named(row)
@@ -556,6 +553,15 @@ class Inserter:
     def save_counter(self) -> None:
         if self.numbering.moved:
             self.numbering.save(self.last_writer or self.run.transaction.writer(SINGLE_SHARD))
+
+
+def _replace_on(writer: Statements, replacement: Replacement, values: Sequence[Stored], *, inline: bool) -> int:
+    """Delete a shard's conflicting rows with one statement, and count them as `Inserter._delete` does."""
+    if not replacement.identical:
+        return replaced(writer.write(replacement.delete, values, inline=inline))
+    same = list(writer.query(replacement.identical, values, (), inline=False))
+    key = values[: len(set(replacement.finds[0][0]))]
+    return replaced(Written(writer.write(replacement.delete, key).changes, 0, same)) if same else 0
 
 
 def number_of(value: Stored) -> int:

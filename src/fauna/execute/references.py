@@ -139,7 +139,11 @@ def _change(
     taken = claim(run, table, child.keys, new, shard)
     if taken is not None:
         raise taken.problem(table)
-    hold_parents(run, [check for check in child.parents if any(old[name] != new[name] for name in check.columns)], new)
+    for check in child.parents:
+        key = [new[name] for name in check.columns]
+        # An unchanged key is only locked: its parent may be the row that is being changed.
+        if None not in key and not _is_held(run, check, key) and key != [old[name] for name in check.columns]:
+            raise RaisedByTrigger(check.problem)
     parents_changed(run, child.children(), old, new, depth + 1)
 
 

@@ -56,8 +56,8 @@ class RowNumbering:
             self._begun = self._numbers.mark()
 
     def _reserved(self, count: int) -> int:
-        assert self._run.reserve_ids is not None
-        return self._run.reserve_ids(self._table, self._columns, self.last, count)
+        assert self._run.reserve_ids is not None and self._numbers is not None
+        return self._run.reserve_ids(self._table, self._columns, self.last, count, self._numbers.upcoming)
 
     def numbered(self, row: Sequence[Stored]) -> Sequence[Stored]:
         """Return the row with its AUTO_INCREMENT value."""

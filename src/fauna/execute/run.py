@@ -61,6 +61,7 @@ class Run:
     stop_reason      returns the error of KILL or max_statement_time, if the statement must stop
     fire             runs triggers, for plans whose rows have any
     reserve_ids      on a cluster, reserves AUTO_INCREMENT values; `autos` then serves only temporary tables
+    next_row_id      on a cluster, replaces `row_ids`
     """
 
     transaction: Transaction
@@ -82,7 +83,8 @@ class Run:
     is_repeatable_read: bool = False
     stop_reason: Callable[[], SqlError | None] | None = None
     fire: Fire = no_triggers
-    reserve_ids: Callable[[Table, Sequence[Column], Sequence[Stored], int], int] | None = None
+    reserve_ids: Callable[[Table, Sequence[Column], Sequence[Stored], int, int], int] | None = None
+    next_row_id: Callable[[Table], int] | None = None
 
     def counts_ids(self, table: Table) -> bool:
         """Tell whether `autos` has the table's counter."""

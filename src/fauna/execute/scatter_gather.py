@@ -8,33 +8,35 @@ from __future__ import annotations
 import heapq
 import time
 from collections.abc import Callable, Iterator, Sequence
-from concurrent.futures import Future, ThreadPoolExecutor, wait
-from contextlib import nullcontext
-from dataclasses import dataclass, replace
-from functools import partial
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
+from dataclasses import dataclass, field, replace
 from itertools import islice
 from operator import itemgetter
-from threading import Lock
 from typing import Final, Protocol
 
 from fauna.access.secrets.hashes import Hashing
-from fauna.plan.context import StatementContext, this_thread, using
-from fauna.plan.distribution import Gather
-from fauna.plan.parameters import ShardStatement, Supply
+from fauna.execute.gathering import BATCH_ROWS as BATCH_ROWS
+from fauna.execute.gathering import Fetched as Fetched
+from fauna.execute.gathering import Gathering, with_values
+from fauna.execute.gathering import Read as Read
+from fauna.execute.gathering import Run as Run
+from fauna.execute.table_sizes import EstimateCache
+from fauna.plan.context import this_thread
+from fauna.plan.distribution import FirstRows, Gather
+from fauna.plan.parameters import ShardStatement
 from fauna.plan.steps import GatherAndFinish, GatherFrom
 from fauna.shard.interrupt import Watch
 from fauna.shard.memory_rows import MemoryRows
 from fauna.shard.scratch import Scratch, ScratchPool
 from fauna.shard.shard import Params, Rows
-from fauna.sqltypes import Row, Stored
+from fauna.sqltypes import Row
 
-BATCH_ROWS: Final = 1024
-# A shard that needs less time per row than this is read while the others wait.  The remaining work is building rows in Python,
-# where concurrent threads would only compete for the GIL.
-_QUICK_ROW_S: Final = 4e-6
 PREFETCH_ROWS: Final = 256
-Read = Callable[[int, str, Params], Rows]
-"""A function from (shard, statement, parameters) to rows."""
+# A query with ORDER BY … LIMIT is tried on so many times the rows that it needs, and then on all.
+_FIRST_ROWS_TIMES: Final = (2, 32)
+_FIRST_ROWS_MAX: Final = 20_000
+_FIRST_RESULT_ROWS_MAX: Final = 1000  # they are held in memory until the attempt is known to be complete
 
 
 class WithoutTables(Protocol):
@@ -51,56 +53,39 @@ class QueryResources:
     workers         threads that read shards, for all queries of the instance
     without_tables  runs queries that read no table
     hashing         hashes values that are compared with HASHED columns, or stored in them
+    estimates       the sizes of tables, by which lookups are chosen
     """
 
     scratches: ScratchPool
     workers: ThreadPoolExecutor
     without_tables: WithoutTables
     hashing: Hashing
-
-
-@dataclass(frozen=True, slots=True)
-class Fetched:
-    """The statistics of one fetch, for EXPLAIN ANALYZE."""
-
-    shard: int
-    shows: str
-    rows: int
-    seconds: float
-
-
-@dataclass(frozen=True, slots=True)
-class Run:
-    """A single execution of a distributed query.  noted: collects fetch statistics.  read_past: like `read`, on other
-    connections.
-    """
-
-    read: Read
-    args: Sequence[Stored]
-    supply: Supply
-    context: StatementContext
-    watch: Watch | None = None
-    locking: bool = False  # read shards in turn: waiting for a lock releases the locks on other shards
-    noted: list[Fetched] | None = None
-    read_past: Read | None = None
-
-    def reads(self, gather: Gather) -> Read:
-        return self.read_past if gather.past and self.read_past is not None else self.read
+    estimates: EstimateCache = field(default_factory=EstimateCache)
 
 
 def rows_of(means: QueryResources, step: GatherAndFinish, run: Run, done: Callable[[], None] = lambda: None) -> Rows:
     """Return the result.  `done` is called once, when it has been read or closed, or has failed."""
     try:
+        gathers = step.gathers
+        for each in step.inputs:
+            with closing(_put_together(means, gathers[: each.gathers], each.final, run, _nothing)) as found:
+                only_row = found.fetch(1)
+            value = only_row[0][0] if only_row else None
+            gathers, run = gathers[each.gathers :], replace(run, supply=with_values(run.supply, {each.name: value}))
         if step.final is None:
-            (only,) = step.gathers
+            (only,) = gathers
             parts = _parts(only, run)
             rows = Merged(list(parts), done) if step.by_row else Chained(parts, done)
             first = rows.fetch_all(PREFETCH_ROWS)
             return rows if first is None else MemoryRows(first)
-        return _put_together(means, step.gathers, step.final, run, done)
+        return _put_together(means, gathers, step.final, run, done)
     except BaseException:
         done()
         raise
+
+
+def _nothing() -> None:
+    pass
 
 
 def _parts(placed: GatherFrom, run: Run) -> Iterator[Rows]:
@@ -108,7 +93,7 @@ def _parts(placed: GatherFrom, run: Run) -> Iterator[Rows]:
     params = gather.statement.params.build(run.args, run.supply)
     for shard in placed.shards:
         rows = run.reads(gather)(shard, gather.statement.sql, params)
-        yield rows if run.noted is None else _MeasuredRows(rows, shard, gather.shows, run.noted)
+        yield rows if run.noted is None else _MeasuredRows(rows, shard, gather, run.noted)
 
 
 class _MeasuredRows:
@@ -116,10 +101,10 @@ class _MeasuredRows:
 
     ready = False
 
-    def __init__(self, rows: Rows, shard: int, shows: str, noted: list[Fetched]) -> None:
+    def __init__(self, rows: Rows, shard: int, gather: Gather, noted: list[Fetched]) -> None:
         self._rows = rows
         self._noted = noted
-        self._fetched = Fetched(shard, shows, 0, 0.0)
+        self._fetched = Fetched(shard, gather, 0, 0.0)
 
     def __iter__(self) -> Iterator[Row]:
         return self
@@ -256,71 +241,55 @@ def _put_together(
         means.scratches.give(scratch)
         done()
 
+    this_thread.context = run.context
     try:
         for placed in gathers:
-            scratch.make(placed.gather.table, placed.gather.columns, placed.gather.looked_up)
-        fetches = _fetches(gathers, run, scratch)
-        if run.locking or run.context.in_one_thread:
-            for fetch in fetches:
-                fetch()
-        else:
-            _fetch_all(means.workers, fetches)
-        params = final.params.build(run.args, run.supply)
+            gather, result = placed.gather, placed.gather.finish
+            scratch.make(gather.table, gather.columns, gather.looked_up if result is None else ())
+            if result is not None:
+                scratch.make(result.table, result.columns, gather.looked_up)
+        found = _gathered(means.workers, scratch, gathers, final, run)
+        params = final.params.build(run.args, run.supply) if found is None else ()
     except BaseException:
         means.scratches.give(scratch)
         raise
-    this_thread.context = run.context
+    if found is not None:
+        finish()
+        return MemoryRows(found)
     return scratch.query(final.sql, params, run.watch, finish)
 
 
-def _fetches(gathers: Sequence[GatherFrom], run: Run, scratch: Scratch) -> list[Callable[[], None]]:
-    """Return one task per shard.  A task runs its fetches in sequence, and the tasks run concurrently."""
-    wanted: dict[int, list[tuple[Gather, Params]]] = {}
-    for placed in gathers:
-        gather = placed.gather
-        params = gather.statement.params.build(run.args, run.supply)
-        for shard in placed.shards:
-            wanted.setdefault(shard, []).append((gather, params))
-
-    turn = Lock()
-
-    def fetch(shard: int) -> None:
-        with using(run.context):
-            for gather, params in wanted[shard]:
-                started, count = time.perf_counter(), 0
-                rows = run.reads(gather)(shard, gather.statement.sql, params)
-                try:
-                    quick = False
-                    while True:
-                        with turn if quick else nullcontext():
-                            added, quick = _copy(rows, scratch, gather.table)
-                        if not added:
-                            break
-                        count += added
-                finally:
-                    rows.close()
-                if run.noted is not None:
-                    run.noted.append(Fetched(shard, gather.shows, count, time.perf_counter() - started))
-
-    return [partial(fetch, shard) for shard in sorted(wanted)]
+def _gathered(
+    workers: ThreadPoolExecutor, scratch: Scratch, gathers: Sequence[GatherFrom], final: ShardStatement, run: Run
+) -> list[Row] | None:
+    """Fill the scratch tables.  Return the result if the first rows of a gather were enough for it."""
+    first = next((each.gather.first_rows for each in gathers if each.gather.first_rows is not None), None)
+    limit, attempts = _attempts(first, run) if first is not None else (0, [])
+    context = run.context
+    warnings, warnings_count = len(context.warnings), context.warnings_count
+    for first_rows in attempts:
+        gathering = Gathering(workers, scratch, run, first_rows)
+        gathering.fetch(gathers)
+        if not gathering.is_partial:
+            return None
+        with closing(scratch.query(final.sql, final.params.build(run.args, run.supply), run.watch, _nothing)) as rows:
+            found = list(rows)
+        if len(found) == limit:
+            return found
+        del context.warnings[warnings:]  # the next pass repeats them
+        context.warnings_count = warnings_count
+        for placed in gathers:
+            scratch.empty(placed.gather.table)
+            if placed.gather.finish is not None:
+                scratch.empty(placed.gather.finish.table)
+    Gathering(workers, scratch, run).fetch(gathers)
+    return None
 
 
-def _copy(rows: Rows, scratch: Scratch, table: str) -> tuple[int, bool]:
-    """Copy rows into the scratch table; return their count and whether they came quickly."""
-    started = time.thread_time()
-    batch = rows.fetch(BATCH_ROWS)
-    quick = time.thread_time() - started < len(batch) * _QUICK_ROW_S
-    scratch.add(table, batch)
-    return len(batch), quick
-
-
-def _fetch_all(workers: ThreadPoolExecutor, fetches: Sequence[Callable[[], None]]) -> None:
-    """Run all fetches, the last on this thread; raise the first error once all have finished."""
-    *others, last = fetches
-    running: list[Future[None]] = [workers.submit(fetch) for fetch in others]
-    try:
-        last()
-    finally:
-        wait(running)
-    for each in running:
-        each.result()
+def _attempts(first: FirstRows, run: Run) -> tuple[int, list[int]]:
+    """Return the query's LIMIT, and the numbers of first rows to try."""
+    limit, offset = first.limit(run.args, run.supply), first.offset(run.args, run.supply)
+    if not isinstance(limit, int) or not isinstance(offset, int) or not 0 < limit <= _FIRST_RESULT_ROWS_MAX or offset < 0:
+        return 0, []
+    counts = [offset + (limit + offset // 8 + 2) * times for times in _FIRST_ROWS_TIMES]
+    return limit, [count for count in counts if count <= _FIRST_ROWS_MAX]

@@ -2,11 +2,16 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
+from fauna.bounded_cache import BoundedCache
+from fauna.catalog.placement import placement_of
 from fauna.catalog.schema import Table
+from fauna.plan.fetch_order import TableEstimate
+from fauna.shard.statistics import TableStatistics
 from fauna.sqltypes import Stored
 
 Read = Callable[[str, Sequence[Stored]], Sequence[Sequence[Any]]]
@@ -17,6 +22,8 @@ _PLACES: Final = 8
 _ROWS: Final = 12  # rows sampled at each place
 _ROW_BYTES: Final = 8  # average overhead per row
 _PAGE_BYTES: Final = 16_384  # InnoDB's page size, the unit of reported sizes
+_ESTIMATES_MAX: Final = 1024
+_ESTIMATE_AGE_S: Final = 5.0
 
 
 @dataclass(frozen=True, slots=True)
@@ -24,6 +31,44 @@ class TableSize:
     rows: int
     data_bytes: int
     index_bytes: int
+
+
+class EstimateCache:
+    """The recent estimates of tables, by id."""
+
+    def __init__(self) -> None:
+        self._estimates: BoundedCache[int, tuple[float, TableEstimate]] = BoundedCache(_ESTIMATES_MAX)
+
+    def get(self, table_id: int, measure: Callable[[], TableEstimate]) -> TableEstimate:
+        found, now_s = self._estimates.get(table_id), time.monotonic()
+        if found is None or now_s - found[0] > _ESTIMATE_AGE_S:
+            found = self._estimates.put(table_id, (now_s, measure()))
+        return found[1]
+
+
+def estimate_of(table: Table, rows: float, shards: int, statistics: TableStatistics) -> TableEstimate:
+    """Return the estimate of a table with so many rows on so many shards.  statistics: those of one shard."""
+    distinct: dict[str, float] = {}
+    for index in table.indexes:
+        column = table.by_name[index.parts[0].column.lower()]
+        found = statistics.get(index.physical) or statistics.get(index.physical_by_sort_key)
+        if index.unique and len(index.parts) == 1:
+            distinct[column.physical] = rows
+        elif found is not None and len(found.figures) > 1:
+            rows_per_value = max(found.figures[1], 1)
+            # A value that is frequent on one shard is on the others too, unless it decides the shard.
+            copies = 1 if placement_of(table).columns == (column,) else min(rows_per_value, shards)
+            distinct.setdefault(column.physical, rows / rows_per_value / copies)
+    return TableEstimate(rows, distinct)
+
+
+def rows_in(table: Table, shards: Sequence[Read]) -> int:
+    """Return the number of rows: counted where they are few, otherwise sampled."""
+    counts = [
+        int(read(f"SELECT count(*) FROM (SELECT 1 FROM {table.physical} LIMIT {COUNTED_MAX})", ())[0][0]) for read in shards
+    ]
+    large = [read for read, count in zip(shards, counts, strict=True) if count == COUNTED_MAX]
+    return sum(count for count in counts if count < COUNTED_MAX) + (_part(table, large[0])[0] * len(large) if large else 0)
 
 
 def size_of(table: Table, shards: Sequence[Read]) -> TableSize:

@@ -64,8 +64,9 @@ def text_file(path: Path, name: str, encoding: str | None = None) -> TextFile:
     """Open a text file, and detect its encoding unless `encoding` is given."""
     if encoding is not None:
         try:
+            "".encode(encoding)  # refuses codecs that are not text encodings
             return TextFile(path, name, codecs.lookup(encoding).name)
-        except LookupError:
+        except (LookupError, ValueError):
             raise InterfaceError(
                 0, f"unknown encoding {encoding!r}; common encodings are utf-8, cp1252, gb18030, shift_jis"
             ) from None

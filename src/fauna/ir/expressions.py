@@ -96,10 +96,12 @@ class ValueList(Typed):
     items   numbers and texts, as stored
     width   the number of columns; `items` holds the rows in sequence.  0 means that the only item, an argument or a session
             value, holds the whole list as JSON
+    has_bytes  an item of that JSON may be a byte string, written as an array of its hexadecimal digits
     """
 
     items: tuple[Typed, ...]
     width: int = 1
+    has_bytes: bool = False
 
     __eq__ = object.__eq__  # its items need not be compared, nor hashed
     __hash__ = object.__hash__

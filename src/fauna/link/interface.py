@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Callable, Iterable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from types import TracebackType
 from typing import Any, NamedTuple, Protocol
 
@@ -26,17 +26,21 @@ class Column(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Shape:
-    """The description of a result's rows: columns, names, and the SDK's row class."""
+    """The description of a result's rows: columns, names, and the SDK's row class.
+
+    definitions  the driver's column definitions, for a text result from a server
+    """
 
     columns: tuple[Column, ...]
     names: tuple[str, ...]
     row: type[Row]
+    definitions: tuple[Any, ...] = field(default=(), compare=False)
 
     @classmethod
-    def of(cls, columns: Iterable[Column]) -> Shape:
+    def of(cls, columns: Iterable[Column], definitions: Iterable[Any] = ()) -> Shape:
         columns = tuple(columns)
         names = tuple(column.name for column in columns)
-        return cls(columns, names, row_class(names))
+        return cls(columns, names, row_class(names), tuple(definitions))
 
 
 def _nothing() -> None: ...

@@ -315,6 +315,12 @@ class ServerLink:
         return connection is not None and bool(connection.server_status & SERVER_STATUS.SERVER_STATUS_IN_TRANS)
 
     @property
+    def warnings(self) -> int:
+        """Return the warning count of the last text statement whose rows were read to the end."""
+        result = self._connection._result if self._connection is not None else None
+        return int(result.warning_count or 0) if result is not None else 0
+
+    @property
     def open(self) -> bool:
         return self._connection is not None and bool(self._connection.open)
 
@@ -356,7 +362,7 @@ class ServerLink:
 
 
 def _shape_of(result: Any) -> Shape:
-    return Shape.of(Column(*described) for described in result.description)
+    return Shape.of((Column(*described) for described in result.description), result.fields)
 
 
 def _text_answer(result: Any) -> Answer:

@@ -16,7 +16,7 @@ typedef struct {
   PyObject *table, *inserted;
   sqlite3 *database;
   sqlite3_stmt *statement;
-  int parameters, columns, busy;
+  int parameters, columns, busy, stepping;
   int *places; /* per stored column: its parameter, or OF_ROWID */
   unsigned char *classes;
   char *head; /* the prefix of each change: its kind and the table's name */
@@ -96,10 +96,11 @@ static void Insert_dealloc(PyObject *object) {
   Py_DECREF(type);
 }
 
+/* close(): allowed while `write` waits for its iterator, after which `write` no longer uses the connection. */
 static PyObject *Insert_close(PyObject *object, PyObject *nothing) {
   (void)nothing;
-  if (((Insert *)object)->busy) {
-    PyErr_SetString(PyExc_RuntimeError, "rows are being written");
+  if (((Insert *)object)->stepping) {
+    PyErr_SetString(PyExc_RuntimeError, "a row is being written");
     return NULL;
   }
   let_go((Insert *)object);
@@ -155,7 +156,7 @@ static int note(PyObject *changes, Insert *self, int64_t rowid) {
 
 /* Write one row. Return 1 on success, 0 if nothing was done and Python must write it, or -1 with an exception set. */
 static int write_row_of(Insert *self, PyObject *values, PyObject *changes) {
-  if (PyTuple_Size(values) != self->parameters) return 0;
+  if (self->statement == NULL || PyTuple_Size(values) != self->parameters) return 0;
   for (int i = 0; i < self->parameters; i++) {
     if (!bind(self->statement, i + 1, PyTuple_GetItem(values, i))) {
       PyErr_Clear();
@@ -164,8 +165,10 @@ static int write_row_of(Insert *self, PyObject *values, PyObject *changes) {
   }
   for (int i = 0; i < self->columns; i++)
     if (self->places[i] != OF_ROWID && !keeps(PyTuple_GetItem(values, self->places[i]), self->classes[i])) return 0;
+  self->stepping = 1;
   int code = sqlite3_step(self->statement);
   sqlite3_reset(self->statement);
+  self->stepping = 0;
   if (code != SQLITE_DONE) {
     PyErr_Clear(); /* the Python fallback reports the error */
     return 0;

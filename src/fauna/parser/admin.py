@@ -13,6 +13,7 @@ from fauna.parser.ast import (
     ExecuteImmediate,
     ExecuteStatement,
     Expr,
+    FlashbackMode,
     FlashbackTable,
     FlashbackTransaction,
     Kill,
@@ -219,10 +220,17 @@ def flashback(p: Stream) -> Statement:
     """Parse FLASHBACK TABLE name TO TIMESTAMP time, FLASHBACK TRANSACTION 'name'."""
     p.advance()
     if p.expect_any("TABLE", "TRANSACTION") == "TRANSACTION":
-        return FlashbackTransaction(p.string())
+        return FlashbackTransaction(p.string(), _flashback_mode(p))
     table = table_name(p)
     p.expect_words("TO", "TIMESTAMP")
-    return FlashbackTable(table, operation(p, OR))
+    return FlashbackTable(table, operation(p, OR), _flashback_mode(p))
+
+
+def _flashback_mode(p: Stream) -> FlashbackMode:
+    """Parse [DRY RUN [LIMIT n] | EXPECT 'digest']."""
+    if p.accept_words("DRY", "RUN"):
+        return FlashbackMode(dry_run=True, limit=p.integer() if p.accept("LIMIT") else None)
+    return FlashbackMode(digest=p.string() if p.accept("EXPECT") else None)
 
 
 def use(p: Stream) -> Use:

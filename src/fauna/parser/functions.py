@@ -524,6 +524,19 @@ def _column_get(p: Stream) -> Expr:
     raise unsupported("COLUMN_GET()")
 
 
+def _dynamic_columns(p: Stream) -> Expr:
+    """Parse COLUMN_CREATE or COLUMN_ADD, and refuse a value with `AS type`."""
+    p.enter()
+    written = str(p.advance().value)
+    p.expect("(")
+    args = p.list_of(p.expression)
+    if p.at("AS"):
+        raise unsupported(f"{written.upper()}()")
+    p.expect(")")
+    p.depth -= 1
+    return Call(written.upper(), args, None, written)
+
+
 def _add_months(p: Stream) -> Expr:
     """Parse ADD_MONTHS(d, n)."""
     p.advance()
@@ -563,6 +576,8 @@ SPECIAL_CALLS: Final[dict[str, Callable[[Stream], Expr]]] = {
     "INTERVAL": _interval_function,
     "WEIGHT_STRING": _weight_string,
     "JSON_VALUE": _json_value,
+    "COLUMN_ADD": _dynamic_columns,
+    "COLUMN_CREATE": _dynamic_columns,
     "COLUMN_GET": _column_get,
     "CURRENT_TIMESTAMP": _renamed("NOW"),
     "LOCALTIME": _renamed("NOW"),

@@ -120,6 +120,7 @@ class StatementContext:
     row               1-based number of the row being stored, for messages
     warnings_count    counts past `warnings_max` (max_error_count) too
     notes             whether notes are recorded (sql_notes)
+    earlier           the warnings of earlier statements, which a statement without tables keeps unless it has its own
     """
 
     strict: bool = True
@@ -146,6 +147,12 @@ class StatementContext:
     in_one_thread: bool = False  # it calls stored functions, or runs inside another statement
     warnings_max: int = 64
     notes: bool = True
+    earlier: Sequence[Warning_] = ()
+
+    @property
+    def listed(self) -> Sequence[Warning_]:
+        """The warnings that SHOW WARNINGS lists after this statement."""
+        return self.warnings if self.warnings_count else self.earlier
 
     def warn(self, condition: str, *args: object, level: str = "Warning") -> None:
         """Add a warning: `condition` is a key of errors.CONDITIONS."""

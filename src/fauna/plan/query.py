@@ -98,6 +98,7 @@ class QueryPlan:
     notes    warnings issued on each run
     offset   computes its OFFSET, if it has one
     in_c     it may run in the C extension: see `sql.bind.fastpath_eligibility`
+    has_from one of its SELECTs has a row source
     """
 
     statement: ShardStatement
@@ -120,6 +121,12 @@ class QueryPlan:
     in_c: bool = False
     locks: tuple[InnerLock, ...] = ()
     offset: Callable[[Sequence[Stored], Supply], Stored] | None = None
+    has_from: bool = True
+
+    @property
+    def opens_tables(self) -> bool:
+        """Whether MariaDB would open a table for the query, and so clear the last statement's warnings."""
+        return self.has_from or self.requirements.calls or bool(self.sequences)
 
     def found_rows(self, sent: int, args: Sequence[Stored], supply: Supply) -> int:
         """Return FOUND_ROWS() without SQL_CALC_FOUND_ROWS: the rows that were sent, and those that OFFSET skipped before them."""

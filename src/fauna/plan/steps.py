@@ -16,7 +16,7 @@ from typing import Final
 
 from fauna.catalog.placement import SINGLE_SHARD
 from fauna.plan.context import current
-from fauna.plan.distribution import Distribution, Gather, Route
+from fauna.plan.distribution import Distribution, Gather, Input, Route
 from fauna.plan.parameters import ShardStatement, Supply
 from fauna.plan.writing import ChangePlan, DeletePlan, InsertPlan, UpdatePlan
 from fauna.sqltypes import Stored
@@ -37,11 +37,12 @@ class GatherFrom:
 
 @dataclass(frozen=True, slots=True)
 class GatherAndFinish:
-    """A scatter-gather step.  final, by_row: as in `Distribution`."""
+    """A scatter-gather step.  final, by_row, inputs: as in `Distribution`."""
 
     gathers: tuple[GatherFrom, ...]
     final: ShardStatement | None
     by_row: bool
+    inputs: tuple[Input, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -69,7 +70,7 @@ def to_read(
     if home is not None and len(home) <= 1:
         return OnOneShard(next(iter(home), SINGLE_SHARD))
     gathers = [GatherFrom(gather, _shards(gather.route, args, supply, shards)) for gather in distribution.gathers]
-    return GatherAndFinish(tuple(gathers), distribution.final, distribution.by_row)
+    return GatherAndFinish(tuple(gathers), distribution.final, distribution.by_row, distribution.inputs)
 
 
 def to_write(plan: InsertPlan | ChangePlan, args: Sequence[Stored], supply: Supply, shards: int) -> WriteOnShards:

@@ -77,6 +77,21 @@ def split(now: SlotMap, shard: int) -> Goal:
     return Goal(f"split shard {shard}", now.grown(now.shards + 1).moved(mine[len(mine) // 2 :], now.shards))
 
 
+def remove(now: SlotMap, shard: int) -> Goal:
+    """Return the goal of giving the slots of the last shard to those that have the fewest, and then removing it."""
+    now.must_have(shard)
+    if shard != now.shards - 1 or shard < 2:
+        raise error("UNKNOWN_ERROR", f"Cannot remove shard {shard}: only the last shard can be removed, and two must remain")
+    counts, owners = [now.owners.count(each) for each in range(shard)], list(now.owners)
+    gains = []
+    for _ in range(SLOTS - sum(counts)):
+        gains.append(counts.index(min(counts)))
+        counts[gains[-1]] += 1
+    for slot, owner in zip([slot for slot in range(SLOTS) if owners[slot] == shard], sorted(gains), strict=True):
+        owners[slot] = owner
+    return Goal(f"remove shard {shard}", SlotMap(shard, tuple(owners)))
+
+
 def slots_of(ranges: str) -> Sequence[int]:
     """Parse slot ranges such as '0-99, 200'."""
     slots: set[int] = set()

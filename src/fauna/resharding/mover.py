@@ -18,7 +18,7 @@ import time
 from collections.abc import Callable, Sequence
 from contextlib import suppress
 from dataclasses import dataclass, replace
-from typing import Final, NamedTuple
+from typing import Final, NamedTuple, Protocol
 
 from fauna.catalog.placement import SINGLE_SHARD
 from fauna.catalog.schema import Catalog, Table
@@ -74,6 +74,14 @@ class Progress:
     rows_moved: int = 0
     seconds: float = 0.0
     problem: str = ""
+
+
+class Resharding(Protocol):
+    """The operations of a mover, on embedded shards or on a cluster; see `Mover`."""
+
+    def progress(self) -> Progress: ...
+    def start(self, make: Callable[[SlotMap], Goal]) -> None: ...
+    def stop(self) -> None: ...
 
 
 class _Move(NamedTuple):

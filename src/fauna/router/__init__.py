@@ -9,8 +9,10 @@ Not for  the client protocol itself, or leader election (`cluster`).
     name_capture.py                             names that MariaDB might resolve differently from the binder
     session.py, dispatch.py                     a client's routing state, and the switch between the two paths
     dialect.py, plain_text.py                   the text that passes through
-    row_link.py                                 the row store's connection to the primary
+    row_link.py, loop_bridge.py                 the row store's connections to the primaries
+    node_services.py                            the services for the local sessions
     offload.py, relay_threads.py                relay threads in C that forward repeated commands
     backend/    connections, pooling, response parsing and discovery of the primary
+    shards/     the replica groups of a sharded cluster, and DDL on all of them
     metadata/   the catalog, accounts and global variables shared by all query nodes
 """

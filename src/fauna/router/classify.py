@@ -36,6 +36,7 @@ class Route:
     confirms       in the local session it needs the latest catalog and accounts
     asks           the functions by which it asks about earlier statements
     digest         its key in the plan cache, if it has one
+    shard          the shard that it passes through to, if the cluster has several; otherwise -1
     """
 
     passes: bool = False
@@ -57,6 +58,7 @@ class Route:
     confirms: bool = True
     asks: frozenset[str] = frozenset()
     digest: str = ""
+    shard: int = -1
 
 
 LOCAL: Final = Route()
@@ -69,6 +71,10 @@ _SHOWN_ELSEWHERE: Final = {
     "SLAVE STATUS": "faunadb cluster status", "MASTER STATUS": "faunadb cluster status", "BINARY LOGS": "faunadb backup",
     "ENGINE STATUS": "SHOW GLOBAL STATUS or information_schema.INNODB_TRX",
 }  # fmt: skip
+_PROCEDURES: Final = frozenset({
+    "shred", "create_token", "revoke_token", "tokens", "shards_add", "shards_move", "shards_split", "shards_remove",
+    "shards_status", "shards_stop",
+})  # fmt: skip
 _OF_ROWS: Final = (ast.QueryStatement, ast.Insert, ast.Update, ast.Delete, ast.LoadData)
 _OF_TRANSACTIONS: Final = (ast.StartTransaction, ast.Commit, ast.Rollback, ast.Savepoint, ast.ReleaseSavepoint)
 
@@ -107,9 +113,12 @@ def _must_be_supported(statement: ast.Statement, used: StatementReferences, data
     if used.refused:
         raise unsupported(f"{used.refused} on a cluster")
     if isinstance(statement, ast.CallProcedure) and (database, *statement.name)[-2].lower() == "fauna":
-        if statement.name[-1].lower() != "shred":
+        if statement.name[-1].lower() not in _PROCEDURES:
             raise unsupported(f"CALL fauna.{statement.name[-1]} on a cluster")
-    if any((schema or database).lower() == "fauna" and name.lower() != "statements" for schema, name in used.relations):
+    if any(
+        (schema or database).lower() == "fauna" and name.lower() not in ("statements", "shards")
+        for schema, name in used.relations
+    ):
         raise unsupported("the database fauna on a cluster")
 
 

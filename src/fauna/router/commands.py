@@ -151,7 +151,7 @@ class RouterCommands(CommandPhase):
         """Return the route, the text to forward, and the client's text."""
         sent = self._charsets.decoded(payload[1:])
         self._statements.begin_statement(sent)
-        route, text = self._statements.routed(sent, several=self._texts.multi_statements)
+        route, text = self._statements.routed(sent, several=self._texts.multi_statements, to_any_shard=True)
         return route, text, sent
 
     def _go(self, payload: bytes, routed: tuple[Route, str, str]) -> None:
@@ -180,7 +180,7 @@ class RouterCommands(CommandPhase):
 
     def forward(self, route: Route, payload: bytes, server: BackendSession | None = None, as_sent: bool = True) -> None:
         """Forward a command; `answer` receives the reply.  as_sent: the payload is the client's own."""
-        if as_sent:
+        if as_sent and route.shard < 0:
             self._offloaded.forwarded(payload)
         self.reply.begin_wait()
         self._answering = server or self._server

@@ -19,6 +19,10 @@ def dispatch(statements: RouterSession, route: Route, text: str, *, primary_only
     if not route.passes:
         needs_server = statements.has_unread_outcome or route is STATUS or route.confirms and statements.server.is_unconfirmed
         return _before_local(statements, route) if needs_server else None
+    if route.shard >= 0:
+        return (
+            Forward(route, text, statements.at_shard(route.shard)) if statements.is_synced else _to_shard(statements, route, text)
+        )
     wants_replica = not primary_only and statements.wants_replica(route)
     if statements.is_synced and not wants_replica and not statements.is_switching(False):
         return Forward(route, text)
@@ -31,6 +35,13 @@ async def _before_local(statements: RouterSession, route: Route) -> None:
         await statements.status.refresh()
     elif route.confirms:
         await statements.server.confirm_catalog()
+
+
+async def _to_shard(statements: RouterSession, route: Route, text: str) -> Forward | None:
+    if await statements.sync():
+        return Forward(route, text, statements.at_shard(route.shard))
+    await _before_local(statements, route)
+    return None
 
 
 async def _before_forward(statements: RouterSession, route: Route, text: str, wants_replica: bool) -> Forward | None:

@@ -6,20 +6,23 @@ Its calls block on the data node, so they are made in threads; the routing itsel
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Coroutine
+import itertools
+from collections.abc import Callable
+from concurrent.futures import FIRST_COMPLETED, Future, wait
 from dataclasses import dataclass
 from decimal import Decimal
-from typing import Any, Final, TypeVar
+from typing import Any, Final
 
 from fauna.catalog.values import to_python
 from fauna.parser.lexer import NO_BACKSLASH_ESCAPES, tokenize
 from fauna.result import LocalInfile, Result
 from fauna.router.backend.catalog_version import StaleCatalog
-from fauna.router.backend.text_results import result_of
+from fauna.router.backend.text_results import result_of, streamed_result_of
 from fauna.router.classify import LOCAL, Route
 from fauna.router.dispatch import dispatch
 from fauna.router.prepared import NOT_UNDERSTOOD
 from fauna.router.session import Forward, RouterSession
+from fauna.router.streamed_reply import StreamedReply
 from fauna.session.session import Session
 from fauna.session.statement import Params
 from fauna.sqltypes import CHARS, FLOATS, MustMove, SqlType, Stored
@@ -28,12 +31,12 @@ from fauna.wire.protocol import (
     CLIENT_MULTI_RESULTS,
     CLIENT_MULTI_STATEMENTS,
     MARIADB_CLIENT_EXTENDED_METADATA,
+    SERVER_STATUS_IN_TRANS,
 )
 
 CAPABILITIES: Final = CLIENT_DEPRECATE_EOF | CLIENT_MULTI_RESULTS | CLIENT_MULTI_STATEMENTS | MARIADB_CLIENT_EXTENDED_METADATA
 """The capabilities of the backend session."""
 _COM_QUERY: Final = b"\x03"
-Given = TypeVar("Given")
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,12 +50,38 @@ class Prepared:
 
 
 class RouterHttpSession:
-    def __init__(self, session: Session, statements: RouterSession) -> None:
+    """A routed session. With `as_text`, passed-through values stay as the data node printed them."""
+
+    def __init__(self, session: Session, statements: RouterSession, *, as_text: bool = False) -> None:
+        self._as_text = as_text
+        self._passed = False  # the last statement has passed through
+        self._is_repeatable = False  # and has no effect
+        self._running: Future[bytes | None] | None = None
+        self._receiving: StreamedReply | None = None
         self._session = session
         self._statements = statements
         self._server = statements.server
         self._loop = asyncio.get_running_loop()
-        self._prepared: list[Prepared] = []
+        self._prepared: dict[int, Prepared] = {}
+        self._statement_ids = itertools.count()
+
+    @property
+    def database(self) -> str | None:
+        return self._session.database
+
+    @property
+    def status(self) -> int:
+        status = self._session.status
+        return status & ~SERVER_STATUS_IN_TRANS | self._server.has_transaction if self._passed else status
+
+    def system_variable(self, name: str, scope: str | None) -> object:
+        return self._session.system_variable(name, scope)
+
+    def timed(self, errno: int) -> None:
+        self._session.timed(errno)
+
+    def close_prepared(self, statement_id: int) -> None:
+        del self._prepared[statement_id]
 
     def use(self, database: str) -> None:
         self._session.use(database)
@@ -60,15 +89,12 @@ class RouterHttpSession:
     def execute(self, text: str, *, inline: bool) -> Result | LocalInfile:
         if inline:
             raise MustMove
-        reply = self._from_loop(self._run(text))
-        if reply is None:
-            return self._session.execute(text, inline=False)
-        return result_of(reply, extended=self._server.extended)
+        return self._passed_through(text) or self._session.execute(text, inline=False)
 
     def prepare(self, text: str) -> Prepared:
         tokens = tokenize(text, self._session.scope.flags)
-        made = Prepared(len(self._prepared), text, sum(token.key == "?" for token in tokens))
-        self._prepared.append(made)
+        made = Prepared(next(self._statement_ids), text, sum(token.key == "?" for token in tokens))
+        self._prepared[made.statement_id] = made
         return made
 
     def execute_prepared(self, statement_id: int, params: Params, *, inline: bool) -> Result | LocalInfile:
@@ -76,45 +102,86 @@ class RouterHttpSession:
         if inline:
             raise MustMove
         session, text = self._session, self._prepared[statement_id].text
-        reply = self._from_loop(self._run(_with_arguments(text, params, session.scope.flags)))
-        if reply is None:
-            return session.run_prepared(session.prepared.anonymous(text), params, inline=False)
-        return result_of(reply, extended=self._server.extended)
+        passed = self._passed_through(_with_arguments(text, params, session.scope.flags))
+        return passed or session.run_prepared(session.prepared.anonymous(text), params, inline=False)
 
-    async def _run(self, text: str) -> bytes | None:
-        """Return the data node's reply, or None if the local session must answer."""
+    def _passed_through(self, text: str) -> Result | None:
+        """Return the data node's result, or None if the local session must answer. A long result is read as it arrives."""
+        if self._running is not None:
+            wait([self._running])  # the previous statement's last packet has been read, and its epilogue follows
+        long: Future[StreamedReply] = Future()
+        self._passed = True
+        running = self._running = asyncio.run_coroutine_threadsafe(self._run(text, long.set_result), self._loop)
+        either: list[Future[Any]] = [long, running]
+        wait(either, return_when=FIRST_COMPLETED)
+        if long.done():
+            return self._streamed(long.result(), running)
+        reply = running.result()
+        if reply is None:
+            self._passed = False
+            return None
+        return result_of(reply, extended=self._server.extended, as_text=self._as_text)
+
+    def _streamed(self, reply: StreamedReply, running: Future[bytes | None]) -> Result:
+        running.add_done_callback(lambda _: reply.complete())
+
+        def stop() -> None:
+            if self._is_repeatable and not running.done():
+                self.interrupt()
+
+        packets = reply.packets(running.result)
+        return streamed_result_of(packets, stop, extended=self._server.extended, as_text=self._as_text)
+
+    async def _run(self, text: str, became_long: Callable[[StreamedReply], None]) -> bytes | None:
+        """Return the data node's reply, b"" after a long one, or None if the local session must answer."""
         self._statements.begin_statement(text)
         attempt = 0
         try:
             while True:
                 self._server.begin_routing(attempt)
                 try:
-                    return await self._attempt(text)
+                    return await self._attempt(text, became_long)
                 except StaleCatalog as stale:
                     await self._server.catalog.catch_up(stale.version)
                 attempt += 1
         finally:
             self._statements.end_statement()
 
-    async def _attempt(self, text: str) -> bytes | None:
+    async def _attempt(self, text: str, became_long: Callable[[StreamedReply], None]) -> bytes | None:
         statements = self._statements
         route, forwarded = statements.routed(text, several=False)
         found = await self._dispatched(route, forwarded)
         if found is not None:
             statements.passing(route, text, found.server)
-            reply = await (found.server or self._server).whole(_COM_QUERY + statements.encoded(found.text), route.command)
-            if reply[4] != 0xFF or int.from_bytes(reply[5:7], "little") not in NOT_UNDERSTOOD or route.procedure is not None:
+            self._is_repeatable = route.is_repeatable
+            reply = await self._reply(found, route, became_long)
+            if (
+                not reply
+                or reply[4] != 0xFF
+                or int.from_bytes(reply[5:7], "little") not in NOT_UNDERSTOOD
+                or route.procedure is not None
+            ):
                 return reply
             await self._dispatched(LOCAL, text)
         statements.hand_to_session(route)
         return None
 
+    async def _reply(self, found: Forward, route: Route, became_long: Callable[[StreamedReply], None]) -> bytes:
+        server = found.server or self._server
+        reply = self._receiving = StreamedReply(server, became_long)
+        try:
+            server.run(_COM_QUERY + self._statements.encoded(found.text), route.command, reply)
+            await reply.ended
+        finally:
+            self._receiving = None
+        if self._server.killed:  # a late KILL QUERY must not hit the next statement
+            self._server.killed = False
+            await self._statements.kills.acknowledged()
+        return b"" if reply.is_long else reply.whole()
+
     async def _dispatched(self, route: Route, text: str) -> Forward | None:
         step = dispatch(self._statements, route, text)
         return step if step is None or isinstance(step, Forward) else await step
-
-    def _from_loop(self, work: Coroutine[Any, Any, Given]) -> Given:
-        return asyncio.run_coroutine_threadsafe(work, self._loop).result()
 
     def interrupt(self) -> None:
         """Interrupt the running statement.  Any thread may call this."""
@@ -127,6 +194,8 @@ class RouterHttpSession:
     def _end(self) -> None:
         self._server.end()
         self._statements.leave_replica()
+        if self._receiving is not None:
+            self._receiving.break_off()
 
 
 def _with_arguments(text: str, arguments: Params, flags: int) -> str:

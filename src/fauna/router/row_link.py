@@ -1,29 +1,21 @@
-"""The link between a session's row store, which runs in worker threads, and its backend session on the event loop."""
+"""The links between row stores, which run in worker threads, and backend sessions on the event loop."""
 
 from __future__ import annotations
 
 import asyncio
-import threading
-from collections.abc import Callable, Coroutine, Mapping, Sequence
-from concurrent.futures import wait
-from contextlib import suppress
-from typing import Any, Final, TypeVar
+from collections.abc import Callable, Mapping, Sequence
+from typing import Final, NamedTuple
 
-from fauna.access.acl import Name
-from fauna.errors import error
+from fauna.errors import SqlError, error
 from fauna.router.backend.catalog_version import CHECKED_ATTEMPTS, StaleCatalog
 from fauna.router.backend.pool import Pool
 from fauna.router.backend.replies import replies_of
 from fauna.router.backend.session import COMMIT, DDL, READ, ROLLBACK, BackendSession, Command
 from fauna.router.backend.settings import SharedSettings
-from fauna.router.metadata.global_variables import GroupSettings
+from fauna.router.loop_bridge import LoopBridge
 from fauna.router.metadata.kills import Kills
-from fauna.rowstore.engines import Engines
 from fauna.rowstore.server import Effect, Reply
-from fauna.rowstore.store import RowStore, SessionView
-from fauna.session.instance.instance import Instance
 from fauna.session.state import State
-from fauna.sqltypes import MustMove
 from fauna.wire.protocol import CLIENT_DEPRECATE_EOF, CLIENT_MULTI_RESULTS, CLIENT_MULTI_STATEMENTS
 
 _CAPABILITIES: Final = CLIENT_DEPRECATE_EOF | CLIENT_MULTI_RESULTS | CLIENT_MULTI_STATEMENTS
@@ -34,98 +26,51 @@ _COMMANDS: Final = {
     Effect.ROLLS_BACK: ROLLBACK,
     Effect.AUTOCOMMITS: DDL,
 }
-_LOOK_S: Final = 1.0
-Given = TypeVar("Given")
+_NO_PRIMARY: Final = 1429
 
 
-class NodeServices:
-    """The `session.remote.node.QueryNode` of a running query node. It is created on the event loop."""
+class Target(NamedTuple):
+    """A replica group as a link reaches it. `name` returns its shard, or None while the cluster has only one."""
 
-    def __init__(self, instance: Instance, pool: Pool, kills: Kills, settings: GroupSettings) -> None:
-        self.pool = pool
-        self.kills = kills
-        self.loop = asyncio.get_running_loop()
-        self._loop_thread = threading.get_ident()
-        self._settings = settings
-        self._engines = Engines(instance.configure)
-
-    def open_store(self, session: State) -> RowStore:
-        assert session.instance.cluster is not None
-        view = SessionView(
-            session.watch,
-            lambda: session.variables.values,
-            lambda: (session.scope.catalog, session.storage.catalog),
-            session.instance.cluster,
-            session.zone,
-            session.instance.secrets.settle_shared,
-        )
-        return RowStore(RowLink(self, session), self._engines, view)
-
-    def is_local(self, connection: int) -> bool:
-        return connection in self.kills.ids or connection <= 0
-
-    def kill(self, connection: int, account: tuple[str, str] | None, *, query_only: bool) -> None:
-        self.wait_for(lambda: self.kills.elsewhere(connection, account and Name(*account), query_only=query_only))
-
-    def share_globals(self, names: Sequence[str], before: Mapping[str, Any]) -> None:
-        self.wait_for(lambda: self._settings.share(names, before))
-
-    def wait_for(self, work: Callable[[], Coroutine[Any, Any, Given]]) -> Given:
-        """Run a coroutine on the event loop, and block until it ends. Raise MustMove on the loop itself."""
-        if threading.get_ident() == self._loop_thread:
-            raise MustMove
-        if self.loop.is_running():
-            future = asyncio.run_coroutine_threadsafe(work(), self.loop)
-            while not wait([future], _LOOK_S).done and self.loop.is_running():
-                pass
-            if future.done() and not future.cancelled():
-                return future.result()
-        raise error("SERVER_SHUTDOWN")
-
-    def soon(self, call: Callable[[], object]) -> None:
-        """Call a function on the event loop: at once if this is its thread, and never if it has stopped."""
-        if threading.get_ident() != self._loop_thread:
-            with suppress(RuntimeError):
-                self.loop.call_soon_threadsafe(call)
-        elif self.loop.is_running():
-            call()
+    bridge: LoopBridge
+    pool: Pool
+    kills: Kills
+    name: Callable[[], int | None]
 
 
-class RowLink:
-    """The `rowstore.server.Server` of one session.
+class Link:
+    """A `rowstore.server.ShardServer` whose connection has fixed settings.
 
-    backend       the session on the primary, which passed-through statements share
-    has_written   the row store has written since this was last cleared, which may have changed LAST_INSERT_ID() there
+    backend  the session on the primary
     """
 
-    def __init__(self, node: NodeServices, session: State) -> None:
-        self.backend = BackendSession(node.pool, _CAPABILITIES)
-        self.settings = SharedSettings(session)
-        self.has_written = False
-        self._node = node
-        self._watch = session.watch
+    def __init__(self, target: Target, settings: Mapping[str, str]) -> None:
+        self.backend = BackendSession(target.pool, _CAPABILITIES)
+        self.on_wait: Callable[[], None] | None = None
+        self._target = target
+        self._bridge = target.bridge
+        self._fixed = settings
         self._stopping: asyncio.Task[None] | None = None
 
     def run(self, statements: Sequence[str], effect: Effect, check: Callable[[], None] | None = None) -> list[Reply]:
-        if effect not in (Effect.COMMITS, Effect.ROLLS_BACK):
-            self._watch.stop_waiting = self.stop
         try:
-            data, deprecate_eof, assigned = self._node.wait_for(lambda: self._exchange(statements, effect, check))
-        finally:
-            self._watch.stop_waiting = None
-        self.has_written |= effect is Effect.WRITES
+            data, deprecate_eof, assigned = self._bridge.wait_for(lambda: self._exchange(statements, effect, check), self.on_wait)
+        except SqlError as problem:
+            raise naming_shard(problem, self._target.name()) from None
         replies = replies_of(data, deprecate_eof)
         if assigned and replies[0].error is not None:
             raise replies[0].error
         return replies[assigned:]
+
+    def _wanted_settings(self) -> Mapping[str, str]:
+        return self._fixed
 
     async def _exchange(
         self, statements: Sequence[str], effect: Effect, check: Callable[[], None] | None
     ) -> tuple[bytes, bool, bool]:
         backend, attempt = self.backend, 0
         current = backend.remembered.settings
-        wanted = self.settings.for_row_store(current, in_transaction=backend.in_transaction)
-        changes = {name: assignment for name, assignment in wanted.items() if current.get(name) != assignment}
+        changes = {name: assignment for name, assignment in self._wanted_settings().items() if current.get(name) != assignment}
         texts = [f"SET {', '.join(changes.values())}", *statements] if changes else statements
         payload = b"\x03" + ";".join(texts).encode("utf-8", "surrogateescape")
         while True:
@@ -145,21 +90,21 @@ class RowLink:
             current.update(changes)
         if backend.killed:  # the statement may have committed without a replica's acknowledgement
             backend.killed = False
-            await self._node.kills.acknowledged()
+            await self._target.kills.acknowledged()
         return data, deprecate_eof, bool(changes)
 
     def stop(self) -> None:
         """Stop the running statement on the data node.  Any thread may call this."""
-        self._node.soon(self._stop_there)
+        self._bridge.soon(self._stop_there)
 
     def _stop_there(self) -> None:
-        self._stopping = self._node.loop.create_task(self._node.kills.stop(self.backend))
+        self._stopping = self._bridge.loop.create_task(self._target.kills.stop(self.backend))
 
     def abandon(self) -> None:
-        self._node.soon(self.backend.abandon)
+        self._bridge.soon(self.backend.abandon)
 
     def close(self) -> None:
-        self._node.soon(self.backend.end)
+        self._bridge.soon(self.backend.end)
 
     def settings_changed(self) -> None:
         self.backend.remembered.settings.pop("autocommit", None)
@@ -174,3 +119,42 @@ class RowLink:
     @property
     def aborts(self) -> int:
         return self.backend.aborts
+
+    @property
+    def is_retired(self) -> bool:
+        return self._target.pool.is_closed
+
+    @property
+    def thread(self) -> int:
+        connection = self.backend.backend
+        return connection.connection_id if connection is not None else 0
+
+
+class RowLink(Link):
+    """The link of a client's session, whose backend session passed-through statements share.
+
+    has_written  the row store has written since this was last cleared, which may have changed LAST_INSERT_ID() there
+    """
+
+    def __init__(self, target: Target, session: State) -> None:
+        super().__init__(target, {})
+        self.settings = SharedSettings(session)
+        self.has_written = False
+        self._watch = session.watch
+
+    def run(self, statements: Sequence[str], effect: Effect, check: Callable[[], None] | None = None) -> list[Reply]:
+        if effect not in (Effect.COMMITS, Effect.ROLLS_BACK):
+            self._watch.stop_waiting = self.stop
+        self.has_written |= effect is Effect.WRITES
+        try:
+            return super().run(statements, effect, check)
+        finally:
+            self._watch.stop_waiting = None
+
+    def _wanted_settings(self) -> Mapping[str, str]:
+        return self.settings.for_row_store(self.backend.remembered.settings, in_transaction=self.backend.in_transaction)
+
+
+def naming_shard(problem: SqlError, shard: int | None) -> SqlError:
+    """Add the shard's number to the error that it has no primary."""
+    return error("SHARD_DOWN", shard, problem.message) if shard is not None and problem.errno == _NO_PRIMARY else problem

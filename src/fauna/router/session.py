@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Sequence
-from dataclasses import replace
 from time import time
 from typing import Final, NamedTuple, cast
 
@@ -34,9 +33,11 @@ from fauna.router.plain_text import may_have_comments, must_have_plain_names, wi
 from fauna.router.privileges import PrivilegeChecker
 from fauna.router.route_cache import Routes
 from fauna.router.row_link import RowLink
+from fauna.router.shards.groups import ShardGroups
+from fauna.router.shards.reads import ShardReaders, only_shard
 from fauna.rowstore.statements import Transaction
 from fauna.session import lifecycle
-from fauna.session.charset import UTF8MB4, charset_named
+from fauna.session.charset import LONG_BYTES, UTF8MB4, charset_named
 from fauna.session.privileges.restrictions import must_go_on
 from fauna.session.session import Session
 
@@ -63,6 +64,7 @@ class Shared(NamedTuple):
     replicas: Replicas
     status: PrimaryStatus
     accepted: set[str]
+    shards: ShardGroups
 
 
 class RouterSession:
@@ -84,6 +86,7 @@ class RouterSession:
         self._shared = shared
         self._permission = PrivilegeChecker(session)
         self._reader: BackendSession | None = None  # at a replica
+        self._on_shards = ShardReaders(shared.shards, server)
         self._answered = server  # where the last statement passed through
         self._reading: asyncio.Task[None] | None = None
         self._refused: dict[str, str] = {}  # settings that the server does not accept
@@ -97,18 +100,19 @@ class RouterSession:
 
     # --- routing ---
 
-    def routed(self, text: str, *, several: bool) -> tuple[Route, str]:
+    def routed(self, text: str, *, several: bool, to_any_shard: bool = False) -> tuple[Route, str]:
         """Return the route of a client's text and, if it passes through, the only text that may be sent for it.
 
-        several: the client may send more than one statement in a text.  Raise SqlError if a cluster does not support it."""
+        several: the client may send more than one statement in a text.  to_any_shard: the route is used once, so it may depend
+        on the literals.  Raise SqlError if a cluster does not support the text."""
         if several and ";" in text and len(texts := self.session.split(text)) > 1:
             found = [self._routed(each) for each in texts]
             if not all(route.passes for route, _ in found):
                 return LOCAL, text
             return combined([route for route, _ in found]), ";".join([each for _, each in found])
-        return self._routed(text)
+        return self._routed(text, to_any_shard)
 
-    def _routed(self, sent: str) -> tuple[Route, str]:
+    def _routed(self, sent: str, to_any_shard: bool = False) -> tuple[Route, str]:
         session = self.session
         flags = session.current_scope().flags
         try:
@@ -118,20 +122,36 @@ class RouterSession:
         route = self._shared.routes.find(text, flags, session.database)
         if not route.passes:
             return route, sent
+        if to_any_shard and session.storage.catalog.slots.shards > 1:
+            route = self._on_its_shard(route, text)
         if not self.may_pass(route, text):
-            return replace(route, passes=False), sent
+            return self._shared.routes.variant(route, passes=False), sent
         return route, Dialect(text, flags, parse_full(text, flags).statement).written() if route.translated else text
+
+    def _on_its_shard(self, route: Route, text: str) -> Route:
+        """Add the shard to the route of a query that one shard can answer outside a transaction."""
+        session, shards = self.session, self._shared.shards
+        is_free = session.transactions.autocommit and not (session.transactions.explicit or self._store.holds_table_locks)
+        if not (route.is_repeatable and is_free and self.server.is_unconfirmed) or route.locks or len(text) > LONG_BYTES:
+            return route
+        shard = only_shard(session, text)
+        is_reachable = shard is not None and shards.is_up(shard) and (self.is_synced or shards.is_up(0))
+        return self._shared.routes.variant(route, shard=shard) if shard is not None and is_reachable else route
 
     def may_pass(self, route: Route, text: str) -> bool:
         """Tell whether the session's state, the catalog and the account allow a statement to pass through now."""
         session = self.session
         transactions, values = session.transactions, session.variables.values
+        if session.storage.catalog.slots.shards > 1 and route.shard < 0:
+            return False
         if transactions.current is not None and not transactions.current.is_open:  # a passed-through statement has aborted it
             transactions.rollback()
         if transactions.explicit:
             if route.controls or transactions.read_only and route.command.writes:
                 return False
         elif transactions.next.isolation is not None or transactions.next.read_only is not None:
+            return False
+        if not (route.relations or route.controls) and session.diagnostics.context.listed:  # it may have to keep these warnings
             return False
         if route.controls and (self._store.holds_table_locks or values["completion_type"] != "NO_CHAIN"):
             return False
@@ -200,7 +220,7 @@ class RouterSession:
             must_go_on(session, text, again=False)
         if session.routed is not None:
             session.routed.digest = route.digest
-        session.watch.stop_waiting = self._link.stop
+        session.watch.stop_waiting = self._on_shards.stopper(route.shard) if route.shard > 0 else self._link.stop
         self.count(route, 1, server)
 
     def count(self, route: Route, times: int, server: BackendSession | None = None) -> None:
@@ -272,6 +292,14 @@ class RouterSession:
             server.backend.database = database
         server.remembered.database = database
 
+    def at_shard(self, shard: int) -> BackendSession:
+        """Return the session for a query on one of several shards.  Its outcome replaces that of any earlier one."""
+        reader = self._on_shards.reader(shard) if shard else self.server
+        reader.leaving = self._leaving
+        if self._answered is not reader:
+            self._answered.unread = 0
+        return reader
+
     def wants_replica(self, route: Route) -> bool:
         """Tell whether the client has asked for replica reads, and this is a read outside a transaction and without locks."""
         if not route.is_repeatable or route.locks or self.session.variables.values["read_from"] != "replica":
@@ -290,7 +318,8 @@ class RouterSession:
         return reader if await self._shared.replicas.ready(reader) else None
 
     def leave_replica(self) -> None:
-        """End the replica session, whose state is outdated or no longer needed."""
+        """End the sessions on replicas and other shards, whose state is outdated or no longer needed."""
+        self._on_shards.end()
         if self._reader is not None:
             self._reader.end()
             self._reader = None
@@ -382,7 +411,11 @@ class RouterSession:
         transactions, server = self.session.transactions, self.server
         if transactions.current is not None and not transactions.current.is_open:
             transactions.rollback()
-        if server.has_transaction:
+        if server.has_transaction and self.session.storage.catalog.slots.shards > 1 and transactions.current is None:
+            server.abandon()
+            transactions.rollback()
+            raise error("ROLLED_BACK_ON_SHARDS", "shards were added")
+        if server.has_transaction and self.session.storage.catalog.slots.shards == 1:
             if not transactions.explicit:
                 transactions.begin(read_only=bool(server.status & _IN_READ_ONLY_TRANSACTION))
             cast(Transaction, transactions.for_reading()).begun = True

@@ -13,11 +13,13 @@ from fauna.errors import unsupported
 from fauna.rowstore.layout import Layout
 from fauna.rowstore.table_names import TABLE_NAME
 from fauna.rowstore.tables import RemoteTable, RowAccess
+from fauna.shard.shard import Params
 from fauna.shard.sqlite.connection import Configure, Guard
 from fauna.shard.sqlite.mvcc.skip_locked import FreeRows
 from fauna.shard.sqlite_files import connect_to_scratch
 
 _IN_QUERY: Final = re.compile(r"\bIN [( ]*(?:SELECT|WITH|VALUES)\b")
+_IN_KEYS: Final = re.compile(r"\bIN \(SELECT (?:(?!\bFROM\b).)* FROM json_each\(\?[0-9]*\)\)")  # of a lookup join
 _STEPS: Final = 20_000
 _IDLE_MAX: Final = 32
 _TABLES_MAX: Final = 2_000
@@ -29,7 +31,8 @@ class Engine:
     running  the rows of the running statements; a stored function's statement follows its caller's
     """
 
-    def __init__(self, configure: Configure) -> None:
+    def __init__(self, configure: Configure, is_sharded: Callable[[], bool]) -> None:
+        self._is_sharded = is_sharded
         self.connection = connection = connect_to_scratch()
         connection.config(apsw.SQLITE_DBCONFIG_DQS_DML, 0)
         connection.config(apsw.SQLITE_DBCONFIG_DQS_DDL, 0)
@@ -48,23 +51,25 @@ class Engine:
         self._replaced = 0
         self._has_only_lists = False
 
-    def ready(self, sql: str, find: Callable[[int], Table | None]) -> str:
+    def ready(self, sql: str, params: Params, find: Callable[[int], Table | None]) -> str:
         """Declare the tables that `sql` names, and return the text to execute."""
-        self._has_only_lists = _IN_QUERY.search(sql) is None  # apsw fails on an empty list, which only a query can produce
+        # apsw fails on an empty list, which only a query can produce.
+        has_keys = "json_each(" in sql and "[]" not in params
+        self._has_only_lists = _IN_QUERY.search(_IN_KEYS.sub("", sql) if has_keys else sql) is None
         for number in TABLE_NAME.findall(sql):
             table = find(int(number))
             if table is not None:
                 self.layout(table)
-        # A cached statement would keep using the virtual table that it was prepared with.
-        return f"/* {self._replaced} */ {sql}" if self._replaced else sql
+        # A cached statement would keep using the virtual table and the kind of lists that it was prepared with.
+        return f"/* {self._replaced} {has_keys} */ {sql}" if self._replaced or has_keys else sql
 
     def layout(self, table: Table) -> Layout:
         layout = self._layouts.get(table.id)
-        if layout is None or layout.table is not table:
+        if layout is None or layout.table is not table or table.row_key and layout.stores_rowid != self._is_sharded():
             if table.native:
                 raise unsupported(f"this statement on the table {table.name}, whose definition only MariaDB understands")
             self._replaced += layout is not None
-            layout = self._layouts[table.id] = Layout(table)
+            layout = self._layouts[table.id] = Layout(table, sharded=self._is_sharded())
             module: Any = RemoteTable(layout, lambda: self.running[-1], lambda: self._has_only_lists)
             self.connection.create_module(
                 table.physical, module, use_bestindex_object=True, use_no_change=True, eponymous_only=True
@@ -83,7 +88,8 @@ class Engine:
 class Engines:
     """The idle connections of a query node. Any thread may use the pool."""
 
-    def __init__(self, configure: Configure) -> None:
+    def __init__(self, configure: Configure, is_sharded: Callable[[], bool]) -> None:
+        self._is_sharded = is_sharded
         self._configure = configure
         self._idle: list[Engine] = []
 
@@ -91,7 +97,7 @@ class Engines:
         try:
             return self._idle.pop()
         except IndexError:
-            return Engine(self._configure)
+            return Engine(self._configure, self._is_sharded)
 
     def give(self, engine: Engine) -> None:
         if len(self._idle) < _IDLE_MAX and not engine.is_worn:

@@ -6,8 +6,9 @@ from collections.abc import Mapping, Sequence
 from typing import Final, NamedTuple
 
 from fauna.catalog.mariadb import ROW_KEY
+from fauna.catalog.placement import placement_of
 from fauna.catalog.schema import Column, Index, Table
-from fauna.catalog.sqlite.columns import column_class, column_collation
+from fauna.catalog.sqlite.columns import ROWID, column_class, column_collation
 from fauna.parser.deparse import quote_name
 from fauna.rowstore.values import Codec
 from fauna.sqltypes import BLOBS, TEXTS, Kind, Stored, varbinary
@@ -16,6 +17,17 @@ Key = tuple[Stored, ...]
 _LONG: Final = TEXTS | BLOBS | {Kind.JSON}
 _ROW_KEY: Final = Column(ROW_KEY, -1, varbinary(16), nullable=False)
 _ABORT: Final = "~0 + 1"  # an overflow
+FIRST_ROW_ID: Final = 1 << 61
+"""The first hidden row id that a query node assigns. Lower ones are the times in the UUIDs of a cluster with one shard."""
+
+
+def row_key_of(rowid: int) -> bytes:
+    return rowid.to_bytes(8, "big") + bytes(8)
+
+
+def rowid_of(row_key: Stored) -> int:
+    assert isinstance(row_key, bytes)
+    return int.from_bytes(row_key[:8], "big")
 
 
 class OrderPart(NamedTuple):
@@ -50,12 +62,15 @@ class Layout:
 
     key    the positions that identify a row; empty if there is no key, in which case equal rows are interchangeable
     rowid  the position of the column that is the engine's rowid, or -1 if the row store numbers the rows
+    auto   the position of the AUTO_INCREMENT column, or -1
+    stores_rowid  the hidden row key holds the rowid, as it does with several shards
     zoned  a generated column or a CHECK may depend on the time zone
     long   the positions of columns whose values may take megabytes
     """
 
-    def __init__(self, table: Table) -> None:
+    def __init__(self, table: Table, *, sharded: bool = False) -> None:
         self.table = table
+        self.stores_rowid = sharded and table.row_key
         self.name = f"{quote_name(table.schema)}.{quote_name(table.name)}"
         self.width = len(table.columns)
         self.zoned = _depends_on_zone(table)
@@ -67,8 +82,11 @@ class Layout:
         self.key = tuple([part.position for part in self.key_order])
         self.identity = self.key or tuple([at for at, column in enumerate(table.columns) if not column.generated])
         self.rowid = self.position(table.rowid_column) if table.rowid_column is not None else -1
+        self.shard_key = tuple([self.position(column) for column in placement_of(table).columns])
+        self.auto = self.position(table.auto_column) if table.auto_column is not None else -1
         self.long = frozenset([at for at, column in enumerate(table.columns) if column.sql_type.kind in _LONG])
         self.written = tuple([at for at, column in enumerate(table.columns) if not column.generated])
+        self.written += (self.width,) * self.stores_rowid
         self._columns = ", ".join([self.codecs[at].name for at in self.written])
 
     def position(self, column: Column) -> int:
@@ -92,9 +110,11 @@ class Layout:
         return ()
 
     def declaration(self) -> str:
-        """Return the SQLite definition of the virtual table. A column without a type has no affinity, like ANY when STRICT."""
+        """Return the SQLite definition of the virtual table. A column without a type has no affinity, like ANY when STRICT.
+
+        The last column is the name by which plans for several shards write the rowid."""
         columns = [f"{c.physical} {column_class(c).replace('ANY', '')}{column_collation(c)}" for c in self.table.columns]
-        return f"CREATE TABLE x({', '.join(columns)})"
+        return f"CREATE TABLE x({', '.join(columns)}, {ROWID} INTEGER HIDDEN)"
 
     def selected(self, positions: Sequence[int]) -> str:
         return ", ".join([self.codecs[at].selected for at in positions])
@@ -102,12 +122,21 @@ class Layout:
     def row_condition(self, key: Key) -> str:
         """Return the condition that finds a row by the values of `identity`."""
         pairs = [(self.codecs[at], value) for at, value in zip(self.identity, key, strict=False)]
+        if self.stores_rowid and (rowid := rowid_of(key[0])) < FIRST_ROW_ID:
+            return f"{ROW_KEY} >= X'{row_key_of(rowid).hex()}' AND {ROW_KEY} < X'{row_key_of(rowid + 1).hex()}'"
         if self.key:
             return " AND ".join([f"{codec.name} = {codec.literal(value)}" for codec, value in pairs])
         return " AND ".join([codec.same(value) for codec, value in pairs]) or "1"
 
+    def any_of(self, keys: Sequence[Key]) -> str:
+        """Return the condition that finds the rows with these identities."""
+        if len(self.key) == 1 and not self.stores_rowid:
+            codec = self.codecs[self.key[0]]
+            return f"{codec.name} IN ({', '.join([codec.literal(key[0]) for key in keys])})"
+        return " OR ".join([self.row_condition(key) for key in keys])
+
     def row_text(self, values: Sequence[Stored]) -> str:
-        """Return a row of VALUES, given a value for each of the table's columns."""
+        """Return a row of VALUES, given a value for each position that is `written`."""
         return f"({', '.join([self.codecs[at].literal(values[at]) for at in self.written])})"
 
     def insert(self, rows: Sequence[str], returned: Sequence[int] = ()) -> str:

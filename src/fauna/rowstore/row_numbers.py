@@ -2,54 +2,104 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from typing import Final
+from collections.abc import Iterator, Mapping, Sequence
+from itertools import count
+from typing import Final, NamedTuple
 
 from fauna.errors import error
-from fauna.rowstore.layout import Key, Layout
+from fauna.rowstore.layout import Key, Layout, row_key_of, rowid_of
 from fauna.sqltypes import Stored
 
 ROWS_MAX: Final = 5_000_000
 
 
-class RowNumbers:
-    """The numbers of the rows that a statement has met, in the order in which it met them."""
+class _Change(NamedTuple):
+    """A rowid's new key, with the key that it had before and the rowid that this key had before."""
 
-    def __init__(self) -> None:
+    table: int
+    rowid: int
+    key: Key
+    old_key: Key | None
+    old_rowid: int | None
+
+
+class RowNumbers:
+    """The numbers of the rows that a statement has met on one shard, in the order in which it met them.
+
+    unused  the numbers to assign, which all shards of a transaction share
+    copies  the numbers on all shards; a row of a BROADCAST table has the same number on each
+    """
+
+    def __init__(self, unused: Iterator[int] | None = None, copies: Sequence[RowNumbers] | None = None) -> None:
+        self._unused = unused or count(1)
+        self._copies = copies if copies is not None else (self,)
         self._numbers: dict[tuple[int, Key], int] = {}
-        self._keys: list[Key] = []
+        self._keys: dict[Stored, Key] = {}
+        self._changes: list[_Change] = []
 
     def number(self, layout: Layout, key: Key) -> int:
         """Return the rowid of the row with this identity."""
         if layout.rowid >= 0:
             assert isinstance(key[0], int)
             return key[0]
+        if layout.stores_rowid:
+            return rowid_of(key[0])
         number = self._numbers.get((layout.table.id, key))
         if number is None:
-            if len(self._keys) >= ROWS_MAX:
-                raise error("OUT_OF_RESOURCES", f"a planned statement uses more than {ROWS_MAX} rows without an integer key")
-            self._keys.append(key)
-            number = self._numbers[layout.table.id, key] = len(self._keys)
+            number = next(self._unused)
+            for each in self._copies if layout.table.placement == "BROADCAST" else (self,):
+                each._keep(layout.table.id, key, number)
         return number
+
+    def _keep(self, table: int, key: Key, number: int) -> None:
+        if len(self._keys) >= ROWS_MAX:
+            raise error("OUT_OF_RESOURCES", f"a planned statement uses more than {ROWS_MAX} rows without an integer key")
+        self._keys[number] = key
+        self._numbers[table, key] = number
+
+    def assign(self, layout: Layout, key: Key, rowid: int) -> None:
+        """Give a rowid to the key that a write gives its row."""
+        if layout.rowid < 0 and not layout.stores_rowid:
+            table, old_key = layout.table.id, self._keys.get(rowid)
+            self._changes.append(_Change(table, rowid, key, old_key, self._numbers.get((table, key))))
+            if old_key is not None:
+                self._numbers.pop((table, old_key), None)
+            self._keep(table, key, rowid)
+
+    def mark(self) -> int:
+        """Return the state for `undo`."""
+        return len(self._changes)
+
+    def undo(self, mark: int) -> None:
+        """Take back the keys of writes that were refused or rolled back."""
+        while len(self._changes) > mark:
+            table, rowid, key, old_key, old_rowid = self._changes.pop()
+            self._numbers.pop((table, key), None)
+            self._keys.pop(rowid, None)
+            if old_rowid is not None:
+                self._numbers[table, key] = old_rowid
+            if old_key is not None:
+                self._keep(table, old_key, rowid)
 
     def key(self, layout: Layout, rowid: Stored) -> Key | None:
         """Return the identity of a row, or None if no row has this rowid."""
         if layout.rowid >= 0:
             return (rowid,)
-        return self._keys[rowid - 1] if isinstance(rowid, int) and 0 < rowid <= len(self._keys) else None
+        if layout.stores_rowid:
+            return (row_key_of(rowid),) if isinstance(rowid, int) and rowid > 0 else None
+        return self._keys.get(rowid)
 
     def changed(self, layout: Layout, rowid: int, values: Mapping[int, Stored]) -> None:
         """Let a row keep its rowid after an update of its identity."""
         if layout.rowid < 0 and any(at in values for at in layout.identity):
-            old = self._keys[rowid - 1]
+            old = self._keys[rowid]
             new = (
                 *[values.get(at, value) for at, value in zip(layout.identity, old, strict=False)],
                 *old[len(layout.identity) :],
             )
-            self._numbers.pop((layout.table.id, old), None)
-            self._keys[rowid - 1] = new
-            self._numbers[layout.table.id, new] = rowid
+            self.assign(layout, new, rowid)
 
     def clear(self) -> None:
         self._numbers.clear()
         self._keys.clear()
+        self._changes.clear()

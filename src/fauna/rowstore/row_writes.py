@@ -5,12 +5,13 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from typing import Final
 
+from fauna.catalog.schema import Table
 from fauna.plan.context import current
-from fauna.rowstore.layout import Layout
+from fauna.rowstore.layout import Key, Layout, row_key_of
 from fauna.rowstore.row_numbers import RowNumbers
 from fauna.rowstore.server import Reply
 from fauna.shard.engine_errors import CheckViolation, NotNullViolation, RaisedByTrigger, UniqueViolation
-from fauna.sqltypes import Kind, Stored
+from fauna.sqltypes import Kind, Stored, from_unsigned
 
 Send = Callable[[Layout, Sequence[str], bool], list[Reply]]
 """A function that runs statements on a table and raises the first error. The flag allows an ENUM's error value."""
@@ -18,15 +19,26 @@ _BATCH_CHARACTERS: Final = 1 << 20
 _BATCH_STATEMENTS: Final = 500
 
 
+def _is_filled(layout: Layout, position: int) -> bool:
+    return position in (layout.width, layout.auto)
+
+
 class RowWriter:
     """The writes of one SQLite statement, all to one table. An error may surface as late as `flush`.
 
     deleted  the rows that MariaDB has deleted; a cascade from an earlier row may have removed others
+    note_keys   if set, receives the keys of the rows of a sharded table that are new or may have another slot
+    highest_id  the table, and the highest value that was written to its AUTO_INCREMENT column
     """
 
-    def __init__(self, send: Send, numbers: RowNumbers, *, batches_inserts: bool) -> None:
+    def __init__(self, send: Send, numbers: RowNumbers, next_row_id: Callable[[Table], int], *, batches_inserts: bool) -> None:
+        self._next_row_id = next_row_id
         self.deleted: int | None = None
         self.inserted: int | None = None  # the rowid of the last row that was inserted by itself
+        self.highest_id: tuple[Table, int] | None = None
+        self.note_keys: Callable[[Layout, Sequence[Key]], None] | None = None
+        self._keys: list[Key] = []
+        self._keys_of: Layout | None = None
         self._send = send
         self._numbers = numbers
         self._batches_inserts = batches_inserts
@@ -36,26 +48,39 @@ class RowWriter:
         self._characters = 0
         self._has_enum_error = False
 
-    def insert(self, layout: Layout, values: Sequence[Stored]) -> int:
-        self._check(layout, {at: values[at] for at in layout.written if not layout.codecs[at].column.auto_increment})
+    def insert(self, layout: Layout, rowid: int | None, values: Sequence[Stored]) -> int:
+        """Insert a row, and return its rowid.  With several shards, a table without an integer key is given the rowid."""
+        self._check(layout, {at: values[at] for at in layout.written if not _is_filled(layout, at)})
+        if layout.auto >= 0:
+            self._note_id(layout, values[layout.auto])
+        if layout.stores_rowid:
+            rowid = rowid or self._next_row_id(layout.table)  # the plan assigns none for a SINGLE table
+            values = [*values, row_key_of(rowid)]
         row = layout.row_text(values)
+        if self.note_keys is not None:
+            self._keep_key(layout, tuple([values[at] for at in layout.key if at < len(values)]))
         if self._batches_inserts:
             self._add(layout, row)
             self._row_numbers.append(current().row)
             return 0
-        key = tuple([values[at] if at < layout.width else None for at in layout.identity])
+        key = tuple([values[at] if at < len(values) else None for at in layout.identity])
         asked = layout.key if None in key else ()  # MariaDB computes the hidden row key and generated columns
         (reply,) = self._send(layout, [layout.insert([row], asked)], self._has_enum_error)
         if asked:
             key = tuple([layout.codecs[at].decode(raw or b"") for at, raw in zip(asked, reply.rows[0], strict=True)])
+        if rowid is not None:
+            self._numbers.assign(layout, key, rowid)
         self.inserted = self._numbers.number(layout, key if layout.key else (*key, 0))
         return self.inserted
 
     def update(self, layout: Layout, rowid: int, values: Mapping[int, Stored]) -> None:
         self._check(layout, values)
+        self._note_id(layout, values.get(layout.auto))
         key = self._numbers.key(layout, rowid)
         assert key is not None
         self._numbers.changed(layout, rowid, values)
+        if self.note_keys is not None and not values.keys().isdisjoint((*layout.key, *layout.shard_key)):
+            self._keep_key(layout, tuple([values.get(at, old) for at, old in zip(layout.key, key, strict=False)]))
         self._add(layout, layout.update(key, values))
 
     def delete(self, layout: Layout, rowid: int) -> None:
@@ -63,6 +88,16 @@ class RowWriter:
         assert key is not None
         self.deleted = self.deleted or 0
         self._add(layout, layout.delete(key))
+
+    def _keep_key(self, layout: Layout, key: Key) -> None:
+        if not layout.table.placement:
+            self._keys.append(key)
+            self._keys_of = layout
+
+    def _note_id(self, layout: Layout, value: Stored) -> None:
+        if value is not None:
+            number = from_unsigned(value) if isinstance(value, bytes) else int(value)
+            self.highest_id = layout.table, max(number, self.highest_id[1] if self.highest_id is not None else 0)
 
     def _check(self, layout: Layout, values: Mapping[int, Stored]) -> None:
         """Refuse NULL in a NOT NULL column, for which MariaDB might store a default instead."""
@@ -84,7 +119,10 @@ class RowWriter:
         self._pending.append(text)
         self._characters += len(text)
 
-    def flush(self) -> None:
+    def flush(self, *, with_keys: bool = False) -> None:
+        if self.note_keys is not None and self._keys_of is not None and (with_keys or len(self._keys) >= _BATCH_STATEMENTS):
+            keys, self._keys = self._keys, []
+            self.note_keys(self._keys_of, keys)
         layout, pending = self._layout, self._pending
         if layout is None or not pending:
             return

@@ -67,6 +67,37 @@ class Server(Protocol):
         ...
 
 
+class ShardServer(Server, Protocol):
+    """A connection to the primary of one of several shards.
+
+    on_wait  is called in the requesting thread, a few times per second, while a request has no reply
+    """
+
+    on_wait: Callable[[], None] | None
+
+    @property
+    def thread(self) -> int:
+        """Return MariaDB's id of the connection, or 0 if there is none."""
+        ...
+
+    @property
+    def is_retired(self) -> bool:
+        """Tell whether the shard was removed; its number may belong to another replica group now."""
+        ...
+
+    def stop(self) -> None:
+        """Interrupt the running request. This does not block."""
+        ...
+
+
+def ask(server: Server, *statements: str, effect: Effect = Effect.READS) -> list[Reply]:
+    """Run statements in one round trip, and raise the first error."""
+    replies = server.run(statements, effect)
+    if replies[-1].error is not None:
+        raise replies[-1].error
+    return replies
+
+
 def first_row(server: Server, query: str, effect: Effect = Effect.READS, *, waits: bool = False) -> RawRow:
     """Run a query that returns one row, and raise its error. waits: it may be interrupted, and then returns NULL."""
     (reply,) = server.run([f"SET STATEMENT max_statement_time=0 FOR {query}"], effect)

@@ -14,12 +14,12 @@ from typing import Any, Final, Protocol
 import apsw
 
 from fauna.catalog.schema import Catalog, Column, Table
-from fauna.errors import SqlError, unsupported
+from fauna.errors import SqlError, error, unsupported
 from fauna.execute.row_buffer import RowBuffer
 from fauna.plan.context import current
 from fauna.rowstore.engines import Engine
 from fauna.rowstore.fetching import FIRST_PAGE_ROWS, PAGE_ROWS_MAX, Fetcher
-from fauna.rowstore.layout import Layout
+from fauna.rowstore.layout import Key, Layout
 from fauna.rowstore.row_writes import RowWriter
 from fauna.rowstore.scans import Argument, Scan
 from fauna.rowstore.server import Effect, RawRow, Reply
@@ -34,8 +34,8 @@ from fauna.shard.sqlite.connection import Mode
 from fauna.shard.sqlite.errors import translate
 from fauna.sqltypes import MustMove, Row, Stored
 
-_EXCLUSIVE: Final = " FOR UPDATE"
-_SHARED: Final = " LOCK IN SHARE MODE"
+EXCLUSIVE: Final = " FOR UPDATE"
+SHARED_LOCK: Final = " LOCK IN SHARE MODE"
 _READY_ROWS: Final = 256
 _FIXED: Final = "sql_big_selects=1, sql_safe_updates=0, max_sort_length=16384"
 _COPIED: Final = ("foreign_key_checks", "check_constraint_checks", "lock_wait_timeout")
@@ -49,6 +49,10 @@ class _DdlIsRunning(Exception):
     """The signal that MariaDB may already have the table's next definition."""
 
 
+class _ShardsAreAdded(Exception):
+    """The signal that the cluster is getting its second shard, which this kind of transaction cannot reach."""
+
+
 class Host(Owner, Protocol):
     """The row store, as statements use it."""
 
@@ -58,6 +62,9 @@ class Host(Owner, Protocol):
     def settings(self) -> Mapping[str, Any]: ...
     @property
     def catalog(self) -> Catalog: ...
+    @property
+    def is_frozen(self) -> bool: ...
+    def await_thaw(self) -> None: ...
     def table(self, number: int) -> Table | None: ...
     def zone(self) -> str: ...
     def settle_keys(self) -> None: ...
@@ -83,6 +90,40 @@ class Transaction(RemoteTransaction):
     def snapshot(self) -> Transaction:
         return self
 
+    @property
+    def locks_sources(self) -> bool:
+        """Tell whether a write takes shared locks on the other tables that it reads."""
+        return not self.reads_latest
+
+    @contextmanager
+    def writing_to(self, targets: Collection[str]) -> Iterator[None]:
+        """Run a write statement on the tables with these physical names."""
+        outer, self.targets = self.targets, targets
+        try:
+            yield
+        finally:
+            self.targets = outer
+
+    @property
+    def notes_keys(self) -> bool:
+        """Tell whether rows are being moved between shards, so that the mover must learn of new keys."""
+        return False
+
+    def note_keys(self, layout: Layout, keys: Sequence[Key]) -> None:
+        """Record the keys of rows that the mover may not know."""
+
+    def next_row_id(self, table: Table) -> int:
+        """End the transaction. Only a plan for several shards asks for a row id, so shards were added after it began."""
+        raise self._ended_for_new_shards()
+
+    def _ended_for_new_shards(self) -> Exception:
+        """Roll back, and return the client's error or the signal to plan a single statement again."""
+        self.rollback()
+        if not self.alone:
+            return error("ROLLED_BACK_ON_SHARDS", "shards are being added")
+        self.host.await_thaw()
+        return NoSuchObject("shards were added")
+
     def reader(self, shard: int) -> RemoteStatements:
         """An autocommit write locks what it reads: the session expects that no other writer runs during such a statement."""
         return RemoteStatements(self, latest=self.alone and bool(self.targets))
@@ -106,6 +147,18 @@ class Transaction(RemoteTransaction):
         }
         return f"SET STATEMENT {_FIXED}, sql_mode='{modes}', {', '.join([f'{k}={v}' for k, v in values.items()])} FOR "
 
+    def fetch(self, layout: Layout, query: str) -> Sequence[RawRow]:
+        """Return a page of a scan."""
+        return self.run_on(layout, [query], Effect.READS, self.prefix(layout))[0].rows
+
+    def send(self, layout: Layout, statements: Sequence[str], *, strict: bool) -> list[Reply]:
+        """Write rows, and raise the first error."""
+        return self.run_on(layout, statements, Effect.WRITES, self.prefix(layout, strict=strict))
+
+    def before_scan(self, lock: str) -> str:
+        """Return the locking clause of a scan for which the statement has chosen `lock`."""
+        return lock
+
     def run_on(self, layout: Layout, statements: Sequence[str], effect: Effect, prefix: str) -> list[Reply]:
         """Run statements on a table, and raise the first error."""
         reason = self.host.watch.stop_reason()
@@ -124,6 +177,8 @@ class Transaction(RemoteTransaction):
                 replies = self.request(statements, effect, partial(self._must_be_current, layout.table))
             except _DdlIsRunning:
                 self._pin(layout)
+            except _ShardsAreAdded:
+                raise self._ended_for_new_shards() from None
             else:
                 self._pinned.add(layout.table.id)
                 return replies
@@ -138,24 +193,28 @@ class Transaction(RemoteTransaction):
         self._pinned.add(layout.table.id)
 
     def _must_be_current(self, table: Table) -> None:
+        if self.host.is_frozen or self.host.catalog.slots.shards > 1:
+            raise _ShardsAreAdded
         if table.id not in self._pinned and self.host.is_changing(table):
             raise _DdlIsRunning
         latest = self.host.catalog.table_by_id(table.id)
-        if latest is not table and (latest is None or _shape(latest) != _shape(table)):
+        if latest is not table and (latest is None or shape_of(latest) != shape_of(table)):
             raise NoSuchObject(f"the definition of {table.name} has changed")
 
-    def reserve_ids(self, table: Table, columns: Sequence[Column], row: Sequence[Stored], count: int) -> int:
+    def reserve_ids(self, table: Table, columns: Sequence[Column], row: Sequence[Stored], count: int, lowest: int) -> int:
         """Reserve consecutive AUTO_INCREMENT values, starting with one for `row`, and return the first.
 
+        `lowest` follows the values that the statement's earlier rows have.
+
         Return 0 if the row breaks a constraint for which MariaDB assigns no value: writing it then reports that."""
+        if lacks_value(columns, row):
+            return 0
         for writer in self.writing:  # an earlier row's own value may have raised the counter
             writer.flush()
         with self.host.engine() as engine:
             layout = engine.layout(table)
         values: list[Stored] = [None] * layout.width
         for column, value in zip(columns, row, strict=False):
-            if value is None and not column.nullable and not column.auto_increment:
-                return 0
             if not column.auto_increment:
                 values[layout.position(column)] = _placeholder(column) if column.is_encrypted else value
         steps = {name: self.host.settings[name] for name in ("auto_increment_increment", "auto_increment_offset")}
@@ -173,6 +232,11 @@ class Transaction(RemoteTransaction):
         raise refusal
 
 
+def lacks_value(columns: Sequence[Column], row: Sequence[Stored]) -> bool:
+    """Tell whether a new row has NULL in a NOT NULL column, so that it uses up no AUTO_INCREMENT value."""
+    return any(value is None and not (each.nullable or each.auto_increment) for each, value in zip(columns, row, strict=False))
+
+
 def _offset(zone: str, table: Table) -> str:
     """Return a session's time zone for MariaDB, which has no time zone tables."""
     if zone == "UTC":
@@ -184,7 +248,8 @@ def _offset(zone: str, table: Table) -> str:
     return zone
 
 
-def _shape(table: Table) -> object:
+def shape_of(table: Table) -> object:
+    """Return the parts of a definition on which the text of scans and writes depends."""
     return table.schema, table.name, table.columns, table.primary_key, table.row_key
 
 
@@ -200,7 +265,10 @@ class _Execution:
         self._locks = locks
         self._writes = transaction.writes
         self._fetcher = Fetcher(self._ask, transaction.numbers, _first_page_rows(transaction, sql, locks))
-        self.writer = writer = RowWriter(self._send, transaction.numbers, batches_inserts=batches_inserts)
+        self.writer = writer = RowWriter(
+            self._send, transaction.numbers, transaction.next_row_id, batches_inserts=batches_inserts
+        )
+        writer.note_keys = transaction.note_keys if transaction.notes_keys else None
         self.insert, self.update, self.delete = writer.insert, writer.update, writer.delete
         self.rowid = transaction.numbers.number
 
@@ -209,19 +277,17 @@ class _Execution:
         if self._writes != self._transaction.writes:
             self._writes = self._transaction.writes
             self._fetcher.forget()
-        return self._fetcher.rows(layout, scan, arguments, self._locks.clause(layout.table.physical))
+        lock = self._transaction.before_scan(self._locks.clause(layout.table.physical))
+        return self._fetcher.rows(layout, scan, arguments, lock)
 
     def _ask(self, layout: Layout, query: str) -> Sequence[RawRow]:
-        transaction = self._transaction.host.continuing(self._transaction)
-        (reply,) = transaction.run_on(layout, [query], Effect.READS, transaction.prefix(layout))
-        return reply.rows
+        return self._transaction.host.continuing(self._transaction).fetch(layout, query)
 
     def _send(self, layout: Layout, statements: Sequence[str], has_enum_error: bool) -> list[Reply]:
-        prefix = self._transaction.prefix(layout, strict=current().strict and not has_enum_error)
         if any(column.is_encrypted for column in layout.table.columns):
             self._transaction.host.settle_keys()
         self._transaction.changes_count += len(statements)
-        return self._transaction.run_on(layout, statements, Effect.WRITES, prefix)
+        return self._transaction.send(layout, statements, strict=current().strict and not has_enum_error)
 
 
 class _Locks:
@@ -233,11 +299,11 @@ class _Locks:
 
     def __init__(self, transaction: Transaction, match: MatchCheck | None, *, shared: bool = False, takes: bool = True) -> None:
         self.takes = takes
-        self._own = _SHARED if shared else _EXCLUSIVE
+        self._own = SHARED_LOCK if shared else EXCLUSIVE
         self._targets = transaction.targets
         self._named = {each.table: each for each in (match, *match.also) if not each.looks} if match is not None else {}
         if transaction.targets or match is not None and match.looks:
-            self._others = "" if transaction.reads_latest else _SHARED
+            self._others = SHARED_LOCK if transaction.locks_sources else ""
         else:
             self._others = self._own if match is None else ""
 
@@ -247,7 +313,7 @@ class _Locks:
         named = self._named.get(table)
         if named is not None:
             return self._own + " SKIP LOCKED" * named.skips_locked
-        return _EXCLUSIVE if table in self._targets else self._others
+        return EXCLUSIVE if table in self._targets else self._others
 
 
 def _first_page_rows(transaction: Transaction, sql: str, locks: _Locks) -> int:
@@ -278,18 +344,14 @@ class RemoteStatements:
         """Read all rows at once, so that no scan is open while the session runs its next statement."""
         if inline:
             raise MustMove
-        with self._running(sql, _Execution(self.branch, sql, locks), Mode.READ) as (cursor, text):
-            cursor.execute(text, params)
-            first: list[Row] = list(islice(cursor, _READY_ROWS))
-            if len(first) < _READY_ROWS:
-                return MemoryRows(first)
-            return _BufferedRows(first, RowBuffer(lambda count: list(islice(cursor, count))))
+        with self._running(sql, params, _Execution(self.branch, sql, locks), Mode.READ) as (cursor, text):
+            return buffered(cursor.execute(text, params))
 
     def write(self, sql: str, params: Params, *, match: MatchCheck | None = None, inline: bool = False) -> Written:
         if inline:
             raise MustMove
         execution = _Execution(self.branch, sql, _Locks(self.branch, LATEST))
-        with self._atomic(execution), self._running(sql, execution, Mode.LATER_WRITE) as (cursor, text):
+        with self._atomic(execution), self._running(sql, params, execution, Mode.LATER_WRITE) as (cursor, text):
             rows: list[Row] = list(cursor.execute(text, params))
             changes, rowid = cursor.connection.changes(), cursor.connection.last_insert_rowid()
         writer = execution.writer
@@ -304,7 +366,7 @@ class RemoteStatements:
             with self._atomic(execution), self._host.engine():
                 try:
                     for count, row in enumerate(rows, 1):  # noqa: B007 (the count is the result)
-                        with self._running(sql, execution, Mode.LATER_WRITE) as (cursor, text):
+                        with self._running(sql, row, execution, Mode.LATER_WRITE) as (cursor, text):
                             cursor.execute(text, row)
                 except SqlError:
                     execution.writer.flush()  # the error of an earlier row comes first
@@ -339,9 +401,9 @@ class RemoteStatements:
             transaction.end_statement(keep=kept)
 
     @contextmanager
-    def _running(self, sql: str, execution: _Execution, mode: Mode) -> Iterator[tuple[apsw.Cursor, str]]:
+    def _running(self, sql: str, params: Params, execution: _Execution, mode: Mode) -> Iterator[tuple[apsw.Cursor, str]]:
         with self._host.engine() as engine:
-            text = engine.ready(sql, self._host.table)
+            text = engine.ready(sql, params, self._host.table)
             cursor, guard = engine.connection.cursor(), engine.guard
             outer_mode = guard.mode
             guard.start(self._host.watch, inline=False, mode=mode if self._host.local is not None else Mode.READ)
@@ -363,6 +425,14 @@ class RemoteStatements:
 
     def release_rows(self) -> None:
         pass
+
+
+def buffered(rows: Iterator[Row]) -> Rows:
+    """Read a result to its end."""
+    first = list(islice(rows, _READY_ROWS))
+    if len(first) < _READY_ROWS:
+        return MemoryRows(first)
+    return _BufferedRows(first, RowBuffer(lambda count: list(islice(rows, count))))
 
 
 class _BufferedRows:

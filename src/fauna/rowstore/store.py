@@ -2,26 +2,30 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import contextmanager
+import time
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager, contextmanager
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, Protocol
 
 import apsw
 
-from fauna.catalog.schema import Catalog, Table
+from fauna.catalog.mariadb import FROZEN
+from fauna.catalog.schema import Catalog, Column, Table
 from fauna.catalog.sqlite.store import SYSTEM_TABLES
-from fauna.errors import SqlError
+from fauna.errors import SqlError, error
 from fauna.rowstore.named_locks import RemoteLocks
 from fauna.rowstore.sequences import RemoteSequences
-from fauna.rowstore.server import COMMIT, Effect, Reply, Server
+from fauna.rowstore.server import COMMIT, Effect, RawRow, Reply, Server
 from fauna.shard.interrupt import Watch
-from fauna.shard.shard import Isolation, Params, Rows
+from fauna.shard.shard import Isolation, Params
+from fauna.sqltypes import Row, Stored
 
 if TYPE_CHECKING:
     from fauna.rowstore.engines import Engine, Engines
-    from fauna.rowstore.statements import Transaction
+    from fauna.rowstore.statements import RemoteStatements, Transaction
 
-_TABLE_LOCKS: Final = "locks of LOCK TABLES"
+TABLE_LOCKS: Final = "locks of LOCK TABLES"
+_LOOK_S: Final = 0.05
 
 
 class RunningDdl(Protocol):
@@ -29,7 +33,22 @@ class RunningDdl(Protocol):
 
     @property
     def changing(self) -> frozenset[tuple[str, str]]: ...
+    def await_change(self, wait_s: float) -> None: ...
     def await_definition(self, name: tuple[str, str], wait_s: float, stop: Callable[[], SqlError | None]) -> None: ...
+
+
+class StoreTransaction(Protocol):
+    """A row store's transaction, as far as it goes beyond `shard.Transaction`."""
+
+    batches_inserts: bool
+
+    @property
+    def is_open(self) -> bool: ...
+    def reader(self, shard: int) -> RemoteStatements: ...
+    def rollback(self) -> None: ...
+    def writing_to(self, targets: Collection[str]) -> AbstractContextManager[None]: ...
+    def reserve_ids(self, table: Table, columns: Sequence[Column], row: Sequence[Stored], count: int, lowest: int) -> int: ...
+    def next_row_id(self, table: Table) -> int: ...
 
 
 class SessionView(NamedTuple):
@@ -80,8 +99,38 @@ class RowStore:
     def is_changing(self, table: Table) -> bool:
         return (table.schema, table.name) in self._session.ddl.changing
 
+    @property
+    def is_frozen(self) -> bool:
+        """Tell whether the running DDL statement no longer admits commits on the tables that it changes."""
+        return FROZEN in self._session.ddl.changing
+
+    def await_thaw(self) -> None:
+        self.wait_while(lambda: self.is_frozen)
+
+    def wait_while(self, is_closed: Callable[[], bool]) -> None:
+        """Wait for the catalog to change; raise error 1205 after lock_wait_timeout."""
+        deadline_s = time.monotonic() + float(self.settings["lock_wait_timeout"])
+        while is_closed():
+            reason = self.watch.stop_reason() or (error("LOCK_WAIT_TIMEOUT") if time.monotonic() > deadline_s else None)
+            if reason is not None:
+                raise reason
+            self._session.ddl.await_change(_LOOK_S)
+
     def await_definition(self, table: Table, wait_s: float) -> None:
         self._session.ddl.await_definition((table.schema, table.name), wait_s, self.watch.stop_reason)
+
+    @property
+    def aborts(self) -> int:
+        """Return the number of transactions that a deadlock or a failover has rolled back in this session."""
+        return self.server.aborts
+
+    def connections(self) -> list[tuple[int, int]]:
+        """Return the shard and MariaDB's thread id of each of the session's connections.  Any thread may call this."""
+        return []
+
+    def maintain(self, text: str) -> Sequence[RawRow]:
+        """Run CHECK, ANALYZE or OPTIMIZE TABLE, and return its report."""
+        return self.run(text).rows
 
     def run(self, text: str) -> Reply:
         """Run a statement outside the row store's transactions, such as DDL under LOCK TABLES, and raise its error."""
@@ -97,7 +146,7 @@ class RowStore:
 
         return Transaction(self, isolation, lock_wait_timeout_s, alone=alone)
 
-    def begin(self, isolation: Isolation, lock_wait_timeout_s: float, *, alone: bool) -> Transaction:
+    def begin(self, isolation: Isolation, lock_wait_timeout_s: float, *, alone: bool) -> StoreTransaction:
         """Begin a transaction. A single statement runs at the session's level, which decides about gap locks."""
         transaction = self._transaction(self._level if alone else isolation, lock_wait_timeout_s, alone=alone)
         if self._reading is not None and self._reading is self._latest:
@@ -110,10 +159,14 @@ class RowStore:
         return Isolation[str(self.settings["transaction_isolation"]).replace("-", "_")]
 
     def starting(self, isolation: Isolation) -> tuple[list[str], list[str]]:
+        return self.starting_on(isolation, holds_table_locks=self.holds_table_locks)
+
+    def starting_on(self, isolation: Isolation, *, holds_table_locks: bool) -> tuple[list[str], list[str]]:
+        """Return the statements that begin a transaction on a connection, and those that follow its end."""
         level = (
             [] if isolation is self._level else [COMMIT, f"SET TRANSACTION ISOLATION LEVEL {isolation.name.replace('_', ' ')}"]
         )
-        if self.holds_table_locks:  # START TRANSACTION would release them
+        if holds_table_locks:  # START TRANSACTION would release them
             return [*level, "SET autocommit = 0"], [f"SET autocommit = {int(self.settings['autocommit'])}"]
         return [*level, "START TRANSACTION READ WRITE"], []
 
@@ -121,40 +174,63 @@ class RowStore:
         """Return the transaction in which a scan continues: its own, unless a stored function has taken that over."""
         return self._latest if transaction is self._reading and self._latest is not None else transaction
 
-    def query(self, sql: str, params: Params) -> Rows:
-        """Run a query outside a transaction, on one snapshot."""
-        if self._reading is not None:  # it is in a stored function of another one
-            return self.continuing(self._reading).reader(0).query(sql, params, (), inline=False)
-        wait_s = float(self.settings["innodb_lock_wait_timeout"])
-        reading = self._reading = self._latest = self._transaction(Isolation.REPEATABLE_READ, wait_s, alone=True)
+    @contextmanager
+    def reading(self, transaction: StoreTransaction | None, shards: Collection[int] | None) -> Iterator[StoreTransaction]:
+        """Provide the transaction in which a query sees one state: the given one, the open one, or one of its own.
+
+        shards  the shards that the query reads; None if it may read any"""
+        transaction = transaction or (self._latest if self._latest is not None and self._latest.is_open else None)
+        if transaction is not None:
+            yield transaction
+            return
+        reading = self._reading = self._latest = self._transaction(Isolation.REPEATABLE_READ, self._lock_wait_s, alone=True)
         try:
-            return reading.reader(0).query(sql, params, (), inline=False)
+            yield reading
         finally:
             self._reading = None
             if self._latest is reading:
                 reading.rollback()
 
+    @property
+    def _lock_wait_s(self) -> float:
+        return float(self.settings["innodb_lock_wait_timeout"])
+
+    def query(self, table: Table, sql: str, params: Params) -> list[Row]:
+        """Run a short query on each shard that has rows of the table."""
+        shards = self.shards_of(table)
+        with self.reading(None, shards) as reading:
+            return [row for shard in shards for row in reading.reader(shard).query(sql, params, (), inline=False)]
+
+    def query_plan(self, sql: str, params: Params) -> Iterator[Row]:
+        """Return SQLite's plan for a query."""
+        with self.reading(None, (0,)) as reading:
+            return reading.reader(0).query(f"EXPLAIN QUERY PLAN {sql}", params, (), inline=False)
+
+    def shards_of(self, table: Table) -> Sequence[int]:
+        """Return the shards that together have each row of the table once."""
+        return (0,)
+
     # ── LOCK TABLES ──
 
     @property
     def holds_table_locks(self) -> bool:
-        return self.server.holds(_TABLE_LOCKS)
+        return self.server.holds(TABLE_LOCKS)
 
     def lock_tables(self, locks: Sequence[str], timeout_s: float) -> None:
         """Take table locks, each given as in LOCK TABLES. No transaction may be open."""
         self.unlock_tables()
         if locks:
-            self.server.hold(_TABLE_LOCKS, taken=True)
+            self.server.hold(TABLE_LOCKS, taken=True)
             try:
                 self._control(f"LOCK TABLES {', '.join(locks)} WAIT {max(round(timeout_s), 0)}")
             except BaseException:
-                self.server.hold(_TABLE_LOCKS, taken=False)
+                self.server.hold(TABLE_LOCKS, taken=False)
                 raise
 
     def unlock_tables(self) -> None:
         if self.holds_table_locks:
             self._control("UNLOCK TABLES")
-            self.server.hold(_TABLE_LOCKS, taken=False)
+            self.server.hold(TABLE_LOCKS, taken=False)
 
     def _control(self, text: str) -> None:
         problem = self.server.run([text], Effect.READS)[0].error
@@ -181,6 +257,9 @@ class RowStore:
             if borrowed and not self._keeps_engine:
                 self._engine = None
                 self._engines.give(engine)
+
+    def close(self) -> None:
+        self.server.close()
 
     def reset(self) -> None:
         """Drop the temporary tables, and forget the locks of a connection that is being reset."""

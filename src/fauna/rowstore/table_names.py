@@ -1,4 +1,4 @@
-"""The physical table names in the text of an engine statement. Pure."""
+"""The physical table names and routine calls in the text of an engine statement. Pure."""
 
 from __future__ import annotations
 
@@ -12,3 +12,8 @@ TABLE_NAME: Final = re.compile(r"\bt([0-9]{1,19})\b")
 def names_tables(sql: str) -> bool:
     """Return False if an engine statement certainly uses no table."""
     return TABLE_NAME.search(sql) is not None
+
+
+def calls_routines(sql: str) -> bool:
+    """Return False if an engine statement certainly calls no stored function, which might use any table."""
+    return "routine_" in sql

@@ -36,7 +36,7 @@ class RowAccess(Protocol):
 
     def scan(self, layout: Layout, scan: Scan, arguments: Sequence[Argument]) -> Iterator[FetchedRow]: ...
     def rowid(self, layout: Layout, identity: FetchedRow) -> int: ...
-    def insert(self, layout: Layout, values: Sequence[Stored]) -> int: ...
+    def insert(self, layout: Layout, rowid: int | None, values: Sequence[Stored]) -> int: ...
     def update(self, layout: Layout, rowid: int, values: Mapping[int, Stored]) -> None: ...
     def delete(self, layout: Layout, rowid: int) -> None: ...
 
@@ -78,7 +78,7 @@ class RemoteTable:
         return True
 
     def _position(self, column: int) -> int:
-        return column if column >= 0 else self.layout.rowid
+        return column if 0 <= column < self.layout.width else self.layout.rowid
 
     def _condition(self, info: apsw.IndexInfo, number: int) -> Condition | None:
         operator = _OPERATORS.get(info.get_aConstraint_op(number))
@@ -95,11 +95,12 @@ class RemoteTable:
     def Open(self) -> _Cursor:
         return _Cursor(self.layout, self.access())
 
-    def UpdateInsertRow(self, rowid: int | None, fields: Sequence[Stored]) -> int:
-        return self.access().insert(self.layout, fields)
+    def UpdateInsertRow(self, rowid: int | None, fields: Sequence[Any]) -> int:
+        return self.access().insert(self.layout, fields[-1] if rowid is None else rowid, fields[:-1])
 
     def UpdateChangeRow(self, rowid: int, new_rowid: int, fields: Sequence[Any]) -> None:
-        self.access().update(self.layout, rowid, {at: value for at, value in enumerate(fields) if value is not apsw.no_change})
+        changed = {at: value for at, value in enumerate(fields[:-1]) if value is not apsw.no_change}
+        self.access().update(self.layout, rowid, changed)
 
     def UpdateDeleteRow(self, rowid: int) -> None:
         self.access().delete(self.layout, rowid)
@@ -137,7 +138,7 @@ class _Cursor:
         self._row = next(self._rows, None)
 
     def Column(self, position: int) -> Any:
-        return self._row[self._places[position]] if position >= 0 else self.Rowid()
+        return self._row[self._places[position]] if 0 <= position < self._layout.width else self.Rowid()
 
     def ColumnNoChange(self, position: int) -> Any:
         return apsw.no_change

@@ -27,7 +27,8 @@ _savepoints: Final = itertools.count(1)
 class Owner(Protocol):
     """The row store of the transaction's session."""
 
-    server: Server
+    @property
+    def server(self) -> Server: ...
 
     @property
     def local(self) -> apsw.Connection | None:
@@ -46,6 +47,7 @@ class _Savepoint:
     name: str | None
     label: str
     applied: int
+    keys: int  # the mark of the row numbers
     on_server: bool = False
     on_local: bool = False
 
@@ -157,7 +159,7 @@ class RemoteTransaction:
     def savepoint(self, name: str | None) -> None:
         # MariaDB replaces a savepoint of the same name, so reusing a statement's label bounds their number.
         label = f"fauna_statement_{len(self._savepoints)}" if name is None else f"fauna_savepoint_{next(_savepoints)}"
-        self._savepoints.append(_Savepoint(name, label, self._applied))
+        self._savepoints.append(_Savepoint(name, label, self._applied, self.numbers.mark()))
 
     def _position(self, name: str | None) -> int:
         return max([place for place, each in enumerate(self._savepoints) if each.name == name])
@@ -173,6 +175,7 @@ class RemoteTransaction:
                 raise error("STOPPED_WITH_TRANSACTION", problem.message)
         if savepoint.on_local and local is not None and local.in_transaction:
             local.execute(f"ROLLBACK TO {savepoint.label}")
+        self.numbers.undo(savepoint.keys)
         del self._savepoints[position + 1 :]
 
     def release(self, name: str | None) -> None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING
 
 from fauna.metrics.endpoints import UNAVAILABLE, Health, Monitor
@@ -11,8 +11,7 @@ from fauna.session.instance.instance import Instance
 from fauna.session.status.session_counters import StatusCounters
 
 if TYPE_CHECKING:
-    from fauna.router.backend.discovery import Primary
-    from fauna.router.backend.pool import Pool
+    from fauna.router.shards.groups import ShardGroup, ShardGroups
 
 
 def _client_metrics(instance: Instance) -> Iterator[Metric]:
@@ -53,28 +52,49 @@ class ServerMonitor(Monitor):
 class QueryNodeMonitor(Monitor):
     role = "query"
 
-    def __init__(self, instance: Instance, primary: Primary, pool: Pool) -> None:
+    def __init__(self, instance: Instance, shards: ShardGroups) -> None:
         self._instance = instance
-        self._primary = primary
-        self._pool = pool
+        self._shards = shards
+
+    @property
+    def _groups(self) -> Sequence[ShardGroup]:
+        return self._shards.groups[: self._shards.count]
 
     def health(self) -> Health:
-        """Judge by the poller too: if all agents die at once, the coordinator still names a primary."""
-        from fauna.cluster.topology import State  # a standalone server does not load the cluster's modules
-
-        group = self._primary.group
-        if group is None or group.state is not State.OPEN:
-            return Health(UNAVAILABLE, "the replica group has no primary")
-        if not self._pool.current:
-            return Health(UNAVAILABLE, "the primary does not answer")
-        return Health("degraded", "no replica acknowledges commits, so writes are refused") if group.alone else Health()
+        """Report the first shard that has a problem. A node is available while it can reach any shard."""
+        found = [_health_of(group) for group in self._groups]
+        for shard, health in enumerate(found if len(found) > 1 else ()):
+            if health != Health():
+                is_unavailable = all(each.status == UNAVAILABLE for each in found)
+                return Health(UNAVAILABLE if is_unavailable else "degraded", f"shard {shard}: {health.reason}")
+        return found[0]
 
     def metrics(self) -> Iterator[Metric]:
         yield from _client_metrics(self._instance)
-        waiting = sum(not each.done() for each in self._pool.waiting)
-        yield gauge("backend_waiting_statements", "Statements that wait for a connection to the primary.", waiting)
-        group = self._primary.group
-        if group is not None:
-            yield gauge("group_epoch", "The epoch of the current or last primary.", group.epoch)
-            yield gauge("group_writable", "Whether the replica group accepts writes.", self.health() == Health())
-            yield gauge("group_failover_paused", "Whether too many failovers have paused automatic failover.", group.paused)
+        waiting = sum(not each.done() for group in self._groups for each in group.pool.waiting)
+        yield gauge("backend_waiting_statements", "Statements that wait for a connection to a primary.", waiting)
+        known = [(each, each.primary.group) for each in self._groups if each.primary.group is not None]
+
+        def by_shard(name: str, text: str, values: list[int]) -> Iterator[Metric]:
+            if len(self._groups) > 1:
+                yield gauge(name, text, {str(each.shard): value for (each, _), value in zip(known, values, strict=True)}, "shard")
+            elif values:
+                yield gauge(name, text, values[0])
+
+        epochs, paused = [group.epoch for _, group in known], [int(group.paused) for _, group in known]
+        writable = [int(_health_of(each) == Health()) for each, _ in known]
+        yield from by_shard("group_epoch", "The epoch of the current or last primary.", epochs)
+        yield from by_shard("group_writable", "Whether the replica group accepts writes.", writable)
+        yield from by_shard("group_failover_paused", "Whether too many failovers have paused automatic failover.", paused)
+
+
+def _health_of(shard: ShardGroup) -> Health:
+    """Judge by the connections too: if all agents die at once, the coordinator still names a primary."""
+    from fauna.cluster.topology import State  # a standalone server does not load the cluster's modules
+
+    group = shard.primary.group
+    if group is None or group.state is not State.OPEN:
+        return Health(UNAVAILABLE, "the replica group has no primary")
+    if not shard.pool.current or shard.shard and not shard.pool.is_connected:
+        return Health(UNAVAILABLE, "the primary does not answer")
+    return Health("degraded", "no replica acknowledges commits, so writes are refused") if group.alone else Health()

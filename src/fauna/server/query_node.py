@@ -1,4 +1,4 @@
-"""A query node: the front ends of a server, backed by a replica group of MariaDB servers that stores the data.
+"""A query node: the front ends of a server, backed by replica groups of MariaDB servers that store the data.
 
 The node's own database holds accounts but no rows, and can be rebuilt at any time.
 """
@@ -19,26 +19,28 @@ from fauna.cluster.topology import host_and_port
 from fauna.coordinator.protocol import Coordinator
 from fauna.errors import FaunaError
 from fauna.router.backend.connection import BackendClosed
-from fauna.router.backend.discovery import Primary
 from fauna.router.backend.pool import Pool
 from fauna.router.backend.primary_status import PrimaryStatus
-from fauna.router.backend.reachability import Reachability
 from fauna.router.backend.replicas import Replicas
 from fauna.router.commands import RouterCommands
 from fauna.router.http_session import CAPABILITIES, RouterHttpSession
 from fauna.router.metadata.accounts import GroupAccounts
 from fauna.router.metadata.catalog import GroupCatalog, drop_local_copies
-from fauna.router.metadata.connection import ControlConnection
+from fauna.router.metadata.catalog_store import CatalogStore
 from fauna.router.metadata.global_variables import GroupSettings
-from fauna.router.metadata.kills import Kills
 from fauna.router.metadata.poller import Watch
 from fauna.router.metadata.registration import Registration, old_query_nodes
+from fauna.router.node_services import NodeServices
 from fauna.router.pass_through import PassThrough
 from fauna.router.route_cache import Routes
-from fauna.router.row_link import NodeServices
 from fauna.router.session import RouterSession, Shared
+from fauna.router.shards.groups import ShardGroups
+from fauna.router.shards.mover import ClusterMover
+from fauna.server.initial_sql import InitialSql, scripts_in
+from fauna.server.initial_sql_mark import ClusterMark
 from fauna.server.monitors import QueryNodeMonitor
-from fauna.server.standalone import Backend, describe_ports, first_start, prepare_process, start_web
+from fauna.server.standalone import Backend, describe_ports, first_start, prepare_process
+from fauna.server.web_front_end import Membership, start_web
 from fauna.serving.ports import Ports, advertised_address
 from fauna.session.client_info import ClientInfo
 from fauna.session.events.scheduler import EventScheduler
@@ -68,8 +70,6 @@ _TAKEN_ON = (
     CLIENT_FOUND_ROWS | CLIENT_IGNORE_SPACE | CLIENT_LOCAL_FILES | CLIENT_MULTI_RESULTS | CLIENT_PS_MULTI_RESULTS
     | CLIENT_SESSION_TRACK | CLIENT_DEPRECATE_EOF | MARIADB_CLIENT_STMT_BULK_OPERATIONS | MARIADB_CLIENT_EXTENDED_METADATA
 )  # fmt: skip
-SHARED_MAX = 64
-WAIT_S = 30.0
 _CONFIRM_S_MAX = 1.0
 
 
@@ -110,57 +110,63 @@ def serve(settings: Settings, coordinator: Coordinator, name: str, tls: ssl.SSLC
 async def _serve(
     instance: Instance, settings: Settings, ports: Ports, coordinator: Coordinator, name: str, tls: ssl.SSLContext | None
 ) -> None:
-    primary = Primary(coordinator)
-    await primary.start()
-    pool = Pool(primary, name, tls, SHARED_MAX, WAIT_S)
-    # Started first, so that a node that is cut off from the primary can finish starting.
-    reachability = Reachability(coordinator, primary, name, tls, lambda: pool.is_connected)
-    going_on = [background.start_task(reachability.run(), "reachability")]
-    control = ControlConnection(pool)
+    scripts, mark = scripts_in(settings.init_sql), ClusterMark(coordinator, name)
+    shards = ShardGroups(coordinator, name, tls, instance)
+    await shards.connect(1)  # first, so that a node that is cut off from the primary can finish starting
+    first = shards.groups[0]
+    primary, pool, control, kills = first.primary, first.pool, first.control, first.target.kills
+    stored = CatalogStore(control)
+    await stored.create()
+    if not await stored.is_imported() and (count := await asyncio.to_thread(shards.available)) > 1:
+        await shards.create_tables(count)
     accounts = GroupAccounts(control, instance.accounts)
-    catalog = GroupCatalog(instance, pool, accounts, partial(old_query_nodes, coordinator, name))
+    catalog = GroupCatalog(instance, pool, accounts, partial(old_query_nodes, coordinator, name), shards)
     await asyncio.to_thread(drop_local_copies, instance)
-    await catalog.stored.create()
     await accounts.start()
     globals_ = GroupSettings(control, instance.variables)
     await globals_.start()
+    initial = await asyncio.to_thread(InitialSql, instance, scripts, mark)
     await asyncio.to_thread(first_start, instance, settings)
     await asyncio.to_thread(catalog.start)
-    kills = Kills(control, instance.sessions)
     await kills.start(name)
     replicas = Replicas(primary, pool, control, name, tls)
     status = PrimaryStatus(control, instance.sessions.counters)
-    shared = Shared(Routes(), PassThrough(), kills, replicas, status, set())
-    instance.node = NodeServices(instance, pool, kills, globals_)
+    shared = Shared(Routes(), PassThrough(), kills, replicas, status, set(), shards)
+    mover = ClusterMover(shards, catalog.changing_slots)
+    instance.node = NodeServices(instance, shards, globals_, mover)
 
     def commands_of(connection: Connection, session: Session, capabilities: int) -> RouterCommands:
         there = capabilities & _TAKEN_ON | CLIENT_MULTI_STATEMENTS | CLIENT_MULTI_RESULTS
         return RouterCommands(connection, session, capabilities, RouterSession(session, there, shared))
 
-    def open_session(client: ClientInfo) -> RouterHttpSession:
+    def open_session(client: ClientInfo, *, as_text: bool = False) -> RouterHttpSession:
         session = backend.open_session(client)
-        return RouterHttpSession(session, RouterSession(session, CAPABILITIES, shared))
+        return RouterHttpSession(session, RouterSession(session, CAPABILITIES, shared), as_text=as_text)
 
     backend = _Backend(instance, pool)
     server = WireServer(backend, settings, commands_of, kills.ids)
+    with contextlib.closing(mark):
+        await initial.run_in_thread(open_session, server.new_connection_id())
     await server.start(ports.mysql)
     instance.read_certificate = server.keys.tls.renew
-    https, monitor = ports.https, QueryNodeMonitor(instance, primary, pool)
-    web = await start_web(backend, settings, server, https, open_session, monitor) if https is not None else None
+    https, monitor = ports.https, QueryNodeMonitor(instance, shards)
+    membership = Membership(coordinator, name, tls, partial(open_session, as_text=True))
+    web = await start_web(instance, backend, server, https, open_session, monitor, membership) if https is not None else None
     stopping = asyncio.Event()
     for number in (signal.SIGTERM, signal.SIGINT):
         asyncio.get_running_loop().add_signal_handler(number, stopping.set)
     watch = Watch(control, pool, accounts, globals_, catalog.cache, kills)
     EventScheduler(instance)
     members = primary.group.members.values() if primary.group is not None else ()
+    host, port = settings.advertised or (settings.host, None)
     address = await asyncio.to_thread(
-        advertised_address, settings.host, server.port, [host_and_port(member.address) for member in members]
+        advertised_address, host, port or server.port, [host_and_port(member.address) for member in members]
     )
     presence = Registration(
         coordinator, name, address, lambda: (len(instance.sessions), instance.variables.values["max_connections"])
     )
-    works = (presence.run(), pool.close_former_primary(), pool.reclaim_idle(), watch.run(), catalog.run())
-    going_on += [background.start_task(work, getattr(work, "__qualname__", "of the query node")) for work in works]
+    works = [presence.run(), watch.run(), catalog.run(), mover.run()]
+    going_on = [background.start_task(work, getattr(work, "__qualname__", "of the query node")) for work in works]
     where = describe_ports(settings.host, server, web)
     print(f"faunadb {SERVER_VERSION}: ready for connections on {where}, query node {name}", flush=True)
     await stopping.wait()
@@ -168,12 +174,11 @@ async def _serve(
     await asyncio.gather(server.shutdown(), *([web.shutdown()] if web is not None else []))
     for task in going_on:
         task.cancel()
+    await mover.close()
     await asyncio.to_thread(instance.event_runs.close)
     instance.event_runs.close = lambda: None
     catalog.close()
-    control.close()
-    await pool.close()
     await replicas.close()
-    await primary.close()
+    await shards.close()
     with contextlib.suppress(FaunaError):  # on failure the lease expires by itself
         await asyncio.to_thread(presence.end)

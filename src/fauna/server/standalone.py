@@ -11,7 +11,7 @@ import logging
 import shutil
 import signal
 import sys
-from collections.abc import Callable, Coroutine, Mapping, Sequence
+from collections.abc import Coroutine, Mapping, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
@@ -28,12 +28,13 @@ from fauna.access.password_cache import PasswordCache
 from fauna.errors import SqlError, error
 from fauna.execute.engine import open_directory
 from fauna.link.address import Address
-from fauna.metrics.endpoints import Monitor
 from fauna.operating_system import raise_open_files_limit
 from fauna.printable import start_logging
+from fauna.server.dataclass_memory import release_replaced_classes
+from fauna.server.initial_sql import FileMark, InitialSql, scripts_in
 from fauna.server.monitors import ServerMonitor
 from fauna.serving.memory import allow_deep_calls, pin_mmap_threshold
-from fauna.serving.ports import Port, Ports
+from fauna.serving.ports import Ports
 from fauna.session.client_info import ClientInfo
 from fauna.session.events.scheduler import EventScheduler
 from fauna.session.instance.instance import Instance
@@ -50,7 +51,6 @@ from fauna.shard.data_directory import LOCK_FILE
 from fauna.shard.full_disk import report_full_disk
 
 if TYPE_CHECKING:
-    from fauna.web.query import Session as WebSession
     from fauna.web.server import WebServer
     from fauna.wire.server import WireServer
 
@@ -151,11 +151,14 @@ class Backend:
 def serve(settings: Settings) -> int:
     """Serve the MySQL protocol and HTTPS until SIGTERM or SIGINT; return 0 after a clean shutdown."""
     prepare_process(settings)
+    scripts = scripts_in(settings.init_sql)
     # Bind the ports first: otherwise a start that fails on a port would already have generated and shown the root password.
     with report_full_disk(settings.data), contextlib.closing(Ports.take(settings)) as ports:
         instance = Instance.open(settings.data, settings)
         try:
+            initial = InitialSql(instance, scripts, FileMark(settings.data))
             first_start(instance, settings)
+            initial.run(Backend(instance).open_session, 1)
             EventScheduler(instance)
         except BaseException:
             instance.close()
@@ -187,8 +190,9 @@ def follow(settings: Settings, address: Address) -> int:
 
 
 def prepare_process(settings: Settings) -> None:
-    """Set up logging, supervision, statement statistics and resource limits for a server process."""
+    """Set up logging, supervision, statement statistics, memory and resource limits for a server process."""
     start_logging(settings.log_level.upper(), "%(asctime)s %(levelname)s %(name)s: %(message)s", settings.log_format)
+    release_replaced_classes()
     background.supervise()
     if statement_timing.observe not in OBSERVERS:
         OBSERVERS.append(statement_timing.observe)
@@ -234,8 +238,11 @@ async def _serve(instance: Instance, settings: Settings, ports: Ports, failed: l
     server = WireServer(backend, settings)
     await server.start(ports.mysql)
     instance.read_certificate = server.keys.tls.renew
-    https, monitor = ports.https, ServerMonitor(instance)
-    web = await start_web(backend, settings, server, https, backend.open_session, monitor) if https is not None else None
+    web = None
+    if ports.https is not None:
+        from fauna.server.web_front_end import start_web
+
+        web = await start_web(instance, backend, server, ports.https, backend.open_session, ServerMonitor(instance))
     where = describe_ports(settings.host, server, web)
     stopping = asyncio.Event()
     loop = asyncio.get_running_loop()
@@ -257,28 +264,6 @@ async def _serve(instance: Instance, settings: Settings, ports: Ports, failed: l
     background.begin_shutdown()
     instance.storage.growth.close()  # wake the clients that wait for new blocks
     await asyncio.gather(server.shutdown(), *([web.shutdown()] if web is not None else []))
-
-
-async def start_web(
-    backend: Backend,
-    settings: Settings,
-    server: WireServer,
-    port: Port,
-    open_session: Callable[[ClientInfo], WebSession],
-    monitor: Monitor,
-) -> WebServer:
-    """Start the HTTPS front end with the keys and accounts of the MySQL one. Its modules are imported only when needed."""
-    from fauna.web.query import Queries
-    from fauna.web.server import WebServer
-
-    queries = Queries(open_session, server.new_connection_id, server.workers)
-    web = WebServer(backend, settings, server.keys, server.authenticator, queries=queries, monitor=monitor)
-    try:
-        await web.start(port)
-    except BaseException:
-        await server.shutdown(grace_s=0)
-        raise
-    return web
 
 
 def describe_ports(host: str, server: WireServer, web: WebServer | None) -> str:

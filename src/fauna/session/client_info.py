@@ -29,6 +29,8 @@ class ClientInfo:
     account               the authenticated account; None for an embedded session, which has all privileges
     disconnect            closes the connection soon; thread-safe (KILL CONNECTION calls it)
     traffic               bytes received from and sent to the client
+    timed                 its statements count in the digests and metrics although it has no `account`
+    read_scope            it has authenticated with an API token of the scope `read`
     """
 
     connection_id: int
@@ -47,3 +49,5 @@ class ClientInfo:
     tls_certificate: Certificate | None = None
     account: Name | None = None
     traffic: Callable[[], tuple[int, int]] = lambda: (0, 0)
+    timed: bool = False
+    read_scope: bool = False

@@ -84,6 +84,8 @@ def queried(session: State, query: ast.Query, *, in_utc: bool = False, is_kept: 
     types = tuple([sql_type for sql_type, _ in session.statement.params])
     plan = bind(session, ast.QueryStatement(query, is_value=True, in_utc=in_utc), types, args)
     assert isinstance(plan, QueryPlan)
+    if plan.opens_tables:
+        session.diagnostics.context.earlier = ()
     if is_kept:
         must_hold(session, plan.requirements.outputs)
         session.statement.assigns = True

@@ -62,11 +62,7 @@ def failed(
         problem = without_secrets_in_error(session, session.statement.text, problem)
     session.statement.wide = session.statement.constants_by_row = False
     if isinstance(problem, SqlError):
-        if problem.tables and session.security.granted_privileges is not None:
-            granted_privileges = session.security.granted_privileges
-            problem = (
-                problem if all(sees_table(granted_privileges, *table) for table in problem.tables) else without_names(problem)
-            )
+        problem = without_hidden_tables(session, problem)
         if problem.errno in STOPPED:
             problem = session.watch.stop_reason() or problem  # the statement may have timed out while it waited
         if problem.errno == _DEADLOCK and undoes:
@@ -84,6 +80,14 @@ def failed(
     if session.instance.audit.rules.on:
         hooks.failed(session, problem)
     return problem
+
+
+def without_hidden_tables(session: State, problem: SqlError) -> SqlError:
+    """Remove the names of tables from an error or a warning, unless the account may see them all."""
+    granted = session.security.granted_privileges
+    if granted is None or all(sees_table(granted, *table) for table in problem.tables):
+        return problem
+    return without_names(problem)
 
 
 def without_secrets_in_error(session: State, text: str, problem: SqlError) -> SqlError:

@@ -100,7 +100,7 @@ def _pass_over(locks: Sequence[InnerLock]) -> bool:
 def _match(session: State, transaction: Transaction, plan: QueryPlan, args: Args) -> MatchCheck | None:
     """Return the rows that a locking read targets, or None if they are too many to track individually."""
     skips = plan.locking == SKIP_LOCKED
-    if plan.match_distribution is None:
+    if plan.match_distribution is None or session.remote is not None:  # MariaDB cannot test a lock without taking it
         found = [(each.find, each.find.params.build(args, session.supply), each.table) for each in plan.match]
         return _together([MatchCheck(find.sql, params, table, skips) for find, params, table in found])
     # Each shard would lock as many rows as the whole query may, so find the rows first.

@@ -27,6 +27,7 @@ from fauna.result.packets import PacketForms, Packets
 from fauna.session import locking_reads, reading, system_time, table_access
 from fauna.session.audit import hooks
 from fauna.session.ddl.table_expressions import compile_generated
+from fauna.session.failures import without_hidden_tables
 from fauna.session.fastpath.autocommit_insert import insert_alone
 from fauna.session.fastpath.row_stream import PacketRows
 from fauna.session.function_calls import begin_calls, must_not_be_used
@@ -78,7 +79,7 @@ def query(session: State, plan: QueryPlan, args: Args, forms: PacketForms | None
         session.must_be_writable()  # its locks would block a follower from applying blocks
     if plan.requirements.calls:
         begin_calls(session, plan)
-    context = session.new_context(storing=False)
+    context = session.new_context(storing=False, keeps_warnings=not plan.opens_tables)
     for condition, *parts in plan.notes:
         context.warn(condition, *parts)
     if plan.sequences:
@@ -104,6 +105,11 @@ def query(session: State, plan: QueryPlan, args: Args, forms: PacketForms | None
             return result
         del context.warnings[warnings:]  # the arguments are converted again and repeat these warnings
         context.warnings_count = count
+    found_rows = None
+    if plan.count is not None and plan.requirements.assigns:  # both passes must start from the same user variables
+        saved = session.variables.save_user_defined()
+        found_rows = _counted_rows(session, transaction, plan, args)
+        session.variables.restore_user_defined(saved)
     if transaction is None:
         if plan.tables:
             session.transactions.end_autocommit_read()
@@ -114,7 +120,7 @@ def query(session: State, plan: QueryPlan, args: Args, forms: PacketForms | None
     else:
         rows = _in_transaction(session, transaction, plan, statement, step, args)
     if plan.count is not None:
-        session.diagnostics.found_rows = _counted_rows(session, transaction, plan, args)
+        session.diagnostics.found_rows = _counted_rows(session, transaction, plan, args) if found_rows is None else found_rows
     if plan.into:
         return _into(session, plan, rows)
     if plan.sequences or plan.requirements.calls or plan.locking and not session.transactions.explicit:
@@ -303,19 +309,26 @@ def _into(session: State, plan: QueryPlan, rows: Rows) -> Result:
 # ── changes ──────────────────────────────────────────────────────────────────────────────────────────────────────
 
 
-def writable(session: State) -> Transaction:
-    """Return the transaction to write in."""
+def writable(session: State, plan: Plan) -> Transaction:
+    """Return the transaction to run the plan in."""
     session.must_be_writable()
     transactions = session.transactions
-    transaction = transactions.for_writing()
+    transaction = transactions.for_writing(temporary=bool(session.temporaries.by_name) and _writes_temporary(plan))
     if not session.statement.inline and transactions.explicit:
         transactions.heavy = True
     return transaction
 
 
+def _writes_temporary(plan: Plan) -> bool:
+    """Return whether the plan writes temporary tables only."""
+    if isinstance(plan, (RowwiseUpdatePlan, RowwiseDeletePlan)):
+        return all(target.table.temporary for target in plan.targets)
+    return not isinstance(plan, QueryPlan) and plan.table.temporary
+
+
 def locked(session: State, plan: InsertPlan) -> Transaction:
     """Return the transaction to write in, with the plan's shards locked.  The plan must match the current catalog."""
-    transaction = writable(session)
+    transaction = writable(session, plan)
     _lock(session, transaction, plan, ())
     return transaction
 
@@ -343,7 +356,7 @@ def insert(session: State, plans: Sequence[tuple[InsertPlan, Iterable[Args]]]) -
     if done is not None:
         session.status_counters.changed("INSERT", 1)
         return done
-    transaction = writable(session)
+    transaction = writable(session, plan)
     named = not many and plan.point is not None and session.transactions.explicit
     # A single row's shard is locked once the row is known.  A statement that needs other shards locks all, in order.
     others = bool(plan.parents or plan.late_keys or plan.spread_keys and transaction.has_written)
@@ -403,7 +416,7 @@ def change(session: State, plan: ChangePlan, args: Args) -> Result:
         must_not_be_used(session, plan)
     if plan.requirements.calls:
         begin_calls(session, plan)
-    transaction = writable(session)
+    transaction = writable(session, plan)
     named = session.transactions.explicit and isinstance(plan, (UpdatePlan, DeletePlan)) and plan.point is not None
     step = None if named else _lock(session, transaction, plan, args)
     updates = isinstance(plan, (UpdatePlan, RowwiseUpdatePlan))
@@ -504,7 +517,7 @@ def explain(
         values = [_key_value(session, violation.table, part.column.lower(), given) for part in violation.index.parts]
         columns = [violation.table.by_name[part.column.lower()] for part in violation.index.parts]
         values = [_shown(session, violation.table, *each) for each in zip(columns, values, strict=True)]
-    return violation.to_error(values)
+    return without_hidden_tables(session, violation.to_error(values))
 
 
 def _shown(session: State, table: Table, column: Column, value: Stored) -> Stored:

@@ -577,7 +577,7 @@ class Session(State):
         change_streams.close(self)
         run_ddl.drop_temporaries(self)
         if self.remote is not None:
-            self.remote.server.close()
+            self.remote.close()
         self.instance.sessions.closed(self)
         if self.client.account is not None:
             self.instance.audit.disconnected(self.client.user, self.client.host, self.client.connection_id)

@@ -7,9 +7,11 @@ from typing import TYPE_CHECKING, Any
 
 from fauna.ir.expressions import OF_DEFINER
 from fauna.plan.context import ROW_VALUE
+from fauna.plan.distribution import SIZE
 from fauna.plan.query import TAKEN
 from fauna.session.privileges.definers import as_definer
 from fauna.session.status import information
+from fauna.session.table_readers import table_estimate
 from fauna.session.variables import SERVER_VERSION
 from fauna.sql.user_variables import kept
 from fauna.sqltypes import Stored, to_unsigned
@@ -34,6 +36,8 @@ def supplied(session: State, name: str) -> Any:
         return session.diagnostics.context.row_values[int(name.removeprefix(ROW_VALUE))]
     if name.startswith(OF_DEFINER):
         return _as_definer(session, name.removeprefix(OF_DEFINER))
+    if name.startswith(SIZE):
+        return table_estimate(session, int(name.removeprefix(SIZE)))
     if name.startswith(TAKEN):
         return (session.statement.taken or {}).get(name, "[]")
     return session.statement.times[int(name.removeprefix("moment:"))]
@@ -65,6 +69,8 @@ _SUPPLIES: dict[str, Callable[[State], Stored]] = {
     "lc_time_names": lambda s: s.variables.values["lc_time_names"],
     "default_week_format": lambda s: s.variables.values["default_week_format"],
     "max_recursive_iterations": lambda s: min(s.variables.values["max_recursive_iterations"], (1 << 63) - 1),
+    "gather_rows_max": lambda s: s.variables.values["gather_rows_max"],
+    "global_gather_rows_max": lambda s: s.instance.variables.values["gather_rows_max"],
     "sql_mode": lambda s: s.variables.values["sql_mode"],
     "max_allowed_packet": lambda s: s.variables.values["max_allowed_packet"],
     "block_encryption_mode": lambda s: s.variables.values["block_encryption_mode"],

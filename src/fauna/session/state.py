@@ -255,11 +255,13 @@ class State:
         if name in ("last_insert_id", "identity"):
             return self.diagnostics.last_insert_id
         if name == "warning_count":
-            return len(self.diagnostics.context.warnings)
+            return len(self.diagnostics.context.listed)
         if name == "error_count":
-            return sum(w.level == "Error" for w in self.diagnostics.context.warnings)
+            return sum(w.level == "Error" for w in self.diagnostics.context.listed)
         if name == "in_transaction":
             return int(self.transactions.explicit)
+        if name == "last_commit":
+            return self.transactions.last_commit.name()
         if name == "timestamp":
             return self.variables.values["timestamp"] or time.time()
         return self.variables.get(name, scope)
@@ -286,12 +288,15 @@ class State:
         """Handle the audit records that an ended or prepared transaction did not commit."""
         raise NotImplementedError
 
-    def new_context(self, *, storing: bool) -> StatementContext:
-        """Return the context of the statement that starts now; its warnings replace those of the last statement."""
+    def new_context(self, *, storing: bool, keeps_warnings: bool = False) -> StatementContext:
+        """Return the context of the statement that starts now; its warnings replace those of the last statement.
+
+        keeps_warnings: the statement uses no table, so it replaces them only if it has warnings of its own.
+        """
         self.statement.has_context = True
         last, scope = self.diagnostics, self.scope
         context = last.reusable
-        if context is not None and context is last.context and not context.warnings_count and not context.scratch:
+        if context is not None and context is last.context and not (context.warnings_count or context.scratch or context.earlier):
             # The last statement left nothing that SHOW WARNINGS or a function might still need.
             context.strict = scope.strict
             context.storing = storing
@@ -326,6 +331,8 @@ class State:
                 self.remote.named_locks if self.remote is not None else None,
             ),  # fmt: skip
         )
+        if keeps_warnings and self.bodies.frame is None:  # a routine's interpreter applies this rule itself
+            context.earlier = last.context.listed
         context.warnings_max = values["max_error_count"]
         context.notes = values["sql_notes"] and "basic" in values["note_verbosity"]
         context.in_one_thread = self.statement.calls or self.transactions.within > 0
@@ -350,6 +357,9 @@ class State:
     def sequences_ready(self, numbers: Sequence[int]) -> None:
         """Ensure that the statement's sequences have reserved values."""
         self.must_be_writable()
+        transactions = self.transactions
+        if numbers and (transactions.read_only if transactions.explicit else transactions.next.is_read_only):
+            raise error("READ_ONLY_TRANSACTION")
         for number in numbers:
             if not self.sequences.ready(number):
                 if self.statement.inline:
@@ -395,11 +405,11 @@ class State:
     def variable(self, name: str) -> object:
         return self.variables.get(name)
 
-    def done(self, *, affected: int = 0, info: str = "") -> Result:
+    def done(self, *, affected: int = 0, insert_id: int = 0, info: str = "") -> Result:
         """Return an OK result for a statement without a plan."""
         self.diagnostics.row_count = affected
         warnings = self.diagnostics.context.warnings_count
-        return Result(warnings=warnings, status=self.status).after(affected, info=info)
+        return Result(warnings=warnings, status=self.status).after(affected, insert_id, info=info)
 
     # ── methods that Session implements ──
 

@@ -8,7 +8,8 @@ from typing import TYPE_CHECKING
 
 from fauna.catalog.placement import SINGLE_SHARD, placement_of
 from fauna.catalog.schema import Table
-from fauna.execute.table_sizes import COUNTED_MAX, Read, size_of
+from fauna.execute.table_sizes import COUNTED_MAX, Read, estimate_of, rows_in, size_of
+from fauna.plan.fetch_order import TableEstimate
 from fauna.shard.shard import Shard
 from fauna.sqltypes import Row, Stored
 
@@ -20,8 +21,25 @@ def estimated_rows(session: State, table: Table) -> int:
     """Estimate the number of rows; 0 under row policies, because the count would reveal hidden rows."""
     if session.remote is not None and not table.temporary and not table.row_security.enabled:
         counted = f"SELECT count(*) FROM (SELECT 1 FROM {table.physical} LIMIT {COUNTED_MAX})"  # sampling would read all rows
-        return int(next(session.remote.query(counted, ()))[0] or 0)
+        return sum([int(count or 0) for (count,) in session.remote.query(table, counted, ())])
     return 0 if table.row_security.enabled else size_of(table, readers_of(session, table)).rows
+
+
+def table_estimate(session: State, table_id: int) -> TableEstimate:
+    """Return the figures by which a distributed query chooses its lookups.  No client sees them."""
+    table = session.storage.catalog.table_by_id(table_id)
+    if table is None:  # a temporary table
+        return TableEstimate(COUNTED_MAX, {})
+    return session.instance.means.estimates.get(table_id, partial(_measured, session, table))
+
+
+def _measured(session: State, table: Table) -> TableEstimate:
+    cluster = session.instance.cluster
+    if cluster is not None:  # InnoDB's estimate, which needs no snapshot on the shards that the query does not read
+        return estimate_of(table, max(cluster.statistics().of(table).sizes.rows, 1), 1, {})
+    readers = readers_of(session, table)
+    statistics = session.storage.shards[SINGLE_SHARD].statistics.published().get(table.physical, {})
+    return estimate_of(table, rows_in(table, readers), len(readers), statistics)
 
 
 def readers_of(session: State, table: Table) -> list[Read]:
@@ -35,7 +53,7 @@ def readers_of(session: State, table: Table) -> list[Read]:
         return [lambda sql, params: list(reader.query(sql, params, (), inline=False))]
     remote = session.remote
     if remote is not None:
-        return [lambda sql, params: list(remote.query(sql, params))]
+        return [partial(remote.query, table)]
     shards = session.storage.shards
     return [partial(_read_of, shard) for shard in (shards if placement_of(table).kind == "HASH" else shards[:1])]
 

@@ -8,13 +8,14 @@ from collections.abc import Callable, Collection
 from typing import Final, NamedTuple, cast
 
 from fauna.catalog.placement import SINGLE_SHARD
-from fauna.errors import error
+from fauna.errors import FaunaError, error
 from fauna.rowstore.store import RowStore
 from fauna.session.next_transaction import NextTransaction
 from fauna.session.variables import SessionVariables
 from fauna.shard.interrupt import Watch
 from fauna.shard.shard import Isolation, Transaction
 from fauna.sqltypes import Stored, Ticket
+from fauna.ticket import OneShot
 from fauna.txn.storage import Storage
 
 Placed = Callable[[tuple[Stored, ...], Collection[int]], tuple[int, tuple[Stored, ...]] | None]
@@ -78,6 +79,36 @@ class CommitAttachments:
         return left
 
 
+class LastCommit:
+    """The name of a session's latest commit that has sealed a block (@@last_commit). A commit may still fail when it is noted."""
+
+    __slots__ = ("_before", "_latest")
+
+    def __init__(self) -> None:
+        self._before: OneShot | None = None
+        self._latest: OneShot | None = None
+
+    def note(self, ticket: Ticket | None) -> None:
+        if isinstance(ticket, OneShot) and ticket.commit:
+            if _has_succeeded(self._latest):
+                self._before = self._latest
+            self._latest = ticket
+
+    def name(self) -> str | None:
+        ticket = self._latest if _has_succeeded(self._latest) else self._before
+        return ticket.commit if ticket is not None else None
+
+
+def _has_succeeded(ticket: OneShot | None) -> bool:
+    if ticket is None:
+        return False
+    try:
+        ticket.check()
+    except FaunaError:
+        return False
+    return True
+
+
 class Transactions:
     """The transaction state of a session.
 
@@ -101,6 +132,7 @@ class Transactions:
         "current",
         "explicit",
         "heavy",
+        "last_commit",
         "next",
         "opened",
         "part",
@@ -127,6 +159,7 @@ class Transactions:
         self.next = NextTransaction(variables)
         self._two_phase = False
         self.besides: CommitAttachments = CommitAttachments()
+        self.last_commit = LastCommit()
         self._ended = ended  # called after every commit or rollback
         self.remote: RowStore | None = None
         self.within = 0
@@ -211,8 +244,9 @@ class Transactions:
         """Clear the SET TRANSACTION settings, which an autocommit query has consumed."""
         self.next.isolation = self.next.read_only = None
 
-    def end_autocommit_write(self) -> None:
+    def end_autocommit_write(self, ticket: Ticket | None) -> None:
         """Report the commit of an autocommit write that opened no transaction here."""
+        self.last_commit.note(ticket)
         self._ended(committed=True)
 
     def for_locking(self) -> Transaction:
@@ -223,9 +257,12 @@ class Transactions:
             return self._begun()
         return self.for_writing()
 
-    def for_writing(self) -> Transaction:
-        """Return the transaction for a write.  Writes of functions and triggers are undone with the enclosing statement."""
-        transaction = self._for_writing()
+    def for_writing(self, *, temporary: bool = False) -> Transaction:
+        """Return the transaction for a write.  Writes of functions and triggers are undone with the enclosing statement.
+
+        temporary: only rows of temporary tables are written, which a READ ONLY transaction may do.
+        """
+        transaction = self._for_writing(temporary)
         if self.within and not self.part:
             transaction.lock()  # all shards: a later wait would not undo what is written by then
             transaction.begin_statement()
@@ -237,17 +274,17 @@ class Transactions:
         if self.current is not None and self.current.is_open:
             self.current.end_statement(keep=keep)
 
-    def _for_writing(self) -> Transaction:
+    def _for_writing(self, temporary: bool) -> Transaction:
         """Return the transaction for a write; in autocommit mode, a new one that the statement commits."""
         if self.current is not None and not self.current.is_open:
             self._forget()
         if self.explicit or not self._variables.values["autocommit"]:
             if not self.explicit and self.next.is_read_only:
                 self._begun()  # the transaction of SET TRANSACTION begins despite the error
-            if self.read_only:
+            if self.read_only and not temporary:
                 raise error("READ_ONLY_TRANSACTION")
             return self._begun()
-        if self.next.is_read_only:
+        if self.next.is_read_only and not temporary:
             self.next.read_only = None  # it was for this statement's transaction
             raise error("READ_ONLY_TRANSACTION")
         return self.for_statement()
@@ -302,7 +339,9 @@ class Transactions:
         if self.besides.lines:
             self.besides.write(self.current)
         transaction, self.current = self.current, None
+        self.next.read_only = None  # it was for this statement's transaction
         ticket = transaction.commit()
+        self.last_commit.note(ticket)
         if self.besides.lines:
             self.besides.committed()
         self._ended(committed=True)
@@ -325,6 +364,7 @@ class Transactions:
         transaction, ticket = self.current, None
         if transaction is not None and transaction.is_open:
             ticket = self.besides.commit(transaction)
+            self.last_commit.note(ticket)
         self._ended(committed=True)
         self._forget()
         return ticket

@@ -264,6 +264,7 @@ _ROWS: Final[tuple[Variable, ...]] = (
     Variable("ft_min_word_len", 4, "global", read_only=True),  # MyISAM's
     Variable("ft_max_word_len", 84, "global", read_only=True),
     Variable("general_log", False, "global", _only(False, _boolean)),
+    Variable("gather_rows_max", 10_000_000, check=_integer(1, (1 << 63) - 1)),
     Variable("group_concat_max_len", 1048576, check=_integer(4, _BIG)),
     Variable("have_openssl", "YES", "global", read_only=True),
     Variable("have_ssl", "YES", "global", read_only=True),
@@ -405,6 +406,7 @@ _ROWS: Final[tuple[Variable, ...]] = (
     Variable("warning_count", 0, "session", read_only=True),
     Variable("error_count", 0, "session", read_only=True),
     Variable("in_transaction", 0, "session", read_only=True),
+    Variable("last_commit", "", "session", read_only=True),
     Variable("wsrep_on", False, check=_only(False, _boolean)),
     Variable("expensive_subquery_limit", 100, check=_integer(0, _BIG)),
     Variable("sql_if_exists", False, check=_boolean),

@@ -38,6 +38,7 @@ class ShardFacts:
     bytes: int
     commits: int
     seconds: float
+    engine: str = "sqlite"
 
 
 def _columns(table: str, *columns: tuple[str, SqlType], nullable: Sequence[str] = ()) -> tuple[ResultColumn, ...]:
@@ -170,7 +171,7 @@ def shards(slots: SlotMap, facts: Callable[[int], ShardFacts]) -> Iterable[Row]:
         ranges = ", ".join(f"{run.start}-{run.stop - 1}" for run in owned)
         fact = facts(shard)
         rate = round(fact.commits / fact.seconds, 3) if fact.seconds else 0.0
-        yield (shard, "sqlite", sum(map(len, owned)), ranges, fact.rows, fact.bytes, fact.commits, rate)
+        yield (shard, fact.engine, sum(map(len, owned)), ranges, fact.rows, fact.bytes, fact.commits, rate)
 
 
 def checkpoints(kept: Sequence[Checkpoint], outcomes: Mapping[int, str]) -> Iterable[Row]:

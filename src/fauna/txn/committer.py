@@ -145,10 +145,12 @@ class Committer:
         if self._by_record is not None and shown is None and self._coordinator.keeps_writes():
             recorded = self._by_record.commit(gtrid, branches, held)
             if recorded is not None:
+                recorded.commit = gtrid
                 if self._runner is None:
                     self._record_waiting()
                 return recorded
         committing = _Committing(two_phase.begin(gtrid, branches), branches, held=held, shown=shown)
+        committing.ticket.commit = gtrid
         self._work.put(partial(self._carry_out, committing, committing.actions))
         return committing.ticket
 
@@ -196,6 +198,8 @@ class Committer:
 
     def ask(self, committing: _Committing, event: two_phase.CommitAsked | two_phase.RollbackAsked) -> Ticket:
         committing.ticket = ticket = OneShot()
+        if isinstance(event, two_phase.CommitAsked):
+            ticket.commit = committing.state.gtrid
         self._work.put(partial(self._happened, committing, event))
         return ticket
 

@@ -316,11 +316,12 @@ class DistributedTransaction:
                     return branch.commit()
                 take_back = self._shown()
                 try:
-                    branch.commit().wait()  # nothing may depend on it before it is durable
+                    ticket = branch.commit()
+                    ticket.wait()  # nothing may depend on it before it is durable
                 except FaunaError:
                     take_back()
                     raise
-                return done_ticket()
+                return done_ticket(ticket)
         finally:
             for branch in held:
                 branch.rollback()
@@ -365,7 +366,8 @@ class DistributedTransaction:
             branches[0].published = published  # runs before its lock is released; the other shards stay locked longer
             with self._gate.commit():
                 at_us = self._parts.clock.next_us()
-                branches[0].commit(at_us).wait()
+                ticket = branches[0].commit(at_us)
+                ticket.wait()
                 for shard, branch in branches.items():
                     if shard:
                         _follow(shards[shard], branch, at_us)
@@ -377,7 +379,7 @@ class DistributedTransaction:
                 shards[shard].sync_pending()
         for shard in branches:
             shards[shard].check_writable()
-        return done_ticket()
+        return done_ticket(ticket)
 
     def rollback(self) -> None:
         self._ended = True

@@ -64,9 +64,13 @@ class Past:
             known = shown(self.known_us())
             raise error("WRONG_SYSTEM_TIME", shown(time_us), f"this follower has applied commits only up to {known} UTC")
 
+    def kept_from(self, table_id: int) -> int:
+        """Return the time before which retention has removed the table's history, or 0."""
+        return max([shard.pruning.kept_from(f"t{table_id}") for shard in self._shards()])
+
     def check_kept(self, table_id: int, time_us: int) -> None:
         """Raise error 1525 if retention has removed the table's history at that time."""
-        kept_us = max([shard.pruning.kept_from(f"t{table_id}") for shard in self._shards()])
+        kept_us = self.kept_from(table_id)
         if time_us < kept_us:
             raise error("WRONG_SYSTEM_TIME", shown(time_us), f"the history of this table is kept only from {shown(kept_us)} UTC")
 

@@ -110,6 +110,7 @@ class Xids:
         name.is_prepared = name.is_free = False
         ended = name.held.commit() if commit else name.held.rollback()
         told = OneShot()
+        told.commit = ended.commit if isinstance(ended, OneShot) else ""
         ended.on_done(lambda: self._ended(name, ended, told))
         return told
 

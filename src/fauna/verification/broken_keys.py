@@ -1,4 +1,4 @@
-"""Integrity check of the rows: unique keys across shards, foreign keys, and the copies of BROADCAST tables.
+"""Integrity check of the rows: shard keys, unique keys across shards, foreign keys, and the copies of BROADCAST tables.
 
 The files are only read.  Key columns are collected in a temporary database on disk, so memory does not grow with the tables.
 """
@@ -18,10 +18,12 @@ from fauna.catalog.collation_revisions import is_outdated
 from fauna.catalog.literals import constant_text, quote_name
 from fauna.catalog.placement import placement_of
 from fauna.catalog.schema import Catalog, Column, ForeignKey, Index, Table
+from fauna.catalog.shard_slots import slot_function
 from fauna.catalog.sqlite.columns import column_class, column_collation
 from fauna.encryption import keyring
 from fauna.shard.sqlite.connection import Configure
 from fauna.shard.sqlite_files import connect
+from fauna.sql.runtime.collation import casefold_key
 from fauna.sqltypes import Stored
 from fauna.verification.files import hold_offline, open_to_read, register, shard_files
 from fauna.verification.findings import CannotVerify
@@ -30,7 +32,7 @@ from fauna.verification.names import read_catalog
 ROWS_SHOWN_MAX: Final = 20
 _ATTEMPTS: Final = 3
 
-Kind = Literal["duplicates", "orphans", "copies", "unenforced", "unchecked", "weights"]
+Kind = Literal["misplaced", "duplicates", "orphans", "copies", "unenforced", "unchecked", "weights"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -95,12 +97,32 @@ class _Check:
         if kind == "BROADCAST":
             yield self._copies(table)
         elif kind != "SINGLE":
+            yield self._misplaced(table)
             yield from (self._duplicates(table, index) for index in table.indexes if index.unique)
         for key in table.foreign_keys:
             yield self._orphans(table, key)
             name = f"fk{table.id}_{key.number}_ci"
             if (name in self._triggers) != (name in self._expected_triggers):
                 yield BrokenKey("unenforced", _label(table), key.name)
+
+    def _misplaced(self, table: Table) -> BrokenKey:
+        """Find the rows that a lookup by shard key misses, because their key belongs to another shard."""
+        key = placement_of(table).columns
+        shown, slot = _with_primary_key(table, key), slot_function(key, casefold_key)
+        select = f"SELECT {_names([*shown, *key])} FROM {table.physical}"
+        owners, count, rows = self._catalog.slots.owners, 0, list[str]()
+        is_current = False
+        for number, shard in enumerate(self._shards if key else ()):
+            row: Any
+            for row in shard.execute(select):
+                place = slot(row[len(shown) :])
+                if owners[place] != number and not is_current:  # a running server may have moved the slot
+                    owners, is_current = (read_catalog(self._shards[0]) or self._catalog).slots.owners, True
+                if owners[place] != number:
+                    count += 1
+                    if count <= ROWS_SHOWN_MAX:
+                        rows.append(_condition(shown, row[: len(shown)]))
+        return BrokenKey("misplaced", _label(table), ", ".join(quote_name(column.name) for column in key), count, tuple(rows))
 
     def _duplicates(self, table: Table, index: Index) -> BrokenKey:
         columns = [table.by_name[part.column.lower()] for part in index.parts]

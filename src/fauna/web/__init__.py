@@ -1,7 +1,7 @@
 """The HTTPS front end, which runs in the same event loop as the MySQL port.
 
-It offers health checks, metrics, the change stream, and SQL for programs without a MySQL driver. It does not interpret
-statements. It takes the certificate and the authenticator from `wire`.
+It offers health checks, metrics, the change stream, SQL for programs without a MySQL driver, and the web console with its API.
+It takes the certificate and the authenticator from `wire`.
 
     server.py         listener, connection limit, timeout sweep and graceful shutdown
     connection.py     one socket: TLS, HTTP parsing and flow control
@@ -11,12 +11,14 @@ statements. It takes the certificate and the authenticator from `wire`.
     changes.py        interfaces of a change source: `ChangeSource`, `ChangeReader`, `ChangeEvent`
     change_stream.py  GET /changes: server-sent events
     query.py          POST /query: SQL with parameters in, JSON lines out
+    console_routes.py the console's files (`static_files.py`, built into `console/`) and its API (`api/`), loaded on first use
+    series.py         the metrics of the last hour
 
 Invariants
-- TLS is always required, even on loopback.
+- A server always requires TLS, even on loopback. Only `faunadb console` speaks plain HTTP, and only on loopback.
 - Each client has one request at a time, which is bounded and read completely before it is handled. A long body is accepted
   only after authentication.
-- A query's session ends with its response, or when its client disconnects.
+- The session of POST /query ends with its response, or when its client disconnects.
 - Output is produced only as the client reads it: each stream has at most one batch in flight, and its reader holds nothing
   that a writer waits for.
 - Every connection has either a deadline or a request in progress.

@@ -22,8 +22,8 @@ from fauna.errors import FaunaError, SqlError, error
 from fauna.serving.tls import TlsLayer
 from fauna.session.client_info import Certificate
 from fauna.settings import Settings
+from fauna.web.change_stream import Channel
 from fauna.web.messages import HttpError, Request, Response, bad_request, error_response, read_request
-from fauna.web.routes import App
 from fauna.wire.connection import host_of
 
 log = logging.getLogger("fauna")
@@ -33,20 +33,49 @@ BODY_BYTES_MAX: Final = 64 * 1024
 PIECE_BYTES: Final = 64 * 1024  # the client must read this much of a body before more is encrypted
 LINGER_S: Final = 2.0  # how long input from a refused client is drained, so that it can read the refusal
 
-_ALWAYS: Final = (("Cache-Control", "no-store"), ("X-Content-Type-Options", "nosniff"))
+_DEFAULT_HEADERS: Final = {"Cache-Control": "no-store", "X-Content-Type-Options": "nosniff"}
 
 
 class ClientGone(FaunaError):
     """The client has closed the connection, or has not read what was sent to it."""
 
 
+class Routes(Protocol):
+    """The handler of requests (`routes.App`)."""
+
+    async def answer(self, request: Request, channel: Channel) -> Response | None: ...
+    async def admit(self, request: Request) -> bool: ...
+
+
+class _NoTls:
+    """The stand-in for `TlsLayer` on the loopback port of `faunadb console`."""
+
+    def receive(self, data: bytes) -> bytes | None:
+        return data
+
+    def encrypt(self, data: bytes) -> bytes:
+        return data
+
+    def pending(self) -> bytes:
+        return b""
+
+    def close(self) -> bytes:
+        return b""
+
+    def cipher(self) -> str:
+        return ""
+
+    def certificate(self) -> tuple[str, str] | None:
+        return None
+
+
 class Server(Protocol):
-    """The interface that a connection needs from the server (`server.WebServer`)."""
+    """The interface that a connection needs from the server (`server.Listener`). Without `keys`, it speaks plain HTTP."""
 
     settings: Settings
-    keys: Keys
+    keys: Keys | None
     loop: asyncio.AbstractEventLoop
-    app: App
+    app: Routes
 
     def admit(self, connection: Connection) -> bool: ...
     def forget(self, connection: Connection) -> None: ...
@@ -62,7 +91,7 @@ class Connection(asyncio.Protocol):
     def __init__(self, server: Server) -> None:
         self._server = server
         self.ending = asyncio.Event()
-        self._tls = TlsLayer(server.keys.tls.context)
+        self._tls = TlsLayer(server.keys.tls.context) if server.keys is not None else _NoTls()
         self._http = h11.Connection(h11.SERVER, max_incomplete_event_size=HEAD_BYTES_MAX)
         self._head: h11.Request | None = None
         self._body = bytearray()
@@ -218,6 +247,8 @@ class Connection(asyncio.Protocol):
                 self._task = self._server.start_task(self._admit(length))
         elif isinstance(event, h11.Data):
             self._check_body_size(len(self._body) + len(event.data))
+            if len(self._body) // PIECE_BYTES < (len(self._body) + len(event.data)) // PIECE_BYTES:
+                self._deadline = self._server.loop.time() + self._server.settings.connect_timeout  # an upload makes progress
             self._body += event.data
         elif isinstance(event, h11.EndOfMessage):
             self._deadline = None
@@ -307,12 +338,14 @@ class Connection(asyncio.Protocol):
         return replace(request, tls_cipher=self._tls.cipher(), tls_certificate=Certificate(*found) if found is not None else None)
 
     def _head_of(self, response: Response, *more: tuple[str, str]) -> bytes:
-        headers = [("Content-Type", response.content_type), ("Date", formatdate(usegmt=True)), *_ALWAYS, *response.headers, *more]
+        given = (_DEFAULT_HEADERS | dict(response.headers)).items()
+        headers = [("Content-Type", response.content_type), ("Date", formatdate(usegmt=True)), *given, *more]
         head = h11.Response(status_code=response.status, reason=HTTPStatus(response.status).phrase, headers=headers)
         return self._http.send(head) or b""
 
     def _encoded(self, response: Response, *, last: bool = False) -> bytes:
-        more = [("Content-Length", str(len(response.body)))] + ([("Connection", "close")] if last else [])
+        length = [("Content-Length", str(len(response.body)))] if response.status != HTTPStatus.NOT_MODIFIED else []
+        more = length + ([("Connection", "close")] if last else [])
         head = self._head_of(response, *more)
         without_body = self._head is not None and self._head.method == b"HEAD"
         body = b"" if without_body else self._http.send(h11.Data(data=response.body)) or b""

@@ -53,7 +53,11 @@ class Logins:
         credentials = read_credentials(request.headers.get("authorization", ""))
         if credentials is None:
             raise _denied("", request.peer_host, "NO")
-        user, password = credentials
+        await self.verify(*credentials, request)
+        return credentials[0]
+
+    async def verify(self, user: str, password: str, request: Request) -> None:
+        """Check a password and the account's admission rules; raise HttpError as `user` does."""
         host, delays = request.peer_host, self._authenticator.delays
         looking_up = self.admission.look_up(user, host)
         if looking_up is not None:
@@ -73,15 +77,14 @@ class Logins:
             await asyncio.sleep(delays.told_after(wait_s))
             raise refusal
         try:
+            cipher, certificate = request.tls_cipher, request.tls_certificate
+            version = "TLS" if cipher else ""
             self.admission.must_admit(
-                ClientInfo(
-                    0, user, host, None, tls_version="TLS", tls_cipher=request.tls_cipher, tls_certificate=request.tls_certificate
-                )
+                ClientInfo(0, user, host, None, tls_version=version, tls_cipher=cipher, tls_certificate=certificate)
             )
         except SqlError as problem:
             self.admission.refused(user, host, problem)
             raise HttpError(403, problem) from None
-        return user
 
     def came(self, user: str, request: Request) -> None:
         """Audit the connection of a user who reads without a session."""

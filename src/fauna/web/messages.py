@@ -63,6 +63,18 @@ def bad_request(message: str) -> HttpError:
     return HttpError(400, error("UNKNOWN_ERROR", message))
 
 
+def refuse_cross_site(request: Request) -> None:
+    """Raise HttpError 403 for a cross-site request (CSRF protection).
+
+    A browser attaches stored credentials to requests from any page, but also reports when the page belongs to another site.
+    """
+    site, origin = request.headers.get("sec-fetch-site"), request.headers.get("origin")
+    if site is None and origin is not None and origin.partition("://")[2] != request.headers.get("host"):
+        site = "cross-site"
+    if site not in (None, "same-origin", "none"):
+        raise HttpError(403, error("UNKNOWN_ERROR", "cross-site requests are not allowed to run statements"))
+
+
 def json_response(status: int, value: object, *headers: tuple[str, str]) -> Response:
     return Response(status, json.dumps(value, ensure_ascii=False).encode() + b"\n", headers=headers)
 

@@ -34,6 +34,7 @@ BATCH_ROWS: Final = 500
 BATCH_CHARACTERS: Final = 256 * 1024
 QUICK_CHARACTERS_MAX: Final = 4096  # longest text that is prepared on the event loop
 _KNOWN: Final = ("sql", "params", "database")
+_SURROGATE: Final = re.compile(r"[\ud800-\udfff]")
 _FORM: Final = 'the body must be JSON: {"sql": "SELECT ?", "params": [1], "database": "shop"}'
 
 
@@ -222,6 +223,8 @@ def read_query(request: Request) -> Query:
     database, params = asked.get("database"), asked.get("params") or []
     if not isinstance(database, str | None) or not isinstance(params, list):
         raise bad_request(_FORM)
+    if any(isinstance(text, str) and _SURROGATE.search(text) for text in (asked["sql"], database, *params)):
+        raise bad_request('a string has an unpaired UTF-16 surrogate; send bytes as {"base64": "…"}')
     return Query(asked["sql"], list(_bound(params)), database)
 
 

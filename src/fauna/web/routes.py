@@ -10,8 +10,9 @@ from fauna.access.hosts import LOCALHOST
 from fauna.errors import error
 from fauna.metrics.endpoints import METRICS, PATHS, Monitor
 from fauna.web.change_stream import ChangeStreams, Channel
+from fauna.web.console_routes import ConsoleRoutes
 from fauna.web.login import Logins
-from fauna.web.messages import HttpError, Request, Response
+from fauna.web.messages import HttpError, Request, Response, refuse_cross_site
 from fauna.web.query import Queries
 
 Handler = Callable[[Request, Channel], Awaitable[Response | None]]
@@ -23,8 +24,10 @@ class App:
     """The request router. A handler returns a response, or None if it has streamed one through the channel."""
 
     def __init__(
-        self, logins: Logins, streams: ChangeStreams, queries: Queries | None = None, monitor: Monitor | None = None
-    ) -> None:
+        self, logins: Logins, streams: ChangeStreams, queries: Queries | None = None, monitor: Monitor | None = None,
+        console: ConsoleRoutes | None = None,
+    ) -> None:  # fmt: skip
+        self._console = console
         self._logins = logins
         self._streams = streams
         self._queries = queries
@@ -39,6 +42,8 @@ class App:
     async def answer(self, request: Request, channel: Channel) -> Response | None:
         """Route a request to its handler; raise HttpError or SqlError if it fails."""
         if request.path not in self._routes:
+            if self._console is not None:
+                return await self._console.answer(request, channel)
             raise HttpError(404, error("UNKNOWN_ERROR", "no such endpoint"))
         methods, handler = self._routes[request.path]
         if request.method not in methods:
@@ -64,21 +69,11 @@ class App:
         await self._queries.serve(await self._logins.user(request), request, channel)
 
     async def admit(self, request: Request) -> bool:
-        """Return whether a long body may follow: only for POST /query, after authentication. Raise HttpError as `answer` does."""
+        """Return whether a long body may follow: only for SQL and uploads, after authentication. Raise as `answer` does."""
+        if request.path not in self._routes and self._console is not None:
+            return await self._console.admit(request)
         if request.path != "/query" or self._queries is None:
             return False
         refuse_cross_site(request)
         await self._logins.user(request)
         return True
-
-
-def refuse_cross_site(request: Request) -> None:
-    """Raise HttpError 403 for a cross-site request (CSRF protection).
-
-    A browser attaches stored credentials to requests from any page, but also reports when the page belongs to another site.
-    """
-    site, origin = request.headers.get("sec-fetch-site"), request.headers.get("origin")
-    if site is None and origin is not None and origin.partition("://")[2] != request.headers.get("host"):
-        site = "cross-site"
-    if site not in (None, "same-origin", "none"):
-        raise HttpError(403, error("UNKNOWN_ERROR", "cross-site requests are not allowed to run statements"))

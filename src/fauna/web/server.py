@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Coroutine
-from typing import Any, Final, Protocol
+from collections.abc import Callable, Coroutine
+from typing import TYPE_CHECKING, Any, Final, Protocol
 
 from fauna.access.server_keys import Keys
 from fauna.metrics.endpoints import Monitor
@@ -13,11 +13,15 @@ from fauna.serving.ports import HTTPS_HINT, Port
 from fauna.settings import Settings
 from fauna.web.change_stream import HEARTBEAT_S, ChangeStreams
 from fauna.web.changes import ChangeSource
-from fauna.web.connection import Connection
+from fauna.web.connection import Connection, Routes
+from fauna.web.console_routes import ConsoleRoutes
 from fauna.web.login import Admission, Logins
 from fauna.web.query import Queries
 from fauna.web.routes import App
 from fauna.wire.auth import Authenticator
+
+if TYPE_CHECKING:
+    from fauna.web.api.app import Api
 
 log = logging.getLogger("fauna")
 
@@ -35,30 +39,15 @@ class Backend(Admission, Protocol):
         ...
 
 
-class WebServer:
-    """The HTTPS port of one server.
+class Listener:
+    """An HTTP port with its connections. Without `keys` it speaks plain HTTP."""
 
-        server = WebServer(backend, settings, keys, authenticator)
-        await server.start()                    # raises StartError if the port cannot be bound
-        ...                                     # server.port is the actual port, also when 0 was requested
-        await server.shutdown(grace_s=2)
-
-    keys, authenticator  shared with the MySQL port: one certificate, one set of accounts
-    queries              the handler of POST /query, if any
-    monitor              the source of health checks and metrics
-    """
-
-    def __init__(
-        self, backend: Backend, settings: Settings, keys: Keys, authenticator: Authenticator, *,
-        queries: Queries | None = None, monitor: Monitor | None = None, heartbeat_s: float = HEARTBEAT_S,
-    ) -> None:  # fmt: skip
+    def __init__(self, settings: Settings, keys: Keys | None, app: Routes) -> None:
         self.settings = settings
         self.keys = keys
+        self.app = app
         self.port = settings.http_port
         self.loop: asyncio.AbstractEventLoop
-        self._logins = Logins(authenticator, backend)
-        self.streams = ChangeStreams(backend.change_source, settings.change_streams_max, heartbeat_s=heartbeat_s)
-        self.app = App(self._logins, self.streams, queries, monitor)
         self._connections: set[Connection] = set()
         self._tasks: set[asyncio.Task[None]] = set()
         self._emptied = asyncio.Event()
@@ -94,8 +83,6 @@ class WebServer:
         for task in self._tasks:
             task.cancel()
         await asyncio.gather(*self._tasks, return_exceptions=True)
-        for close in (self._logins.close, self.streams.close):
-            await asyncio.get_running_loop().run_in_executor(None, close)
 
     async def _until_empty(self, seconds: float) -> None:
         if self._connections:
@@ -135,3 +122,39 @@ class WebServer:
                 log.exception("the timeout check of a connection failed")
                 connection.abort()
         self._sweep_timer = self.loop.call_later(SWEEP_S, self._sweep)
+
+
+class WebServer(Listener):
+    """The HTTPS port of one server.
+
+        server = WebServer(backend, settings, keys, authenticator)
+        await server.start()                    # raises StartError if the port cannot be bound
+        ...                                     # server.port is the actual port, also when 0 was requested
+        await server.shutdown(grace_s=2)
+
+    keys, authenticator  shared with the MySQL port: one certificate, one set of accounts
+    queries              the handler of POST /query, if any
+    monitor              the source of health checks and metrics
+    api                  makes the API when it is first needed; without it there is no console
+    tasks                background tasks that are cancelled at shutdown
+    """
+
+    def __init__(
+        self, backend: Backend, settings: Settings, keys: Keys, authenticator: Authenticator, *,
+        queries: Queries | None = None, monitor: Monitor | None = None, api: Callable[[Logins], Api] | None = None,
+        heartbeat_s: float = HEARTBEAT_S,
+    ) -> None:  # fmt: skip
+        self._logins = Logins(authenticator, backend)
+        self._console = ConsoleRoutes(lambda: api(self._logins)) if api is not None else None
+        self.streams = ChangeStreams(backend.change_source, settings.change_streams_max, heartbeat_s=heartbeat_s)
+        self.tasks: list[asyncio.Task[None]] = []
+        super().__init__(settings, keys, App(self._logins, self.streams, queries, monitor, self._console))
+
+    async def shutdown(self, grace_s: float = 2.0) -> None:
+        for task in self.tasks:
+            task.cancel()
+        await super().shutdown(grace_s)
+        if self._console is not None:
+            await self._console.close()
+        for close in (self._logins.close, self.streams.close):
+            await asyncio.get_running_loop().run_in_executor(None, close)

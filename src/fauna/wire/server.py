@@ -96,7 +96,7 @@ class WireServer:
         settings = self.settings
         self.loop = asyncio.get_running_loop()
         self.workers = Workers(self.loop, settings.worker_threads)
-        self.keys = load_keys(settings.data, settings.tls_cert, settings.tls_key, settings.tls_ca)
+        self.keys = load_keys(settings.data, settings.tls_cert, settings.tls_key, settings.tls_ca, settings.certificate_names)
         known = getattr(self.backend, "known_passwords", None) or PasswordCache()
         self.authenticator = Authenticator(
             self.backend.account, self.keys.rsa_key, settings.default_authentication_plugin, known,

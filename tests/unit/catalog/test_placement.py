@@ -125,6 +125,8 @@ CHANGES = [
     ("add c int, drop column x", True),
     ("modify x varchar(3)", True),
     ("modify b smallint", False),
+    ("modify b int not null", False),
+    ("modify b int auto_increment unique", False),
     ("modify b varchar(20)", False),
     ("modify name varchar(5)", False),
     ("modify name varchar(10) collate utf8mb4_bin", False),

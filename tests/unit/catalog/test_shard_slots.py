@@ -76,7 +76,7 @@ SERIES: dict[str, tuple[SqlType, Callable[[int], Stored]]] = {
 }
 
 
-@pytest.mark.parametrize("shards", [2, 4, 7])
+@pytest.mark.parametrize("shards", [pytest.param(2, marks=pytest.mark.long), 4, pytest.param(7, marks=pytest.mark.long)])
 @pytest.mark.parametrize("series", SERIES)
 def test_spread(series: str, shards: int) -> None:
     sql_type, value = SERIES[series]

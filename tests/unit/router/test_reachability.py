@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import closing
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
@@ -27,7 +28,7 @@ class Partition:
             coordinator.acquire_lease(query_lease(node), node, 60)
 
     def cut_off(self, node: str, reached: str) -> reachability.Reachability:
-        watch = reachability.Reachability(self.coordinator, None, node, None, lambda: False)
+        watch = reachability.Reachability(self.coordinator, SimpleNamespace(shard=0), node, None, lambda: False)
         watch._reached = lambda _: list(reached)
         watch._escape(group_of(self.coordinator), float("-inf"))
         return watch

@@ -75,6 +75,8 @@ def test_values(bench: Bench, expression: str, text: str | None) -> None:
         ("JSON_VALUE('{\"a\": \"x\"}', '$.a' RETURNING SIGNED ERROR ON ERROR)", 1690),
         ("DEGREES(1e307)", 1690),
         ("COLUMN_CREATE('a', 1)", 1235),
+        ("COLUMN_CREATE('a', 1 AS INT)", 1235),
+        ("COLUMN_ADD('', 'a', 1 AS CHAR)", 1235),
         ("ExtractValue('<a/>', '/a/following::b')", 1235),
     ],
 )

@@ -121,6 +121,8 @@ def test_every_result_of_a_procedure(server: Server) -> None:
         ({"sql": "SELECT 1", "parameters": []}, 400, 1105),
         ({"sql": "SELECT ?", "params": [[1]]}, 400, 1105),
         ({"sql": "SELECT ?", "params": [{"base64": "?"}]}, 400, 1105),
+        ({"sql": "SELECT ?", "params": ["\ud800"]}, 400, 1105),
+        ({"sql": "SELECT 1", "database": "\ud800"}, 400, 1105),
         (b"SELECT 1", 400, 1105),
         (b'{"sql": "SELECT ?", "params": [NaN]}', 400, 1105),
         (b"[" * 50_000, 400, 1105),

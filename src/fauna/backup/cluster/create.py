@@ -87,7 +87,7 @@ class Backup:
         Raise BackupError, leaving the backup unchanged, if no member can supply the data or the directory holds something
         else.
         """
-        group = group_of(self._coordinator)
+        group = self._only_group()
         with locked(self._target):
             if manifests.exists(self._target):
                 backup, key = read(self._target, secret)
@@ -111,6 +111,16 @@ class Backup:
                         backup = self._run(backup, key, "")  # a full copy includes the purged changes
             return backup.taken[-1]
 
+    def _only_group(self) -> Group:
+        """Return the cluster's group; raise BackupError if it has several."""
+        group = group_of(self._coordinator)
+        if group.shards > 1:
+            raise BackupError(
+                f"a cluster of {group.shards} shards cannot be backed up, because its shards cannot be copied at one "
+                "consistent point: use faunadb export or mariadb-dump through a query node"
+            )
+        return group
+
     def _must_be_free(self) -> None:
         names = [each.name for each in self._target.iterdir()]
         others = [name for name in names if not name.startswith((LOCK, FULL, CHANGES, manifests.NAME))]
@@ -123,7 +133,7 @@ class Backup:
         for again in range(_ROUNDS):
             if again:
                 time.sleep(_PAUSE_S)
-            group, begun_us = group_of(self._coordinator), time.time_ns() // 1000
+            group, begun_us = self._only_group(), time.time_ns() // 1000
             givers = self._givers(group)
             if group.primary not in givers and again < _ROUNDS - 1:
                 problems[group.primary or "the primary"] = "does not answer, and no other node is primary"
@@ -133,6 +143,7 @@ class Backup:
                 try:
                     with self._peers.asked(group.members[node].address, question, _IDLE_S_MAX) as (_, line):
                         taken = self._written(Given(node, line), number, since, group.epoch, key)
+                    self._only_group()  # a shard that was added meanwhile may have taken rows away
                     if since:
                         taken = replace(taken, at_us=begun_us)
                     grown = with_run(backup, taken)

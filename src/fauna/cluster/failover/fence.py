@@ -18,6 +18,7 @@ NOT_DONE: Final = 3168
 class FenceState:
     """The conditions under which the proxy serves clients.
 
+    shard           the node's shard
     open_until_s    deadline on the `boottime_s` clock; after the process was suspended, a timer would fire later than the
                     queued packets
     epoch, catalog  the group's current values, which a query node must present
@@ -25,9 +26,10 @@ class FenceState:
     draining        running commands finish, and new ones are not forwarded
     """
 
-    __slots__ = ("_draining", "_lock", "_mirror", "catalog", "epoch", "is_primary", "open_until_s")
+    __slots__ = ("_draining", "_lock", "_mirror", "catalog", "epoch", "is_primary", "open_until_s", "shard")
 
-    def __init__(self) -> None:
+    def __init__(self, shard: int = 0) -> None:
+        self.shard = shard
         self.open_until_s = 0.0
         self.epoch = 0
         self.catalog = 0
@@ -76,6 +78,15 @@ class FenceState:
     @property
     def open(self) -> bool:
         return boottime_s() < self.open_until_s
+
+    def check_shard(self, shard: int) -> None:
+        """Raise SqlError if a peer has reached this node at an address that a node of `shard` had before."""
+        if shard != self.shard:
+            raise SqlError(
+                _READ_ONLY,
+                "HY000",
+                f"this node belongs to shard {self.shard}, not {shard}: reload the group from the coordinator",
+            )
 
     def check_admission(self, epoch: int, catalog: int) -> None:
         """Raise SqlError if the node is not serving clients, or the query node's epoch or catalog is outdated."""

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import contextlib
 import logging
 import threading
 from typing import Final
 
-from fauna.cluster.topology import node_lease
+from fauna.cluster.topology import node_holder, node_lease
 from fauna.coordinator.protocol import Coordinator, Lease
 from fauna.errors import FaunaError
 
@@ -15,7 +16,8 @@ _ALIVE_S: Final = 4.0  # ZooKeeper adds up to 1.5 s, and a death must be known w
 
 
 class Heartbeat:
-    def __init__(self, coordinator: Coordinator, name: str) -> None:
+    def __init__(self, coordinator: Coordinator, name: str, shard: int = 0) -> None:
+        self._holder = node_holder(name, shard)
         self._coordinator = coordinator
         self._name = name
         self._lease: Lease | None = None
@@ -29,7 +31,8 @@ class Heartbeat:
         self._ended.set()
         self._thread.join(_ALIVE_S)
         if self._lease is not None:
-            self._coordinator.release_lease(self._lease)
+            with contextlib.suppress(FaunaError):  # the lease then expires by itself
+                self._coordinator.release_lease(self._lease)
 
     def lives(self, name: str) -> bool:
         """Return whether the named agent is alive."""
@@ -39,7 +42,7 @@ class Heartbeat:
         while not self._ended.is_set():
             try:
                 if self._lease is None or not self._coordinator.renew_lease(self._lease, _ALIVE_S):
-                    self._lease = self._coordinator.acquire_lease(node_lease(self._name), self._name, _ALIVE_S)
+                    self._lease = self._coordinator.acquire_lease(node_lease(self._name), self._holder, _ALIVE_S)
             except FaunaError as problem:
                 log.warning("cannot reach the coordinator: %s", problem)
             self._ended.wait(_ALIVE_S / 4)

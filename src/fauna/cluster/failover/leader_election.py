@@ -12,7 +12,7 @@ import threading
 from collections.abc import Callable
 from typing import Final
 
-from fauna.cluster.topology import GROUP
+from fauna.cluster.topology import group_key
 from fauna.coordinator.protocol import Coordinator, Lease
 from fauna.errors import FaunaError
 from fauna.operating_system import boottime_s
@@ -39,7 +39,9 @@ class LeaderLease:
         extended: Callable[[float], None],
         confirmed: Callable[[int], bool],
         ended: Callable[[], None],
+        shard: int = 0,
     ) -> None:
+        self._key = group_key(shard)
         self._coordinator = coordinator
         self._me = me
         self._extended = extended
@@ -65,7 +67,7 @@ class LeaderLease:
 
     def take(self) -> bool:
         sent_s = boottime_s()
-        lease = self._coordinator.acquire_lease(GROUP, self._me, LEASE_S)
+        lease = self._coordinator.acquire_lease(self._key, self._me, LEASE_S)
         if lease is None:
             return False
         with self._lock:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import dataclass, replace
+from ipaddress import ip_address
 
 from fauna.cluster.failover.decide import CUT_OFF_S, View
 from fauna.cluster.failover.decide import Server as ServerView
@@ -13,6 +14,7 @@ from fauna.cluster.identity import NodeIdentity
 from fauna.cluster.mariadb.server import Server
 from fauna.cluster.peer_handlers import Promises
 from fauna.cluster.topology import Group, Member, host_and_port
+from fauna.coordinator.host_lookup import look_up
 from fauna.errors import FaunaError
 from fauna.operating_system import boottime_s
 
@@ -54,6 +56,7 @@ class Observer:
         self._watcher = watcher
         self._promises = promises
         self._lives = lives
+        self._own_lookup = look_up(host_and_port(node.member.address)[0])
         self._seen: Seen = None, None
         self._began_s = boottime_s()
         self._down_since_s = float("-inf")
@@ -75,7 +78,16 @@ class Observer:
         known, own = group.members.get(self._node.name), self._node.member
         if known is None:
             return group
-        return group.with_member(self._node.name, replace(known, address=own.address, replication=own.replication))
+        ips = self._own_ips(known.ips if known.address == own.address else ())
+        return group.with_member(self._node.name, replace(known, address=own.address, replication=own.replication, ips=ips))
+
+    def _own_ips(self, unknown: tuple[str, ...]) -> tuple[str, ...]:
+        """Return the addresses of this node's host name that others can use, or `unknown` until they have been found."""
+        host = host_and_port(self._node.member.address)[0]
+        if not self._own_lookup.found:
+            self._own_lookup = look_up(host)
+        found = self._own_lookup.found
+        return tuple(sorted(ip for ip in found if ip != host and not ip_address(ip).is_loopback)) if found else unknown
 
     def publish(self, group: Group) -> None:
         """Replace the observed group; raise FaunaError if it has changed since."""

@@ -53,7 +53,10 @@ class ReplicaMonitor:
     led  returns the group while this node is its open primary, else None
     """
 
-    def __init__(self, coordinator: Coordinator, peers: Peers, progress: CommitProgress, led: Callable[[], Group | None]) -> None:
+    def __init__(
+        self, coordinator: Coordinator, peers: Peers, progress: CommitProgress, led: Callable[[], Group | None], shard: int = 0
+    ) -> None:
+        self._shard = shard
         self._coordinator = coordinator
         self._peers = peers
         self._progress = progress
@@ -109,7 +112,9 @@ class ReplicaMonitor:
 
     def _publish(self, group: Group, throttle: int, lags_s: Mapping[str, float]) -> None:
         try:
-            change_group(self._coordinator, lambda now: replace(now, throttle=throttle) if now.epoch == group.epoch else now)
+            change_group(
+                self._coordinator, lambda now: replace(now, throttle=throttle) if now.epoch == group.epoch else now, self._shard
+            )
         except FaunaError as problem:
             log.warning("cannot publish the write throttle: %s", problem)
             return

@@ -7,7 +7,7 @@ import threading
 from collections.abc import Callable
 from typing import Final
 
-from fauna.cluster.topology import GROUP, Group, State
+from fauna.cluster.topology import Group, State, group_key
 from fauna.coordinator.protocol import Coordinator, Versioned
 from fauna.errors import FaunaError
 from fauna.operating_system import boottime_s
@@ -22,12 +22,13 @@ Seen = tuple[Group | None, Versioned | None]
 class TopologyWatcher:
     """The latest state of the group and its leader lease in the coordinator.
 
-    seen          the group (None if there has never been one) and its stored version
+    seen          the group (None if there is none) and its stored version
     holder        the holder of the leader lease; "" while unknown
     free_since_s  when this node first saw the lease free
     """
 
-    def __init__(self, coordinator: Coordinator, changed: Callable[[], None]) -> None:
+    def __init__(self, coordinator: Coordinator, changed: Callable[[], None], shard: int = 0) -> None:
+        self._key = group_key(shard)
         self.seen: Seen = None, None
         self.holder: str | None = ""
         self.free_since_s = float("-inf")
@@ -41,7 +42,7 @@ class TopologyWatcher:
     def publish(self, before: Seen, group: Group) -> bool:
         """Replace the group `before`. Return False if it has changed since, or the outcome is unknown."""
         try:
-            stored = self._coordinator.compare_and_set(GROUP, before[1], group.to_json())
+            stored = self._coordinator.compare_and_set(self._key, before[1], group.to_json())
         except FaunaError as problem:
             log.warning("cannot publish the group's state: %s", problem)
             return False
@@ -59,7 +60,7 @@ class TopologyWatcher:
         with self._lock:
             known = self.seen[1]
             if stored is not None and (known is None or stored.version > known.version):
-                self.seen = Group.from_json(stored.value), stored
+                self.seen = Group.stored_in(stored), stored
 
     def _looking(self) -> None:
         end_watch: Callable[[], None] | None = None
@@ -69,9 +70,9 @@ class TopologyWatcher:
             idle_s = _IDLE_S
             try:
                 if end_watch is None:
-                    end_watch = self._coordinator.watch(GROUP, self._look.set)
-                self._take(self._coordinator.read(GROUP))
-                lease = self._coordinator.lease(GROUP)
+                    end_watch = self._coordinator.watch(self._key, self._look.set)
+                self._take(self._coordinator.read(self._key))
+                lease = self._coordinator.lease(self._key)
                 if lease is None and self.holder is not None:
                     self.free_since_s = boottime_s()
                 self.holder = lease.holder if lease is not None else None

@@ -9,7 +9,7 @@ about replica groups. On several machines, the system's service manager runs the
     zookeeper_servers.py  the coordinator's programs, for ZooKeeper
     supervisor.py         the background process that restarts programs; processes.py records their process ids
     starting.py           starting and stopping the cluster
-    resizing.py           adding and removing data nodes
+    resizing.py           adding and removing data nodes and replica groups
     faults.py             fault injection
     status.py             the status of each node
     ports.py              free ports

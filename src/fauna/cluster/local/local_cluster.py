@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Final
 
 from fauna.cluster.certificates import make_authority, make_certificate
+from fauna.cluster.enrollment import must_be_count
 from fauna.cluster.local.etcd_servers import etcd_members
 from fauna.cluster.local.ports import free_ports, is_free
 from fauna.cluster.local.programs import Program
@@ -26,10 +27,12 @@ CERTIFICATES: Final = "certificates"
 AUTHORITY: Final = "authority"
 # Three members tolerate the loss of one; two tolerate none.
 COORDINATORS: Final = 3
-NODES_MAX: Final = 9
+NODES_MAX: Final = 9  # of one shard
+SHARDS_MAX: Final = 16
 _HOST: Final = "127.0.0.1"
 _NAME: Final = "local"
 _FORMAT: Final = 1
+_SHARDED_FORMAT: Final = 2  # a release that knows only one shard refuses it
 
 _OF_DATA_NODES: Final = ("mariadbd", "mariadb-install-db", "mariadb", "mariadb-binlog", "mariadb-backup", "mbstream", "setpriv")
 
@@ -49,34 +52,38 @@ class LocalCluster:
     programs: tuple[Program, ...]
 
     @classmethod
-    def make(cls, directory: Path, nodes: int, service: str, port: int) -> LocalCluster:
-        """Describe a new cluster and generate its certificates.
+    def make(cls, directory: Path, nodes: int, service: str, port: int, shards: int = 1) -> LocalCluster:
+        """Describe a new cluster with `nodes` data nodes in each shard, and generate its certificates.
 
         An empty `service` selects the installed coordinator. If a program is missing, the StartError says what to install.
         """
         if not 1 <= nodes <= NODES_MAX:
-            raise StartError(f"a cluster on one machine has 1 to {NODES_MAX} data nodes, not {nodes}")
+            raise StartError(
+                f"a cluster on one machine has 1 to {NODES_MAX} data nodes, not {nodes}", "--nodes counts one shard's"
+            )
+        must_be_count(shards, SHARDS_MAX)
         if port and not is_free(port):
             raise StartError(f"port {port} on {_HOST} is already in use", "choose another port with --port")
         directory.mkdir(0o700, parents=True, exist_ok=True)
         if any(directory.iterdir()):
             raise StartError(f"{directory} is not empty and does not contain a cluster", "give another directory with --data")
         try:
-            return cls._made(directory, nodes, service, port)
+            return cls._made(directory, nodes, service, port, shards)
         except BaseException:
             for path in directory.iterdir():
                 shutil.rmtree(path)
             raise
 
     @classmethod
-    def _made(cls, directory: Path, nodes: int, service: str, port: int) -> LocalCluster:
+    def _made(cls, directory: Path, nodes: int, service: str, port: int, shards: int) -> LocalCluster:
         must_find_all(_OF_DATA_NODES)
         service, coordinators = _coordinators(directory, service)
         address = CoordinatorAddress(service, tuple((_HOST, each.port) for each in coordinators), _NAME)
         make_authority(directory / CERTIFICATES / AUTHORITY)
         cluster = cls(directory, address, port or free_ports(1)[0], tuple(coordinators))
-        for _ in range(nodes):
-            cluster = cluster.with_node(reader=False)
+        for shard in range(shards):
+            for _ in range(nodes):
+                cluster = cluster._with_node(*(["--shard", str(shard), "--shards", str(shards)] if shards > 1 else []))
         cluster = cluster._with(cluster._query("query1", cluster.port))
         cluster.save()
         return cluster
@@ -85,7 +92,7 @@ class LocalCluster:
     def load(cls, directory: Path) -> LocalCluster:
         try:
             content = json.loads((directory / FILE_NAME).read_bytes())
-            if content["format"] != _FORMAT:
+            if content["format"] not in (_FORMAT, _SHARDED_FORMAT):
                 raise StartError(f"{directory} was created by a newer version of FaunaDB", "use that version of FaunaDB")
             programs = tuple(Program(**{**each, "command": tuple(each["command"])}) for each in content["programs"])
             return cls(directory, coordinator_address(content["coordinator"]), content["port"], programs)
@@ -98,7 +105,7 @@ class LocalCluster:
 
     def save(self) -> None:
         content = {
-            "format": _FORMAT, "coordinator": str(self.coordinator), "port": self.port,
+            "format": _FORMAT if self.shards == 1 else _SHARDED_FORMAT, "coordinator": str(self.coordinator), "port": self.port,
             "programs": [asdict(program) for program in self.programs],
         }  # fmt: skip
         write_private(self.directory / FILE_NAME, json.dumps(content, indent=1).encode())
@@ -114,15 +121,40 @@ class LocalCluster:
     def certificates(self, name: str) -> Path:
         return self.directory / CERTIFICATES / name
 
-    def with_node(self, *, reader: bool) -> LocalCluster:
+    @property
+    def shards(self) -> int:
+        """Return the number of shards that have data nodes."""
+        return 1 + max((program.shard or 0 for program in self.programs), default=0)
+
+    def with_node(self, *, reader: bool, shard: int = 0) -> LocalCluster:
         """Return the cluster with one more data node, under a name that has never been used."""
+        return self._with_node(*(["--shard", str(shard)] if shard else []), *(["--reader"] if reader else []))
+
+    def with_group(self, nodes: int) -> LocalCluster:
+        """Return the cluster with the data nodes of one more shard, which the coordinator does not count yet."""
+        must_be_count(self.shards + 1, SHARDS_MAX)
+        cluster = self
+        for _ in range(nodes):
+            cluster = cluster._with_node("--shard", str(self.shards), "--spare")
+        return cluster
+
+    def without_group(self, shard: int) -> LocalCluster:
+        """Return the cluster without the nodes of its last shard. The others no longer ask for that many shards."""
+
+        def without_count(program: Program) -> Program:
+            at = program.command.index("--shards") if "--shards" in program.command else len(program.command)
+            return replace(program, command=program.command[:at] + program.command[at + 2 :])
+
+        return replace(self, programs=tuple(without_count(program) for program in self.programs if program.shard != shard))
+
+    def _with_node(self, *options: str) -> LocalCluster:
         numbers = [int(path.name.removeprefix("node")) for path in (self.directory / CERTIFICATES).glob("node*")]
         name = f"node{max(numbers, default=0) + 1}"
         port = self._free_port(3)  # for the proxy, the server and HTTPS
         return self._with(Program(name, "data", (
             *_faunadb("node"), "--name", name, "--data", "data", "--cluster", str(self.coordinator),
             "--certificates", self._certify(name), "--port", str(port), "--http-port", str(port + 2),
-            *(["--reader"] if reader else []),
+            *options,
         ), port))  # fmt: skip
 
     def without(self, name: str) -> LocalCluster:

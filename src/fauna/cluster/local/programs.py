@@ -37,6 +37,13 @@ class Program:
         """Return the port of its health checks and metrics, if it has one."""
         return int(self.command[self.command.index("--http-port") + 1]) if "--http-port" in self.command else None
 
+    @property
+    def shard(self) -> int | None:
+        """Return the shard of a data node."""
+        if self.kind != "data":
+            return None
+        return int(self.command[self.command.index("--shard") + 1]) if "--shard" in self.command else 0
+
     def start(self, cluster: Path, environment: Mapping[str, str] | None = None) -> subprocess.Popen[bytes]:
         """Start the program in `cluster`/NAME with its output in `log`; raise StartError if it cannot be run.
 

@@ -7,16 +7,17 @@ import time
 from collections.abc import Callable
 from typing import Final
 
-from fauna.cluster.admin import wait_for_change
+from fauna.cluster.admin import read_group, wait_for_change
 from fauna.cluster.local.local_cluster import LocalCluster
 from fauna.cluster.local.processes import Process
 from fauna.cluster.local.programs import LOG_NAME
 from fauna.cluster.local.supervisor import start_supervisor, supervisor_of
-from fauna.cluster.topology import GROUP, Group, State, query_lease
+from fauna.cluster.topology import GROUP, State, group_key, query_lease
 from fauna.coordinator.protocol import Coordinator, CoordinatorUnreachable
 from fauna.errors import StartError
 
 _UP_S_MAX: Final = 120.0
+_SHARD_S_MAX: Final = 60.0  # for each further shard
 _DOWN_S_MAX: Final = 90.0
 
 Tell = Callable[[str], None]
@@ -28,14 +29,13 @@ def start(cluster: LocalCluster, password: str, tell: Tell) -> None:
     `password` is root's password for a cluster without accounts. `tell` is called with a message for each step.
     """
     start_supervisor(cluster.directory, password)
-    ends_s = time.monotonic() + _UP_S_MAX
+    ends_s = time.monotonic() + _UP_S_MAX + _SHARD_S_MAX * (cluster.shards - 1)
     coordinator = opened(cluster, ends_s)
     try:
         tell(f"{cluster.coordinator.service} answers")
-        _must_become(
-            coordinator, GROUP, lambda: _is_open(coordinator), ends_s, f"no data node became primary: {_logs(cluster, 'data')}"
-        )
-        tell("a primary has been elected")
+        for shard in range(cluster.shards):
+            wait_until_open(cluster, coordinator, shard, ends_s)
+            tell(f"a primary has been elected{f' for shard {shard}' if cluster.shards > 1 else ''}")
         for program in cluster.programs:
             if program.kind == "query":
                 lease = query_lease(program.name)
@@ -86,10 +86,17 @@ def opened(cluster: LocalCluster, ends_s: float) -> Coordinator:
                 raise StartError(f"{problem}: {_logs(cluster, 'coordinator')}") from None
 
 
-def _is_open(coordinator: Coordinator) -> bool:
-    found = coordinator.read(GROUP)
-    return found is not None and Group.from_json(found.value).state is State.OPEN
+def wait_until_open(cluster: LocalCluster, coordinator: Coordinator, shard: int, ends_s: float) -> None:
+    """Wait until a shard has a primary; raise StartError at `ends_s`."""
+
+    def is_open() -> bool:
+        group = read_group(coordinator, shard)
+        return group is not None and group.state is State.OPEN
+
+    problem = f"no data node became primary: {_logs(cluster, 'data', shard)}"
+    _must_become(coordinator, group_key(shard), is_open, ends_s, problem)
 
 
-def _logs(cluster: LocalCluster, kind: str) -> str:
-    return "see " + ", ".join(str(cluster.directory / each.name / LOG_NAME) for each in cluster.programs if each.kind == kind)
+def _logs(cluster: LocalCluster, kind: str, shard: int | None = None) -> str:
+    programs = [each for each in cluster.programs if (each.kind, each.shard) == (kind, shard)]
+    return "see " + ", ".join(str(cluster.directory / each.name / LOG_NAME) for each in programs)

@@ -20,7 +20,7 @@ def node_statuses(cluster: LocalCluster) -> list[NodeStatus]:
     try:
         with ThreadPoolExecutor(len(cluster.programs)) as threads:
             order = ("data", "query", "coordinator")
-            programs = sorted(cluster.programs, key=lambda program: order.index(program.kind))
+            programs = sorted(cluster.programs, key=lambda program: (order.index(program.kind), program.shard or 0))
             found = threads.map(lambda program: _status(program, processes.get(program.name), peers), programs)
             return [replace(status, http_port=program.http_port) for status, program in zip(found, programs, strict=True)]
     finally:
@@ -32,7 +32,8 @@ def _status(program: Program, process: Process | None, peers: Peers) -> NodeStat
     if program.kind != "data":
         state = "up" if process is not None else "down"
         return NodeStatus(program.name, program.kind, None, None, pid, program.port, None, None, state, host=program.host)
+    shard = program.shard or 0
     server = server_of_agent(process) if process is not None else None
     if server is None:
-        return NodeStatus(program.name, "data", None, 0, None, program.port + 1, None, None, "down", host=program.host)
-    return replace(asked(program.name, f"{program.host}:{program.port}", peers), pid=server.pid)
+        return NodeStatus(program.name, "data", None, shard, None, program.port + 1, None, None, "down", host=program.host)
+    return replace(asked(program.name, f"{program.host}:{program.port}", peers, shard), pid=server.pid)

@@ -31,6 +31,7 @@ _LOCK: Final = "LOCK"
 _PASSWORD: Final = "FAUNADB_ROOT_PASSWORD"
 _KEY_FILE: Final = "FAUNADB_MASTER_KEY_FILE"
 _FOR_QUERY_NODES: Final = (_PASSWORD, _KEY_FILE, "FAUNADB_MASTER_KEY", "FAUNADB_MASTER_KEY_COMMAND")
+_PATHS: Final = {_KEY_FILE, "FAUNADB_INIT_SQL"}
 # A program that dies within this time of starting has a problem that will not go away at once.
 _STEADY_S: Final = 5.0
 _DELAY_S_MIN: Final = 0.1
@@ -52,8 +53,6 @@ class Supervisor:
     def __init__(self, directory: Path) -> None:
         self._directory = directory
         self._secrets = {name: value for name in _FOR_QUERY_NODES if (value := os.environ.pop(name, ""))}
-        if _KEY_FILE in self._secrets:  # a program runs in its own directory
-            self._secrets[_KEY_FILE] = os.path.abspath(self._secrets[_KEY_FILE])
         self._kept: dict[str, _Supervised] = {}
         self._late: dict[str, tuple[float, float]] = {}  # the time of the next restart, and the current delay
 
@@ -116,10 +115,13 @@ def start_supervisor(directory: Path, password: str) -> None:
     """Start the supervisor in the background unless it is running. `password` is root's, for a new cluster."""
     if supervisor_of(directory) is not None:
         return
+    environment = {name: value for name, value in os.environ.items() if name != f"{_PASSWORD}_FILE"}
+    for name in _PATHS & environment.keys():  # a program runs in its own directory
+        environment[name] = environment[name] and os.path.abspath(environment[name])
     with open(directory / LOG_NAME, "ab") as output:
         subprocess.Popen(
             [sys.executable, "-P", "-m", "fauna.cluster.local.supervisor", str(directory.absolute())], stdin=subprocess.DEVNULL,
-            stdout=output, stderr=output, start_new_session=True, env={**os.environ, _PASSWORD: password},
+            stdout=output, stderr=output, start_new_session=True, env={**environment, _PASSWORD: password},
         )  # fmt: skip
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import os
+import shutil
 import signal
 import subprocess
 import threading
@@ -43,6 +44,7 @@ class Place:
     directory     the agent's directory; the server's data is in its subdirectory `mariadb`
     host, port    the address for replicas
     certificates  the directory with ca.pem, cert.pem and key.pem, with which replicas authenticate
+    domain        the GTID domain, which is the number of the shard
     """
 
     directory: Path
@@ -51,6 +53,7 @@ class Place:
     server_id: int
     acknowledges: bool
     certificates: Path | None
+    domain: int = 0
 
     @property
     def data(self) -> Path:
@@ -104,12 +107,20 @@ class ServerProcess:
     def install(self) -> None:
         """Install an empty server. A crash in between leaves no server."""
         data = self.place.data
+        if (data / "incomplete").exists():  # mariadb-install-db cannot complete an installation that has failed
+            for path in data.iterdir():
+                if path.is_dir():
+                    shutil.rmtree(path)
+                elif path.name != "incomplete":
+                    path.unlink()
         data.mkdir(mode=0o700, exist_ok=True)
         (data / "incomplete").touch()
         self.run_as.own(data)
+        # A starting server deletes the temporary tables in its tmpdir, so the shards of one machine must not share one.
         done = subprocess.run(
             self.run_as.command("mariadb-install-db", "--no-defaults", f"--datadir={self.run_as.seen(data)}", "--skip-test-db",
-                                "--skip-name-resolve", "--auth-root-authentication-method=normal"),
+                                "--skip-name-resolve", "--auth-root-authentication-method=normal",
+                                f"--tmpdir={self.run_as.seen(data)}"),
             cwd=data, capture_output=True, text=True, check=False,
         )  # fmt: skip
         if done.returncode:
@@ -146,6 +157,7 @@ class ServerProcess:
             f"--datadir={seen(data)}", f"--socket={_SOCKET}", "--pid-file=pid", f"--tmpdir={seen(data)}",
             f"--secure-file-priv={seen(files)}",
             f"--bind-address={place.host}", f"--port={place.port}", f"--server-id={place.server_id}",
+            f"--gtid-domain-id={place.domain}",
             *([f"--init-file={seen(first)}"] if first.exists() else ()),
             *self._tls(), *defaults(own), *options(acknowledges=place.acknowledges),
         ]  # fmt: skip

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import threading
 import time
-from typing import Any, Final
+from typing import Final
 
 from fauna.cluster.failover import decide
 from fauna.cluster.failover.gtid import position_of
@@ -16,6 +16,7 @@ from fauna.cluster.mariadb.process import START_S_MAX, Place, ServerProcess
 from fauna.cluster.mariadb.progress import BINLOG, STALLED_S, CommitProgress, end_of_log
 from fauna.cluster.mariadb.relay_logs import apply_relay_logs
 from fauna.cluster.mariadb.settings import differences
+from fauna.cluster.mariadb.source import Source, numeric_address
 from fauna.cluster.mariadb.sql import ANSWER_S_MAX, ServerFailed, ServerSql
 from fauna.cluster.mariadb.versions import refuse_downgrade, upgrade_system_tables
 from fauna.cluster.prerequisites import explained
@@ -44,6 +45,7 @@ class Server:
         self.failure = "its history prevents it from replicating"  # why it has `failed`, as a clause for the log
         self.progress = CommitProgress()
         self._lag = ReplicationLag()
+        self._source = Source()
         self._was_full = False
         self._tried_s = 0.0
         self._answered: decide.Server | None = None  # the previous observation, if the server answered it
@@ -144,8 +146,9 @@ class Server:
         if status.get("Last_IO_Errno") == _UNREACHABLE_POSITION or stopped:
             self.failed = True
             self.failure = f"its server cannot replicate: {status.get('Last_SQL_Error') or status.get('Last_IO_Error')}"
+        follows = self._source.followed(status, names)
         self._answered = decide.Server(
-            able=able, writable=self.writable, position=position, follows=_followed(status, names), failed=self.failed,
+            able=able, writable=self.writable, position=position, follows=follows, failed=self.failed,
             listeners=listeners, problem=self.failure if able else _CANNOT_COMMIT if room else _DISK_FULL,
         )  # fmt: skip
         return self._answered
@@ -184,20 +187,20 @@ class Server:
     def follow(self, address: str, user: str) -> bool:
         """Replicate from `address`. Return False if the server already does."""
         there = host_and_port(address)
+        numeric = numeric_address(there)
         with self.hands:
             place = self.process.place
             certificates = self.process.run_as.seen(place.readable_certificates) if place.certificates is not None else ""
             status = self.sql.replication()
-            if _followed(status, {there: address}) is not None and not status["Last_IO_Errno"]:
+            if (
+                self._source.is_set_to(there, numeric)
+                and self._source.followed(status, {there: address})
+                and not status["Last_IO_Errno"]
+            ):
                 return False
             if status:
                 self.sql.stop_receiving()  # otherwise the received changes would be deleted
             self.failed = False
-            self.sql.follow(*there, user, certificates)
+            self._source.set(there, numeric)
+            self.sql.follow(*numeric, user, certificates)
             return True
-
-
-def _followed(status: dict[str, Any], names: dict[tuple[str, int], str]) -> str | None:
-    if not status or status.get("Slave_SQL_Running") != "Yes" or status.get("Slave_IO_Running") == "No":
-        return None
-    return names.get((str(status["Master_Host"]), int(status["Master_Port"])))

@@ -73,6 +73,7 @@ class Proxy:
     async def admit(self, client: asyncio.Transport, hello: Reply) -> None:
         """Connect a query node to the server and answer its greeting; raise FaunaError if it is refused."""
         epoch, catalog, takes_commands = int(hello["epoch"]), int(hello["catalog"]), bool(hello.get("commands"))
+        self.fence_state.check_shard(int(hello.get("shard", 0)))
         self.fence_state.check_admission(epoch, catalog)
         await self._read_stored_version(epoch)
         login = await asyncio.get_running_loop().run_in_executor(

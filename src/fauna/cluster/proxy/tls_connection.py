@@ -12,6 +12,7 @@ from functools import partial
 from typing import Any, Final, cast
 
 from fauna import native
+from fauna.coordinator.host_lookup import open_connection
 
 _HANDSHAKE_S_MAX: Final = 10.0
 _RECORD_BYTES_MAX: Final = 16 * 1024
@@ -22,12 +23,12 @@ async def connect(inner: asyncio.Protocol, host: str, port: int, tls: ssl.SSLCon
     """Connect `inner` and return once it has its transport. Raise OSError (including ssl.SSLError) on failure."""
     loop = asyncio.get_running_loop()
     if tls is None:
-        await loop.create_connection(lambda: inner, host, port)
+        await open_connection(inner, host, port)
         return
     ready: asyncio.Future[None] = loop.create_future()
     line = TlsConnection(inner, tls.wrap_bio, ready)
     try:
-        await loop.create_connection(lambda: line, host, port)
+        await open_connection(line, host, port)
         await ready
     except BaseException:
         line.abort()

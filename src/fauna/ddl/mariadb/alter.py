@@ -219,7 +219,7 @@ def _keys(table: Table, renames: Mapping[str, str]) -> dict[str, tuple[str, tupl
     """Return each index's definition under the new column names, and its column numbers, by lower-case name."""
     keys: dict[str, tuple[str, tuple[int, ...]]] = {}
     if table.row_key:
-        name, text = definitions.row_key_index(partitioned=table.partitioning is not None)
+        name, text = definitions.row_key_index(table)
         keys[name.lower()] = text, ()
     for index in table.indexes:
         columns = [table.by_name[part.column.lower()] for part in index.parts]

@@ -163,9 +163,10 @@ def _key_part(table: Table, index: Index, part: IndexPart) -> str:
     return f"{quote_name(column.name)}{f'({length})' if length else ''}{' DESC' if part.descending else ''}"
 
 
-def row_key_index(*, partitioned: bool) -> tuple[str, str]:
+def row_key_index(table: Table) -> tuple[str, str]:
     """Return the name and definition of the hidden row key's index.  A unique key would need the partitioning columns."""
-    return (ROW_KEY, f"KEY {ROW_KEY} ({ROW_KEY})") if partitioned else ("PRIMARY", f"PRIMARY KEY ({ROW_KEY})")
+    is_primary = table.partitioning is None and table.primary_key is None
+    return ("PRIMARY", f"PRIMARY KEY ({ROW_KEY})") if is_primary else (ROW_KEY, f"KEY {ROW_KEY} ({ROW_KEY})")
 
 
 def foreign_key_definition(table: Table, key: ForeignKey) -> str:
@@ -185,7 +186,7 @@ def create_table(table: Table, options: ast.TableOptions, *, if_not_exists: bool
     """Return CREATE TABLE, to be run in UTC.  `options` supplies what the catalog does not record."""
     lines = [f"{quote_name(column.name)} {column_definition(table, column, '+00:00')}" for column in table.columns]
     if table.row_key:
-        lines += [f"{ROW_KEY} {ROW_KEY_COLUMN}", row_key_index(partitioned=table.partitioning is not None)[1]]
+        lines += [f"{ROW_KEY} {ROW_KEY_COLUMN}", row_key_index(table)[1]]
     lines += [key_definition(table, index) for index in table.indexes]
     lines += [foreign_key_definition(table, key) for key in table.foreign_keys]
     lines += [check_definition(check) for check in server_checks(table) if not check.column]

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable
 from dataclasses import replace
+from typing import Final
 
 from fauna.catalog.literals import quote_name
 from fauna.catalog.mariadb import ROW_KEY
@@ -16,11 +17,13 @@ from fauna.errors import unsupported
 from fauna.parser import ast
 from fauna.parser.ast import partitions as actions
 
+WITH_OTHER_TABLE: Final = (actions.ExchangePartition, actions.PartitionToTable, actions.TableToPartition)
+
 
 def alter_partitions(action: ast.PartitionAction, old: Table, new: Table, resolve: Callable[[ast.TableName], Name]) -> Script:
     """Return the script for an action other than REMOVE PARTITIONING."""
     assert old.partitioning is not None and new.partitioning is not None
-    if isinstance(action, (actions.ExchangePartition, actions.PartitionToTable, actions.TableToPartition)):
+    if isinstance(action, WITH_OTHER_TABLE):
         return _with_other_table(action, new, resolve(action.table))
     text = _action(action, old.partitioning, new.partitioning)
     return Script(Step(f"ALTER TABLE {name_of(old)} {text}"), watched=((old.schema, old.name),)) if text else Script()
@@ -62,7 +65,7 @@ def _with_other_table(
     if not table.row_key:
         return script
     to_primary = f"ALTER TABLE {name} DROP KEY IF EXISTS {ROW_KEY}, ADD PRIMARY KEY IF NOT EXISTS ({ROW_KEY})"
-    to_plain = Step(f"ALTER TABLE {name} DROP PRIMARY KEY, ADD {row_key_index(partitioned=True)[1]}", to_primary)
+    to_plain = Step(f"ALTER TABLE {name} DROP PRIMARY KEY, ADD {row_key_index(table)[1]}", to_primary)
     return replace(
         script,
         prepare=() if isinstance(action, actions.PartitionToTable) else (to_plain,),

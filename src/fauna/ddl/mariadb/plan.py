@@ -15,11 +15,12 @@ from fauna.catalog.triggers import Trigger
 from fauna.ddl.mariadb import definitions, programs
 from fauna.ddl.mariadb.alter import alter_table
 from fauna.ddl.mariadb.definitions import name_of
-from fauna.ddl.mariadb.partitions import alter_partitions
-from fauna.ddl.mariadb.script import Name, Script, Step
+from fauna.ddl.mariadb.partitions import WITH_OTHER_TABLE, alter_partitions
+from fauna.ddl.mariadb.script import Name, Script, Step, in_database
 from fauna.ddl.mariadb.secrets import must_not_need_plaintext
+from fauna.ddl.mariadb.shards import without_foreign_keys
 from fauna.ddl.planned import Temporaries
-from fauna.errors import error
+from fauna.errors import error, unsupported
 from fauna.parser import ast, parse_expression
 from fauna.parser.ast.partitions import RemovePartitioning
 from fauna.parser.ast.routines import AlterRoutine
@@ -48,6 +49,14 @@ class Change:
     time_zone: str
     copies_view: bool = True
 
+    @property
+    def is_sharded(self) -> bool:
+        return self.before.slots.shards > 1
+
+    def on_server(self, table: Table) -> Table:
+        """Return the part of a definition that the servers get."""
+        return without_foreign_keys(table) if self.is_sharded else table
+
     def resolve(self, name: ast.TableName) -> Name:
         return name.schema or self.database or "", name.name
 
@@ -72,7 +81,7 @@ def server_plan(statement: ast.Statement, change: Change) -> Script:
     planner = _PLANNERS.get(type(statement))
     script = planner(statement, change) if planner is not None else Script()
     if isinstance(statement, (ast.CreateTable, ast.AlterTable)) and _takes_sequence_values(change):
-        return _in_database(script, change.database or change.resolve(statement.table)[0])
+        return in_database(script, change.database or change.resolve(statement.table)[0])
     if not isinstance(statement, _WITH_PROGRAMS):
         return script
     copies = programs.routine_copies(change.before, change.after)
@@ -87,15 +96,6 @@ def _takes_sequence_values(change: Change) -> bool:
     tables = difference.made_tables(change.before, change.after)
     defaults = [parse_expression(column.default_expr) for table in tables for column in table.columns if column.default_expr]
     return any(isinstance(node, (ast.NextValue, ast.SetValue)) for default in defaults for node in walk(default))
-
-
-def _in_database(script: Script, database: str) -> Script:
-    return replace(
-        script,
-        main=script.main and script.main._replace(database=database),
-        prepare=tuple([step._replace(database=database) for step in script.prepare]),
-        finish=tuple([step._replace(database=database) for step in script.finish]),
-    )
 
 
 def _replacing(drop: str, create: str, name: Name) -> Script:
@@ -116,9 +116,9 @@ def _create_table(statement: ast.CreateTable, change: Change) -> Script:
     if table.native and statement.like is not None:
         create = f"CREATE TABLE {'IF NOT EXISTS ' * replaces}{name_of(table)} LIKE {quote_name(*change.resolve(statement.like))}"
     else:
-        table = replace(table, row_key=needs_row_key(table))
+        table = replace(table, row_key=needs_row_key(table, sharded=change.is_sharded))
         change.after = change.after.with_relation(table)
-        create = definitions.create_table(table, statement.options, if_not_exists=replaces)
+        create = definitions.create_table(change.on_server(table), statement.options, if_not_exists=replaces)
     if not replaces:
         return Script(Step(create), watched=(name,))
     trial = replace(table, schema=SHARED, name="trial", foreign_keys=())
@@ -135,13 +135,16 @@ def _alter_table(statement: ast.AlterTable, change: Change) -> Script:
     must_not_need_plaintext(new)
     action = next((each for each in statement.actions if isinstance(each, ast.PartitionAction)), None)
     if action is not None and not isinstance(action, RemovePartitioning):
+        if change.is_sharded and isinstance(action, WITH_OTHER_TABLE):
+            raise unsupported("moving a partition to or from another table, on a cluster with several shards")
         return alter_partitions(action, old, new, change.resolve)
     # A table that was migrated without any key keeps that form, because replicas would need hours to fill the column.
     row_key = needs_row_key(new) and (old.row_key or not needs_row_key(old) and old.column(ROW_KEY) is None)
+    row_key = needs_row_key(new, sharded=True) if change.is_sharded else row_key
     if row_key != new.row_key and not new.native:
         new = replace(new, row_key=row_key)
         change.after = change.after.with_relation(new)
-    return alter_table(statement, old, new, change.time_zone)
+    return alter_table(statement, change.on_server(old), change.on_server(new), change.time_zone)
 
 
 def _truncate_table(statement: ast.TruncateTable, change: Change) -> Script:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import NamedTuple
 
 Name = tuple[str, str]
@@ -48,3 +48,13 @@ class Script:
     @property
     def is_empty(self) -> bool:
         return self.main is None and not self.finish
+
+
+def in_database(script: Script, database: str) -> Script:
+    """Return the script with a default database for all its steps."""
+    return replace(
+        script,
+        main=script.main and script.main._replace(database=database),
+        prepare=tuple([step._replace(database=database) for step in script.prepare]),
+        finish=tuple([step._replace(database=database) for step in script.finish]),
+    )

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from fauna.catalog.expressions import with_sequences_in
 from fauna.catalog.literals import sqlite_literal
 from fauna.catalog.schema import Column, Table
 from fauna.ddl.planned import DdlContext
@@ -20,7 +21,7 @@ def stored_value(context: DdlContext, source: SqlType, sql: str, column: Column)
 
 def stored_expression(context: DdlContext, table: Table, text: str, column: Column) -> str:
     """Compile a generated column's or a default's expression to the column's stored value."""
-    expr = context.parse_expression(text)
+    expr = with_sequences_in(context.parse_expression(text), table.schema)
     if not column.generated and context.compile_default is not None:
         sql, source = context.compile_default(table, expr, column.sql_type.kind is Kind.TIMESTAMP)
         if column.sql_type.kind is Kind.TIMESTAMP:

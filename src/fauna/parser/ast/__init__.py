@@ -12,6 +12,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from enum import Enum
 from typing import Literal as OneOf
+from typing import NamedTuple
 
 from fauna.sqltypes import SqlType, Stored
 
@@ -1321,12 +1322,21 @@ class AdminTables(Statement):
     partitions: tuple[str, ...] | None = None
 
 
+class FlashbackMode(NamedTuple):
+    """The end of a FLASHBACK: DRY RUN [LIMIT limit], or EXPECT digest."""
+
+    dry_run: bool = False
+    limit: int | None = None
+    digest: str | None = None
+
+
 @dataclass(frozen=True, slots=True)
 class FlashbackTable(Statement):
     """FLASHBACK TABLE … TO TIMESTAMP moment"""
 
     table: TableName
     moment: Expr
+    mode: FlashbackMode = FlashbackMode()
 
 
 @dataclass(frozen=True, slots=True)
@@ -1334,6 +1344,7 @@ class FlashbackTransaction(Statement):
     """FLASHBACK TRANSACTION name"""
 
     name: str
+    mode: FlashbackMode = FlashbackMode()
 
 
 @dataclass(frozen=True, slots=True)

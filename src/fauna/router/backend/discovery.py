@@ -7,7 +7,7 @@ import logging
 from typing import Final
 
 from fauna import background
-from fauna.cluster.topology import GROUP, Group
+from fauna.cluster.topology import Group, group_key
 from fauna.coordinator.protocol import Coordinator
 
 log = logging.getLogger("fauna")
@@ -21,7 +21,8 @@ class Primary:
     group  the group as last read; None before the first read
     """
 
-    def __init__(self, coordinator: Coordinator) -> None:
+    def __init__(self, coordinator: Coordinator, shard: int = 0) -> None:
+        self.shard = shard
         self.group: Group | None = None
         self._coordinator = coordinator
         self._loop = asyncio.get_running_loop()
@@ -31,7 +32,7 @@ class Primary:
 
     async def start(self) -> None:
         """Start watching, and return after the first read, even if there is no group yet."""
-        self._end_watch = await asyncio.to_thread(self._coordinator.watch, GROUP, self._tell)
+        self._end_watch = await asyncio.to_thread(self._coordinator.watch, group_key(self.shard), self._tell)
         await self._read()
         self._watching = background.start_task(self._watch(), "topology watcher")
 
@@ -74,8 +75,8 @@ class Primary:
 
     async def _read(self) -> None:
         try:
-            found = await asyncio.to_thread(self._coordinator.read, GROUP)
-            group = Group.from_json(found.value) if found is not None else None
+            found = await asyncio.to_thread(self._coordinator.read, group_key(self.shard))
+            group = Group.stored_in(found)
         except Exception as problem:  # noqa: BLE001 (the watch must go on; the proxy refuses an outdated epoch meanwhile)
             log.warning("could not read the group from the coordinator: %s", problem)
             return

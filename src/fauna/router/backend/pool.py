@@ -45,6 +45,8 @@ class Leader(Protocol):
     """The source of the pool's target address; see `discovery.Primary`."""
 
     @property
+    def shard(self) -> int: ...
+    @property
     def group(self) -> Group | None: ...
     @property
     def address(self) -> str | None: ...
@@ -71,6 +73,7 @@ class Pool:
         self.shared_max = shared_max
         self.wait_s = wait_s
         self.current = True
+        self.is_closed = False
         self.written = 0
         self.threads = RelayThreads()
         self.catalog = CatalogVersion(lambda: self.connect(0), wait_s)
@@ -324,6 +327,7 @@ class Pool:
         if group is None or address is None:
             raise BackendClosed("the group has no primary")
         hello = {"node": self._node, "epoch": group.epoch, "catalog": group.catalog, "capabilities": capabilities}
+        hello |= {"shard": self._primary.shard} if self._primary.shard else {}
         backend = await self._reached(address, hello, group.epoch)
         if backend.open:
             self._made.add(backend)
@@ -432,6 +436,7 @@ class Pool:
         task.add_done_callback(self._tasks.discard)
 
     async def close(self) -> None:
+        self.is_closed = True
         self._recall()
         self.threads.close()
         self.catalog.close()

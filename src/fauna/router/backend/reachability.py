@@ -19,7 +19,7 @@ from typing import Final
 from fauna.cluster.admin import group_of, switch_over
 from fauna.cluster.failover.leader_election import LEASE_S
 from fauna.cluster.peer_client import Peers
-from fauna.cluster.topology import GROUP, Group, query_lease
+from fauna.cluster.topology import Group, group_key, query_lease
 from fauna.coordinator.protocol import Coordinator
 from fauna.errors import FaunaError
 from fauna.router.backend.discovery import Primary
@@ -31,8 +31,8 @@ _ANSWER_S_MAX: Final = 2.0
 _SWITCHOVER_S_MAX: Final = 15.0
 
 
-def _report_of(node: str) -> str:
-    return f"cut-off/{node}"
+def _report_of(node: str, shard: int) -> str:
+    return f"cut-off-{shard}/{node}" if shard else f"cut-off/{node}"
 
 
 class Reachability:
@@ -76,7 +76,8 @@ class Reachability:
         self._report(group.epoch, reached)
         common = self._reached_by_all(group.epoch)
         candidates = [name for name in reached if name in common]
-        now, lease = group_of(self._coordinator), self._coordinator.lease(GROUP)
+        shard = self._primary.shard
+        now, lease = group_of(self._coordinator, shard), self._coordinator.lease(group_key(shard))
         is_settled = lease is not None and lease.epoch == now.epoch == group.epoch and now.candidate is None and not now.paused
         if candidates and is_settled:
             log.warning("no query node can reach the primary '%s'; requesting a switchover to '%s'", group.primary, candidates[0])
@@ -87,13 +88,16 @@ class Reachability:
         if self._tls is None:
             return []
         addresses = [(name, group.members[name].address) for name in group.voters]
-        with contextlib.closing(Peers(self._node, self._tls)) as peers:
+        with contextlib.closing(Peers(self._node, self._tls, self._primary.shard)) as peers:
             replies = peers.ask_all(addresses, {"status": True}, _ANSWER_S_MAX)
         lags_ms = {name: reply["lag_ms"] for name, reply in replies.items() if isinstance(reply, dict)}
         return sorted([name for name, lag_ms in lags_ms.items() if lag_ms is not None], key=lambda name: (lags_ms[name], name))
 
     def _report(self, epoch: int, reached: list[str]) -> None:
-        name, value = _report_of(self._node), json.dumps({"epoch": epoch, "reached": sorted(reached)}).encode()
+        name, value = (
+            _report_of(self._node, self._primary.shard),
+            json.dumps({"epoch": epoch, "reached": sorted(reached)}).encode(),
+        )
         before = self._coordinator.read(name)
         self._reported = True
         if before is not None and before.value == value or self._coordinator.compare_and_set(name, before, value) is not None:
@@ -103,6 +107,6 @@ class Reachability:
         """Return the replicas that all live query nodes reach; none unless all are cut off from this epoch's primary."""
         prefix = query_lease("")
         nodes = {self._node, *(lease.name.removeprefix(prefix) for lease in self._coordinator.leases(prefix))}
-        stored = [self._coordinator.read(_report_of(node)) for node in nodes]
+        stored = [self._coordinator.read(_report_of(node, self._primary.shard)) for node in nodes]
         reports = [json.loads(each.value) if each is not None else {} for each in stored]
         return set.intersection(*[set(report.get("reached", ()) if report.get("epoch") == epoch else ()) for report in reports])

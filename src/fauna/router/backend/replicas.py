@@ -31,6 +31,7 @@ class AnyReplica:
     """The source of the target address for the pool of replica connections."""
 
     def __init__(self, primary: Primary) -> None:
+        self.shard = primary.shard
         self._primary = primary
         self.look = primary.look
         self.changed = primary.changed

@@ -5,14 +5,17 @@ Numeric and binary values become numbers and bytes; all others remain the text t
 
 from __future__ import annotations
 
+import contextlib
+from collections import deque
 from collections.abc import Callable, Iterator
 from functools import partial
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
+from fauna.errors import SqlError
 from fauna.result import Result
 from fauna.router.backend.response_parser import MORE_RESULTS_EXIST
 from fauna.router.backend.text_rows import cell, error_in, packets_of
-from fauna.sqltypes import Kind, ResultColumn, SqlType
+from fauna.sqltypes import Kind, MustMove, ResultColumn, SqlType
 from fauna.wire.framing import Reader
 from fauna.wire.protocol import (
     BINARY_COLLATION_ID,
@@ -25,6 +28,7 @@ from fauna.wire.protocol import (
     MYSQL_TYPE_STRING,
     MYSQL_TYPE_TINY_BLOB,
     MYSQL_TYPE_VAR_STRING,
+    NOT_NULL_FLAG,
     SET_FLAG,
 )
 
@@ -39,59 +43,94 @@ _FORMAT: Final = 1  # of MariaDB's extended metadata: json
 _UTF8_BYTES_MAX: Final = 4
 
 
-def result_of(reply: bytes, *, extended: bool) -> Result:
+class _Reading(NamedTuple):
+    """How a reply is decoded. With `stop`, rows are read on demand, and `stop` is called if a result is closed early."""
+
+    packets: Iterator[bytes]
+    extended: bool
+    as_text: bool
+    stop: Callable[[], None] | None = None
+
+
+def result_of(reply: bytes, *, extended: bool, as_text: bool = False) -> Result:
     """Return the first result; the others follow through `then`.
 
-    With `extended`, column definitions have MariaDB's extended metadata.  The server must send text in utf8mb4, and OK
-    packets after rows.
+    With `extended`, column definitions have MariaDB's extended metadata.  With `as_text`, numbers remain text and BIT values
+    bytes.  The server must send text in utf8mb4, and OK packets after rows.
     """
-    return _next(packets_of(reply), extended, inline=False)
+    return _next(_Reading(packets_of(reply), extended, as_text), inline=False)
 
 
-def _next(packets: Iterator[bytes], extended: bool, *, inline: bool) -> Result:
-    first = next(packets)
+def streamed_result_of(packets: Iterator[bytes], stop: Callable[[], None], *, extended: bool, as_text: bool) -> Result:
+    """Return the first result like `result_of`. Its `warnings` and `then` are set once it is read to its end or closed."""
+    return _next(_Reading(packets, extended, as_text, stop), inline=False)
+
+
+def _next(reading: _Reading, *, inline: bool) -> Result:
+    if inline and reading.stop is not None:
+        raise MustMove
+    first = next(reading.packets)
     if first[0] == 0xFF:
         raise error_in(first)
     if first[0] == 0:
-        return _ended(first, Result(), packets, extended)
-    read = [_column(next(packets), extended) for _ in range(Reader(first).lenenc_int())]
-    rows: list[tuple[Any, ...]] = []
-    for packet in packets:
+        return _ended(first, Result(), reading)
+    read = [_column(next(reading.packets), reading) for _ in range(Reader(first).lenenc_int())]
+    result = Result(columns=tuple([column for column, _ in read]), ready=reading.stop is None)
+    packets = _row_packets(result, reading)
+    rows = (
+        tuple([None if (value := cell(reader)) is None else convert(value) for _, convert in read])
+        for reader in map(Reader, packets)
+    )
+    if reading.stop is None:
+        result.rows = iter(list(rows))
+    else:
+        result.rows, result.close = rows, partial(_skip, packets, reading.stop)
+    return result
+
+
+def _row_packets(result: Result, reading: _Reading) -> Iterator[bytes]:
+    for packet in reading.packets:
         if packet[0] == 0xFF:
             raise error_in(packet)
         if packet[0] == 0xFE and len(packet) < 0xFFFFFF:
-            found = Result(columns=tuple([column for column, _ in read]), rows=iter(rows), ready=True)
-            return _ended(packet, found, packets, extended)
-        reader = Reader(packet)
-        rows.append(tuple([None if (value := cell(reader)) is None else convert(value) for _, convert in read]))
+            _ended(packet, result, reading)
+            return
+        yield packet
     raise AssertionError("the reply has no end packet")
 
 
-def _ended(packet: bytes, result: Result, packets: Iterator[bytes], extended: bool) -> Result:
+def _skip(packets: Iterator[bytes], stop: Callable[[], None]) -> None:
+    with contextlib.suppress(SqlError):  # the reader has lost interest, and `stop` causes error 1317
+        if next(packets, None) is not None:
+            stop()
+            deque(packets, maxlen=0)
+
+
+def _ended(packet: bytes, result: Result, reading: _Reading) -> Result:
     """Complete the result from an OK packet."""
     reader = Reader(packet, 1)
     result.affected_rows, result.insert_id = reader.lenenc_int(), reader.lenenc_int()
     status, result.warnings = reader.integer(2), reader.integer(2)
     result.info = reader.lenenc().decode("utf-8", "replace") if reader.left() else ""
     if status & MORE_RESULTS_EXIST:
-        result.then = partial(_next, packets, extended)
+        result.then = partial(_next, reading)
     return result
 
 
-def _column(packet: bytes, extended: bool) -> tuple[ResultColumn, Callable[[bytes], Any]]:
+def _column(packet: bytes, reading: _Reading) -> tuple[ResultColumn, Callable[[bytes], Any]]:
     """Return a column and its value converter.  The column reports its SQL type name, but is typed as its converted values."""
     reader = Reader(packet)
-    for _ in range(4):  # catalog, schema, table and its own name
-        reader.lenenc()
-    name = reader.lenenc().decode("utf-8", "replace")
-    is_expression = not reader.lenenc()
-    is_json = extended and _is_json(Reader(reader.lenenc()))
+    _, schema, table, org_table, name, org_name = [reader.lenenc().decode("utf-8", "replace") for _ in range(6)]
+    is_json = reading.extended and _is_json(Reader(reader.lenenc()))
     reader.take(1)
     charset, length, code, flags = reader.integer(2), reader.integer(4), reader.integer(1), reader.integer(2)
     form, sql_type, convert = _form(code, flags, length, binary=charset == BINARY_COLLATION_ID)
-    if is_expression and convert is _bits:
+    if reading.as_text and sql_type in (_NUMBER, _DOUBLE):
+        sql_type, convert = (_BYTES, bytes) if convert is _bits else (_TEXT, bytes.decode)
+    elif not org_name and convert is _bits:
         convert = _bits_of_expression
-    return ResultColumn(name, sql_type, form="json" if is_json else form), convert
+    nullable = not flags & NOT_NULL_FLAG
+    return ResultColumn(name, sql_type, nullable, schema, table, org_table, org_name, form="json" if is_json else form), convert
 
 
 def _is_json(reader: Reader) -> bool:

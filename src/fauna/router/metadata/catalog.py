@@ -3,14 +3,16 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import logging
 import time
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from typing import Final
 
 from fauna.catalog.literals import quote_name
 from fauna.catalog.schema import Catalog, is_reserved
+from fauna.catalog.slot_map import SlotMap
 from fauna.catalog.sqlite import store
 from fauna.ddl.mariadb.script import Name
 from fauna.ddl.planned import DdlPlan
@@ -25,12 +27,14 @@ from fauna.router.metadata.catalog_store import CatalogStore, Conflict
 from fauna.router.metadata.column_keys import GroupKeys
 from fauna.router.metadata.connection import ControlConnection
 from fauna.router.metadata.ddl import ClusterDdl
-from fauna.router.metadata.ddl_connection import DdlConnection, Runner
+from fauna.router.metadata.ddl_connection import Runner
 from fauna.router.metadata.event_runs import claim_run
 from fauna.router.metadata.importing import importer
-from fauna.router.metadata.intents import Intents
 from fauna.router.metadata.native_ddl import Planner
 from fauna.router.metadata.table_statistics import TableFacts
+from fauna.router.shards.groups import ShardGroups
+from fauna.router.shards.intents import ShardedIntents, SlotChanges
+from fauna.router.shards.table_statistics import ShardedFacts
 from fauna.session.client_info import ClientInfo
 from fauna.session.instance.instance import Instance
 from fauna.session.session import Session
@@ -46,19 +50,24 @@ _TEND_AGAIN_S: Final = 5.0
 class GroupCatalog:
     """The `ClusterCatalog` of a query node.  `old_nodes` lists the registered query nodes of the previous release."""
 
-    def __init__(self, instance: Instance, pool: Pool, accounts: GroupAccounts, old_nodes: Callable[[], Sequence[str]]) -> None:
+    def __init__(
+        self, instance: Instance, pool: Pool, accounts: GroupAccounts, old_nodes: Callable[[], Sequence[str]],
+        shards: ShardGroups,
+    ) -> None:  # fmt: skip
+        self._shards = shards
         self._instance = instance
         self._old_nodes = old_nodes
         self._imported_alone = False  # this node has imported while no old one was running
         self._control, self._for_statistics = ControlConnection(pool), ControlConnection(pool)
         self._ask = self._control.ask_from_thread
         self.stored = CatalogStore(self._control)
-        self.cache = CatalogCache(instance, self.stored, accounts, pool.catalog)
+        self.cache = CatalogCache(instance, self.stored, accounts, pool.catalog, shards)
+        shards.cache = self.cache
         accounts.announce = self.cache.refresh
         self._for_keys = ControlConnection(pool)
         self._keys = GroupKeys(self._for_keys, self.cache.refresh)
-        self._connection = DdlConnection(pool, self._control)
-        self._intents = Intents(self.stored, self.cache, self._ask, self._adopt)
+        self._connection = shards.groups[0].ddl
+        self._intents = ShardedIntents(self.stored, self.cache, self._ask, self._adopt, shards)
         self._ddl = ClusterDdl(self.cache, self._intents, self._connection, self._ask, self._must_allow_ddl)
 
     # ── for sessions ──
@@ -69,6 +78,9 @@ class GroupCatalog:
 
     def refresh(self) -> bool:
         return self.cache.refresh()
+
+    def await_change(self, wait_s: float) -> None:
+        self.cache.await_change(wait_s)
 
     def await_definition(self, name: tuple[str, str], wait_s: float, stop: Callable[[], SqlError | None]) -> None:
         deadline_s = time.monotonic() + wait_s
@@ -82,8 +94,8 @@ class GroupCatalog:
     def define(self, session: State, statement: ast.Statement, plan: Planner) -> DdlPlan:
         return self._ddl.define(session, statement, plan)
 
-    def statistics(self) -> TableFacts:
-        return TableFacts(self._for_statistics.ask_from_thread)
+    def statistics(self) -> TableFacts | ShardedFacts:
+        return TableFacts(self._for_statistics.ask_from_thread) if self._shards.count == 1 else ShardedFacts(self._shards)
 
     # ── start and background work ──
 
@@ -125,6 +137,13 @@ class GroupCatalog:
             return not is_locked
         return True
 
+    @contextlib.contextmanager
+    def changing_slots(self, wait_s: float) -> Iterator[SlotChanges]:
+        """Hold the DDL lock, under which the slot map may change."""
+        with self._connection.locked(wait_s) as runner:
+            self._must_allow_ddl(runner)
+            yield SlotChanges(self._intents, runner)
+
     def _must_allow_ddl(self, runner: Runner) -> None:
         self._intents.recover(runner)
         old = self._migrate(runner)
@@ -153,6 +172,8 @@ class GroupCatalog:
         position, is_alone = migration.old_log_position(self._ask) or 0, not self._old_nodes()
         with importer(self._instance, self._ask) as reader:
             catalog = migration.Import(reader, self._ask, known if header.format else None, header.next_id).run(runner)
+        if header.format or len(self._shards.groups) > 1:
+            catalog = catalog.with_slots(known.slots if header.format else SlotMap.even(len(self._shards.groups)))
         self.stored.commit_import(header, store.changed_entries(known, catalog), catalog.next_id, position)
         self._imported_alone = is_alone
         self.cache.refresh()
@@ -164,7 +185,6 @@ class GroupCatalog:
             return reader.adopt(catalog, names)
 
     def close(self) -> None:
-        self._connection.close()
         self._control.close()
         self._for_statistics.close()
         self._for_keys.close()

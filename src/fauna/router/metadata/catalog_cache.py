@@ -4,9 +4,11 @@ from __future__ import annotations
 
 import asyncio
 import json
+import threading
+import time
 from collections.abc import Sequence
 from dataclasses import replace
-from typing import NamedTuple
+from typing import NamedTuple, Protocol
 
 from fauna.catalog.schema import Catalog, is_reserved
 from fauna.catalog.sqlite import store
@@ -30,12 +32,26 @@ class Loaded(NamedTuple):
         return replace(self.catalog, version=self.header.version, next_id=self.header.next_id)
 
 
-class CatalogCache:
-    """The cache.  `changing` has the relations that a running DDL statement alters, by database and name."""
+class Follower(Protocol):
+    """The connections to the other shards; see `router.shards.groups.ShardGroups`."""
 
-    def __init__(self, instance: Instance, stored: CatalogStore, accounts: GroupAccounts, at_proxy: CatalogVersion) -> None:
+    async def connect(self, count: int) -> None: ...
+    async def on_load(self, version: int) -> None: ...
+
+
+class CatalogCache:
+    """The cache.
+
+    changing  the relations that a running DDL statement alters, by database and name
+    follower  the other shards, which are prepared for each new version and then told of it
+    """
+
+    def __init__(
+        self, instance: Instance, stored: CatalogStore, accounts: GroupAccounts, at_proxy: CatalogVersion, follower: Follower
+    ) -> None:
         self.loaded = Loaded()
         self.changing: frozenset[tuple[str, str]] = frozenset()
+        self.follower = follower
         self._instance = instance
         self._stored = stored
         self._accounts = accounts
@@ -43,6 +59,8 @@ class CatalogCache:
         self._announced = -1
         self._loop = asyncio.get_running_loop()
         self._one = asyncio.Lock()
+        self._polling = threading.Lock()
+        self._installed = threading.Event()
         at_proxy.reload = self.reload
 
     async def reload(self) -> None:
@@ -53,11 +71,26 @@ class CatalogCache:
             if header.version > known.version:
                 self._instance.secrets.forget()  # shredding raises the version too
                 await self._accounts.reload()
-                self._install(header, await asyncio.to_thread(self._with_entries, header, entries) if entries else None)
+                catalog = await asyncio.to_thread(self._with_entries, header, entries) if entries else None
+                if catalog is not None:
+                    await self.follower.connect(catalog.slots.shards)
+                self._install(header, catalog)
                 self._at_proxy.loaded = header.version
+                await self.follower.on_load(header.version)
             if header.version > self._announced:
                 await self._at_proxy.raise_to(header.version)
                 self._announced = header.version
+
+    def await_change(self, wait_s: float) -> None:
+        """Wait up to `wait_s` for the next version.  One of the waiting threads polls, because the poller is slower."""
+        if self._polling.acquire(blocking=False):
+            try:
+                if not self.refresh():
+                    time.sleep(wait_s)
+            finally:
+                self._polling.release()
+        else:
+            self._installed.wait(wait_s)
 
     def refresh(self) -> bool:
         """Call `reload` from another thread; return whether there were changes."""
@@ -84,11 +117,13 @@ class CatalogCache:
         changing = frozenset([(database, name) for database, name in json.loads(header.changing)])
         renews = catalog is not None or changing != self.changing
         shared = catalog if catalog is not None else known.catalog
-        self.changing = changing
         if renews:
             self._instance.storage.change_catalog(lambda local: _with_own(shared, local))
             self._instance.event_runs.changed()
+        self.changing = changing  # a worker thread that sees the DDL statement ended must see its result
         self.loaded = Loaded(header, shared)
+        installed, self._installed = self._installed, threading.Event()
+        installed.set()
 
 
 def _with_own(shared: Catalog, local: Catalog) -> Catalog:
@@ -96,4 +131,4 @@ def _with_own(shared: Catalog, local: Catalog) -> Catalog:
     for database in local.databases.values():
         if is_reserved(database.name):
             shared = shared.with_database(database)
-    return replace(shared, version=local.version + 1, next_id=local.next_id)
+    return replace(shared, version=local.version + 1, next_id=local.next_id, on_cluster=True)

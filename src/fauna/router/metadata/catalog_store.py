@@ -80,6 +80,9 @@ class CatalogStore:
         if not await ask(f"SELECT 1 FROM {VERSION}"):
             await ask(f"INSERT IGNORE INTO {VERSION} VALUES (1, 0, 0, 0, 0, {FIRST_ID}, NULL)")
 
+    async def is_imported(self) -> bool:
+        return (await self._control.ask(f"SELECT format FROM {VERSION} WHERE id = 1"))[0][0] != "0"
+
     async def read(self, since: int) -> tuple[Header, list[Entry]]:
         """Return the header and the entries that changed after a version, from one snapshot.
 
@@ -110,6 +113,9 @@ class CatalogStore:
 
     def amend(self, id_: int, work: str) -> None:
         self._swap(_intended(id_), [f"UPDATE {INTENT} SET work = {_text(work)}"])
+
+    def announce(self, id_: int, changing: str) -> None:
+        self._swap(_intended(id_), [f"UPDATE {INTENT} SET changing = {_text(changing)}"])
 
     def abandon(self, id_: int) -> None:
         self._swap(_intended(id_), [f"DELETE FROM {INTENT}"])

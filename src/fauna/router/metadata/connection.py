@@ -14,6 +14,7 @@ from fauna.router.backend.text_rows import Row
 from fauna.sqltypes import MustMove
 
 _AGAIN_S: Final = 0.1
+_CREATE_WAIT_S: Final = 300
 
 
 class ControlConnection:
@@ -32,6 +33,8 @@ class ControlConnection:
 
     async def ask(self, statement: str) -> Sequence[Row]:
         """Run a statement, waiting for a primary.  Raise BackendClosed if the reply is lost; it may have been executed."""
+        if statement.startswith("CREATE TABLE"):  # an internal table, which may meet the backup lock of a new replica's clone
+            statement = f"SET STATEMENT lock_wait_timeout = {_CREATE_WAIT_S} FOR {statement}"
         async with self._one:
             deadline = self._loop.time() + self._pool.wait_s
             while True:

@@ -9,13 +9,14 @@ from dataclasses import replace
 from typing import Final, NamedTuple
 
 from fauna.catalog import difference
-from fauna.catalog.literals import quote_name, quote_text
+from fauna.catalog.literals import quote_text
 from fauna.catalog.schema import View
 from fauna.catalog.sqlite import store
 from fauna.ddl.mariadb.alter import converts_timestamps
 from fauna.ddl.mariadb.plan import Change, server_plan
 from fauna.ddl.mariadb.script import Script
 from fauna.ddl.mariadb.secrets import must_keep_secrets
+from fauna.ddl.mariadb.shards import Alteration, alteration_of
 from fauna.ddl.planned import STRICT_MODES, DdlPlan
 from fauna.errors import SqlError, error, unsupported
 from fauna.parser import ast
@@ -28,6 +29,7 @@ from fauna.router.metadata.ddl_connection import DdlConnection, Runner, locked_b
 from fauna.router.metadata.importing import server_functions
 from fauna.router.metadata.intents import DEFAULTS, TRANSIENT, Applied, Ask, Intent, Intents
 from fauna.router.metadata.native_ddl import Planner
+from fauna.session.ddl import cross_shard_keys
 from fauna.session.state import State
 from fauna.sql.convert import timestamp
 
@@ -47,6 +49,7 @@ class _Work(NamedTuple):
     plan: DdlPlan
     intent: Intent
     refusal: SqlError | None = None
+    alteration: Alteration | None = None
 
 
 class ClusterDdl:
@@ -90,6 +93,8 @@ class ClusterDdl:
     def _locked(self, session: State) -> Iterator[Runner]:
         remote, wait_s = session.remote, float(session.variables.values["lock_wait_timeout"])
         if remote is not None and remote.holds_table_locks:  # another connection would wait for them
+            if session.storage.catalog.slots.shards > 1:
+                raise unsupported("DDL under LOCK TABLES on a cluster with several shards; run UNLOCK TABLES first")
             with locked_by_client(remote.run, list(DEFAULTS), wait_s, session.watch.stop_reason) as runner:
                 yield runner
         else:
@@ -113,8 +118,10 @@ class ClusterDdl:
     def _planned(self, session: State, statement: ast.Statement, plan: Planner, *, copies_view: bool = True) -> _Work:
         seen = self._cache.loaded
         draft, zone = seen.draft, str(session.variables.values["time_zone"])
-        change = Change(draft, draft, session.database, session.temporaries.by_name, zone, copies_view)
-        is_trusted = session.security.granted_privileges is None
+        change = Change(
+            draft, draft, session.database, session.temporaries.by_name, zone, copies_view and draft.slots.shards == 1
+        )
+        is_trusted = session.security.granted_privileges is None and not change.is_sharded  # only then may MariaDB alone decide
         try:
             if native_ddl.alters_native_table(statement, change):
                 raise unsupported("this ALTER TABLE of a table that only MariaDB understands")
@@ -127,18 +134,20 @@ class ClusterDdl:
             return self._native(session, statement, plan, change, problem)._replace(seen=seen)
         change.after = planned.catalog
         if planned.commits and isinstance(statement, ast.AlterTable) and (tables := change.altered(statement)) is not None:
-            must_keep_secrets(*tables, self._has_rows)
+            must_keep_secrets(*tables, self._intents.has_rows)
         script = server_plan(statement, change) if planned.commits else Script()
-        return _Work(seen, planned, Intent(script, store.changed_entries(draft, change.after), change.after.next_id))
+        intent = Intent(script, store.changed_entries(draft, change.after), change.after.next_id)
+        if not change.is_sharded or not planned.commits:
+            return _Work(seen, planned, intent)
+        cross_shard_keys.check(draft, change.after)
+        tables = change.altered(statement) if isinstance(statement, ast.AlterTable) else None
+        return _Work(seen, planned, intent, alteration=tables and alteration_of(statement, *tables, change.after, zone))
 
     def _needs_server(self, statement: ast.Statement) -> bool:
         if not isinstance(statement, (ast.CreateProcedure, CreateTrigger)):
             return False
         self._server_functions = self._server_functions or server_functions(self._ask)
         return native_ddl.calls_server_function(statement, self._server_functions)
-
-    def _has_rows(self, schema: str, name: str) -> bool:
-        return bool(self._ask(f"SELECT 1 FROM {quote_name(schema, name)} LIMIT 1"))
 
     def _native(self, session: State, statement: ast.Statement, plan: Planner, change: Change, refusal: SqlError) -> _Work:
         """Plan a statement that only MariaDB may understand; raise `refusal` if it cannot go there."""
@@ -170,7 +179,7 @@ class ClusterDdl:
             return replace(work.plan, affected_rows=self._affected(runner, work, Applied()))
         settings = _settings(session) | {"time_zone": quote_text(self._zone(work))}
         try:
-            applied = self._intents.apply(runner, work.seen, intent, settings, session.watch.stop_reason)
+            applied = self._intents.apply(runner, work.seen, intent, settings, session.watch.stop_reason, work.alteration)
         except SqlError as problem:
             if work.refusal is not None and problem.errno in (_SYNTAX, work.refusal.errno):
                 raise work.refusal from None
@@ -203,7 +212,7 @@ class ClusterDdl:
         whole = next((each for each in made if work.plan.count_rows == f"SELECT count(*) FROM {each.physical}"), None)
         if applied.affected or whole is None:
             return applied.affected
-        return int(runner.run(f"SELECT COUNT(*) FROM {quote_name(whole.schema, whole.name)} LIMIT 1").rows[0][0] or 0)
+        return self._intents.count_rows(runner, whole)
 
 
 def _settings(session: State) -> dict[str, str]:

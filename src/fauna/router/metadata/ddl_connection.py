@@ -52,9 +52,10 @@ class Runner(Protocol):
 
 
 class DdlConnection:
-    """A query node's connection for DDL.  Its methods block, so they run in threads."""
+    """A query node's connection for DDL, or for other work under a named lock.  Its methods block."""
 
-    def __init__(self, pool: Pool, control: ControlConnection) -> None:
+    def __init__(self, pool: Pool, control: ControlConnection, lock: str = LOCK) -> None:
+        self._name = lock
         self._pool = pool
         self._control = control
         self._loop = asyncio.get_running_loop()
@@ -84,14 +85,14 @@ class DdlConnection:
                     self._backend = asyncio.run_coroutine_threadsafe(
                         self._pool.connect(CLIENT_DEPRECATE_EOF), self._loop
                     ).result()
-                return take_lock(self, deadline, stop)
+                return take_lock(self, deadline, stop, self._name)
             except (BackendClosed, BackendRefused) as problem:
                 if is_last:
                     raise error("NO_PRIMARY", problem) from None
 
     def _unlock(self) -> None:
         try:
-            self.run(f"DO RELEASE_LOCK({LOCK})")
+            self.run(f"DO RELEASE_LOCK({self._name})")
         except (BackendClosed, SqlError):
             self._loop.call_soon_threadsafe(_close, self._backend)
             self._backend = None
@@ -142,11 +143,11 @@ def locked_by_client(run: RunAsClient, variables: Sequence[str], wait_s: float, 
         runner.run(f"SET {', '.join(restored)}, @fauna_released = RELEASE_LOCK({LOCK})")
 
 
-def take_lock(runner: Runner, deadline: float, stop: Stop) -> None:
+def take_lock(runner: Runner, deadline: float, stop: Stop, lock: str = LOCK) -> None:
     """Wait for the DDL lock.  MariaDB's deadlock detection covers this wait together with those for tables."""
     while True:
         wait_s = min(max(deadline - time.monotonic(), 0.0), _LOCK_WAIT_S)
-        if runner.run(f"SELECT GET_LOCK({LOCK}, {wait_s:.3f}) LIMIT 1", stop).rows[0][0] == "1":
+        if runner.run(f"SELECT GET_LOCK({lock}, {wait_s:.3f}) LIMIT 1", stop).rows[0][0] == "1":
             return
         _must_go_on(deadline, stop)
 

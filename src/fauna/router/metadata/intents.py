@@ -17,10 +17,11 @@ from dataclasses import asdict, dataclass, replace
 from typing import Final, NamedTuple
 
 from fauna.catalog.literals import quote_name, quote_text
-from fauna.catalog.schema import Catalog
+from fauna.catalog.schema import Catalog, Table
 from fauna.catalog.sqlite import store
 from fauna.ddl.mariadb.programs import OWN_TRIGGERS
 from fauna.ddl.mariadb.script import Name, Script, Step
+from fauna.ddl.mariadb.shards import Alteration
 from fauna.errors import STOPPED, SqlError
 from fauna.plan.context import Warning_
 from fauna.router.backend.text_rows import Row
@@ -89,7 +90,9 @@ class Intents:
         self._ask = ask
         self._adopt = adopt
 
-    def apply(self, runner: Runner, seen: Loaded, intent: Intent, settings: dict[str, str], stop: Stop) -> Applied:
+    def apply(
+        self, runner: Runner, seen: Loaded, intent: Intent, settings: dict[str, str], stop: Stop, alteration: Alteration | None
+    ) -> Applied:
         """Run a statement that was planned on `seen`, under the session's `settings`."""
         script, id_ = intent.script, secrets.randbits(62) + 1
         if script.is_empty:
@@ -107,7 +110,7 @@ class Intents:
             if script.prepare:
                 intent = replace(intent, shown=self._digest(script.watched))
                 self._stored.amend(id_, intent.to_json())
-            applied = self._run_main(runner, script.main, settings, stop)
+            applied = run_main(runner, script.main, settings, stop)
         except SqlError:
             with contextlib.suppress(SqlError):  # the intent stays, and is settled later
                 self._settle(runner, id_, intent, failed=True)
@@ -117,13 +120,11 @@ class Intents:
             raise refused
         return applied
 
-    def _run_main(self, runner: Runner, step: Step | None, settings: dict[str, str], stop: Stop) -> Applied:
-        if step is None:
-            return Applied()
-        affected = run_step(runner, step, settings, stop)
-        shown = runner.run("SHOW WARNINGS").rows if step.text.startswith("ALTER") else ()
-        warnings = [Warning_(level or "", int(errno or 0), text or "") for level, errno, text in shown]
-        return Applied(affected, [each for each in warnings if each.errno in _OF_ROWS])
+    def count_rows(self, runner: Runner, table: Table) -> int:
+        return int(runner.run(f"SELECT COUNT(*) FROM {quote_name(table.schema, table.name)} LIMIT 1").rows[0][0] or 0)
+
+    def has_rows(self, schema: str, name: str) -> bool:
+        return bool(self._ask(f"SELECT 1 FROM {quote_name(schema, name)} LIMIT 1"))
 
     def recover(self, runner: Runner) -> None:
         """Complete or undo the statement of a query node that has died or lost its connection, if there is one."""
@@ -149,13 +150,13 @@ class Intents:
         script = intent.script
         done = intent.shown is not None and (self._digest(script.watched) != intent.shown if script.watched else not failed)
         if done and script.repeats and script.main is not None:
-            done = _tried(runner, script.main) is None or bool(script.watched)
+            done = try_step(runner, script.main) is None or bool(script.watched)
         if done:
             self._finish(runner, id_, intent)
             return True
         for step in reversed(script.prepare):
             if step.undo:
-                _tried(runner, Step(step.undo))
+                try_step(runner, Step(step.undo))
         self._stored.abandon(id_)
         return False
 
@@ -165,7 +166,7 @@ class Intents:
         after = replace(store.with_entries(before, intent.entries), next_id=intent.next_id)
         refused = None
         for step in intent.script.finish:
-            problem = _tried(runner, step)
+            problem = try_step(runner, step)
             if problem is not None and step.creates is not None:
                 database, name = step.creates
                 after, refused = after.without_relation(database, name) if name else after.without_database(database), problem
@@ -174,8 +175,22 @@ class Intents:
         return refused
 
     def _digest(self, names: Sequence[Name]) -> str:
-        shown = [_COUNTER.sub("", show_create(self._ask, name) or "") for name in names]
-        return hashlib.sha256(json.dumps(shown).encode()).hexdigest()
+        return digest(self._ask, names)
+
+
+def digest(ask: Ask, names: Sequence[Name]) -> str:
+    """Return a digest of a server's definitions of these objects."""
+    shown = [_COUNTER.sub("", show_create(ask, name) or "") for name in names]
+    return hashlib.sha256(json.dumps(shown).encode()).hexdigest()
+
+
+def run_main(runner: Runner, step: Step | None, settings: dict[str, str], stop: Stop) -> Applied:
+    if step is None:
+        return Applied()
+    affected = run_step(runner, step, settings, stop)
+    shown = runner.run("SHOW WARNINGS").rows if step.text.startswith("ALTER") else ()
+    warnings = [Warning_(level or "", int(errno or 0), text or "") for level, errno, text in shown]
+    return Applied(affected, [each for each in warnings if each.errno in _OF_ROWS])
 
 
 def run_step(runner: Runner, step: Step, settings: dict[str, str], stop: Stop | None = None) -> int:
@@ -189,7 +204,7 @@ def run_step(runner: Runner, step: Step, settings: dict[str, str], stop: Stop | 
     return runner.run(prefix + step.text, stop).affected
 
 
-def _tried(runner: Runner, step: Step) -> SqlError | None:
+def try_step(runner: Runner, step: Step) -> SqlError | None:
     """Run an undoing or finishing step.  Return an error that would recur, so that it cannot block all later DDL."""
     try:
         run_step(runner, step, {})

@@ -47,10 +47,13 @@ class Kills:
         self._control = control
         self._sessions = sessions
 
+    async def create(self) -> None:
+        for statement in _MADE:
+            await self._control.ask(statement)
+
     async def start(self, node: str) -> None:
         ask, name = self._control.ask, quote_string(node)
-        for statement in _MADE:
-            await ask(statement)
+        await self.create()
         await ask(f"INSERT IGNORE INTO {_NODES} (name) VALUES ({name})")
         number = int((await ask(f"SELECT number FROM {_NODES} WHERE name = {name}"))[0][0] or 0) % _NODES_MAX
         self.ids = range(number * IDS_PER_NODE + 1, (number + 1) * IDS_PER_NODE)

@@ -101,5 +101,6 @@ def _changed(account: StoredAccount, plugin: str, stored: str) -> StoredAccount:
     options, previous = account.document.options, account.document.previous
     if max(int(options.get("password_history", 0)), int(options.get("password_reuse_days", 0))) > 0:
         previous = _past(account)[:PREVIOUS_MAX]
-    document = replace(account.document, options={**options, "password_last_changed": int(time.time())}, previous=previous)
+    options = {**options, "password_last_changed": int(time.time())}
+    document = replace(account.document, options=options, previous=previous, tokens=())
     return replace(account, plugin=plugin, authentication_string=stored, document=document)

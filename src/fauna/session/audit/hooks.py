@@ -40,9 +40,9 @@ _ACCOUNT_STATEMENTS: Final = (
 )  # fmt: skip
 _RULING: Final = frozenset({
     "fauna.shred", "fauna.rotate_master_key", "fauna.prune", "fauna.backup", "fauna.shard_file", "fauna.shards_add",
-    "fauna.shards_move", "fauna.shards_split",
+    "fauna.shards_move", "fauna.shards_split", "fauna.create_token", "fauna.revoke_token",
 })  # fmt: skip
-"""Procedures that destroy or expose server-wide data; they are audited like GRANT."""
+"""Procedures that destroy or expose server-wide data, or give access; they are audited like GRANT."""
 _ASKED_AGAIN: Final = frozenset({"fauna.chain_heads", "fauna.blocks", "fauna.row_keys", "fauna.changes"})
 """Procedures that followers and change stream readers poll; recording a call would itself produce a new change."""
 _AUDIT: Final = "server_audit_"

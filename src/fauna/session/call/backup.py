@@ -1,4 +1,4 @@
-"""CALL fauna.backup, backup_status, backup_stop and archive_status.  Paths refer to the server's disk."""
+"""CALL fauna.backup, backup_status, backup_stop, backup_runs and archive_status.  Paths refer to the server's disk."""
 
 from __future__ import annotations
 
@@ -6,17 +6,27 @@ from dataclasses import fields
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
+from fauna.backup import manifest
 from fauna.backup.errors import BackupError
 from fauna.backup.runner import Progress, secret_of
+from fauna.clock import shown
 from fauna.errors import error
 from fauna.result import Result
-from fauna.sqltypes import BIGINT_TYPE, Kind, ResultColumn, SqlType, varchar
+from fauna.sqltypes import BIGINT_TYPE, Kind, ResultColumn, SqlType, datetime_type, varchar
 
 if TYPE_CHECKING:
     from fauna.session.state import State
 
 _TYPES: Final[dict[str, SqlType]] = {"str": varchar(1024), "int": BIGINT_TYPE, "float": SqlType(Kind.DOUBLE, 22, 31)}
 STATUS_COLUMNS: Final = tuple([ResultColumn(each.name, _TYPES[str(each.type)], False) for each in fields(Progress)])
+_RUN_COLUMNS: Final = (
+    ResultColumn("number", BIGINT_TYPE, False),
+    ResultColumn("kind", varchar(6), False),
+    ResultColumn("since", datetime_type(6), False),  # UTC
+    ResultColumn("until", datetime_type(6), False),
+    ResultColumn("bytes", BIGINT_TYPE, False),
+    ResultColumn("problem", varchar(1024), False),
+)
 
 
 def start(session: State, target: str, full: int | None, passphrase_file: str | None, key_file: str | None) -> Result:
@@ -38,6 +48,40 @@ def status(session: State) -> Result:
 def archive_status(session: State) -> Result:
     """Return the progress of the server's automatic backup."""
     return _row(session, session.instance.backups.archive_progress())
+
+
+def runs(session: State, target: str) -> Result:
+    """List the runs of the backup in directory `target`, each with the span of time that it adds.  Files are not read."""
+    settings, directory = session.instance.settings, Path(target)
+    try:
+        if not directory.is_absolute():
+            raise BackupError(f"'{target}' is relative: give an absolute path on the server's disk, beginning with /")
+        found, _ = manifest.read(directory, secret_of("", "", settings.backup_passphrase, settings.backup_key_file))
+    except (BackupError, ValueError) as problem:
+        raise error("UNKNOWN_ERROR", str(problem)) from None
+    starts = [found.oldest_us, *[each.at_us for each in found.taken]]
+    rows = [
+        (
+            run.number,
+            run.kind,
+            shown(start),
+            shown(run.at_us),
+            sum([each.size for each in run.elements]),
+            _missing(directory, run),
+        )
+        for start, run in zip(starts, found.taken, strict=False)
+    ]
+    return Result(_RUN_COLUMNS, iter(rows), status=session.status, ready=True)
+
+
+def _missing(directory: Path, run: manifest.Taken) -> str:
+    for element in run.elements:
+        try:
+            if (directory / element.file).stat().st_size != element.size:
+                return f"{element.file} has the wrong size"
+        except OSError as failed:
+            return f"{element.file}: {failed.strerror}"
+    return ""
 
 
 def _row(session: State, progress: Progress) -> Result:

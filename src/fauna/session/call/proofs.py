@@ -1,15 +1,20 @@
-"""CALL fauna.proof, checkpoint, checkpoint_key and consistency: JSON documents for verifying the chains externally."""
+"""CALL fauna.proof, checkpoint and their relatives: JSON documents for verifying the chains externally."""
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final
 
+from fauna.catalog.placement import SINGLE_SHARD
 from fauna.chain import checkpoint, consistency, proof
 from fauna.chain.checkpoint import Checkpoint
 from fauna.chain.checkpoint_key import public_pem
 from fauna.chain.document import ProofError
+from fauna.chain.encoding import decode_change
 from fauna.chain.source import ChainSource
+from fauna.changes import change_places
+from fauna.changes.change_places import Place
 from fauna.errors import error, unsupported
 from fauna.result import Result
 from fauna.session.privileges.row_visibility import must_see_all
@@ -19,6 +24,7 @@ if TYPE_CHECKING:
     from fauna.session.state import State
 
 _DOCUMENT: Final = SqlType(Kind.LONGTEXT, 4_294_967_295, collation=DEFAULT_COLLATION)
+_USER_TABLE: Final = re.compile(r"t\d+")
 _KEY_COLUMNS: Final = (
     ResultColumn("key_id", varchar(16), False),
     ResultColumn("public_key", varchar(64), False),
@@ -31,17 +37,53 @@ def prove(session: State, block: int, shard: int | None, change: int | None, giv
 
     The proof refers to the given checkpoint, else to the latest one that covers the block, else to a new one.
     """
+    return _document(session, proof=_proved(session, Place(shard or 0, block, change), given)[0])
+
+
+def prove_block(session: State, block: int, shard: int | None, change: int | None, given: str | None) -> Result:
+    """Run block_proof(…), which is proof(…) with the checkpoint as a second column."""
+    made, signed = _proved(session, Place(shard or 0, block, change), given)
+    return _document(session, proof=made, checkpoint=signed)
+
+
+def prove_change(session: State, position: str, given: str | None) -> Result:
+    """Run change_proof(position[, checkpoint]): `prove_block` for the change with this position in fauna.changes."""
     must_see_all(session, session.catalog.secured_tables(), "fauna.proof")
-    source = _source(session, shard or 0)
+    _sources(session)
+    assert session.instance.chain is not None
+    place = change_places.of_event(session.instance.chain.changes, position)
+    return prove_block(session, place.height, place.shard, place.change, given)
+
+
+def _proved(session: State, place: Place, given: str | None) -> tuple[str, str]:
+    """Return the texts of a proof and of its checkpoint."""
+    must_see_all(session, session.catalog.secured_tables(), "fauna.proof")
+    source = _source(session, place.shard)
     try:
-        signed = _checkpoint_for(session, source, block) if given is None else _given(given)
+        signed = _checkpoint_for(session, source, place.height) if given is None else _given(given)
         consistency.must_be_of(signed, session.instance.checkpoints.database)
-        head = signed.head_of(source.shard)
-        consistency.must_continue(head, source)
-        made = proof.make(session.instance.checkpoints.database, source, block, change, head.height)
+        made = _made(session, place, signed)
+        defining = _defining(session, place, made)
+        # The heads of a checkpoint are read one after the other, so it may lack the definition on another shard.
+        if defining is not None and all(each.height <= signed.head_of(each.shard).height for each in defining):
+            made = proof.with_names(made, *[_made(session, each, signed) for each in defining])
     except ProofError as problem:
         raise error("UNKNOWN_ERROR", str(problem)) from None
-    return _document(session, "proof", made.to_text())
+    return made.to_text(), signed.to_text()
+
+
+def _made(session: State, place: Place, signed: Checkpoint) -> proof.Proof:
+    source, head = _source(session, place.shard), signed.head_of(place.shard)
+    consistency.must_continue(head, source)
+    return proof.make(session.instance.checkpoints.database, source, place.height, place.change, head.height)
+
+
+def _defining(session: State, place: Place, made: proof.Proof) -> tuple[Place, Place] | None:
+    """Return the places that define the table, if the proved change is one of a user's row."""
+    change = decode_change(made.change.data) if made.change is not None else None
+    if change is None or not (change.before or change.after) or not _USER_TABLE.fullmatch(change.table):
+        return None
+    return change_places.of_definition(_source(session, SINGLE_SHARD), _source(session, place.shard), place.height, change.table)
 
 
 def make_checkpoint(session: State) -> Result:
@@ -51,7 +93,7 @@ def make_checkpoint(session: State) -> Result:
         made = _new_checkpoint(session)
     except ProofError as problem:
         raise error("UNKNOWN_ERROR", str(problem)) from None
-    return _document(session, "checkpoint", made.to_text())
+    return _document(session, checkpoint=made.to_text())
 
 
 def show_key(session: State) -> Result:
@@ -73,7 +115,7 @@ def prove_consistency(session: State, given: str) -> Result:
         made = consistency.make(earlier, _new_checkpoint(session), sources)
     except ProofError as problem:
         raise error("UNKNOWN_ERROR", str(problem)) from None
-    return _document(session, "consistency", made.to_text())
+    return _document(session, consistency=made.to_text())
 
 
 def _sources(session: State) -> Sequence[ChainSource]:
@@ -114,8 +156,8 @@ def _new_checkpoint(session: State) -> Checkpoint:
     return session.instance.checkpoints.make()
 
 
-def _document(session: State, name: str, text: str) -> Result:
-    if len(text) > session.instance.settings.max_allowed_packet:
+def _document(session: State, **texts: str) -> Result:
+    if sum(map(len, texts.values())) > session.instance.settings.max_allowed_packet:
         raise error("TOO_LONG_STRING")
-    row: tuple[Stored, ...] = (text,)
-    return Result((ResultColumn(name, _DOCUMENT, False),), iter([row]), status=session.status, ready=True)
+    row: tuple[Stored, ...] = tuple(texts.values())
+    return Result(tuple([ResultColumn(name, _DOCUMENT, False) for name in texts]), iter([row]), status=session.status, ready=True)

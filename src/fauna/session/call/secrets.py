@@ -179,7 +179,7 @@ def _add_current(store: RowStore, table: Table, key: Sequence[Column], given: Se
     """Add what a cluster, which keeps no history, knows of the row: its stored primary key and its current values."""
     selected = [column.physical for column in (*key, *[each for each in table.columns if each.is_encrypted])]
     condition = " AND ".join([f"{column.physical} = ?" for column in key])
-    for stored in list(store.query(f"SELECT {', '.join(selected)} FROM {table.physical} WHERE {condition}", given)):
+    for stored in store.query(table, f"SELECT {', '.join(selected)} FROM {table.physical} WHERE {condition}", given):
         row.keys.add(tuple(stored[: len(key)]))
         row.values += [value for value in stored[len(key) :] if isinstance(value, bytes)]
 

@@ -3,6 +3,7 @@
     fauna.shards_add(n)                   add n shards and spread the slots evenly
     fauna.shards_move('0-99, 200', to)    move these slots to that shard
     fauna.shards_split(shard)             move half of the shard's slots to a new shard
+    fauna.shards_remove(shard)            on a cluster, empty the last shard and remove it
     fauna.shards_status()                 report the progress of resharding
     fauna.shards_stop()                   stop resharding; moved slots stay where they are
     fauna.verify(['table'])               check all stored data, or one table, against the chain
@@ -10,6 +11,8 @@
     fauna.checkpoint()                    sign the heads of all chains, as a JSON document to keep externally
     fauna.checkpoint_key()                return the public key of the signatures
     fauna.proof(block[, shard[, change[, checkpoint]]])   prove that the checkpoint covers the block and the change
+    fauna.block_proof(…)                  the same, and also return the checkpoint
+    fauna.change_proof('position'[, checkpoint])          the same for a change of fauna.changes
     fauna.consistency(checkpoint)         prove that nothing has been rewritten since that checkpoint
 
     fauna.chain_heads([after_us, wait_ms])                the latest block of each shard
@@ -18,6 +21,8 @@
     fauna.shard_file(shard)                               a copy of a shard's file, with which a follower begins
     fauna.backup('/directory'[, full[, 'passphrase file'[, 'key file']]])   add to a backup; full = 1 copies the files again
     fauna.backup_status()                 report the progress of the backup
+    fauna.backup_runs(directory)          list the runs of a backup
+    fauna.commits(limit, …)               list the latest commits (see `commits`)
     fauna.backup_stop()                   stop, leaving the backup as it was
     fauna.archive_status()                report on the server's automatic backup
 
@@ -28,7 +33,11 @@
     fauna.shred('table', key, …)          destroy the keys of a row's ENCRYPTED columns (see secrets)
     fauna.rotate_master_key(['file'])     wrap the keys of ENCRYPTED columns with another master key
 
-The first three start resharding and immediately return the result of shards_status().  backup() also returns immediately; its
+    fauna.create_token('name', 'read' | 'write', seconds)   create an API token of the current account (see tokens)
+    fauna.tokens()                        list API tokens
+    fauna.revoke_token('id')              revoke one
+
+The first four start resharding and immediately return the result of shards_status().  backup() also returns immediately; its
 paths refer to the server's disk.  An argument in brackets may be NULL.
 
 Each procedure requires the global privilege listed in `_PROCEDURES`, or EXECUTE on that procedure.
@@ -51,9 +60,9 @@ from fauna.clock import shown
 from fauna.errors import error, unsupported
 from fauna.resharding import goal
 from fauna.resharding.goal import Goal
-from fauna.resharding.mover import Mover, Progress
+from fauna.resharding.mover import Progress, Resharding
 from fauna.result import Result
-from fauna.session.call import backup, blocks, change_streams, proofs, secrets
+from fauna.session.call import backup, blocks, change_streams, commits, proofs, secrets, tokens
 from fauna.session.privileges.check import must_hold
 from fauna.session.privileges.row_visibility import must_see_all
 from fauna.sqltypes import BIGINT_TYPE, Kind, ResultColumn, Row, SqlType, Stored, varchar
@@ -179,17 +188,28 @@ class _Procedure:
     optional: int = 0
 
 
+def _mover(session: State) -> Resharding:
+    node = session.instance.node
+    return node.mover if node is not None else session.instance.mover
+
+
+def _remove_shard(session: State, shard: int) -> Result:
+    if session.instance.node is None:
+        raise unsupported("removing a shard of an embedded database")
+    return _starts(goal.remove)(session, shard)
+
+
 def _reshards(do: Callable[..., None]) -> Callable[..., Result]:
     def run(session: State, *args: Any) -> Result:
         session.must_be_writable()
-        do(session.instance.mover, *args)
-        return _status(session, session.instance.mover.progress())
+        do(_mover(session), *args)
+        return _status(session, _mover(session).progress())
 
     return run
 
 
 def _starts(make: Callable[..., Goal]) -> Callable[..., Result]:
-    def run(mover: Mover, *args: Any) -> None:
+    def run(mover: Resharding, *args: Any) -> None:
         def goal_of(now: SlotMap) -> Goal:
             return make(now, *args)
 
@@ -216,6 +236,7 @@ _PROCEDURES: Final = {
     "backup": _Procedure("SUPER", (str, int, str, str), backup.start, optional=3),
     "backup_status": _Procedure("SUPER", (), backup.status),
     "archive_status": _Procedure("SUPER", (), backup.archive_status),
+    "backup_runs": _Procedure("SUPER", (str,), backup.runs),
     "backup_stop": _Procedure("SUPER", (), backup.stop),
     "blocks": _Procedure("REPLICATION SLAVE", (int, int, int, int), blocks.blocks),
     "chain_heads": _Procedure("REPLICATION SLAVE", (int, int), blocks.chain_heads, optional=2),
@@ -224,17 +245,24 @@ _PROCEDURES: Final = {
     "consistency": _Procedure("SELECT", (str,), proofs.prove_consistency),
     "prune": _Procedure("DELETE HISTORY", (), _prune),
     "proof": _Procedure("SELECT", (int, int, int, str), proofs.prove, optional=3),
+    "block_proof": _Procedure("SELECT", (int, int, int, str), proofs.prove_block, optional=3),
+    "change_proof": _Procedure("SELECT", (str, str), proofs.prove_change, optional=1),
     "shard_file": _Procedure("REPLICATION SLAVE", (int,), blocks.shard_file),
     "rotate_master_key": _Procedure("SUPER", (str,), secrets.rotate, optional=1),
     "row_keys": _Procedure("REPLICATION SLAVE", (int, int), secrets.row_keys),
     "shards_add": _Procedure("SUPER", (int,), _starts(goal.add)),
     "shards_move": _Procedure("SUPER", (str, int), _starts(goal.move)),
+    "shards_remove": _Procedure("SUPER", (int,), _remove_shard),
     "shards_split": _Procedure("SUPER", (int,), _starts(goal.split)),
-    "shards_status": _Procedure("PROCESS", (), lambda session: _status(session, session.instance.mover.progress())),
-    "shards_stop": _Procedure("SUPER", (), _reshards(Mover.stop)),
+    "shards_status": _Procedure("PROCESS", (), lambda session: _status(session, _mover(session).progress())),
+    "shards_stop": _Procedure("SUPER", (), _reshards(lambda mover: mover.stop())),
     "verify": _Procedure(ON_TABLES, (str,), _verify, optional=1),
     "changes": _Procedure(ON_TABLES, None, change_streams.changes),
+    "commits": _Procedure(ON_TABLES, (int, str, str, str, str, str), commits.commits, optional=5),
     "history": _Procedure(ON_TABLES, None, change_streams.history),
+    "create_token": _Procedure(ANYBODY, (str, str, int), tokens.create),
+    "revoke_token": _Procedure(ANYBODY, (str,), tokens.revoke),
+    "tokens": _Procedure(ANYBODY, (), tokens.listed),
     "shred": _Procedure(ON_TABLES, None, secrets.shred),
 }
 NAMES: Final = frozenset(_PROCEDURES)

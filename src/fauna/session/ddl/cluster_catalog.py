@@ -37,6 +37,10 @@ class ClusterCatalog(Protocol):
         """Load every acknowledged change of definitions and accounts; return whether there was any."""
         ...
 
+    def await_change(self, wait_s: float) -> None:
+        """Wait up to `wait_s` for the next version of the catalog."""
+        ...
+
     def await_definition(self, name: tuple[str, str], wait_s: float, stop: Callable[[], SqlError | None]) -> None:
         """Wait while MariaDB has a newer definition of a `changing` relation than the catalog; then raise error 1412."""
         ...

@@ -103,8 +103,9 @@ def run(session: State, statement: ast.Statement) -> Result:
     affected += skipped
     if plan.fill is not None and len(shards) > 1:
         return _fill_over_shards(session, statement, plan)
+    insert_id = 0
     if plan.fill is not None:
-        affected = _fill(session, transaction, plan)
+        affected, insert_id = _fill(session, transaction, plan)
     if not plan.commits:
         publish()  # only the version changes
     commits = (plan.commits or ends_transaction) and session.transactions.explicit
@@ -113,7 +114,7 @@ def run(session: State, statement: ast.Statement) -> Result:
         session.instance.event_runs.changed()
     _take_over(session, plan)
     info = f"Records: {affected}  Duplicates: {skipped}  Warnings: {context.warnings_count}"
-    result = session.done(affected=affected, info=info if _counts_records(statement) else "")
+    result = session.done(affected=affected, insert_id=insert_id, info=info if _counts_records(statement) else "")
     result.durable = durable
     return result
 
@@ -251,14 +252,14 @@ def _fill_over_shards(session: State, statement: ast.Statement, plan: DdlPlan) -
     session.database = plan.database
     session.scope_changed()
     try:
-        affected = _fill(session, waited(partial(_locked_for_filling, session)), plan)
+        affected, insert_id = _fill(session, waited(partial(_locked_for_filling, session)), plan)
         durable = session.transactions.commit() if session.transactions.explicit else session.transactions.end_statement()
     except BaseException:
         session.transactions.rollback()
         _drop_unfilled(session, statement.table)
         raise
     info = f"Records: {affected}  Duplicates: 0  Warnings: {session.diagnostics.context.warnings_count}"
-    result = session.done(affected=affected, info=info)
+    result = session.done(affected=affected, insert_id=insert_id, info=info)
     result.durable = durable
     return result
 
@@ -297,8 +298,8 @@ def _is_temporary(session: State, name: ast.TableName) -> bool:
     return ((name.schema or session.database or ""), name.name.lower()) in session.temporaries.by_name
 
 
-def _fill(session: State, transaction: Transaction, plan: DdlPlan) -> int:
-    """Run the INSERT of CREATE TABLE … SELECT against the new catalog."""
+def _fill(session: State, transaction: Transaction, plan: DdlPlan) -> tuple[int, int]:
+    """Run the INSERT of CREATE TABLE … SELECT against the new catalog. Return the row count and the insert id."""
     from fauna.sql.bind.inner_locks import inner_locks
     from fauna.sql.bind.insert import InsertBinder
 
@@ -329,7 +330,10 @@ def _fill(session: State, transaction: Transaction, plan: DdlPlan) -> int:
         run = locking_reads.with_parts_locked(session, run, locks, ())
     try:
         with session.hashes.at_once():
-            return session.executor.insert(run, [(insert, ((),))], ()).affected
+            counts = session.executor.insert(run, [(insert, ((),))], ())
+        if counts.generated_id:
+            session.diagnostics.last_insert_id = counts.generated_id
+        return counts.affected, counts.insert_id
     except SqlError as problem:
         # A function has used the table that OR REPLACE has just dropped.
         for table in difference.lost_tables(session.storage.catalog, plan.catalog):

@@ -10,6 +10,7 @@ import re
 import time
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from math import inf
 from typing import Final, NamedTuple
 
 from fauna.catalog.schema import Index, Table
@@ -17,7 +18,7 @@ from fauna.errors import error, unsupported
 from fauna.execute.scatter_gather import Fetched
 from fauna.ir.statements import Statement
 from fauna.parser import ast
-from fauna.plan.distribution import Distribution
+from fauna.plan.distribution import COMPUTED, Distribution
 from fauna.plan.parameters import ShardStatement
 from fauna.plan.plan import Plan
 from fauna.plan.query import QueryPlan
@@ -169,9 +170,13 @@ def analyzed(step: ReadStep, fetched: Sequence[Fetched], rows: int, started: flo
     if isinstance(step, OnOneShard):
         return f"-> Run on shard {step.shard}  {total}" if named else f"-> Run  {total}"
     lines = [f"-> Put together at the query node  {total}"]
-    for each in sorted(fetched, key=lambda one: one.shard):
-        pushed = f", pushed: {each.shows}" if each.shows else ""
-        lines.append(f"    -> Fetch from shard {each.shard}{pushed}  (actual time={each.seconds * 1000:.3f} ms rows={each.rows})")
+    order = list(dict.fromkeys(each.gather.table for each in fetched))
+    for each in sorted(fetched, key=lambda one: (order.index(one.gather.table), one.first_rows or inf, one.shard)):
+        notes = [f"Fetch {each.gather.names} from shard {each.shard}"]
+        notes += [f"pushed: {each.gather.shows}"] if each.gather.shows else []
+        notes += [f"lookup: {shows} ({keys} key{'s' if keys != 1 else ''})" for shows, keys in each.lookups]
+        notes += [f"first {each.first_rows} rows"] if each.first_rows else []
+        lines.append(f"    -> {', '.join(notes)}  (actual time={each.seconds * 1000:.3f} ms rows={each.rows})")
     return "\n".join(lines)
 
 
@@ -332,9 +337,9 @@ def _selects(session: State, source: ShardStatement | None, shard: int, bound: B
 def _steps(session: State, source: ShardStatement | None, shard: int) -> list[Step]:
     if source is None:
         return []
-    params = source.params.build((), session.supply)
+    params = source.params.build((), lambda name: None if name.startswith(COMPUTED) else session.supply(name))
     if session.remote is not None:
-        planned = session.remote.query(f"EXPLAIN QUERY PLAN {source.sql}", params)
+        planned = session.remote.query_plan(source.sql, params)
         return [Step(int(row[0]), int(row[1]), str(row[3]).partition(" VIRTUAL TABLE")[0]) for row in planned]  # type: ignore[arg-type]
     query = session.storage.shards[shard].autocommit_query
     # EXPLAIN alone does not notice new indexes or statistics: neither the connection's schema nor its cached statement would.
@@ -346,7 +351,12 @@ def _steps(session: State, source: ShardStatement | None, shard: int) -> list[St
 def _explained_gather(session: State, placed: GatherFrom, bound: Bound) -> list[Row]:
     gather, shards = placed.gather, placed.shards
     rows = explained(_selects(session, gather.statement, shards[0], bound), _sizes(session))
-    return noted(rows, _where(shards) + (f"; pushed: {gather.shows}" if gather.shows else ""))
+    notes = [_where(shards), *([f"pushed: {gather.shows}"] if gather.shows else [])]
+    if gather.lookups:
+        notes.append(f"possible lookups: {', '.join(dict.fromkeys(lookup.shows for lookup in gather.lookups))}")
+    if gather.first_rows is not None:
+        notes.append("first rows first")
+    return noted(rows, "; ".join(notes))
 
 
 def _where(shards: Sequence[int]) -> str:

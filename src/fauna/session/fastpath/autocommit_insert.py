@@ -39,7 +39,7 @@ def insert_alone(session: State, plan: InsertPlan, args: Sequence[Stored]) -> Re
     if context.insert_id is not None:
         diagnostics.last_insert_id = counts.insert_id = context.insert_id
     diagnostics.row_count = counts.affected
-    session.transactions.end_autocommit_write()
+    session.transactions.end_autocommit_write(durable)
     return Result(None, None, context.warnings_count, session.status, durable).after(counts.affected, counts.insert_id, "")
 
 
@@ -92,7 +92,7 @@ def _insert(session: State, kept: KeyedWrite, rowid: int, row: Sequence[Stored],
     if durable is not None:
         session.diagnostics.row_count = 1
         session.status_counters.changed("INSERT", 1)
-        session.transactions.end_autocommit_write()
+        session.transactions.end_autocommit_write(durable)
     return durable
 
 

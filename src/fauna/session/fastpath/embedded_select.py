@@ -58,7 +58,7 @@ def select_again(session: State, kept: CachedSelect, values: Sequence[Any]) -> l
     if not may_run(session, kept.scope_key, kept.plan.requirements):
         return None
     statement = begin(session, kept.text, (), False, time())
-    context = session.new_context(storing=False)
+    context = session.new_context(storing=False, keeps_warnings=not kept.plan.tables)
     shard = session.storage.shards[SINGLE_SHARD]
     try:
         rows = list(shard.autocommit_query(kept.plan.statement.sql, values, inline=False, watch=session.watch))

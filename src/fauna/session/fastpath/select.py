@@ -85,6 +85,8 @@ def answer(session: State, read: FastPathSelect, packet: bytes) -> Packets | Non
     """Run the cached SELECT; return None, having done nothing, to fall back."""
     if not may_run(session, read.scope_key, read.plan.requirements):
         return None
+    if not read.plan.tables and session.diagnostics.context.listed:  # the general path keeps these warnings
+        return None
     transactions = session.transactions
     transaction = transactions.current if transactions.explicit else None
     if transaction is None or not transaction.is_open:

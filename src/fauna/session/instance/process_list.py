@@ -32,6 +32,7 @@ class Connected(Protocol):
     client: ClientInfo
     database: str | None
     killed: bool
+    routed: Statement | None
     scope: PlanScope
     security: SecurityContext
     statement: Statement
@@ -46,10 +47,15 @@ class Connected(Protocol):
     def close(self) -> None: ...
 
 
+def _current(session: Connected) -> Statement:
+    """Return the statement that a query node is passing through, or else the session's own latest one."""
+    return session.routed or session.statement
+
+
 def shown_text(session: Connected, catalog: Catalog) -> str | None:
     """Return the text of a session's statement without its secrets.  Safe to call from any thread."""
     names = secret_names(catalog, list(session.temporaries.by_name.values()))
-    return without_secrets(session.statement.text, session.scope.flags, names) or None
+    return without_secrets(_current(session).text, session.scope.flags, names) or None
 
 
 class Sessions:
@@ -161,10 +167,10 @@ class Sessions:
                 s.client.user,
                 s.client.host,
                 s.database,
-                "Query" if s.statement.runs else "Sleep",
-                int(now - s.statement.started_s),
+                "Query" if _current(s).runs else "Sleep",
+                int(now - _current(s).started_s),
                 "",
-                shown_text(s, catalog) if s.statement.runs else None,
+                shown_text(s, catalog) if _current(s).runs else None,
             )
             for s in list(self._by_id.values())
         ]

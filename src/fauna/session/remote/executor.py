@@ -3,24 +3,26 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Sequence
+from contextlib import closing
+from functools import partial
+from itertools import chain
 from typing import TYPE_CHECKING, Final, TypeVar, cast
 
-from fauna.catalog.placement import SINGLE_SHARD
 from fauna.catalog.schema import Table
 from fauna.errors import SqlError, unsupported
+from fauna.execute import scatter_gather
 from fauna.execute.bulk_insert import BulkRows
 from fauna.execute.executor import Executor, Locking, RowsMoved
 from fauna.execute.run import Args, Counts, Run
 from fauna.plan.parameters import ShardStatement
-from fauna.plan.steps import ReadStep, WriteOnShards
+from fauna.plan.steps import GatherAndFinish, OnOneShard, ReadStep, WriteOnShards
 from fauna.plan.writing import ChangePlan, DeletePlan, InsertPlan, UpdatePlan
-from fauna.rowstore.store import RowStore
-from fauna.rowstore.table_names import names_tables
-from fauna.shard.shard import Rows, TableAccess, Transaction
+from fauna.rowstore.store import RowStore, StoreTransaction
+from fauna.rowstore.table_names import calls_routines, names_tables
+from fauna.shard.shard import Params, Rows, TableAccess, Transaction
 from fauna.sqltypes import MustMove
 
 if TYPE_CHECKING:
-    from fauna.rowstore.statements import Transaction as RemoteTransaction
     from fauna.session.state import State
 
 _RESTARTS_MAX: Final = 5
@@ -43,12 +45,20 @@ class RemoteRows:
         session = self._session
         if inline and names_tables(statement.sql):
             raise MustMove
-        params = statement.params.build(args, session.supply)
         if inline:
+            params = statement.params.build(args, session.supply)
             return session.instance.means.without_tables.query(statement.sql, params, inline=True, watch=session.watch)
-        if transaction is not None:
-            return transaction.reader(SINGLE_SHARD).query(statement.sql, params, reads, inline=False)
-        return self._restarting(lambda: self._store.query(statement.sql, params))
+        run = partial(self._read, cast("StoreTransaction | None", transaction), step, statement, args, reads)
+        return run() if transaction is not None else self._restarting(run)
+
+    def _read(
+        self, transaction: StoreTransaction | None, step: ReadStep, statement: ShardStatement, args: Args,
+        reads: Sequence[TableAccess],
+    ) -> Rows:  # fmt: skip
+        with self._store.reading(transaction, None if calls_routines(statement.sql) else _shards_of(step)) as reading:
+            return self._rows(
+                step, statement, args, lambda shard, sql, params: reading.reader(shard).query(sql, params, reads, inline=False)
+            )
 
     def lock_and_read(
         self, transaction: Transaction, step: ReadStep, statement: ShardStatement, args: Args,
@@ -56,8 +66,24 @@ class RemoteRows:
     ) -> Rows:  # fmt: skip
         if locking.inline:
             raise MustMove
-        params, writer = statement.params.build(args, self._session.supply), transaction.writer(SINGLE_SHARD)
-        return writer.lock_query(statement.sql, params, reads, match=locking.match, inline=False, shared=locking.shared)
+
+        def read(shard: int, sql: str, params: Params) -> Rows:
+            writer = transaction.writer(shard)
+            return writer.lock_query(sql, params, reads, match=locking.match, inline=False, shared=locking.shared)
+
+        return self._rows(step, statement, args, read)
+
+    def _rows(self, step: ReadStep, statement: ShardStatement, args: Args, read: scatter_gather.Read) -> Rows:
+        """Return the whole result.  The shards are read in turn, because they share the session's SQLite connection."""
+        from fauna.rowstore.statements import buffered  # a standalone server never needs that module
+
+        session = self._session
+        if isinstance(step, OnOneShard):
+            return read(step.shard, statement.sql, statement.params.build(args, session.supply))
+        context = session.diagnostics.context
+        run = scatter_gather.Run(read, args, session.supply, context, session.watch, True, session.statement.noted)
+        with closing(scatter_gather.rows_of(session.instance.means, step, run)) as rows:
+            return buffered(chain.from_iterable(iter(partial(rows.fetch, scatter_gather.BATCH_ROWS), [])))
 
     def read_past(self, step: ReadStep, statement: ShardStatement, args: Args, *, inline: bool) -> Rows:
         raise unsupported("FOR SYSTEM_TIME on a cluster")
@@ -69,7 +95,7 @@ class RemoteRows:
 
     def insert(self, run: Run, plans: Sequence[tuple[InsertPlan, Iterable[Args]]], tail: Args) -> Counts:
         is_repeatable = all(isinstance(rows, (list, tuple, BulkRows)) for _, rows in plans)  # unlike a client's file
-        transaction = cast("RemoteTransaction", run.transaction)
+        transaction = cast(StoreTransaction, run.transaction)
         outer, transaction.batches_inserts = transaction.batches_inserts, not any(_reads_between_rows(each) for each, _ in plans)
         try:
             return self._writing(run, [plans[0][0].table], lambda: self._writes.insert(run, plans, tail), is_repeatable)
@@ -83,24 +109,25 @@ class RemoteRows:
     def _writing(self, run: Run, tables: Sequence[Table], write: Callable[[], Counts], is_repeatable: bool) -> Counts:
         if run.inline:
             raise MustMove
-        transaction = cast("RemoteTransaction", run.transaction)
-        outer, transaction.targets = transaction.targets, [table.physical for table in tables]
-        run.reserve_ids = transaction.reserve_ids
-        try:
-            return self._restarting(write) if is_repeatable else write()
-        finally:
-            transaction.targets = outer
+        transaction = cast(StoreTransaction, run.transaction)
+        run.reserve_ids, run.next_row_id = transaction.reserve_ids, transaction.next_row_id
+
+        def write_all() -> Counts:
+            with transaction.writing_to([table.physical for table in tables]):
+                return write()
+
+        return self._restarting(write_all) if is_repeatable else write_all()
 
     def _restarting(self, run: Callable[[], _Found]) -> _Found:
         """Have the session repeat an autocommit statement that a deadlock or a failover has rolled back."""
-        transactions, server = self._session.transactions, self._store.server
+        transactions, store = self._session.transactions, self._store
         if transactions.explicit or transactions.within:
             return run()
-        aborts, restarts, self._restarts = server.aborts, self._restarts, 0
+        aborts, restarts, self._restarts = store.aborts, self._restarts, 0
         try:
             return run()
         except SqlError as problem:
-            if server.aborts == aborts or restarts >= _RESTARTS_MAX or problem.errno != 1213:
+            if store.aborts == aborts or restarts >= _RESTARTS_MAX or problem.errno != 1213:
                 raise
             self._restarts = restarts + 1
             raise RowsMoved from None
@@ -109,6 +136,10 @@ class RemoteRows:
         return None
 
     packets = packet_source = write_row = insert_alone = insert_stored = _no_fast_path
+
+
+def _shards_of(step: OnOneShard | GatherAndFinish) -> set[int]:
+    return {step.shard} if isinstance(step, OnOneShard) else {shard for each in step.gathers for shard in each.shards}
 
 
 def _reads_between_rows(plan: InsertPlan) -> bool:

@@ -5,11 +5,25 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from typing import Any, Protocol
 
+from fauna.resharding.mover import Resharding
+from fauna.rowstore.server import RawRow
 from fauna.rowstore.store import RowStore
+from fauna.sql.fauna_schema import ShardFacts
 
 
 class QueryNode(Protocol):
     """A query node, as `Instance.node`. Methods that reach other nodes block, so they are called in worker threads."""
+
+    @property
+    def mover(self) -> Resharding: ...
+
+    def ask_shard(self, shard: int, query: str) -> Sequence[RawRow]:
+        """Run a query on a shard's primary, outside any session.  A shard that is down returns no rows, without a wait."""
+        ...
+
+    def shard_facts(self, shard: int) -> ShardFacts:
+        """Return a shard's figures for `fauna.shards`."""
+        ...
 
     def open_store(self, session: Any) -> RowStore:
         """Return the row store of a new `State`, whose module imports this one."""

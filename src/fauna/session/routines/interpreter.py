@@ -15,7 +15,7 @@ from fauna.session.privileges.masked_values import must_hold_no_mask
 from fauna.session.routines import rows, signals
 from fauna.session.routines.anchors import column_type
 from fauna.session.routines.conditions import Caught, handler_for, of_error, of_warning
-from fauna.session.routines.cursors import OpenCursor
+from fauna.session.routines.cursors import OpenCursor, read_to_end
 from fauna.session.routines.execution_context import ExecutionContext, exchange, inside
 from fauna.session.routines.expression_warnings import ExpressionWarnings
 from fauna.session.routines.frame import Frame, Handling, Value
@@ -168,6 +168,11 @@ class Running:
         return not self._frames
 
     # ── conditions ──
+
+    @property
+    def has_handlers(self) -> bool:
+        """Return whether a handler is declared around the current instruction, in its routine or in a calling one."""
+        return any(frame.code.instructions[frame.at].handlers is not None for frame in self._frames)
 
     def _handled(self, problem: BaseException) -> Frame:
         """Return the frame whose handler catches the problem; raise it if there is none."""
@@ -329,6 +334,8 @@ def _run(run: Running, frame: Frame, it: code.Run) -> int | Result | None:
         if run.within:
             result.close()
             raise error("SP_NO_RETSET", run.within)
+        if not result.ready and result.packets is None and result.source is None and run.has_handlers:
+            result.rows = read_to_end(result)  # a failure in a late row must reach the handler
         frame.inner = result.then
     if not diagnostics.context.warnings_count:
         if it.keeps_warnings:

@@ -104,7 +104,7 @@ def _row_number(warning: Warning_) -> int:
 
 def diagnosed(session: State, number: Stored, it: Diagnose) -> Iterator[tuple[Target, Value]]:
     """Yield the target and value of each GET DIAGNOSTICS item."""
-    warnings = session.diagnostics.context.warnings
+    warnings = session.diagnostics.context.listed
     if it.number is None:
         found: dict[str, tuple[SqlType, Any]] = {
             "NUMBER": (UBIGINT_TYPE, len(warnings)), "ROW_COUNT": (BIGINT_TYPE, session.diagnostics.row_count),

@@ -167,7 +167,7 @@ def _as(wanted: SqlType, given: tuple[SqlType, Stored] | Absent) -> tuple[SqlTyp
 
 
 def _one_by_one(session: State, planned: list[tuple[Plan, Args]]) -> Result:
-    transaction = run_plans.writable(session)
+    transaction = run_plans.writable(session, planned[0][0])
     session.executor.lock(transaction, WriteOnShards(range(session.scope.slots.shards)))
     context = session.new_context(storing=True)
     for plan in {id(plan): plan for plan, _ in planned}.values():

@@ -29,7 +29,7 @@ from fauna.session.ddl import run_ddl
 from fauna.session.evaluation import evaluate, evaluate_all
 from fauna.session.events.schedule import define_event
 from fauna.session.explain import table
-from fauna.session.privileges import required, required_show
+from fauna.session.privileges import read_scope, required, required_show
 from fauna.session.privileges.check import must_hold
 from fauna.session.privileges.clauses import with_clauses
 from fauna.session.privileges.required import RequiredPrivileges, checked_when_run, nothing, on_server
@@ -43,6 +43,8 @@ from fauna.sqltypes import MustMove
 
 # Statements whose parameters are substituted: they inspect their expressions, and are too rare to need reusable plans.
 _FILLED = (*DDL_STATEMENTS, ast.Show, ast.Explain)
+# Statements that keep the last statement's warnings, unless an expression of theirs reads a table.
+_WITHOUT_TABLES = (ast.SetStatement, ast.Do)
 Run = Callable[[State, Any], Result | LocalInfile]
 
 
@@ -73,6 +75,8 @@ def run(session: State, statement: ast.Statement) -> Result | LocalInfile:
     kind = KINDS.get(type(statement))
     if kind is None:
         raise unsupported(type(statement).__name__)
+    if session.client.read_scope:
+        read_scope.must_allow_in_session(statement)
     if session.remote is not None:
         must_run_on_cluster(statement)
     if kind.long and running.inline:
@@ -82,7 +86,7 @@ def run(session: State, statement: ast.Statement) -> Result | LocalInfile:
     if kind.writes:
         session.must_be_writable()
     if kind.again:
-        session.new_context(storing=False)
+        session.new_context(storing=False, keeps_warnings=isinstance(statement, _WITHOUT_TABLES))
     if session.security.granted_privileges is not None:
         must_hold(session, tuple(kind.requirements(session, statement)))
     if kind.writes and table_access.is_restricted(session):

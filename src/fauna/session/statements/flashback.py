@@ -2,6 +2,8 @@
 
     FLASHBACK TABLE t TO TIMESTAMP '…'        restores the table's rows as of that time
     FLASHBACK TRANSACTION 'name'              restores the rows that the transaction changed
+    … DRY RUN [LIMIT n]                       returns the diff, the conflicts and a digest, and rolls back
+    … EXPECT 'digest'                         fails with error 1020 unless the diff is still that of the dry run
 
 Foreign key actions do not fire while rows are restored; afterwards every row must have its parent.  A transaction is undone
 only if none of its rows has changed since: otherwise error 1020 names the changed rows, and nothing is restored.
@@ -12,7 +14,8 @@ that contains DDL.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import closing
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Final
 
@@ -24,9 +27,9 @@ from fauna.catalog.schema import Table, is_reserved
 from fauna.catalog.sqlite.encrypted_columns import key_columns
 from fauna.catalog.sqlite.row_versions import SCHEMA as VERSIONS
 from fauna.catalog.sqlite.row_versions import Layout
-from fauna.chain.encoding import DELETE, INSERT, UPDATE, Change, encode_row
+from fauna.chain.encoding import DELETE, INSERT, UPDATE, Change
 from fauna.clock import shown
-from fauna.errors import error, unsupported
+from fauna.errors import SqlError, error, unsupported
 from fauna.execute.engine import COMPILER
 from fauna.parser import ast
 from fauna.parser.privilege_words import DECRYPT
@@ -37,6 +40,7 @@ from fauna.session.ddl import cross_shard_keys
 from fauna.session.evaluation import evaluate
 from fauna.session.privileges.check import must_hold
 from fauna.session.privileges.row_visibility import must_read_past, must_see_all
+from fauna.session.statements.flashback_preview import COLUMNS, LISTED, Difference, Preview, encoded
 from fauna.shard.shard import Params, Transaction
 from fauna.sql.distribute.place import found_place, spread_keys, spread_of
 from fauna.sqltypes import MustWait, Stored
@@ -55,9 +59,9 @@ def table(session: State, statement: ast.FlashbackTable) -> Result:
     if text is None:
         raise error("WRONG_SYSTEM_TIME", str(evaluate(session, statement.moment)[1]), "expected a date and time")
     time_us = microseconds(str(text), session.zone())
-    transaction = _begin(session)
+    transaction = _begin(session, statement.mode)
     try:
-        return _table(session, transaction, statement.table, time_us)
+        return _table(session, transaction, statement.table, time_us, statement.mode)
     except MustWait:
         transaction.retreat()
         raise
@@ -70,10 +74,12 @@ def _as_datetime(moment: ast.Expr) -> ast.Expr:
     return ast.Cast(moment, ast.TypeName("DATETIME", 6))
 
 
-def _begin(session: State) -> Transaction:
+def _begin(session: State, mode: ast.FlashbackMode) -> Transaction:
     """Commit the open transaction, as DDL does, and return a new one that holds every shard's write lock."""
     session.transactions.must_be_ordinary()
     if session.transactions.explicit:
+        if mode.dry_run:
+            raise SqlError(1179, "25000", "FLASHBACK … DRY RUN cannot run in a transaction; commit or roll back first")
         ended = session.transactions.commit()
         if ended is not None:
             ended.wait()
@@ -88,7 +94,20 @@ def _past(session: State) -> Past:
     return session.instance.past
 
 
-def _end(session: State, changes: int) -> Result:
+def _previewed(mode: ast.FlashbackMode, differences: Iterable[Difference]) -> Preview | None:
+    """Return the preview of a dry run. Otherwise check the digest, if one is expected."""
+    if mode.dry_run:
+        return Preview(differences, LISTED if mode.limit is None else min(mode.limit, _CHANGES_MAX))
+    if mode.digest is not None and Preview(differences).digest != mode.digest:
+        raise SqlError(1020, "HY000", "Record has changed since the dry run that gave this digest; repeat the dry run")
+    return None
+
+
+def _end(session: State, changes: int, preview: Preview | None) -> Result:
+    """Commit, or for a dry run roll back: it has restored the rows only to check the constraints."""
+    if preview is not None:
+        session.transactions.rollback()
+        return Result(COLUMNS, iter(preview.rows()), status=session.status, ready=True)
     if session.statement.note is not None:
         hooks.sealed(session)
     durable = session.transactions.end_statement()
@@ -100,7 +119,7 @@ def _end(session: State, changes: int) -> Result:
 # ── FLASHBACK TABLE ──
 
 
-def _table(session: State, transaction: Transaction, name: ast.TableName, time_us: int) -> Result:
+def _table(session: State, transaction: Transaction, name: ast.TableName, time_us: int, mode: ast.FlashbackMode) -> Result:
     storage = session.storage
     schema = name.schema or session.database
     if schema is None:
@@ -124,13 +143,14 @@ def _table(session: State, transaction: Transaction, name: ast.TableName, time_u
     if catalog.slots.owners != storage.catalog.slots.owners and spread_of(storage.catalog, now):
         raise unsupported(f"FLASHBACK TABLE to a time before rows of {schema}.{name.name} moved to other shards")
     layout = _layout(past.layouts(then.id), time_us)
+    preview = _previewed(mode, _differences(session, transaction, now, layout, time_us) if layout is not None else ())
     changes = 0
     for shard in range(len(storage.shards)):
         if layout is not None:
             changes += transaction.writer(shard).exchange(_back(now, layout, time_us), [now.physical])
     past.check_kept(then.id, time_us)  # again, now that the versions have been read
     _check(session, transaction, [now])
-    return _end(session, changes)
+    return _end(session, changes, preview)
 
 
 def _must_own_past(session: State, then: Table, now: Table) -> None:
@@ -159,12 +179,44 @@ def _layout(layouts: Sequence[Layout], time_us: int) -> Layout | None:
     return next((each for each in layouts if each.row_start <= time_us < each.row_end), None)
 
 
+def _matching(table: Table, layout: Layout, time_us: int) -> tuple[str, str, str]:
+    """Return the row id's column, and the conditions that version `v` is row `t` at that time and that it is unchanged."""
+    key = table.rowid_column.physical if table.rowid_column is not None else "_rowid"
+    valid = f"v.row_start <= {time_us} AND v.row_end > {time_us} AND v.{key} = t.{key}"
+    return key, valid, " AND ".join([f"v.{column} IS t.{column} COLLATE BINARY" for column in layout.columns])
+
+
+def _differences(session: State, transaction: Transaction, table: Table, layout: Layout, time_us: int) -> Iterator[Difference]:
+    """Yield the rows that `_back` changes, in an order that depends only on the data."""
+    versions, name, columns = f"{VERSIONS}.{layout.table}", table.physical, layout.columns
+    key, valid, same = _matching(table, layout, time_us)
+    now, then = (", ".join([f"{alias}.{column}" for column in columns]) for alias in "tv")
+    queries = (
+        f"SELECT {now}, {then} FROM {name} AS t LEFT JOIN {versions} AS v ON {valid} WHERE NOT ({same}) ORDER BY t.{key}",
+        f"SELECT {now}, {then} FROM {versions} AS v LEFT JOIN {name} AS t ON t.{key} = v.{key} "
+        f"WHERE v.row_start <= {time_us} AND v.row_end > {time_us} AND t.{key} IS NULL ORDER BY v.{key}",
+    )
+    at = columns.index(key)
+    for shard in _distinct_shards(session, table):
+        for sql in queries:
+            with closing(transaction.writer(shard).query(sql, (), (), inline=False)) as rows:
+                for row in rows:
+                    halves = [half if half[at] is not None else None for half in (row[: len(columns)], row[len(columns) :])]
+                    row_id = (halves[0] or halves[1] or row)[at]
+                    assert isinstance(row_id, int)
+                    current, restored = map(encoded, halves)
+                    yield Difference(table, columns, row_id, current, restored, current)
+
+
+def _distinct_shards(session: State, table: Table) -> range:
+    """Return the shards that together hold each row of the table once."""
+    return range(1 if placement_of(table).kind == "BROADCAST" else len(session.storage.shards))
+
+
 def _back(table: Table, layout: Layout, time_us: int) -> list[tuple[str, Params]]:
     """Return the SQL that deletes added or changed rows and then inserts the missing ones."""
     versions, name = f"{VERSIONS}.{layout.table}", table.physical
-    key = table.rowid_column.physical if table.rowid_column is not None else "_rowid"
-    valid = f"v.row_start <= {time_us} AND v.row_end > {time_us} AND v.{key} = t.{key}"
-    same = " AND ".join([f"v.{column} IS t.{column} COLLATE BINARY" for column in layout.columns])
+    key, valid, same = _matching(table, layout, time_us)
     written = [column for column in layout.columns if column not in _computed(table)]
     columns = ", ".join(written)
     given = ", ".join(f"v.{column}" for column in written)
@@ -198,15 +250,19 @@ class _Undo:
 
 
 def transaction(session: State, statement: ast.FlashbackTransaction) -> Result:
-    own = _begin(session)
+    own = _begin(session, statement.mode)
     try:
         undone = _undone(session, statement.name)
         for table in {undo.table.id: undo.table for undo in undone}.values():
             must_hold(session, [RequiredPrivilege(privilege, table.schema, table.name) for privilege in ANY_OF_ROWS])
         must_see_all(session, [undo.table for undo in undone], "FLASHBACK")
-        conflicts = [undo for undo in undone if _row(own, undo) != _encoded(undo.expected)]
-        if conflicts:
+        conflicts = [undo for undo in undone if _row(own, undo) != encoded(undo.expected)]
+        if conflicts and not statement.mode.dry_run:
             raise error("ROWS_HAVE_CHANGED", statement.name, _named(session, conflicts))
+        distinct = (undo for undo in reversed(undone) if undo.shard in _distinct_shards(session, undo.table))
+        preview = _previewed(statement.mode, (_difference(own, undo) for undo in distinct))
+        if conflicts:
+            return _end(session, 0, preview)
         for shard in sorted({undo.shard for undo in undone}):
             here = [undo for undo in undone if undo.shard == shard]
             tables = {undo.table.physical for undo in here}
@@ -218,7 +274,11 @@ def transaction(session: State, statement: ast.FlashbackTransaction) -> Result:
     except BaseException:
         session.transactions.rollback()
         raise
-    return _end(session, len(undone))
+    return _end(session, len(undone), preview)
+
+
+def _difference(transaction: Transaction, undo: _Undo) -> Difference:
+    return Difference(undo.table, undo.columns, undo.key, _row(transaction, undo), encoded(undo.wanted), encoded(undo.expected))
 
 
 def _undone(session: State, name: str) -> list[_Undo]:
@@ -277,11 +337,7 @@ def _row(transaction: Transaction, undo: _Undo) -> bytes:
     columns = ", ".join(undo.columns)
     sql = f"SELECT {columns} FROM {undo.table.physical} WHERE _rowid_ = ?1"
     rows = transaction.writer(undo.shard).query(sql, (undo.key,), (), inline=False).fetch(1)
-    return _encoded(rows[0]) if rows else b""
-
-
-def _encoded(row: Sequence[Stored] | None) -> bytes:
-    return encode_row(row) if row is not None else b""
+    return encoded(rows[0]) if rows else b""
 
 
 def _removals(undone: Sequence[_Undo]) -> Iterator[tuple[str, Params]]:

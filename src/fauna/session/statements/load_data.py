@@ -23,6 +23,7 @@ from fauna.session.binding import bind, bind_context
 from fauna.session.failures import failed
 from fauna.session.fastpath.bulk_insert import stored_fields
 from fauna.session.statements.loaded_values import ColumnField, variable_reader, variable_type
+from fauna.shard.engine_errors import NoSuchObject
 from fauna.shard.postponed import Postponed
 from fauna.shard.shard import Transaction
 from fauna.sql.bind.context import SlotTypes
@@ -150,13 +151,11 @@ class _Load:
         session, replacing = self.session, self.insert.replace
         session.statement.inline = False  # the file arrives in a thread that may wait
         try:
-            plan = bind(session, self.insert, self._types())
-            assert isinstance(plan, InsertPlan)
-            plan = replace(plan, ignore=not replacing)
+            plan = self._plan()
             if session.security.audited:
                 hooks.planned(session, plan)
             pieces = self._hashed_ahead(plan, pieces) if plan.requirements.hashes else pieces
-            transaction = _locked(session, plan)
+            plan, transaction = self._locked_with_current(plan)
             context = session.new_context(storing=True)
             context.strict = context.null_fails = context.strict and replacing
             self._warn(plan, context)
@@ -178,11 +177,29 @@ class _Load:
             deleted, skipped = (counts.duplicates, 0) if replacing else (0, counts.duplicates)
             info = f"Records: {counts.records}  Deleted: {deleted}  Skipped: {skipped}  Warnings: {context.warnings_count}"
             return run_plans.finished(session, counts, info, None)
+        except NoSuchObject:  # other statements are planned again, but the file cannot be read twice
+            raise failed(session, error("TABLE_DEF_CHANGED")) from None
         except BaseException as problem:  # noqa: BLE001
             raise failed(session, problem) from None
         finally:
             if session.statement.note is not None:
                 hooks.ended(session)
+
+    def _plan(self) -> InsertPlan:
+        plan = bind(self.session, self.insert, self._types())
+        assert isinstance(plan, InsertPlan)
+        return replace(plan, ignore=not self.insert.replace)
+
+    def _locked_with_current(self, plan: InsertPlan) -> tuple[InsertPlan, Transaction]:
+        """Take the write locks, and plan again under them if DDL on other tables has outdated the plan."""
+        session = self.session
+        try:
+            return plan, _locked(session, plan)
+        except NoSuchObject:
+            if loaded_table(bind_context(session, SlotTypes()), self.statement.table) != self.table:
+                raise
+        plan = self._plan()
+        return plan, _locked(session, plan)
 
     def _hashed_ahead(self, plan: InsertPlan, pieces: Iterator[bytes]) -> Iterator[bytes]:
         """Hash the passwords at the start of the file before the table is locked, and return the whole file."""

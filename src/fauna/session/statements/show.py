@@ -72,7 +72,7 @@ def _of_tables(columns: tuple[ResultColumn, ...]) -> tuple[ResultColumn, ...]:
 
 
 def _show_warnings(session: State, statement: ast.Show) -> Result:
-    wanted = [w for w in session.diagnostics.context.warnings if statement.what.endswith("WARNINGS") or w.level == "Error"]
+    wanted = [w for w in session.diagnostics.context.listed if statement.what.endswith("WARNINGS") or w.level == "Error"]
     if statement.what.startswith("COUNT"):
         column = ResultColumn(
             f"@@session.{'warning' if statement.what.endswith('WARNINGS') else 'error'}_count",

@@ -110,7 +110,7 @@ def _admin_rows_on_cluster(remote: RowStore, action: str, label: str, verb: str,
     if table.temporary:
         yield (label, verb, "status", "OK")
         return
-    for row in remote.run(f"{action} TABLE {quote_name(table.schema)}.{quote_name(table.name)}").rows:
+    for row in remote.maintain(f"{action} TABLE {quote_name(table.schema)}.{quote_name(table.name)}"):
         yield tuple([(cell or b"").decode("utf-8", "replace") for cell in row])
 
 

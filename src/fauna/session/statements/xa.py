@@ -37,6 +37,7 @@ class XaTransactions(Transactions):
     def __init__(self, ordinary: Transactions, xids: Xids, own: Own) -> None:
         super().__init__(ordinary._storage, ordinary._user, ordinary._variables, ordinary._watch, ordinary._ended)
         self._ordinary = ordinary
+        self.last_commit = ordinary.last_commit
         self._xids = xids
         self._name: InUse = xids.use(own.xid)
         self._preparing: Ticket | None = None
@@ -86,9 +87,9 @@ class XaTransactions(Transactions):
         self._must_be_active()
         return super().for_locking()
 
-    def for_writing(self) -> Transaction:
+    def for_writing(self, *, temporary: bool = False) -> Transaction:
         self._must_be_active()
-        return super().for_writing()
+        return super().for_writing(temporary=temporary)
 
     def savepoint(self, name: str) -> None:
         if self.own.state is XaState.ROLLBACK_ONLY:
@@ -267,6 +268,7 @@ def _ended(session: State, ending: Ending, xid: Xid, own: Own | None, *, commit:
         if ending is Ending.FAILED:
             assert own is not None
             raise error(own.reason)
+    session.transactions.last_commit.note(durable)
     result = session.done()
     result.durable = durable
     return result

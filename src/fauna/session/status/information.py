@@ -55,7 +55,7 @@ def info_context(session: State) -> InfoContext:
         session.security.effective,
         session.database,
         _Statistics(session, subject, facts),
-        session.variables.rows,
+        partial(_variables, session),
         partial(status_rows, session),
         lambda: (),
         partial(_processes, session, only_of if lacks(session, RequiredPrivilege("PROCESS")) else None),
@@ -120,7 +120,8 @@ def fauna_rows(name: str, session: State) -> str:
         return "[]"
     if name == "follower":
         return json.dumps(list(follower_status.rows(instance.follower.status())) if instance.follower is not None else [])
-    return json.dumps(list(fauna_schema.shards(instance.storage.catalog.slots, partial(_shard_facts, instance))))
+    facts = instance.node.shard_facts if instance.node is not None else partial(_shard_facts, instance)
+    return json.dumps(list(fauna_schema.shards(instance.storage.catalog.slots, facts)))
 
 
 def _settled(session: State) -> str:
@@ -207,3 +208,8 @@ def _next_auto_increment(session: State, facts: TableFacts | None, table: Table)
     kept = "SELECT next FROM auto_increment WHERE table_id = ?1"
     found = [int(each) for read in readers_of(session, table) for (each,) in read(kept, (table.id,))]
     return max(found, default=1)
+
+
+def _variables(session: State, scope: str | None) -> list[tuple[str, str]]:
+    last_commit = session.transactions.last_commit.name() or ""
+    return [(name, last_commit if name == "last_commit" else value) for name, value in session.variables.rows(scope)]

@@ -6,11 +6,13 @@ import time
 from collections.abc import Hashable, Mapping
 from dataclasses import replace
 from datetime import UTC, datetime
+from functools import partial
 from typing import TYPE_CHECKING
 
 from fauna.catalog.literals import quote_name
 from fauna.catalog.schema import Catalog, Table
 from fauna.session.instance.process_list import Connected, shown_text
+from fauna.session.remote.open_transactions import on_primaries
 from fauna.shard.lock_report import LockWait
 from fauna.shard.shard import Transaction
 from fauna.sql.convert.timestamp import zone
@@ -23,6 +25,10 @@ if TYPE_CHECKING:
 
 def open_transactions(session: State) -> list[OpenTransaction]:
     """List the open transactions of all clients."""
+    return list(on_primaries(session, partial(_time, session))) if session.remote is not None else _in_this_process(session)
+
+
+def _in_this_process(session: State) -> list[OpenTransaction]:
     found = _running(session)
     numbers = {transaction.lock_owner: each.transactions.opened.number for each, transaction in found}
     return [_described(session, each, transaction, numbers) for each, transaction in found]
@@ -98,7 +104,7 @@ def with_waits(session: State, processes: list[Process]) -> list[Process]:
         return processes
     states: dict[int, str] = {}
     waiting: dict[int, str | None] = {}
-    listed = open_transactions(session)
+    listed = _in_this_process(session)
     connections = {each.number: each.connection for each in listed}
     for each in listed:
         for holder in each.wanted.holders if each.wanted is not None else ():

@@ -23,7 +23,7 @@ _PARSE_ERROR: Final = 1064
 
 def observe(session: State, statement: Statement, count: int) -> None:
     """Time a statement or a batch; see `lifecycle.OBSERVERS`. The server's own sessions are left out."""
-    if session.client.account is None:
+    if session.client.account is None and not session.client.timed:
         return
     if statement.is_unsent:
         session.untimed = statement

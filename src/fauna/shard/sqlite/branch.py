@@ -237,6 +237,8 @@ class SqliteBranch:
     def pause(self) -> None:
         """Let others write until the client's next statement."""
         work, rows, results = self.work, self.rows, self.results
+        if self.snapshot.retired and not self.snapshot.bodies:
+            self.snapshot.release_retired()
         if not work.locked or not self.pausable:
             return
         if results.streams and work.has_room_for_many and not rows.keeps_lock:
@@ -301,8 +303,9 @@ class SqliteBranch:
         # A transaction of one statement reads everything again, so its reads need not stay valid.
         if (self.reads_lock or not self.pausable and not self.terms.alone) and snapshot.reads and snapshot.reader is None:
             snapshot.open_all()  # no other commit is possible now, so the reads are still valid
+        self.results.detach_from(self._shard.writer.handle)
         work.undo_statement()
-        work.locked = False
+        work.unlock()
         snapshot.mixed = None
         rows.unbar()
         # Release the lock first, so that others do not queue behind a transaction that is itself waiting.
@@ -360,9 +363,11 @@ class SqliteBranch:
         if reader is not None:
             reader.renew_cursor()
         streams, results.streams = results.streams, []  # they cannot be detached in the middle of a read
+        self.snapshot.bodies += 1
         try:
             yield
         finally:
+            self.snapshot.bodies -= 1
             results.streams = [*streams, *results.streams]
 
     def end_statement(self, *, keep: bool) -> None:
@@ -545,7 +550,7 @@ def _let_go(branch: SqliteBranch) -> None:
     if branch.waiting.ticket is not None:
         branch.waiting.give_up()
     if work.locked:
-        work.locked = False
+        work.unlock()
         rows.locks.release_all(rows.owner)
         branch._shard.queue.release()
     else:

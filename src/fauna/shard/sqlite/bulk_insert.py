@@ -14,7 +14,7 @@ import apsw
 from fauna import native
 from fauna.chain.encoding import INSERT, text
 from fauna.shard.shard import Into, Params
-from fauna.shard.sqlite.errors import translate
+from fauna.shard.sqlite.errors import has_ended, translate
 
 if TYPE_CHECKING:
     from fauna.shard.sqlite.branch import SqliteBranch
@@ -27,9 +27,13 @@ _CLASSES: Final = {"ANY": 0, "INTEGER": 1, "REAL": 2, "TEXT": 3, "BLOB": 4}
 
 
 class BulkInserter:
-    """A bulk insert into one table. `last_rowid` is the rowid of the latest row."""
+    """A bulk insert into one table. `last_rowid` is the rowid of the latest row.
 
-    __slots__ = ("_branch", "_connection", "_insert", "_is_sealed", "_table", "last_rowid")
+    The source of the rows can release the write lock, for example to wait for a row. The writer's connection then belongs to
+    another thread, so the transaction closes the inserter before it releases the lock.
+    """
+
+    __slots__ = ("_branch", "_connection", "_insert", "_is_sealed", "_table", "is_open", "last_rowid")
 
     def __init__(self, branch: SqliteBranch, table: str, insert: Any, *, is_sealed: bool) -> None:
         """Wrap a `library.Insert`."""
@@ -39,6 +43,8 @@ class BulkInserter:
         self._is_sealed = is_sealed
         self._connection = branch.work.writer.handle.connection
         self.last_rowid = 0
+        self.is_open = True
+        branch.work.before_unlock = self.close
 
     def write(self, rows: Iterator[Params]) -> tuple[int, Any]:
         """Write rows, and return their count and the reason for stopping.
@@ -56,10 +62,14 @@ class BulkInserter:
         try:
             count, changes, ended = self._insert.write(rows, found, ROWS_MAX)
         except BaseException:
-            branch.work.savepoints.written()  # computing a row has failed: the rows before it have to be undone
+            if self.is_open:
+                branch.work.savepoints.written()  # computing a row has failed: the rows before it have to be undone
             raise
         finally:
-            self._connection.preupdate_hook(change_capture.note)
+            if self.is_open:
+                self._connection.preupdate_hook(change_capture.note)
+        if not self.is_open:
+            raise has_ended()
         if ended is not None and ended is not MORE and not writer.in_transaction:
             branch.write_failed()  # disk full or worse: the engine has rolled everything back
             raise translate(apsw.FullError("database or disk is full"))
@@ -77,7 +87,14 @@ class BulkInserter:
         return count, ended
 
     def close(self) -> None:
+        """Finalize the statement and restore the pre-update hook. Only the first call uses the connection."""
+        if not self.is_open:
+            return
+        work = self._branch.work
+        self.is_open = False
+        work.before_unlock = None
         self._insert.close()
+        self._connection.preupdate_hook(work.writer.change_capture.note)
 
 
 def bulk_inserter(branch: SqliteBranch, sql: str, into: Into) -> BulkInserter | None:
@@ -85,7 +102,9 @@ def bulk_inserter(branch: SqliteBranch, sql: str, into: Into) -> BulkInserter | 
     writer, rows, table = branch.work.writer, branch.rows, into.table
     library = native.library(writer.handle.connection)
     sealer = writer.sealer
-    if library is None or branch.snapshot.mixed is not None or sealer is not None and sealer.captured.defining:
+    if library is None or branch.work.before_unlock is not None:  # a transaction has one open inserter at most
+        return None
+    if branch.snapshot.mixed is not None or sealer is not None and sealer.captured.defining:
         return None
     shape = writer.shapes.of(table)
     if shape.computed or shape.has_triggers or shape.rowid < 0 or not set(shape.classes) <= _CLASSES.keys():

@@ -53,6 +53,13 @@ class OpenResults:
             if isinstance(stream, StreamRows) and stream.reads_from(handle):
                 stream.read_ahead(rows_max)
 
+    def detach_from(self, handle: Handle) -> None:
+        """Free one connection, by reading the remaining rows of its results into memory."""
+        for stream in tuple(self.streams):
+            if stream.reads_from(handle):
+                stream.detach(self._settings.stream_buffer_rows_max)
+                self._finished(stream)
+
     def detach(self, *, keep: bool = True) -> None:
         """Free the connections: read the remaining rows into memory or, without `keep`, discard them."""
         for stream in tuple(self.streams):

@@ -176,7 +176,9 @@ def run_streamed(handle: Handle, sql: str, params: Params, prefetch_rows: int, f
         raise translate(raised) from None
     if len(rows) < wanted:
         return MemoryRows(rows)
-    return StreamRows(rows, handle.renew_cursor(), finish)
+    if handle.cursor is cursor:  # otherwise a stored function of the query has replaced it
+        handle.renew_cursor()
+    return StreamRows(rows, cursor, finish)
 
 
 class ReaderPool:

@@ -20,6 +20,8 @@ from fauna.shard.sqlite_files import connect_to_scratch
 from fauna.sqltypes import Row
 
 _CACHE_KIB: Final = 64 * 1024
+_KEPT_TABLES_MAX: Final = 64
+_ANALYZED_ROWS: Final = 400  # of each index
 _STEPS: Final = 20_000
 _PREFETCH_ROWS: Final = 256
 # The most rows and values in one INSERT. Single-row inserts cost twice as much.
@@ -34,6 +36,7 @@ class SqliteScratch:
         connection = connect_to_scratch()
         connection.execute(f"PRAGMA temp.cache_size = -{_CACHE_KIB}")
         connection.execute("PRAGMA temp.journal_mode = OFF")
+        connection.execute(f"PRAGMA analysis_limit = {_ANALYZED_ROWS}").fetchall()
         connection.config(apsw.SQLITE_DBCONFIG_DQS_DML, 0)
         connection.config(apsw.SQLITE_DBCONFIG_DQS_DDL, 0)
         guard = Guard(connection)
@@ -43,13 +46,49 @@ class SqliteScratch:
         report_all_stats(connection, lambda stats: guard.worked(stats._replace(rows_scanned=0)))  # those are the shards' rows
         self._handle = Handle(connection, guard)
         self._lock = threading.Lock()
-        self._tables: list[str] = []
+        self._tables: list[str] = []  # in use
+        self._kept: dict[str, tuple[Sequence[str], Sequence[str]]] = {}  # all tables with their definitions, by last use
+        self._optimized = False
+        self._failed = False  # without a journal, a failed write leaves the file in any state
+        self._run("BEGIN")  # never committed: a commit costs as much as a small query
 
     def make(self, table: str, columns: Sequence[str], index: Sequence[str] = ()) -> None:
-        self._run(f"CREATE TEMP TABLE {table} ({', '.join(columns)}) STRICT")
+        definition = tuple(columns), tuple(index)
+        kept = self._kept.pop(table, None)
+        if kept != definition:
+            if kept is not None:
+                self._run(f"DROP TABLE {table}")
+            self._run(f"CREATE TEMP TABLE {table} ({', '.join(columns)}) STRICT")
+            if index:
+                self._run(f"CREATE INDEX {table}_index ON {table} ({', '.join(index)})")
+        self._kept[table] = definition
         self._tables.append(table)
-        if index:
-            self._run(f"CREATE INDEX {table}_index ON {table} ({', '.join(index)})")
+
+    def fill(self, table: str, sql: str, params: Params, watch: Watch | None) -> int:
+        return self._change(f"INSERT INTO {table} {sql}", params, watch)
+
+    def remove(self, table: str, sql: str, params: Params, watch: Watch | None) -> int:
+        return self._change(f"DELETE FROM {table} WHERE _rowid_ IN ({sql})", params, watch)
+
+    def empty(self, table: str) -> None:
+        self._change(f"DELETE FROM {table}", (), None)
+
+    def optimize(self, indexes: Sequence[tuple[str, str]], watch: Watch | None) -> None:
+        self._optimized = True
+        for table, column in indexes:
+            self._change(f"CREATE INDEX IF NOT EXISTS {table}_{column} ON {table} ({column})", (), watch)
+        self._change("ANALYZE temp", (), watch)
+
+    def _change(self, sql: str, params: Params, watch: Watch | None) -> int:
+        self._handle.guard.start(watch, inline=False)
+        try:
+            list(self._handle.execute(sql, params))
+        except BaseException as raised:
+            self._failed = True
+            if isinstance(raised, apsw.Error):
+                raise translate(raised) from None
+            raise
+        return self._handle.connection.changes()
 
     def add(self, table: str, rows: Sequence[Row]) -> None:
         if not rows:
@@ -62,15 +101,14 @@ class SqliteScratch:
             self._handle.guard.start(None, inline=False)
             execute = self._handle.connection.execute
             try:
-                execute("BEGIN")
                 if together:
                     insert = f"INSERT INTO {table} VALUES {', '.join([places] * at_once)}"
                     for first in range(0, together, at_once):
                         execute(insert, tuple(chain.from_iterable(rows[first : first + at_once])))
                 if together < len(rows):
                     self._handle.connection.executemany(f"INSERT INTO {table} VALUES {places}", rows[together:])
-                execute("COMMIT")
             except apsw.Error as raised:
+                self._failed = True
                 raise translate(raised) from None
 
     def query(self, sql: str, params: Params, watch: Watch | None, finish: Callable[[], None]) -> AnyRows:
@@ -82,11 +120,20 @@ class SqliteScratch:
         return rows
 
     def clear(self) -> bool:
+        if self._failed or not self._handle.connection.in_transaction:
+            return False
+        # Empty tables are kept, because creating or dropping one costs more than a small query and discards prepared statements.
+        dropped = self._tables if self._optimized else list(self._kept)[:-_KEPT_TABLES_MAX]
         try:
-            while self._tables:
-                self._run(f"DROP TABLE {self._tables.pop()}")
+            for table in self._tables:
+                if table not in dropped:
+                    self._run(f"DELETE FROM {table}")
+            for table in dropped:
+                self._run(f"DROP TABLE {table}")
+                del self._kept[table]
         except apsw.Error:  # a statement is still open on it
             return False
+        self._tables, self._optimized = [], False
         return True
 
     def close(self) -> None:

@@ -181,11 +181,21 @@ class SqliteStatements:
                     branch.deadlock()
         if match is None:
             branch.rows.keep_whole({access.table for access in reads})
+        elif len(reads) == len(matches):  # otherwise some are reads of subqueries, which lock nothing
+            self._await_named_rows(reads, shared=shared)
         for each in matches:
             if branch.pausable and snapshot.checks_writes:
                 snapshot.check_meant(each, inline=inline)
             self._lock_matching(each, shared=shared, inline=inline)
         return branch.results.query(branch.work.writer.handle, sql, params, inline=inline)
+
+    def _await_named_rows(self, reads: Sequence[TableAccess], *, shared: bool) -> None:
+        """Wait for the holders of rows that are selected by rowid: no query finds a row that is not committed yet."""
+        held = self.branch.rows
+        named: list[Key] = [(each.table, each.low) for each in reads if each.low is not None and each.low == each.high]
+        blocked = held.locks.blocked(held.owner, named, shared=shared) if named and held.locks else None
+        if blocked is not None:
+            self.branch.give_way(blocked, shared=shared)
 
     def _lock_matching(self, match: MatchCheck, *, shared: bool, inline: bool) -> None:
         """Lock the rows that match at the latest state; a row that others have changed since the snapshot is a conflict."""

@@ -228,6 +228,7 @@ class Writer:
         recent_commits, sealer, change_capture = self.recent_commits, self.sealer, self.change_capture
         recent_commits.begin_commit()
         self._log_written = False
+        height = sealer.height if sealer is not None else 0
         try:
             if sealer is not None and sealer.is_large:
                 self.write_ahead()  # history queries wait while `showing` is held
@@ -248,16 +249,18 @@ class Writer:
             raise
         if self.handle.has_versions:
             self.handle.detach_versions()
-        return self._visible()
+        return self._visible(height)
 
-    def _visible(self) -> OneShot:
-        """Publish a commit, and return the ticket for its durability."""
+    def _visible(self, height: int) -> OneShot:
+        """Publish a commit, and return the ticket for its durability. `height` is that of the chain before the commit."""
         recent_commits = self.recent_commits
         if not self._log_written:  # nothing has changed
             recent_commits.give_up_commit()
             return done_ticket()
         self.change_capture.go_down_in(recent_commits)
-        ticket = self._group.ticket()
+        ticket, sealer = self._group.ticket(), self.sealer
+        if sealer is not None and sealer.height != height:
+            ticket.commit = sealer.latest_name
         if self.grown is not None:
             self.grown()
         return ticket
@@ -274,6 +277,7 @@ class Writer:
         self._restart(images=False, every_row=False)
         guard.start(None, inline=False)
         self._log_written = done = False
+        height = sealer.height if sealer is not None else 0
         guard.replaying = True
         recent_commits.begin_commit()
         connection.preupdate_hook(None)
@@ -288,7 +292,7 @@ class Writer:
         if not done:
             return None
         change_capture.have_committed(changes)
-        return self._visible()
+        return self._visible(height)
 
     def _commit_unsealed(self, changes: list[Change]) -> bool:
         """Do `Sealer.commit_rows` for a shard without a chain."""

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from decimal import Decimal
-from typing import Any, Final
+from typing import Any
 
 from fauna.errors import error
 from fauna.ir.expressions import Const, Op, Typed, runtime_scale
@@ -12,6 +12,7 @@ from fauna.ir.operations import CallbackFunction
 from fauna.parser import ast
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.coerce import (
+    DATE_SUMS,
     exact_number,
     mapped,
     retyped,
@@ -32,8 +33,6 @@ from fauna.sql.functions.registry import Arg, ArgInfo
 from fauna.sql.functions.results import DateText
 from fauna.sql.functions.temporal_format import GET_FORMATS
 from fauna.sqltypes import BYTES, FLOATS, INTEGERS, Kind, from_unsigned, scaled_of, varchar
-
-DATE_SUMS: Final = frozenset({"DATE_ADD", "DATE_SUB", "ADDDATE", "SUBDATE", "TIMESTAMPADD"})
 
 
 def info_of(node: Typed, syntax: ast.Expr | None = None, binder: Binder | None = None, *, keeps_type: bool = False) -> ArgInfo:

@@ -14,16 +14,33 @@ NOT_PARTS: Final = ("table", "column", "type", "convert", "past", "operation")
 """The fields of a bound query that contain neither expressions nor queries."""
 
 
+_PLAIN_FIELD_TYPES: Final = ("bool", "int", "str")
+
+
+_PARTS: Final[dict[type, tuple[str, ...]]] = {}
+
+
+def _parts_of(kind: type) -> tuple[str, ...]:
+    """Return the fields of a class that may contain expressions or queries."""
+    found = _PARTS.get(kind)
+    if found is None:
+        named = fields(kind) if is_dataclass(kind) and not issubclass(kind, (Table, SqlType)) else ()
+        found = _PARTS[kind] = tuple([f.name for f in named if f.name not in NOT_PARTS and f.type not in _PLAIN_FIELD_TYPES])
+    return found
+
+
 def everything(tree: Any) -> Iterator[Any]:
-    """Yield every part of a bound query, however deep."""
-    yield tree
-    if isinstance(tree, tuple):
-        for item in tree:
-            yield from everything(item)
-    elif is_dataclass(tree) and not isinstance(tree, (Table, SqlType)):
-        for field in fields(tree):
-            if field.name not in NOT_PARTS:
-                yield from everything(getattr(tree, field.name))
+    """Yield every part of a bound query, however deep, each before its own parts."""
+    stack = [tree]
+    while stack:
+        part = stack.pop()
+        yield part
+        if isinstance(part, tuple):
+            stack += reversed(part)
+        else:
+            for name in reversed(_parts_of(type(part))):
+                if (inner := getattr(part, name)) is not None:
+                    stack.append(inner)
 
 
 def rewritten(tree: Any, change: Callable[[Any], Any]) -> Any:
@@ -37,13 +54,7 @@ def with_parts(tree: Any, change: Callable[[Any], Any]) -> Any:
     if isinstance(tree, tuple):
         items = tuple([change(item) for item in tree])
         return items if any(new is not old for new, old in zip(items, tree, strict=True)) else tree
-    if not is_dataclass(tree) or isinstance(tree, (Table, SqlType, type)):
-        return tree
-    changes = {
-        field.name: new
-        for field in fields(tree)
-        if field.name not in NOT_PARTS and (new := change(old := getattr(tree, field.name))) is not old
-    }
+    changes = {name: new for name in _parts_of(type(tree)) if (new := change(old := getattr(tree, name))) is not old}
     return replace(tree, **changes) if changes else tree
 
 

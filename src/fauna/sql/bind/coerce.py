@@ -154,13 +154,13 @@ def converted(node: Typed, target: SqlType, mode: Mode = Mode.IMPLICIT) -> Typed
     return mapped(node, target, _null_safe(function), "CONVERT", operation)
 
 
-_DATE_ARITHMETIC: Final = frozenset({"DATE_ADD", "DATE_SUB", "ADDDATE", "SUBDATE", "TIMESTAMPADD"})
+DATE_SUMS: Final = frozenset({"DATE_ADD", "DATE_SUB", "ADDDATE", "SUBDATE", "TIMESTAMPADD"})
 _TIME_ARITHMETIC: Final = frozenset({"ADDTIME", "SUBTIME"})
 
 
 def _is_temporal_text(node: Typed) -> bool:
     """Return whether `node` is date arithmetic on a text: it has a text type, but converts to a number as a date or time does."""
-    return node.type.kind is Kind.CHAR and isinstance(node, Op) and node.name in _DATE_ARITHMETIC | _TIME_ARITHMETIC
+    return node.type.kind is Kind.CHAR and isinstance(node, Op) and node.name in DATE_SUMS | _TIME_ARITHMETIC
 
 
 def _null_safe(function: Callable[[Stored], Stored]) -> Convert:
@@ -271,7 +271,7 @@ def to_real(node: Typed) -> Typed:
         return node
     if node.type.kind is Kind.DECIMAL and extra_scale(node) and not node.type.wide:
         return Op(DOUBLE_TYPE, node.nullable, "REAL", (node,), Real(runtime_scale(node)))
-    if _is_temporal_text(node) and isinstance(node, Op) and node.name in _DATE_ARITHMETIC:
+    if _is_temporal_text(node) and isinstance(node, Op) and node.name in DATE_SUMS:
         return converted(node, DOUBLE_TYPE.with_(scale=node.type.scale))
     return converted(node, DOUBLE_TYPE)
 

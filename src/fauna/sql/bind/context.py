@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 
 from fauna.access.subjects import Subject
 from fauna.catalog.schema import Catalog, Table
+from fauna.ir.expressions import BoundQuery
 from fauna.parser import ast
 from fauna.plan.compiler import Compiler
 from fauna.plan.program_functions import ProgramFunction
@@ -152,6 +153,7 @@ class BindContext:
     again: RebindOptions = RebindOptions()
     volatile: bool = False  # set when the plan must not be reused (user variables, sequences)
     sets_insert_id: bool = False  # set when LAST_INSERT_ID(n) has been bound
+    limited: dict[str, BoundQuery] = field(default_factory=dict)  # by derived table alias: the query whose LIMIT is inside it
     alias_count: int = 0
     view_depth: int = 0
     statement: ast.Statement | None = None

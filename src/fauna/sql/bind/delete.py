@@ -12,6 +12,7 @@ from fauna.plan.plan import Plan
 from fauna.plan.query import accesses
 from fauna.plan.writing import DeletePlan, RowwiseDeletePlan, TargetDelete
 from fauna.sql.bind.access import access_rules
+from fauna.sql.bind.call_effects import calls_have_effects
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.deferred_predicates import defer_hash_comparisons
 from fauna.sql.bind.inner_locks import locks_found_alone, reads_others
@@ -22,13 +23,13 @@ from fauna.sql.bind.rownum import with_rownum_as_limit
 from fauna.sql.bind.scope import Scope
 from fauna.sql.bind.secret_values import check_conditions
 from fauna.sql.bind.security_barrier import fenced, is_leakproof_over
-from fauna.sql.bind.stored_functions import calls_have_effects
+from fauna.sql.bind.sorted_first import sorted_first
 from fauna.sql.bind.target_rows import condition, differs_by_copy, place_of_rows, reads_rows, route_to, rowid_of, turns
 from fauna.sql.bind.target_table import reject_system_table, reject_virtual_table, table_sources
 from fauna.sql.bind.triggers import matching_alone, meets_triggers
 from fauna.sql.bind.view_writes import ViewMerger, WrittenTable, among_writable, derived_sources
 from fauna.sql.distribute.place import spread_of
-from fauna.sql.distribute.pushdown import distribute
+from fauna.sql.distribute.query import distribute
 from fauna.sql.distribute.references import children_of
 from fauna.sqltypes import ResultColumn
 
@@ -98,6 +99,8 @@ def bind_delete(context: BindContext, statement: ast.Delete) -> Plan:
         source = fenced(source)
     wanted = matching_alone(context, source, where, statement)
     select = BoundSelect(tuple(outputs), source, where, order_by=order, limit=limit, ctes=ctes)
+    if returned:
+        select = sorted_first(context, select)
     return RowwiseDeletePlan(
         context.compiler.statement(select),
         tuple(deletes),

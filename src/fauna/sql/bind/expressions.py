@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 from typing import Any, Final
 
+from fauna.catalog.expressions import with_sequences_in
 from fauna.catalog.schema import Column, Table
 from fauna.errors import error, unsupported
 from fauna.ir.expressions import ColumnRef, Const, Typed
@@ -217,7 +218,7 @@ def default_value(context: BindContext, table: Table, column: Column, row: Seque
         assert isinstance(query, ast.Select)
         own = replace(context, slots=type(context.slots)())
         scope = Scope([ScopeSource(table.name, table.schema, "", list(row))])
-        value = ExpressionBinder(own, scope, _no_subquery).scalar(query.items[0].expr)
+        value = ExpressionBinder(own, scope, _no_subquery).scalar(with_sequences_in(query.items[0].expr, table.schema))
         return stored(context, value, table, column)
     if column.has_default:
         value = Const(column.sql_type, column.nullable, column.default)

@@ -21,7 +21,16 @@ def without_json_type(node: Typed) -> Typed:
     """Return what `->` finds as JSON_EXTRACT has it, for the operand of CASE: MySQL compares that as a number or a string."""
     if isinstance(node, Op) and node.name == JSON_TYPED and node.args:
         return node.args[0] if is_extracted(node.args[0]) else node
-    return Op(node.type, node.nullable, "JSON_EXTRACT", (node,), SAME) if is_json_typed(node) else node
+    return _as_extracted(node) if is_json_typed(node) else node
+
+
+def _as_extracted(node: Typed) -> Typed:
+    return Op(node.type, node.nullable, "JSON_EXTRACT", (node,), SAME)
+
+
+def compared_as(expr: Typed, column: Typed) -> Typed:
+    """Mark a subquery's `column` as a result of JSON_EXTRACT if `expr`, which the subquery selects, is one."""
+    return _as_extracted(column) if is_extracted(expr) and not is_extracted(column) else column
 
 
 def is_extracted(node: Typed) -> bool:

@@ -55,10 +55,11 @@ from fauna.sql.bind.coerce import (
     to_integer,
     to_real,
     to_text,
+    unrounded,
 )
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.declared import as_declared, compared_word, in_bytes
-from fauna.sql.bind.extracted import is_json_typed, json_typed, unquoted
+from fauna.sql.bind.extracted import has_json_number, is_json_typed, json_typed, unquoted
 from fauna.sql.bind.fixed_floats import real_type
 from fauna.sql.bind.instants import all_instants, in_session_zone
 from fauna.sql.bind.merge import (
@@ -179,8 +180,8 @@ def bind_call(binder: Binder, node: ast.Call) -> Typed:
     if node.name == "HEX":
         args = [in_bytes(a) for a in args]
     if node.name == "CHAR" or node.name == "FIELD" and any(a.type.kind in NUMERIC for a in args):
-        args = [hex_number(a) if is_hex(a) else a for a in args]
-    if node.name == "FORMAT" and (args[0].type.kind in TEMPORAL or args[0].type.kind in (Kind.ENUM, Kind.SET)):
+        args = [exact_number(a) if is_hex(a) or has_json_number(a) else a for a in args]
+    if node.name == "FORMAT" and (args[0].type.kind in (*TEMPORAL, Kind.ENUM, Kind.SET) or has_json_number(args[0])):
         args[0] = exact_number(args[0])
     result = call(binder.context, node.name, args, list(node.args), binder)
     if node.name in ("DATE", "TIMESTAMP", "STR_TO_DATE"):
@@ -250,9 +251,11 @@ def call(context: BindContext, name: str, args: list[Typed], nodes: list[ast.Exp
     entry = FUNCTIONS[name]
     if not entry.takes(len(args)):
         raise error("WRONG_PARAMCOUNT_TO_NATIVE_FCT", name)
+    if name in _WITH_INTERVAL:
+        args = [args[0], _interval_amount(args[1], args[2] if len(args) > 2 else None), *args[2:]]
+    elif name == "TIMESTAMPADD":
+        args = [args[0], _interval_amount(args[1], args[0]), args[2]]
     args = [_prepared(entry, a, form) for a, form in zip(args, _forms(entry, len(args)), strict=True)]
-    if name in _WITH_INTERVAL and (args[1].type.kind in TEMPORAL or args[1].type.kind in (Kind.ENUM, Kind.SET)):
-        args[1] = _interval_amount(args[1], args[2] if len(args) > 2 else None)
     if name.startswith("JSON_"):
         args = [_json_text(a) if a.type.kind in BYTES else a for a in args]
     elif len(args) > 1:
@@ -328,9 +331,17 @@ def _prepared(entry: Function, node: Typed, form: Arg) -> Typed:
 
 
 def _interval_amount(value: Typed, unit: Typed | None) -> Typed:
-    """Return a time, ENUM or SET as the amount of an INTERVAL: its text for a unit such as HOUR_SECOND, else its number."""
-    is_compound = isinstance(unit, Const) and "_" in str(unit.value)
-    return to_text(value, "utf8mb4_bin") if is_compound else numeric_operand(value)
+    """Return the amount of an INTERVAL.
+
+    A time, ENUM or SET gives its text for a unit such as HOUR_SECOND, else its number. A quotient of whole units keeps all its
+    digits, so that it is rounded once.
+    """
+    name = str(unit.value) if isinstance(unit, Const) else "DAY"
+    if value.type.kind in TEMPORAL or value.type.kind in (Kind.ENUM, Kind.SET):
+        return to_text(value, "utf8mb4_bin") if "_" in name else numeric_operand(value)
+    if has_json_number(value) and "_" not in name:
+        return to_real(value) if name == "SECOND" else to_integer(value)
+    return value if "_" in name or name == "SECOND" else unrounded(value)
 
 
 def _json_text(node: Typed) -> Typed:

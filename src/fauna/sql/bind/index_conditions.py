@@ -38,13 +38,13 @@ from fauna.ir.operations import (
 from fauna.parser import ast
 from fauna.plan.parameters import ConstantRefused
 from fauna.sql.bind.bound_trees import sources_read
+from fauna.sql.bind.call_effects import has_call_with_effects
 from fauna.sql.bind.coerce import is_utf8, mapped
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.exact_constants import MIRRORED
 from fauna.sql.bind.instants import converted_instant
 from fauna.sql.bind.operators import EXACT_KINDS, all_of, any_of, collation_beside, is_test
 from fauna.sql.bind.security_barrier import is_leakproof
-from fauna.sql.bind.stored_functions import has_call_with_effects
 from fauna.sql.bind.terms import conjuncts, mentions
 from fauna.sql.runtime.index_bounds import FUNCTIONS, HIGH, LOW, like_range, number_form
 from fauna.sqltypes import BIGINT_TYPE, BLOBS, BOOL_TYPE, BYTES, CHARS, INTEGERS, TEXTS, Kind, Stored, varchar

@@ -24,8 +24,9 @@ from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.locked_rows import check_names, locked_rows, row_numbers, without_locked_rows
 from fauna.sql.bind.locked_tables import has_untraceable_rows, locked_tables
 from fauna.sql.bind.operators import all_of
-from fauna.sql.bind.terms import conjuncts
-from fauna.sql.distribute.pushdown import distribute, mentions_of
+from fauna.sql.bind.repeatable_search import repeatable_search, repeatable_terms
+from fauna.sql.distribute.query import distribute
+from fauna.sql.distribute.query_parts import mentions_of
 
 
 def inner_locks(context: BindContext) -> tuple[InnerLock, ...]:
@@ -62,8 +63,10 @@ def _locks(context: BindContext, select: BoundSelect, locking: ast.Locking) -> l
     check_names(select, locking.of)
     whole = _with_ctes(context, select)
     if not _looks_outside(whole):
-        return [_lock(context, whole, locking)]
-    terms = conjuncts(select.where) if select.where is not None else []
+        search = whole if has_untraceable_rows(whole, locking.of) else repeatable_search(context, whole, locking)
+        if search is not None:
+            return [_lock(context, search, locking)]
+    terms = repeatable_terms(context, select)
     return [_lock(context, _candidates(table, terms), replace(locking, of=())) for table in locked_tables(select, locking.of)]
 
 

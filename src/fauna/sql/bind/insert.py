@@ -37,6 +37,7 @@ from fauna.plan.writing import InsertPlan, Replacement, RowProgram, RowQuery, Se
 from fauna.sql.bind.access import access_rules
 from fauna.sql.bind.assignment import as_selected, assigned, holds_numbers, stored, with_on_update
 from fauna.sql.bind.bound_trees import everything, rewritten
+from fauna.sql.bind.call_effects import calls_have_effects
 from fauna.sql.bind.coerce import hex_to_store, is_hex
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.expressions import ExpressionBinder
@@ -54,13 +55,12 @@ from fauna.sql.bind.row_defaults import default_in_row, is_strict, must_be_defau
 from fauna.sql.bind.row_queries import generated_query, row_query, row_value
 from fauna.sql.bind.scope import Scope, ScopeSource
 from fauna.sql.bind.secret_values import check_written
-from fauna.sql.bind.stored_functions import calls_have_effects
 from fauna.sql.bind.target_rows import rowid_of
 from fauna.sql.bind.triggers import as_given, meets_triggers, with_assigned
 from fauna.sql.bind.volatile import AssignedValues, any_volatile
 from fauna.sql.distribute.other_shards import set_keys, set_references, sets_shard_key
 from fauna.sql.distribute.place import keys_in_order, row_move, row_place, spread_keys
-from fauna.sql.distribute.pushdown import distribute
+from fauna.sql.distribute.query import distribute
 from fauna.sql.distribute.references import children_of, parents_of
 from fauna.sqltypes import CHARS, NULL_TYPE, Kind, ResultColumn
 

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from fauna.errors import error
-from fauna.ir.expressions import BoundSelect, Op, OutputColumn, TableSource, Typed
+from fauna.ir.expressions import BoundSelect, Op, OutputColumn, TableSource, Typed, has_query
 from fauna.ir.operations import Free, LimitPlusOffset
 from fauna.ir.statements import Matching
 from fauna.plan.distribution import Distribution
@@ -23,7 +23,8 @@ from fauna.sql.bind.locked_tables import (
 )
 from fauna.sql.bind.target_rows import rowid_of
 from fauna.sql.distribute.place import is_spread
-from fauna.sql.distribute.pushdown import distribute
+from fauna.sql.distribute.query import distribute
+from fauna.sql.distribute.query_parts import mentions_of
 from fauna.sqltypes import BIGINT_TYPE
 
 
@@ -43,10 +44,12 @@ def locked_rows(context: BindContext, select: BoundSelect, of: Names) -> tuple[t
     tables = locked_tables(select, of)
     if has_untraceable_rows(select, of) or not tables:
         return (), None
-    if isinstance(select.source, TableSource) and not _lets_some_through(select) and not select.ctes:
+    # A subquery's tables may be on other shards than the row.
+    needs_others = context.catalog.slots.shards > 1 and has_query(select.where)
+    if isinstance(select.source, TableSource) and not _lets_some_through(select) and not select.ctes and not needs_others:
         whole = context.compiler.statement(Matching(select.source, select.where))
         return (LockedRows(whole, select.source.table.physical),), None
-    if any(is_spread(context.catalog, each.table) for each in tables):
+    if any(is_spread(context.catalog, each.table) for each in (*tables, *[source for source, _ in mentions_of(select)])):
         wanted = row_numbers(select, tables)
         statement = context.compiler.statement(wanted)
         return tuple([LockedRows(statement, each.table.physical) for each in tables]), distribute(context, wanted)

@@ -32,11 +32,11 @@ class LockingParts:
     selects: list[tuple[BoundSelect, ast.Locking]] = field(default_factory=list)
     ctes: dict[str, BoundCte] = field(default_factory=dict)
 
-    def met(self, select: BoundSelect, locking: ast.Locking, *, ties: bool, assigns: bool) -> BoundSelect:
-        """Record a locking SELECT and return its replacement.  ties: it has WITH TIES.  assigns: it may set user variables."""
+    def met(self, select: BoundSelect, locking: ast.Locking, *, ties: bool, is_wrapped: bool) -> BoundSelect:
+        """Record a locking SELECT and return its replacement.  ties: it has WITH TIES.  is_wrapped: it becomes a subquery."""
         self.is_asked = True
         if locking is self.outermost:
-            if not ties and not assigns:
+            if not ties and not is_wrapped:
                 return select
             self.outermost = None  # another SELECT will be put around it
         untold = has_untraceable_rows(select, locking.of)

@@ -10,7 +10,7 @@ from fauna.parser import ast
 from fauna.sql.bind import functions as core
 from fauna.sql.bind.arguments import must_not_be_rows
 from fauna.sql.bind.binder import Binder
-from fauna.sql.bind.coerce import shown, to_boolean, to_bytes
+from fauna.sql.bind.coerce import shown, to_boolean, to_bytes, unrounded
 from fauna.sql.bind.expression_text import with_overflow_text
 from fauna.sql.bind.extracted import without_json_type
 from fauna.sql.bind.forms import form_of
@@ -149,13 +149,18 @@ def _in_common_collation(binder: Binder, operand: Typed, whens: list[Typed]) -> 
     return Op(operand.type.with_(collation=collation), operand.nullable, "COLLATE", (operand,), SAME)
 
 
+def _case_operand(node: Typed) -> Typed:
+    """Return a value as CASE compares it. Unlike `=`, CASE uses all digits of a quotient and gives a year no century."""
+    return as_plain_number(unrounded(node))
+
+
 def _case(binder: Binder, node: ast.Case, operand: Typed | None) -> Typed:
     whens = [binder.scalar(when) for when, _ in node.whens]
     if operand is None:
         conditions = [to_boolean(when) for when in whens]
     else:
         compared = _in_common_collation(binder, without_json_type(operand), whens)
-        conditions = [compare(binder.context, "=", as_plain_number(compared), as_plain_number(when)) for when in whens]
+        conditions = [compare(binder.context, "=", _case_operand(compared), _case_operand(when)) for when in whens]
     values = [binder.scalar(then) for _, then in node.whens]
     if node.default is not None:
         values.append(binder.scalar(node.default))

@@ -410,7 +410,7 @@ def _datetime_constant(node: Typed, scale: int) -> Typed:
     convert = conversion(node.type, SqlType(Kind.DATETIME, 0, 6), Mode.COMPARED)
     assert convert is not None
     whole = 19 + (scale + 1 if scale else 0)
-    no_date = _of_no_date(node)
+    no_date = _of_no_date(node, zero_datetime(scale))
 
     def trimmed(value: Stored) -> Stored:
         text = None if value is None else convert(value)
@@ -431,13 +431,13 @@ def _date_against_constants(operands: list[Typed]) -> list[Typed]:
             continue
         convert = conversion(node.type, SqlType(Kind.DATETIME, 0, 6), Mode.COMPARED)
         assert convert is not None
-        out.append(mapped(node, SqlType(Kind.DATE), _date_or_datetime(convert, _of_no_date(node)), "DATE", SAME))
+        out.append(mapped(node, SqlType(Kind.DATE), _date_or_datetime(convert, _of_no_date(node, "0000-00-00")), "DATE", SAME))
     return out
 
 
-def _of_no_date(node: Typed) -> str | None:
-    """Return the date that an invalid constant counts as: a number is less than all dates."""
-    return "0000-00-00" if node.type.kind in NUMERIC else None
+def _of_no_date(node: Typed, zero: str) -> str | None:
+    """Return the date that an invalid constant counts as: the zero date, if it is a number."""
+    return zero if node.type.kind in NUMERIC else None
 
 
 def _date_or_datetime(convert: Convert, no_date: str | None) -> Convert:

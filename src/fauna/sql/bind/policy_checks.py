@@ -12,7 +12,7 @@ from fauna.plan.writing import InsertPlan, RowQuery, RowwiseUpdatePlan, TargetUp
 from fauna.sql.bind.context import BindContext, DeferredCheck
 from fauna.sql.bind.new_rows import new_row_condition, refusing, with_new_values, with_row_check
 from fauna.sql.bind.row_queries import row_query, row_value
-from fauna.sql.distribute.pushdown import distribute
+from fauna.sql.distribute.query import distribute
 from fauna.sqltypes import BIGINT_TYPE
 
 

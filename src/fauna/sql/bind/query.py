@@ -80,7 +80,7 @@ from fauna.sql.bind.security_barrier import (
 from fauna.sql.bind.select_names import HavingNames, SelectNames
 from fauna.sql.bind.select_stages import in_stages
 from fauna.sql.bind.sequences import sequence_row
-from fauna.sql.bind.sorted_first import sorted_first
+from fauna.sql.bind.sorted_first import may_sort_first, sorted_first
 from fauna.sql.bind.spatial import nearby
 from fauna.sql.bind.system_time import bind_period, past_table, session_period
 from fauna.sql.bind.ties import with_ties
@@ -155,9 +155,9 @@ class QueryBinder:
                 visible_cte = VisibleCte(sql_name, outputs)
                 outputs = body.outputs
             else:
-                guards = self.context.guards
+                guards, assignments = self.context.guards, self.context.users.assignments
                 body = with_instants(self.context, kept(inner.bind(cte.query, parent)))
-                if self.context.guards > guards or has_random_column(body):
+                if self.context.guards > guards or self.context.users.assignments > assignments or has_random_column(body):
                     body = _finished(self.context, body)
                 else:
                     body = with_hidden_digits(body)
@@ -252,17 +252,18 @@ class QueryBinder:
         )
         if select.rollup:
             check_grouping(bound)
+        ties = select.limit is not None and select.limit.ties
+        sorts_first = may_sort_first(self.context, bound, ties=ties)
         staged = in_stages(self.context, bound, scope, partial(self._as_first_stage, select))
         if staged is not None:
-            return sorted_first(self.context, staged) if self.context.users.assignments else staged
+            return sorted_first(self.context, staged) if sorts_first else staged
         if having is not None and not aggregate:
             having = behind([each.condition for each in scope.allowed] + scope.outer, having)
             bound = replace(bound, where=having if where is None else all_of([where, having]), having=None)
         bound = nearby(self.context, most_relevant_first(grouped_by_json_value(bound)))
         if select.locking is not None and not self.context.view_depth:
-            ties = select.limit is not None and select.limit.ties
-            bound = self.context.locking.met(bound, select.locking, ties=ties, assigns=bool(self.context.users.assignments))
-        return sorted_first(self.context, bound) if self.context.users.assignments else bound
+            bound = self.context.locking.met(bound, select.locking, ties=ties, is_wrapped=sorts_first)
+        return sorted_first(self.context, bound) if sorts_first else bound
 
     def _as_first_stage(self, select: ast.Select, first: BoundSelect) -> BoundSelect:
         """Finish the stage of a SELECT that reads its FROM, and so locks its rows."""
@@ -271,7 +272,7 @@ class QueryBinder:
         first = nearby(self.context, most_relevant_first(by_instants))
         if select.locking is None or self.context.view_depth:
             return first
-        return self.context.locking.met(first, select.locking, ties=False, assigns=True)
+        return self.context.locking.met(first, select.locking, ties=False, is_wrapped=True)
 
     def _check_group_mode(
         self, select: ast.Select, outputs: list[OutputColumn], group_by: tuple[OrderKey, ...], aggregates: list[Typed]

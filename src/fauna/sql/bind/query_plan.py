@@ -22,6 +22,7 @@ from fauna.plan.parameters import value_of
 from fauna.plan.query import INSIDE, SKIP_LOCKED, LockedRows, QueryPlan, accesses
 from fauna.sql.bind.access import access_rules
 from fauna.sql.bind.analyze import measured
+from fauna.sql.bind.bound_trees import everything
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.fastpath_eligibility import may_run_in_c
 from fauna.sql.bind.inner_locks import inner_locks
@@ -30,10 +31,11 @@ from fauna.sql.bind.locked_rows import check_names, locked_rows, without_locked_
 from fauna.sql.bind.locked_tables import has_untraceable_rows, locked_tables
 from fauna.sql.bind.metadata import result_columns
 from fauna.sql.bind.query import QueryBinder
+from fauna.sql.bind.repeatable_search import repeatable_search
 from fauna.sql.bind.secret_values import check_result
 from fauna.sql.bind.short_sort import short_sort
 from fauna.sql.bind.varying_fraction import has_varying_fraction, without_zero_fraction
-from fauna.sql.distribute.pushdown import distribute
+from fauna.sql.distribute.query import distribute
 from fauna.sqltypes import BIGINT_TYPE, Kind, ResultColumn
 
 
@@ -73,13 +75,16 @@ def bind_query_plan(context: BindContext, query: ast.Query, into: tuple[str, ...
     match_distribution = None
     if locking is not None and isinstance(bound, BoundSelect):
         bound = without_locked_rows(bound, locking.of) if locking.wait == SKIP_LOCKED else bound
-        match, match_distribution = locked_rows(context, bound, locking.of)
+        search = repeatable_search(context, bound, locking)
+        if search is not None:
+            match, match_distribution = locked_rows(context, search, locking.of)
     statement = context.compiler.statement(bound)
     rules = access_rules(bound)
     tables = tuple(sorted({rule.table for rule in rules}))
     count = count_distribution = None
-    if counts_found_rows(query) and isinstance(bound, (BoundSelect, BoundSetOperation)):
-        whole = DerivedSource(replace(bound, limit=None, offset=None, order_by=()), context.new_alias())
+    limited = _limited_part(context, bound)
+    if counts_found_rows(query) and isinstance(limited, (BoundSelect, BoundSetOperation)):
+        whole = DerivedSource(replace(limited, limit=None, offset=None, order_by=()), context.new_alias())
         counting = BoundSelect((OutputColumn("", "n", AggregateOp(BIGINT_TYPE, False, "COUNT", (), Count())),), whole)
         count = context.compiler.statement(counting)
         count_distribution = distribute(context, counting)
@@ -103,8 +108,17 @@ def bind_query_plan(context: BindContext, query: ast.Query, into: tuple[str, ...
         match_distribution=match_distribution,
         in_c=is_plain and not context.notes and may_run_in_c(context, bound),
         locks=locks,
-        offset=value_of(bound.offset) if isinstance(bound.offset, (Const, Slot, SessionValue)) else None,
+        offset=value_of(limited.offset) if isinstance(limited.offset, (Const, Slot, SessionValue)) else None,
+        has_from=bool(tables) or any(isinstance(part, BoundSelect) and part.source for part in everything(bound)),
     )
+
+
+def _limited_part(context: BindContext, query: BoundQuery) -> BoundQuery:
+    """Return the query that holds the statement's LIMIT. `sorted_first` and `with_ties` move it into a derived table."""
+    if isinstance(query, BoundSelect) and isinstance(query.source, DerivedSource) and query.source.alias in context.limited:
+        limited = context.limited[query.source.alias]
+        return replace(limited, ctes=query.ctes or limited.ctes)
+    return query
 
 
 def _is_in_utc(context: BindContext) -> bool:

@@ -13,7 +13,7 @@ from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.new_rows import as_column, columns_of, of_derived
 from fauna.sql.bind.operators import all_of, is_test
 from fauna.sql.bind.target_rows import rowid_of
-from fauna.sql.distribute.pushdown import distribute
+from fauna.sql.distribute.query import distribute
 from fauna.sqltypes import BOOL_TYPE, SqlType
 
 

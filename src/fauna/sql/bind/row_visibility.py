@@ -13,7 +13,7 @@ from fauna.sql.bind.query import subqueries
 from fauna.sql.bind.row_policies import allowed, as_now
 from fauna.sql.bind.scope import STORED_CLAUSE, Scope, ScopeSource
 from fauna.sql.bind.system_time import generated_value
-from fauna.sql.distribute.pushdown import distribute
+from fauna.sql.distribute.query import distribute
 from fauna.sqltypes import BOOL_TYPE
 
 

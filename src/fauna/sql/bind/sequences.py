@@ -27,7 +27,7 @@ def set_value(binder: Binder, node: ast.SetValue) -> Typed:
 
 
 def _sequence(binder: Binder, name: ast.TableName, *privileges: str) -> int:
-    """Return the id of a sequence whose values the statement will take."""
+    """Return the id of a sequence. With the privilege INSERT, the statement will take its values."""
     binder.context.volatile = True
     schema = name.schema or binder.context.scope.database
     if schema is None:
@@ -39,7 +39,7 @@ def _sequence(binder: Binder, name: ast.TableName, *privileges: str) -> int:
         raise error("UNKNOWN_SEQUENCES", name.name)
     if not isinstance(relation, Sequence):
         raise error("WRONG_OBJECT", schema, name.name, "SEQUENCE")
-    if relation.id not in binder.context.needed.sequences:
+    if "INSERT" in privileges and relation.id not in binder.context.needed.sequences:
         binder.context.needed.sequences.append(relation.id)
     return relation.id
 

@@ -1,7 +1,7 @@
 """SELECT @n := @n + 1, … ORDER BY …: the variable counts the rows in the order of the result.
 
-SQLite computes what is selected before it sorts. Where that sets a user variable, the sorted rows become a derived table and
-the select list is computed over it, as MySQL computes it when it sends the rows.
+SQLite computes what is selected before it sorts. Where that sets a user variable or calls a stored function with side effects,
+the sorted rows become a derived table and the select list is computed over it, as MySQL computes it when it sends the rows.
 """
 
 from __future__ import annotations
@@ -22,18 +22,19 @@ from fauna.ir.expressions import (
 )
 from fauna.ir.operations import Among, Comparison
 from fauna.sql.bind.bound_trees import contains
+from fauna.sql.bind.call_effects import has_call_with_effects
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.instants import ordered_by_instants
 from fauna.sqltypes import BOOL_TYPE
 
 
 def sorted_first(context: BindContext, select: BoundSelect, *, always: bool = False) -> BoundSelect:
-    """Return `select` in two steps if it sorts and its list sets variables, or `always`.  A list with subqueries stays."""
+    """Return `select` in two steps if it sorts and its list has side effects, or `always`.  A list with subqueries stays."""
     if not select.order_by or select.aggregate or select.distinct or select.source is None:
         return select
-    if not always and not any(_assigns(o.expr) for o in select.outputs):
+    if not always and not _outputs_have_effects(context, select):
         return select
-    if any(k.expr is None or _assigns(k.expr) for k in select.order_by):
+    if any(k.expr is None or _has_effect(context, k.expr) for k in select.order_by):
         return select
     if not all(_is_plain(o.expr) for o in select.outputs):
         return select
@@ -43,7 +44,24 @@ def sorted_first(context: BindContext, select: BoundSelect, *, always: bool = Fa
     columns = tuple(carried.values()) or (OutputColumn("", "k1", Const(BOOL_TYPE, False, 1)),)
     order_by = tuple(replace(key, position=0) for key in select.order_by)
     inner = ordered_by_instants(context, replace(select, outputs=columns, order_by=order_by))
+    context.limited[alias] = inner
     return BoundSelect(outputs, DerivedSource(inner, alias, materialized=True))
+
+
+def may_sort_first(context: BindContext, select: BoundSelect, *, ties: bool) -> bool:
+    """Return whether a SELECT must be passed to `sorted_first`.  ties: it has WITH TIES, which needs its ORDER BY in place."""
+    if context.users.assignments:
+        return True
+    return bool(select.order_by and context.needed.functions) and not ties and _outputs_have_effects(context, select)
+
+
+def _outputs_have_effects(context: BindContext, select: BoundSelect) -> bool:
+    """Return whether the select list sets a user variable or calls a stored function with side effects."""
+    return any(_has_effect(context, output.expr) for output in select.outputs)
+
+
+def _has_effect(context: BindContext, node: Typed) -> bool:
+    return isinstance(node, Op) and (_assigns(node) or has_call_with_effects(context, node))
 
 
 def _assigns(node: Typed) -> bool:

@@ -15,12 +15,11 @@ from fauna.parser import ast
 from fauna.plan.program_functions import ProgramFunction
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.coerce import exact_number, hex_to_store, is_hex, shown, to_text, unrounded
-from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.expression_text import call_text
 from fauna.sql.bind.instants import in_session_zone, instant_for_variable
 from fauna.sql.bind.variables import type_key
 from fauna.sql.routines.code import Target
-from fauna.sql.routines.stored import has_effects, is_aggregate, reads_tables, sets_user_variables
+from fauna.sql.routines.stored import is_aggregate, sets_user_variables
 from fauna.sql.runtime.declared import IN_VARIABLES
 from fauna.sqltypes import BYTES_MAX, NUMERIC, Kind, SqlType
 
@@ -49,29 +48,6 @@ def bind_stored(binder: Binder, node: ast.Call) -> Typed | None:
     context.users.may_change = context.users.may_change or sets_user_variables(context.catalog, function)
     called = _called(binder, node, function.schema, function.name.lower(), returned_type(function), args, targets)
     return in_session_zone(context, called)
-
-
-def calls_have_effects(context: BindContext) -> bool:
-    """Return whether a function bound so far must run exactly once per row.  A Python function is assumed to have effects."""
-    found = [context.catalog.routine("FUNCTION", schema, name) for schema, name in context.needed.functions]
-    return any(function is None or has_effects(context.catalog, function) for function in found)
-
-
-def calls_read_tables(context: BindContext) -> bool:
-    """Tell whether a stored function that is bound so far may see the rows that its statement has written."""
-    found = [context.catalog.routine("FUNCTION", schema, name) for schema, name in context.needed.functions]
-    return any(function is not None and reads_tables(context.catalog, function) for function in found)
-
-
-def has_call_with_effects(context: BindContext, tree: Op) -> bool:
-    """Tell whether an expression, subqueries aside, calls a stored function that has effects and is not DETERMINISTIC."""
-    if not context.needed.functions:
-        return False
-    if isinstance(tree.operation, CallbackFunction) and tree.operation.name == "routine_":
-        function = context.catalog.routine("FUNCTION", str(tree.operation.first[0]), str(tree.operation.first[1]))
-        if function is not None and not function.deterministic and has_effects(context.catalog, function):
-            return True
-    return any(isinstance(arg, Op) and has_call_with_effects(context, arg) for arg in tree.args)
 
 
 def _targets(binder: Binder, node: ast.Call, function: Procedure) -> list[Target | None]:

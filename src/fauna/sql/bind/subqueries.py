@@ -26,8 +26,10 @@ from fauna.ir.operations import Among, AnyRow, Case, Comparison, Exists, Extreme
 from fauna.parser import ast
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.bound_trees import contains, everything
+from fauna.sql.bind.call_effects import has_call_with_effects
 from fauna.sql.bind.coerce import unrounded
 from fauna.sql.bind.context import BindContext
+from fauna.sql.bind.extracted import compared_as
 from fauna.sql.bind.forms import output_form
 from fauna.sql.bind.hashed import must_not_have
 from fauna.sql.bind.instants import INSTANT, column_in_session_zone, in_session_zone, with_instants
@@ -35,7 +37,6 @@ from fauna.sql.bind.merge import is_coercible, is_implicit
 from fauna.sql.bind.operators import all_of, any_of, compare, is_test, not_
 from fauna.sql.bind.outer_references import as_subquery_operand
 from fauna.sql.bind.quotients import as_quotient, before_rounding, keeps_digits
-from fauna.sql.bind.stored_functions import has_call_with_effects
 from fauna.sql.bind.terms import conjuncts, mentions
 from fauna.sql.bind.volatile import evaluated_once
 from fauna.sqltypes import BOOL_TYPE
@@ -94,6 +95,11 @@ def _column_of(output: OutputColumn, alias: str, *, nullable: bool) -> ColumnRef
     )  # fmt: skip
 
 
+def _compared_value(context: BindContext, output: OutputColumn, column: ColumnRef) -> Typed:
+    """Return the subquery's column in the form that IN and ANY compare."""
+    return in_session_zone(context, column) if output.form == INSTANT else compared_as(output.expr, column)
+
+
 def value_over(query: BoundQuery, alias: str, value: Typed) -> Typed:
     """Return an expression over the `columns_of` the only row of the query."""
     return only_value(BoundSelect((OutputColumn("", "k1", value),), DerivedSource(query, alias)))
@@ -141,7 +147,7 @@ def in_query(binder: Binder, node: ast.InQuery) -> Typed:
     plain = True
     for given, output in zip(operands, query.outputs, strict=True):
         column = _column_of(output, alias, nullable=output.expr.nullable)
-        value = in_session_zone(binder.context, column) if output.form == INSTANT else column
+        value = _compared_value(binder.context, output, column)
         must_not_have("IN (SELECT …)", [given, output.expr])
         test = compare(binder.context, "=", given, value)
         assert isinstance(test, Op) and isinstance(test.operation, Comparison)
@@ -169,7 +175,7 @@ def quantified(binder: Binder, node: ast.Quantified) -> Typed:
     column = _column_of(output, alias, nullable=True)
     given = as_subquery_operand(binder.context, binder.scope, binder.scalar(node.left))
     must_not_have(node.quantifier, [given, output.expr])
-    value = in_session_zone(binder.context, column) if output.form == INSTANT else column
+    value = _compared_value(binder.context, output, column)
     if has_window_call(given) or contains(given, is_volatile_call):
         return evaluated_once(binder.context, given, lambda left: _by_extremes(binder, node.op, left, value, query, alias))
     test = compare(binder.context, node.op, given, value)

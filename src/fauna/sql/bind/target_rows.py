@@ -89,7 +89,7 @@ def route_to(context: BindContext, source: TableSource, where: Typed | None) -> 
     return route_of(context.catalog, source.table, source.alias, conjuncts(where) if where is not None else [])
 
 
-def rowid_of(alias: str) -> Typed:
+def rowid_of(alias: str) -> ColumnRef:
     """Return a reference to the rowid of a row source."""
     return ColumnRef(BIGINT_TYPE, True, alias, "_rowid_", "_rowid_")
 

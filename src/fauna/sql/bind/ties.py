@@ -47,6 +47,7 @@ def with_ties(context: BindContext, query: BoundQuery) -> BoundQuery:
     first = query.offset if query.offset is not None else Const(_NUMBER, False, 0)
     stays = Op(BOOL_TYPE, False, "TIES", (query.limit, first, rank, number), WithTiesTest())
     shown = tuple(replace(o, expr=_column(outer, o)) for o in query.outputs)
+    context.limited[outer] = query
     return BoundSelect(shown, DerivedSource(ranked, outer), stays, order_by=(OrderKey(number),))
 
 

@@ -33,6 +33,7 @@ from fauna.plan.query import accesses
 from fauna.plan.writing import RowwiseUpdatePlan, TargetUpdate, UpdatePlan
 from fauna.sql.bind.access import access_rules
 from fauna.sql.bind.assignment import assigned, with_on_update
+from fauna.sql.bind.call_effects import calls_have_effects, calls_read_tables
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.deferred_predicates import defer_hash_comparisons
 from fauna.sql.bind.expressions import ExpressionBinder
@@ -49,7 +50,6 @@ from fauna.sql.bind.scope import Scope
 from fauna.sql.bind.secret_values import check_conditions, check_written
 from fauna.sql.bind.security_barrier import fenced, is_leakproof, is_leakproof_over
 from fauna.sql.bind.sorted_first import sorted_first
-from fauna.sql.bind.stored_functions import calls_have_effects, calls_read_tables
 from fauna.sql.bind.target_rows import condition, differs_by_copy, place_of_rows, reads_rows, route_to, rowid_of, turns
 from fauna.sql.bind.target_table import reject_system_table, reject_virtual_table, table_sources
 from fauna.sql.bind.triggers import as_given, matching_alone, meets_triggers, with_assigned
@@ -57,7 +57,7 @@ from fauna.sql.bind.view_writes import ViewMerger, WrittenTable, among_writable,
 from fauna.sql.bind.volatile import AssignedValues, any_volatile
 from fauna.sql.distribute.other_shards import may_move, set_keys, set_references, sets_shard_key
 from fauna.sql.distribute.place import row_move, spread_of
-from fauna.sql.distribute.pushdown import distribute
+from fauna.sql.distribute.query import distribute
 
 PREVIEW_ROWS_MAX = 10_000
 
@@ -156,20 +156,22 @@ def _assignments(
             if column.on_update_now and all(each is not column for each, _ in earlier):
                 earlier.append((column, _as_it_is(target.source, column)))
             continue
-        if not several:
+        # A view of a join is updated as the join is: every assignment reads the old row.
+        in_order = not several and (target.view is None or not target.view.is_join)
+        if in_order:
             _note_reads(target, assignment.value, [each for each, _ in earlier])
         if column.generated:
             must_be_default(context, table, column, assignment.value, ignore=statement.ignore)
             continue
-        seen = [] if several else shared.references(table, earlier)
+        seen = shared.references(table, earlier) if in_order else []
         if isinstance(assignment.value, ast.DefaultValue) and assignment.value.column is None:
             value = _default(context, target.source, column, seen, ignore=statement.ignore)
         else:
             value = assigned(context, binder.scalar(assignment.value), table, as_given(table, column, "UPDATE"))
-        if not several:
+        if in_order:
             value = views.substituted(value, {(alias, each.physical): new for each, new in seen})
         earlier.append((column, value))
-        if not several:
+        if in_order:
             held = shared.reference(table, column, value)
             _substitute(scope, before[0], ref, as_hash(held) if column.is_hashed else in_session_zone(context, held))
     scope.unassigned = None

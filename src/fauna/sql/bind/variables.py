@@ -22,7 +22,7 @@ from fauna.sqltypes import BIGINT_TYPE, DECIMAL_DIGITS_MAX, FLOATS, UBIGINT_TYPE
 _GROWING_SCALE: Final = 20
 _MOVING = frozenset(
     {
-        "timestamp", "last_insert_id", "identity", "insert_id", "warning_count", "error_count", "in_transaction",
+        "timestamp", "last_insert_id", "identity", "insert_id", "warning_count", "error_count", "in_transaction", "last_commit",
         "pseudo_thread_id", "rand_seed1", "rand_seed2",
     }
 )  # fmt: skip

@@ -9,7 +9,7 @@ from fauna.plan.placement import CrossShardKey
 from fauna.plan.references import ChildAction, ParentCheck
 from fauna.sql.bind.context import BindContext
 from fauna.sql.distribute.place import is_spread, spread_keys
-from fauna.sql.distribute.references import children_of, parents_of
+from fauna.sql.distribute.references import checked_again_after, children_of, parents_of
 
 
 def may_move(context: BindContext, table: Table, sets: list[tuple[Column, Typed]]) -> bool:
@@ -22,12 +22,12 @@ def may_move(context: BindContext, table: Table, sets: list[tuple[Column, Typed]
 def set_references(
     context: BindContext, table: Table, sets: list[tuple[Column, Typed]]
 ) -> tuple[tuple[ParentCheck, ...], tuple[ChildAction, ...]]:
-    """Return the cross-shard foreign keys whose columns are set: the row's own, and those that refer to it."""
+    """Return the cross-shard foreign keys that an update affects: the row's own, and those that refer to it."""
     names = {column.name.lower() for column, _ in sets}
     parents = parents_of(context.compiler, context.catalog, table)
     children = children_of(context.compiler, context.catalog, table)
     return (
-        tuple([each for each in parents if not names.isdisjoint(each.columns)]),
+        tuple([each for each in parents if names & checked_again_after(context.catalog, table, each.columns)]),
         tuple([each for each in children if not names.isdisjoint(each.ref_columns)]),
     )
 
@@ -37,8 +37,9 @@ def sets_shard_key(context: BindContext, table: Table, sets: list[tuple[Column, 
 
 
 def set_keys(context: BindContext, table: Table, sets: list[tuple[Column, Typed]]) -> tuple[CrossShardKey, ...]:
-    """Return the cross-shard unique keys whose columns are set."""
+    """Return the cross-shard unique keys that an update affects."""
     names = {column.name.lower() for column, _ in sets}
     # A generated column may change with any other.
     names |= {column.name.lower() for column in table.columns if column.generated} if sets else set()
-    return tuple([key for key in spread_keys(context.compiler, context.catalog, table) if not names.isdisjoint(key.columns)])
+    keys = spread_keys(context.compiler, context.catalog, table)
+    return tuple([key for key in keys if names & checked_again_after(context.catalog, table, key.columns)])

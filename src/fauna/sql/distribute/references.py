@@ -24,6 +24,22 @@ def parents_of(compiler: Compiler, catalog: Catalog, table: Table) -> tuple[Pare
     return tuple([_parent_check(compiler, catalog, table, key) for key in kept])
 
 
+def checked_again_after(catalog: Catalog, table: Table, key: Sequence[str]) -> set[str]:
+    """Return the columns whose update must check a foreign or unique key again.  All names are in lower case.
+
+    Lookups on a cluster do not always lock gaps, and can miss a row whose index entry moves behind them.  So an update that
+    moves the entry takes the key's locks, as it does in InnoDB.
+    """
+    names = set(key)
+    if not catalog.on_cluster:
+        return names
+    indexes = [index for index in table.indexes if index.kind == "PRIMARY" or index.parts[0].column.lower() in key]
+    names |= {part.column.lower() for index in indexes for part in index.parts}
+    names |= {column.name.lower() for column in placement_of(table).columns}
+    follows_others = any(table.by_name[name].generated or table.by_name[name].on_update_now for name in names)
+    return set(table.by_name) if follows_others else names
+
+
 def _parent_check(compiler: Compiler, catalog: Catalog, table: Table, key: ForeignKey) -> ParentCheck:
     names = tuple([name.lower() for name in key.columns])
     text = f"fk:child:{table.id}.{key.number}"
@@ -54,6 +70,10 @@ def _child_action(compiler: Compiler, catalog: Catalog, parent: Table, child: Ta
     sources = tuple([(parent, parent.by_name[name.lower()]) for name in key.ref_columns])
     moves = spread_of(catalog, child) == "HASH" and not set(placement.columns).isdisjoint(columns)
     changing = {column.name.lower() for column in child.columns if column in columns or column.generated}
+
+    def is_affected(names: Sequence[str]) -> bool:
+        return not changing.isdisjoint(checked_again_after(catalog, child, [name.lower() for name in names]))
+
     return ChildAction(
         child,
         tuple([name.lower() for name in key.ref_columns]),
@@ -68,11 +88,10 @@ def _child_action(compiler: Compiler, catalog: Catalog, parent: Table, child: Ta
         spread_of(catalog, child),
         _shards(catalog, child, columns),
         row_move(compiler, catalog, child, columns) if moves else None,
-        tuple([each for each in spread_keys(compiler, catalog, child) if not changing.isdisjoint(each.columns)]),
+        tuple([each for each in spread_keys(compiler, catalog, child) if is_affected(each.columns)]),
         tuple([
             _parent_check(compiler, catalog, child, other) for other in child.foreign_keys
-            if other is not key and is_enforced_by_query_node(catalog, child, other)
-            and not changing.isdisjoint(map(str.lower, other.columns))
+            if other is not key and is_enforced_by_query_node(catalog, child, other) and is_affected(other.columns)
         ]),
         parent.id == child.id,
         lambda: children_of(compiler, catalog, child),

@@ -429,6 +429,7 @@ class _Compiler:
         self._land(fetch)
         self._leave_to_here(names.end_label())
         self._add(to.Close(number))
+        self._code.instructions[fetch].after_error = self._here  # a cursor that failed to open would fail every FETCH
         del label
 
     def _leave(self, node: tree.Leave, names: Names) -> None:

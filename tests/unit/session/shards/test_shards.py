@@ -144,8 +144,8 @@ def test_an_in_list_goes_to_the_shards_of_its_keys(plan_of: Callable[[str], Quer
             ["filter, semi-join, aggregate"],
         ),
         # NOT IN is NULL for a NULL on any shard.
-        ("SELECT id FROM user WHERE id NOT IN (SELECT user_id FROM orders)", ["", ""]),
-        ("SELECT id FROM user WHERE id IN (SELECT MAX(user_id) FROM orders)", ["", ""]),
+        ("SELECT id FROM user WHERE id NOT IN (SELECT user_id FROM orders)", ["", "distinct"]),
+        ("SELECT id FROM user WHERE id IN (SELECT MAX(user_id) FROM orders)", ["", "aggregate"]),
         # Joined by something else than the shard keys: both are fetched.
         ("SELECT * FROM user u JOIN orders o ON o.id = u.id WHERE o.total > 5", ["", "filter"]),
         # Sums of DOUBLEs depend on their order; texts that are equal are shown as the first of them.

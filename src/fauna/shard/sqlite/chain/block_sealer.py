@@ -291,6 +291,11 @@ class Sealer:
             self.hash, self.height, self.time_us = found, height, time_us
         return found is not None
 
+    @property
+    def latest_name(self) -> str:
+        """Return the latest block's name, as FLASHBACK TRANSACTION takes it."""
+        return f"{self._number}:{self.height}"
+
     def committed(self) -> None:
         """Record that the transaction has committed."""
         sealing = self._sealing

@@ -150,6 +150,8 @@ class Emitter:
             return self.place(node)
         if isinstance(node, ValueList):
             columns = ", ".join([f"value->>{i}" for i in range(node.width)]) if node.width > 1 else "value"
+            if node.has_bytes:
+                columns = "iif(type = 'array', unhex(value->>0), value)"
             return f"SELECT {columns} FROM json_each({self.place(node)})"
         if isinstance(node, AggregateOp):
             return self._aggregate(node, over)

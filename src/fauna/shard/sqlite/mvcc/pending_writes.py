@@ -8,7 +8,7 @@ replay them (`write_set.py`). They are replayed with the next statement or the c
 from __future__ import annotations
 
 import time
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import Final
 
 from fauna.shard.row_locks import Key
@@ -36,11 +36,13 @@ class PendingWrites:
     base        the number of changes when the statement began
     rows_max    the most changes with which others can still write between its statements
     savepoints  its rollback points
+
+    `before_unlock` frees what the running statement holds on the writer's connection.
     """
 
     __slots__ = (
-        "_every_row", "_grace_ends_s", "_pausable", "_queue", "_repeated_s", "_settings", "writer", "base", "changes", "locked",
-        "offered", "rows_max", "savepoints",
+        "_every_row", "_grace_ends_s", "_pausable", "_queue", "_repeated_s", "_settings", "writer", "base", "before_unlock",
+        "changes", "locked", "offered", "rows_max", "savepoints",
     )  # fmt: skip
 
     def __init__(self, writer: Writer, queue: WriteQueue, settings: EngineSettings, *, pausable: bool, two_phase: bool) -> None:
@@ -53,6 +55,7 @@ class PendingWrites:
         self.savepoints = Savepoints(writer)
         self.locked = False
         self.offered = False
+        self.before_unlock: Callable[[], None] | None = None
         self.changes: list[Change] = []
         self.base = 0
         self.rows_max = settings.write_set_rows_max
@@ -66,6 +69,12 @@ class PendingWrites:
         self.savepoints.begin(self.changes, images=self._pausable or self._every_row, every_row=self._every_row)
         self.changes = []
         self.base = len(self.writer.change_capture.changes)
+
+    def unlock(self) -> None:
+        """Stop using the writer's connection. The caller then releases or offers the write lock."""
+        if self.before_unlock is not None:
+            self.before_unlock()
+        self.locked = False
 
     def begin_statement(self) -> None:
         """Mark the start of a statement, unless it is nested in another."""
@@ -99,7 +108,7 @@ class PendingWrites:
     def offer(self) -> None:
         """Offer the write lock to others at the end of a statement."""
         self.base = len(self.writer.change_capture.changes)
-        self.locked = False
+        self.unlock()
         self.offered = True
         grace_s = self._grace_s() if self._repeated_s or self._grace_ends_s else 0.0
         if grace_s > 0:

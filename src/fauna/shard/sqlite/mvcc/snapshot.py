@@ -51,11 +51,13 @@ class Snapshot:
     conditions  those conditions that came before the first plain read
     provisional  it was opened for these conditions, and nothing has been read from it
     queues      tables read with SKIP LOCKED, whose results depend on timing regardless of the snapshot
+    bodies      the number of running functions and triggers, whose calling statement may be reading from `reader`
+    retired     connections of snapshots that were closed inside such a body; they go back to the pool after the statement
     """
 
     __slots__ = (
         "_changed", "_changed_to", "_pinned", "_position", "_results", "_abort", "_shard", "_siblings", "found_rows", "mixed",
-        "_overwrites", "conditions", "provisional", "queues", "reader", "_reads", "_read_later", "_starts",
+        "_overwrites", "conditions", "provisional", "queues", "reader", "_reads", "_read_later", "_starts", "bodies", "retired",
     )  # fmt: skip
 
     def __init__(
@@ -74,6 +76,8 @@ class Snapshot:
         self._overwrites = terms.overwrites
         self._starts = starts
         self.reader: Handle | None = None
+        self.bodies = 0
+        self.retired: tuple[Handle, ...] = ()
         self._reads: ReadSet | None = None
         self._read_later: list[tuple[PacketQuery, bytes]] = []  # added to `reads` on demand
         self.mixed: MixedMode | None = None
@@ -151,14 +155,29 @@ class Snapshot:
                 self._starts.snapshot_closed()
             if self._results.streams:
                 self._results.detach()
-            _end_read(reader)
-            self._shard.pool.give(reader)
+            if self.bodies:
+                self.retired += (reader,)
+            else:
+                self._give_back(reader)
             self._shard.recent_commits.unpin(self._position)
+
+    def _give_back(self, reader: Handle) -> None:
+        _end_read(reader)
+        self._shard.pool.give(reader)
+
+    def release_retired(self) -> None:
+        """Return the retired connections to the pool. No statement may be running."""
+        retired, self.retired = self.retired, ()
+        for reader in retired:
+            self._results.detach_from(reader)
+            self._give_back(reader)
 
     def end(self) -> None:
         """Close the snapshot and break the reference cycle, so that the finished transaction can be freed."""
         if self.reader is not None:
             self.close()
+        if self.retired:
+            self.release_retired()
         self._abort = _is_over
         self._read_later = []
 

@@ -1,0 +1,266 @@
+// The row drawer: a row as a form, then its versions.
+import { RotateCcw, ShieldCheck, Undo2 } from "lucide-preact";
+import { useState } from "preact/hooks";
+import { findChange, keyFromChange } from "../history/changes";
+import { offerUndo, previewUndo, prove } from "../history/undo";
+import { type Cell, errno, queryInZone } from "../lib/api";
+import { lacks } from "../lib/catalog";
+import { useAction, useLoad } from "../lib/hooks";
+import { t } from "../lib/i18n";
+import { revision } from "../lib/live";
+import { listParam, params } from "../lib/route";
+import { writing } from "../lib/session";
+import { asOf, name, text } from "../lib/sql";
+import { parseTime, shortTime } from "../lib/time";
+import { ChangedValues, Diff, keyText } from "../ui/Diff";
+import { Await, Badge, Button, classes, Code, Dialog, Drawer, Notice, Problem, When } from "../ui/kit";
+import { Value } from "../ui/Value";
+import { typeLabel } from "./editors";
+import { type Edit, editOf, staged } from "./staging";
+import {
+  binaryColumns,
+  fullBytes,
+  keyCondition,
+  readRows,
+  type Row,
+  sameRow,
+  selectList,
+  type Table,
+  tableAt,
+  toRow,
+  valuesOf,
+} from "./table";
+import { type Column, literal } from "./values";
+
+interface Version {
+  op: string;
+  us: number;
+  transaction: string;
+  user: string;
+  values: Map<string, Cell>;
+}
+const VERSIONS_FIRST = 30;
+
+async function loadVersions(table: Table, key: string[], signal: AbortSignal) {
+  const parts = key.map((value, part) => (table.hasPrimaryKey ? literal(table.columns[table.key[part]], value) : text(value)));
+  const sql = `CALL fauna.history(${[text(`${table.database}.${table.name}`), ...parts].join(", ")})`;
+  const { columns, rows } = await queryInZone(sql, { signal });
+  const own = columns!.slice(5);
+  const cell = (value: Cell, index: number) => (value && own[index].type === "bit" ? BigInt(`0x${value}`).toString() : value);
+  const versions = rows.map(([op, start, , transaction, user, ...values]): Version => ({
+    op: op!,
+    us: parseTime(start!),
+    transaction: transaction!,
+    user: user!,
+    values: new Map(values.map((value, index) => [own[index].name, cell(value, index)])),
+  }));
+  return { sql, versions, binary: new Set(own.filter((each) => each.binary && each.type !== "bit").map((each) => each.name)) };
+}
+
+/** The dialog that restores one version. The server copies the values from the history, so masked and long values stay exact. */
+function Restore({ table, rowKey, version, close }: { table: Table; rowKey: string[]; version: Version; close(): void }) {
+  const condition = ` WHERE ${keyCondition(table, rowKey)}`;
+  const plan = useLoad(async (signal) => {
+    const then = await tableAt(table.database, table.name, table, version.us, signal);
+    const [[current], [old]] = await Promise.all([
+      readRows(table, undefined, condition, signal),
+      readRows(then, version.us, condition, signal),
+    ]);
+    if (!old) throw new Error(t("This version cannot be read any more."));
+    const kept = table.columns.filter((column) => !column.generated && then.columns.some((each) => each.name === column.name));
+    // An existing row gets only the values that differ. A masked value looks unchanged, so it stays as it is.
+    const differs = (column: Column) => {
+      const [here, there] = [table.columns.indexOf(column), then.columns.findIndex((each) => each.name === column.name)];
+      return current.cells[here] !== old.cells[there] || current.digests[here] !== old.digests[there];
+    };
+    const isKey = (column: Column) => table.key.includes(table.columns.indexOf(column));
+    const restorable = current ? kept.filter(differs) : kept;
+    if (!restorable.length) throw new Error(t("No visible value differs."));
+    const list = restorable.map((column) => name(column.name));
+    const read = table.columns
+      .filter((column) => isKey(column) || restorable.includes(column))
+      .map((column) => name(column.name));
+    const source = `SELECT ${(current ? read : list).join(", ")} FROM ${table.sql}${asOf(version.us)}${condition}`;
+    const assignments = list.map((each) => `t.${each} = was.${each}`).join(", ");
+    const joined = table.key.map((index) => name(table.columns[index].name)).map((each) => `t.${each} = was.${each}`);
+    const sql = current
+      ? `UPDATE ${table.sql} AS t\nJOIN (${source}) AS was\nON ${joined.join(" AND ")}\nSET ${assignments}`
+      : `INSERT INTO ${table.sql} (${list.join(", ")})\n${source}`;
+    const before = current ? valuesOf(table, current) : null;
+    const restored = [...valuesOf(then, old)].filter(([column]) => restorable.some((each) => each.name === column));
+    return { sql, current: current as Row | undefined, before, after: new Map([...(before ?? []), ...restored]) };
+  }, []);
+  const action = useAction();
+
+  const apply = () =>
+    writing(async (session) => {
+      const { sql, current } = plan.value!;
+      // A key of 0 is restored as 0, not as the next AUTO_INCREMENT value.
+      await session.run("SET sql_mode = CONCAT(@@sql_mode, ',NO_AUTO_VALUE_ON_ZERO')");
+      await session.run("BEGIN");
+      const [locked] = (await session.query(`SELECT ${selectList(table)} FROM ${table.sql}${condition} FOR UPDATE`)).rows;
+      if (locked && current ? !sameRow(toRow(table, locked), current) : locked || current) {
+        plan.reload();
+        throw new Error(t("The data has changed since the preview, so nothing was written. This is the new preview."));
+      }
+      await session.run(sql);
+      offerUndo(t("Restored the row."), (await session.run("COMMIT")).last_commit);
+      close();
+    });
+  const actions = (
+    <Button type="submit" kind="primary" disabled={!plan.value || plan.loading || action.busy}>
+      {t("Restore")}
+    </Button>
+  );
+  return (
+    <Dialog
+      title={t("Restore the version of {time}", { time: shortTime(version.us) })}
+      close={close}
+      submit={() => action.run(apply)}
+      actions={actions}
+      wide
+    >
+      <Problem error={action.error} />
+      <Await from={plan}>
+        {({ sql, before, after }) => (
+          <>
+            <Diff changes={[{ title: table.name, before, after, binary: binaryColumns(table) }]} />
+            <Code sql={sql} />
+          </>
+        )}
+      </Await>
+    </Dialog>
+  );
+}
+
+function Versions({ table, now, rowKey }: { table: Table; now?: Table; rowKey: string[] }) {
+  const loaded = useLoad((signal) => loadVersions(now ?? table, rowKey, signal), [], { refresh: revision.value });
+  const [limit, setLimit] = useState(VERSIONS_FIRST);
+  const [restoring, setRestoring] = useState<Version>();
+  const words: Record<string, string> = {
+    INSERT: t("Inserted"),
+    UPDATE: t("Updated"),
+    DELETE: t("Deleted"),
+    ALTER: t("Table altered"),
+  };
+  if (errno(loaded.error) === 1032) return <p class="muted">{t("This row has no history.")}</p>;
+  return (
+    <Await from={loaded}>
+      {({ sql, versions, binary }) => (
+        <>
+          <ol class="versions">
+            {versions.slice(0, limit).map((version, index) => {
+              const previous = version.op === "INSERT" || versions[index + 1]?.op === "DELETE" ? undefined : versions[index + 1];
+              const isDeletion = version.op === "DELETE";
+              return (
+                <li key={version.us}>
+                  <div class="row">
+                    <Badge kind={isDeletion ? "wrong" : version.op === "INSERT" ? "good" : undefined}>
+                      {words[version.op] ?? version.op}
+                    </Badge>
+                    <When us={version.us} />
+                    <span class="muted">{version.user}</span>
+                  </div>
+                  {!isDeletion && <ChangedValues before={previous?.values ?? null} after={version.values} binary={binary} />}
+                  <div class="row small">
+                    {index > 0 && !isDeletion && now?.hasPrimaryKey && (
+                      <Button icon={RotateCcw} onClick={() => setRestoring(version)}>
+                        {t("Restore")}
+                      </Button>
+                    )}
+                    {version.op !== "ALTER" && (
+                      <>
+                        <Button icon={Undo2} onClick={() => previewUndo({ transaction: version.transaction })}>
+                          {t("Undo transaction")}
+                        </Button>
+                        <Button
+                          icon={ShieldCheck}
+                          onClick={() => prove((signal) => findChange(now ?? table, rowKey, version.us, signal))}
+                        >
+                          {t("Prove")}
+                        </Button>
+                      </>
+                    )}
+                  </div>
+                </li>
+              );
+            })}
+          </ol>
+          {versions.length > limit && (
+            <Button onClick={() => setLimit(limit * 4)}>{t("{n} more", { n: versions.length - limit })}</Button>
+          )}
+          <Code sql={sql} />
+          {restoring && <Restore table={now!} rowKey={rowKey} version={restoring} close={() => setRestoring(undefined)} />}
+        </>
+      )}
+    </Await>
+  );
+}
+
+interface Props {
+  /** The definition at the time `at`. */
+  table: Table;
+  now?: Table;
+  at?: number;
+  /** A row that the URL cannot name: a new one, or one of a table without a key. */
+  unkeyed?: Edit;
+  readOnly: boolean;
+  edit(edit: Edit, column: Column): void;
+  close(): void;
+}
+
+export function RowDrawer({ table, now, at, unkeyed, readOnly, edit: startEditing, close }: Props) {
+  const { row: rowParam, change } = params.value;
+  const key = unkeyed
+    ? []
+    : change
+      ? keyFromChange(now ?? table, change)
+      : listParam<string>(rowParam, (part) => typeof part === "string");
+  // A change names its row by the primary key, or else by a row id that only the history knows.
+  const isReadable = key.length > 0 && key.length === table.key.length && (!change || table.hasPrimaryKey);
+  const hasHistory = key.length > 0 && (isReadable ? table.hasPrimaryKey : !!change);
+  const loaded = useLoad(
+    async (signal) =>
+      isReadable ? ((await readRows(table, at, ` WHERE ${keyCondition(table, key)}`, signal))[0] ?? null) : null,
+    [table, at],
+    { refresh: revision.value },
+  );
+  const unchanged = (seen: Row): Edit => ({ id: "", table, seen, values: new Map(), deleted: false });
+  const found = loaded.value && (readOnly ? unchanged(loaded.value) : editOf(table, loaded.value, 0));
+  const edit = unkeyed ? (staged.value.get(unkeyed.id) ?? unkeyed) : found;
+  const title = isReadable ? keyText(new Map(key.map((value, part) => [table.columns[table.key[part]].name, value]))) : t("Row");
+  const missing =
+    lacks("history") ??
+    (hasHistory
+      ? undefined
+      : t("A row's history is found by its primary key, which this row does not have. The History screen lists its changes."));
+
+  return (
+    <Drawer title={`${table.name} · ${title}`} close={close}>
+      <Problem error={loaded.error} />
+      {isReadable && loaded.value === null && (
+        <Notice>{at === undefined ? t("This row no longer exists.") : t("This row did not exist at that time.")}</Notice>
+      )}
+      {edit && (
+        <div class="form">
+          {table.columns.map((column, index) => {
+            const isEdited = edit.values.has(column.name);
+            const value = isEdited ? edit.values.get(column.name) : edit.seen?.cells[index];
+            return (
+              <button class={classes(isEdited && "edited")} title={typeLabel(column)} onClick={() => startEditing(edit, column)}>
+                <span class="muted">{column.name}</span>
+                <Value
+                  value={isEdited && column.hashed && value !== null ? "<secret>" : value}
+                  binary={column.kind === "bytes"}
+                  fullBytes={edit.seen && !isEdited ? fullBytes(edit.seen, index) : undefined}
+                />
+              </button>
+            );
+          })}
+        </div>
+      )}
+      <h3>{t("Versions")}</h3>
+      {missing ? <Notice>{missing}</Notice> : <Versions table={table} now={now} rowKey={key} />}
+    </Drawer>
+  );
+}

@@ -1,0 +1,96 @@
+// The rows of a table that differ between two times.
+import { Equal } from "lucide-preact";
+import { queryInZone } from "../lib/api";
+import { useLoad } from "../lib/hooks";
+import { t } from "../lib/i18n";
+import { revision } from "../lib/live";
+import { hrefWith } from "../lib/route";
+import { asOf, qualified } from "../lib/sql";
+import { exactTime, parseTime, shortTime } from "../lib/time";
+import { Diff, keyText, type RowChange } from "../ui/Diff";
+import { Await, Code, Empty, Notice } from "../ui/kit";
+import { binaryColumns, keyOf, orderBy, readByKeys, readRows, type Row, sameRow, type Table, tableAt, valuesOf } from "./table";
+
+const ROWS_MAX = 200;
+
+async function compare(
+  db: string,
+  name: string,
+  now: Table | undefined,
+  from: number,
+  until: number | undefined,
+  signal: AbortSignal,
+) {
+  const to = until ?? parseTime((await queryInZone("SELECT NOW(6)", { signal, logged: null })).rows[0][0]!);
+  const [older, newer] = await Promise.all([from, to].map((time) => tableAt(db, name, now, time, signal)));
+  const [ended, begun] = [` WHERE row_end <= '${exactTime(to)}'`, ` WHERE row_start > '${exactTime(from)}'`];
+  const read = (table: Table, at: number, condition: string) =>
+    readRows(table, at, `${condition}${orderBy(table, undefined)} LIMIT ${ROWS_MAX + 1}`, signal);
+  const [before, after] = await Promise.all([read(older, from, ended), read(newer, to, begun)]);
+  const sql = `SELECT * FROM ${qualified(db, name)}${asOf(from)}${ended};\nSELECT * FROM ${qualified(db, name)}${asOf(to)}${begun};`;
+  const cut = before.length > ROWS_MAX || after.length > ROWS_MAX;
+  const binary = new Set([...binaryColumns(older), ...binaryColumns(newer)]);
+
+  function change(old: Row | undefined, recent: Row | undefined, key?: string[]): RowChange {
+    const digest = (table: Table, row: Row, column: string) =>
+      row.digests[table.columns.findIndex((each) => each.name === column)];
+    const differing =
+      old &&
+      recent &&
+      newer.columns.map((each) => each.name).filter((each) => digest(older, old, each) !== digest(newer, recent, each));
+    return {
+      title: key ? keyText(new Map(key.map((value, part) => [newer.columns[newer.key[part]].name, value]))) : name,
+      before: old ? valuesOf(older, old) : null,
+      after: recent ? valuesOf(newer, recent) : null,
+      binary,
+      differing: new Set(differing),
+      actions: key && <a href={hrefWith({ to: undefined, row: JSON.stringify(key) })}>{t("Row history")}</a>,
+    };
+  }
+  if (!older.key.length || !newer.key.length)
+    return { sql, cut, changes: [...before.map((row) => change(row, undefined)), ...after.map((row) => change(undefined, row))] };
+
+  // Both lists may be cut, so each row's counterpart is read by its key.
+  const keys = new Map(
+    [...before.map((row) => keyOf(older, row)), ...after.map((row) => keyOf(newer, row))].map((key) => [
+      JSON.stringify(key),
+      key,
+    ]),
+  );
+  const [olds, recents] = await Promise.all([
+    readByKeys(older, from, [...keys.values()], signal),
+    readByKeys(newer, to, [...keys.values()], signal),
+  ]);
+  const unchanged = (old?: Row, recent?: Row) =>
+    old && recent && old.cells.length === recent.cells.length && sameRow(old, recent);
+  const changes = [...keys]
+    .filter(([id]) => !unchanged(olds.get(id), recents.get(id)))
+    .map(([id, key]) => change(olds.get(id), recents.get(id), key));
+  return { sql, cut, changes };
+}
+
+export function TimeDiff({ db, name, now, from, to }: { db: string; name: string; now?: Table; from: number; to?: number }) {
+  const loaded = useLoad((signal) => compare(db, name, now, from, to, signal), [now, from, to], {
+    refresh: to ?? revision.value,
+  });
+  return (
+    <div class="page" tabIndex={0} role="group" aria-label={t("Compare")}>
+      <div class="page-body">
+        <h2>{t("Changes from {from} to {to}", { from: shortTime(from), to: to === undefined ? t("now") : shortTime(to) })}</h2>
+        <Await from={loaded}>
+          {({ sql, cut, changes }) => (
+            <>
+              {cut && <Notice>{t("Only the first rows are shown. The statements below return all of them.")}</Notice>}
+              {changes.length || cut ? (
+                <Diff changes={changes} />
+              ) : (
+                <Empty icon={Equal} text={t("No row differs between these times.")} />
+              )}
+              <Code sql={sql} />
+            </>
+          )}
+        </Await>
+      </div>
+    </div>
+  );
+}

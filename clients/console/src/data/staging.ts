@@ -1,0 +1,145 @@
+// Staged edits and their commit.
+//
+// A statement names only the cells that the user changed. Before it runs, its row is locked and compared with the row that
+// the user saw, in the same transaction; any difference is a conflict, and then nothing is written.
+import { signal } from "@preact/signals";
+import { type Cell, errno } from "../lib/api";
+import { t } from "../lib/i18n";
+import { changed } from "../lib/live";
+import { type Session, writing } from "../lib/session";
+import { name } from "../lib/sql";
+import { keyOf, loadTable, type Row, rowCondition, sameRow, selectList, type Table, toRow } from "./table";
+import { literal } from "./values";
+
+export interface Edit {
+  id: string;
+  /** The definition under which the row was read. */
+  table: Table;
+  /** The row that the user saw; null for a new row. */
+  seen: Row | null;
+  /** New values by column name. */
+  values: Map<string, Cell>;
+  deleted: boolean;
+}
+export interface Conflict {
+  edit: Edit;
+  /** The row as it is now; null if it no longer exists. */
+  current: Row | null;
+}
+
+/** The staged edits of all tables, by id. */
+export const staged = signal(new Map<string, Edit>());
+let added = 0;
+
+addEventListener("beforeunload", (event) => staged.peek().size && event.preventDefault());
+
+/** Return the id of a row's edit. Equal rows of a table without a key differ in their position. */
+export const editId = (table: Table, row: Row, position: number) =>
+  JSON.stringify([table.sql, table.key.length ? keyOf(table, row) : [row.cells, row.digests, position]]);
+
+export const editsOf = (table: Table) => [...staged.value.values()].filter((edit) => edit.table.sql === table.sql);
+export const editOf = (table: Table, row: Row, position: number): Edit => {
+  const id = editId(table, row, position);
+  return staged.value.get(id) ?? { id, table, seen: row, values: new Map(), deleted: false };
+};
+export const newRow = (table: Table, values: Map<string, Cell>): Edit => ({
+  id: `new ${added++}`,
+  table,
+  seen: null,
+  values,
+  deleted: false,
+});
+
+export function unstage(edits: Edit[]) {
+  const rest = new Map(staged.value);
+  for (const edit of edits) rest.delete(edit.id);
+  staged.value = rest;
+}
+
+export function stage(edit: Edit) {
+  const isEmpty = edit.seen ? !edit.deleted && !edit.values.size : edit.deleted;
+  if (isEmpty) unstage([edit]);
+  else staged.value = new Map(staged.value).set(edit.id, edit);
+}
+
+export function setCell(edit: Edit, column: string, value: Cell) {
+  const values = new Map(edit.values).set(column, value);
+  const index = edit.table.columns.findIndex((each) => each.name === column);
+  // What is read from a secret column may be a mask, so equal text does not mean an equal value.
+  const isSecret = edit.table.columns[index]?.encrypted || edit.table.columns[index]?.hashed;
+  if (edit.seen?.cells[index] === value && edit.seen.digests[index] === null && !isSecret) values.delete(column);
+  stage({ ...edit, values });
+}
+
+/** Return an edit's statement. With `masked`, the values of secret columns are left out. */
+export function statement({ table, seen, values, deleted }: Edit, masked = false): string {
+  const assigned = [...values].map(([columnName, value]) => {
+    const column = table.columns.find((each) => each.name === columnName);
+    if (!column) throw new Error(t("The table's definition has changed. Discard this edit and make it again."));
+    return [
+      name(columnName),
+      masked && value !== null && (column.hashed || column.encrypted) ? "<secret>" : literal(column, value),
+    ];
+  });
+  if (!seen)
+    return `INSERT INTO ${table.sql} (${assigned.map((each) => each[0]).join(", ")}) VALUES (${assigned.map((each) => each[1]).join(", ")})`;
+  const target = `WHERE ${rowCondition(table, seen)}${table.key.length ? "" : " LIMIT 1"}`;
+  return deleted
+    ? `DELETE FROM ${table.sql} ${target}`
+    : `UPDATE ${table.sql} SET ${assigned.map((each) => each.join(" = ")).join(", ")} ${target}`;
+}
+
+/** Order edits so that a key is freed before it is used again. */
+export function inOrder(edits: Edit[]): Edit[] {
+  const rank = (edit: Edit) => (edit.deleted ? 0 : edit.seen ? 1 : 2);
+  return [...edits].sort((a, b) => rank(a) - rank(b));
+}
+
+/** Lock the row of an edit and return it as it is now. Refuses a row that cannot be told from another one. */
+async function lock(session: Session, { table, seen }: Edit): Promise<Row | null> {
+  const { rows } = await session.query(
+    `SELECT ${selectList(table)} FROM ${table.sql} WHERE ${rowCondition(table, seen!)} LIMIT 100 FOR UPDATE`,
+  );
+  const interchangeable = !table.key.length && table.wholeRows && !table.columns.some((each) => each.hashed || each.encrypted);
+  const found = rows.map((values) => toRow(table, values));
+  if (found.length > 1 && !(interchangeable && found.every((row) => sameRow(row, found[0]))))
+    throw new Error(
+      t("Several rows look the same in the columns that can be compared, so nothing was written. Add a primary key, or use SQL."),
+    );
+  return found[0] ?? null;
+}
+
+/** Commit the edits of a table as one transaction. Returns its id, or the conflicts that prevented it. */
+export function commit(edits: Edit[]): Promise<{ conflicts: Conflict[]; transaction?: string | null }> {
+  return writing(async (session) => {
+    const shape = (table: Table) => JSON.stringify([table.key, table.columns.map((each) => [each.name, each.type, each.extra])]);
+    const now = await loadTable(edits[0].table.database, edits[0].table.name);
+    if (edits.some((edit) => shape(edit.table) !== shape(now))) {
+      changed(true);
+      throw new Error(t("The table's definition has changed. Discard this edit and make it again."));
+    }
+    await session.run("BEGIN");
+    const conflicts: Conflict[] = [];
+    for (const edit of edits.filter((each) => each.seen)) {
+      const current = await lock(session, edit);
+      if (!current || !sameRow(current, edit.seen!)) conflicts.push({ edit, current });
+    }
+    if (conflicts.length) return { conflicts };
+    for (const [position, edit] of inOrder(edits).entries()) {
+      // An earlier statement may have changed this row, through a trigger, a foreign key or an equal row without a key.
+      if (position > 0 && edit.seen && !(await lock(session, edit)) && !(edit.deleted && edit.table.key.length))
+        throw new Error(
+          t("One of the changes removes or alters the row of another, so nothing was written. Commit them separately."),
+        );
+      const { results } = await session.run(statement(edit), { logged: statement(edit, true) });
+      if (results[0].affected_rows > 1) throw new Error(t("The statement matched more than one row, so nothing was written."));
+    }
+    const { last_commit } = await session.run("COMMIT").catch((error) => {
+      throw errno(error) === 0
+        ? new Error(t("The reply to COMMIT was lost. Check whether the changes were written before you commit again."))
+        : error;
+    });
+    unstage(edits.filter((edit) => staged.value.get(edit.id) === edit));
+    return { conflicts, transaction: last_commit };
+  });
+}

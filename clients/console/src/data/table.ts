@@ -1,0 +1,275 @@
+// A table's definition, and the queries that read its rows.
+import { type Cell, errno, query, queryInZone, records, type ResultColumn } from "../lib/api";
+import { isSystem } from "../lib/catalog";
+import { asOf, name, pattern, qualified, text, where } from "../lib/sql";
+import { type Column, comparand, equals, identical, isLong, kindOf, readExpression, shortestFloat } from "./values";
+
+export interface ForeignKey {
+  name: string;
+  table: string;
+  columns: string[];
+  parentDatabase: string;
+  parent: string;
+  parentColumns: string[];
+}
+export interface Index {
+  name: string;
+  unique: boolean;
+  type: string;
+  columns: string[];
+}
+export interface Table {
+  database: string;
+  name: string;
+  /** The quoted, qualified name. */
+  sql: string;
+  columns: Column[];
+  /** The positions of the columns that identify a row; empty if the table has no usable key. */
+  key: number[];
+  hasPrimaryKey: boolean;
+  isView: boolean;
+  /** Whether the account may read every column. */
+  wholeRows: boolean;
+  indexes: Index[];
+  foreignKeys: ForeignKey[];
+}
+
+/** A row as it was read. `digests` has "bytes:SHA-256" for each cell of which only the start was read. */
+export interface Row {
+  cells: Cell[];
+  digests: Cell[];
+}
+
+export async function loadForeignKeys(database: string, table: string | undefined, signal?: AbortSignal): Promise<ForeignKey[]> {
+  const only = table === undefined ? "" : ` AND TABLE_NAME = ${text(table)}`;
+  const sql = `SELECT * FROM information_schema.KEY_COLUMN_USAGE
+WHERE TABLE_SCHEMA = ${text(database)}${only} AND REFERENCED_TABLE_NAME IS NOT NULL ORDER BY ORDINAL_POSITION`;
+  const keys = new Map<string, ForeignKey>();
+  for (const each of await records(sql, { signal })) {
+    const id = qualified(each.TABLE_NAME, each.CONSTRAINT_NAME);
+    const parent = { parentDatabase: each.REFERENCED_TABLE_SCHEMA, parent: each.REFERENCED_TABLE_NAME };
+    if (!keys.has(id))
+      keys.set(id, { name: each.CONSTRAINT_NAME, table: each.TABLE_NAME, ...parent, columns: [], parentColumns: [] });
+    keys.get(id)!.columns.push(each.COLUMN_NAME);
+    keys.get(id)!.parentColumns.push(each.REFERENCED_COLUMN_NAME);
+  }
+  return [...keys.values()].filter((key) => table === undefined || key.table === table);
+}
+
+export async function loadTable(database: string, table: string, signal?: AbortSignal): Promise<Table> {
+  const sql = qualified(database, table);
+  const about = `WHERE TABLE_SCHEMA = ${text(database)} AND TABLE_NAME = ${text(table)}`;
+  // information_schema may compare names without regard to case, while tables can differ in case alone.
+  const own = async (statement: string) => (await records(statement, { signal })).filter((each) => each.TABLE_NAME === table);
+  const [described, parts, types, foreignKeys, denied] = await Promise.all([
+    records(`SHOW FULL COLUMNS FROM ${sql}`, { signal }),
+    own(`SELECT * FROM information_schema.STATISTICS ${about} ORDER BY SEQ_IN_INDEX`),
+    own(`SELECT TABLE_NAME, TABLE_TYPE FROM information_schema.TABLES ${about}`),
+    loadForeignKeys(database, table, signal),
+    query(`SELECT * FROM ${sql} LIMIT 0`, { signal, logged: null }).then(
+      () => false,
+      (error) => error as Error,
+    ),
+  ]);
+  const columns = described
+    .filter((each) => !denied || each.Privileges.includes("select"))
+    .map((each) => ({
+      name: each.Field,
+      type: each.Type,
+      kind: kindOf(each.Type),
+      nullable: each.Null === "YES",
+      default: each.Default || null,
+      extra: each.Extra,
+      generated: /(VIRTUAL|STORED|PERSISTENT) GENERATED/i.test(each.Extra),
+      hashed: /\bHASHED\b/.test(each.Extra),
+      encrypted: /\bENCRYPTED\b/.test(each.Extra),
+      comment: each.Comment,
+    }));
+  if (!columns.length) throw denied;
+
+  const indexes = [...new Set(parts.map((each) => each.INDEX_NAME))].map((index) => {
+    const mine = parts.filter((each) => each.INDEX_NAME === index);
+    return {
+      name: index,
+      unique: mine[0].NON_UNIQUE === "0",
+      type: mine[0].INDEX_TYPE,
+      columns: mine.map((each) => each.COLUMN_NAME),
+    };
+  });
+  indexes.sort((a, b) => Number(b.name === "PRIMARY") - Number(a.name === "PRIMARY"));
+  const positions = (index: Index) => index.columns.map((each) => columns.findIndex((column) => column.name === each));
+  const identifying = indexes.find((index) => index.unique && positions(index).every((at) => at >= 0 && !columns[at].nullable));
+  const isView = isSystem(database) || (types[0]?.TABLE_TYPE.includes("VIEW") ?? false);
+  const key = identifying ? positions(identifying) : [];
+  return {
+    database,
+    name: table,
+    sql,
+    columns,
+    key,
+    hasPrimaryKey: identifying?.name === "PRIMARY",
+    isView,
+    wholeRows: !denied,
+    indexes,
+    foreignKeys,
+  };
+}
+
+/** Return a column that is known only from a result. */
+function resultColumn({ name, type, binary }: ResultColumn): Column {
+  const kind = binary && type !== "bit" ? "bytes" : kindOf(type);
+  return {
+    name,
+    type,
+    kind,
+    nullable: true,
+    default: null,
+    extra: "",
+    generated: false,
+    hashed: false,
+    encrypted: false,
+    comment: "",
+  };
+}
+
+/**
+ * Return the table with the columns that it had at a time. `now` is undefined if the table has been dropped.
+ * A column that is unchanged since then is the same object as in `now`.
+ */
+export async function tableAt(
+  database: string,
+  table: string,
+  now: Table | undefined,
+  at: number,
+  signal?: AbortSignal,
+): Promise<Table> {
+  if (now && !now.wholeRows) return now;
+  const sql = qualified(database, table);
+  const shape = async (time?: number, list = "*") =>
+    (await queryInZone(`SELECT ${list} FROM ${sql}${asOf(time)} LIMIT 0`, { signal, logged: null })).columns!;
+  const [then, current] = await Promise.all([shape(at), now ? shape() : []]);
+  const unchanged = (column: ResultColumn) => current.some((each) => each.name === column.name && each.type === column.type);
+  const columns = then.map(
+    (column) => (unchanged(column) && now?.columns.find((each) => each.name === column.name)) || resultColumn(column),
+  );
+  for (const [position, column] of now?.columns.entries() ?? []) {
+    if (!/INVISIBLE/i.test(column.extra) || then.some((each) => each.name === column.name)) continue;
+    const existed = await shape(at, name(column.name)).catch((error) => (errno(error) === 1054 ? false : Promise.reject(error)));
+    if (existed) columns.splice(position, 0, column);
+  }
+  if (now && columns.length === now.columns.length && columns.every((each, index) => each === now.columns[index])) return now;
+  const key = (now?.key ?? []).map((position) => columns.findIndex((each) => each.name === now!.columns[position].name));
+  const dropped = {
+    database,
+    name: table,
+    sql,
+    hasPrimaryKey: false,
+    isView: false,
+    wholeRows: true,
+    indexes: [],
+    foreignKeys: [],
+  };
+  return { ...dropped, ...now, columns, key: key.includes(-1) ? [] : key };
+}
+
+/** The characters or bytes of a TEXT or BLOB value that the grid reads. */
+export const START_LENGTH = 2000;
+
+const isCut = (table: Table, index: number) => isLong(table.columns[index]) && !table.key.includes(index);
+export const digestExpression = (column: Column) => `CONCAT(LENGTH(${name(column.name)}), ':', SHA2(${name(column.name)}, 256))`;
+
+export function selectList(table: Table): string {
+  const values = table.columns.map((column, index) =>
+    isCut(table, index) ? `LEFT(${name(column.name)}, ${START_LENGTH})` : readExpression(column),
+  );
+  const digests = table.columns
+    .filter((_, index) => isCut(table, index))
+    .map((column) => `IF(CHAR_LENGTH(${name(column.name)}) > ${START_LENGTH}, ${digestExpression(column)}, NULL)`);
+  return [...values, ...digests].join(", ");
+}
+
+/** Convert a result row of `selectList`. */
+export function toRow(table: Table, values: Cell[]): Row {
+  let next = table.columns.length;
+  return {
+    cells: table.columns.map((column, index) =>
+      column.kind === "float" && values[index] !== null ? shortestFloat(values[index]) : values[index],
+    ),
+    digests: table.columns.map((_, index) => (isCut(table, index) ? values[next++] : null)),
+  };
+}
+
+export const fullBytes = (row: Row, index: number) => (row.digests[index] === null ? undefined : parseInt(row.digests[index]));
+export const sameRow = (a: Row, b: Row) =>
+  a.cells.every((cell, index) => cell === b.cells[index] && a.digests[index] === b.digests[index]);
+export const keyOf = (table: Table, row: Row) => table.key.map((index) => row.cells[index]!);
+export const valuesOf = (table: Table, row: Row) =>
+  new Map(table.columns.map((column, index) => [column.name, row.cells[index]]));
+export const binaryColumns = (table: Table) =>
+  new Set(table.columns.filter((each) => each.kind === "bytes").map((each) => each.name));
+export const keyCondition = (table: Table, key: string[]) =>
+  table.key.map((index, part) => equals(table.columns[index], key[part])).join(" AND ");
+
+/** Return the condition that finds a row: by its key, or else by the exact value of every column that can be compared. */
+export function rowCondition(table: Table, row: Row): string {
+  if (table.key.length) return keyCondition(table, keyOf(table, row));
+  const conditions = table.columns.flatMap((column, index) => {
+    if (column.hashed || column.encrypted || column.generated) return [];
+    return row.digests[index] === null
+      ? identical(column, row.cells[index])
+      : `${digestExpression(column)} = ${text(row.digests[index])}`;
+  });
+  return conditions.join(" AND ") || "TRUE";
+}
+
+export async function readRows(table: Table, at: number | undefined, clauses: string, signal?: AbortSignal): Promise<Row[]> {
+  const { rows } = await queryInZone(`SELECT ${selectList(table)} FROM ${table.sql}${asOf(at)}${clauses}`, { signal });
+  return rows.map((values) => toRow(table, values));
+}
+
+/** Return the rows with the given keys, by the JSON of their key. */
+export async function readByKeys(table: Table, at: number | undefined, keys: string[][], signal?: AbortSignal) {
+  const first = table.columns[table.key[0]];
+  const condition =
+    table.key.length === 1
+      ? `${name(first.name)} IN (${keys.map((key) => comparand(first, key[0])).join(", ")})`
+      : keys.map((key) => `(${keyCondition(table, key)})`).join(" OR ");
+  const rows = keys.length ? await readRows(table, at, ` WHERE ${condition}`, signal) : [];
+  return new Map(rows.map((row) => [JSON.stringify(keyOf(table, row)), row]));
+}
+
+/** Read the whole of a long value, provided that it is still the one that `row` saw. */
+export async function readWhole(table: Table, at: number | undefined, row: Row, index: number): Promise<Cell | undefined> {
+  const column = table.columns[index];
+  const conditions = [rowCondition(table, row), `${digestExpression(column)} = ${text(row.digests[index]!)}`];
+  return (await queryInZone(`SELECT ${name(column.name)} FROM ${table.sql}${asOf(at)}${where(conditions)} LIMIT 1`)).rows[0]?.[0];
+}
+
+export const OPERATORS = ["=", "≠", "<", "≤", ">", "≥", "contains", "starts with", "is NULL", "is not NULL"] as const;
+export type Filter = [column: string, operator: (typeof OPERATORS)[number], value: string];
+
+export const isFilter = (item: unknown) =>
+  Array.isArray(item) &&
+  item.length === 3 &&
+  item.every((part) => typeof part === "string") &&
+  OPERATORS.includes(item[1] as "=");
+
+export function filterCondition(table: Table, [columnName, operator, value]: Filter): string {
+  const quoted = name(columnName);
+  if (operator === "is NULL" || operator === "is not NULL") return `${quoted} ${operator.toUpperCase()}`;
+  const column = table.columns.find((each) => each.name === columnName);
+  const subject = column?.kind === "bytes" ? `LOWER(HEX(${quoted}))` : quoted;
+  if (operator === "contains" || operator === "starts with")
+    return `${subject} LIKE ${pattern(operator === "contains" ? "%" : "", value, "%")}`;
+  const sign = { "≠": "<>", "≤": "<=", "≥": ">=" }[operator as string] ?? operator;
+  return `${quoted} ${sign} ${column ? comparand(column, value) : text(value)}`;
+}
+
+export type Sort = { column: string; descending: boolean } | undefined;
+
+/** Return an ORDER BY that ends with the key, so that pages neither repeat nor skip rows. */
+export function orderBy(table: Table, sort: Sort): string {
+  const key = table.key.map((index) => table.columns[index].name);
+  const names = sort ? [sort.column, ...key.filter((each) => each !== sort.column)] : key;
+  return names.length ? ` ORDER BY ${names.map((each) => name(each) + (sort?.descending ? " DESC" : "")).join(", ")}` : "";
+}

@@ -1,0 +1,108 @@
+// The preview of an undo. Applying it passes the preview's digest, so the server refuses if the data has moved since.
+import { errno, query, type Result } from "../lib/api";
+import { useAction, useLoad } from "../lib/hooks";
+import { t, tn } from "../lib/i18n";
+import { parseRow } from "../lib/json";
+import { setParams } from "../lib/route";
+import { writing } from "../lib/session";
+import { text } from "../lib/sql";
+import { exactTime, shortTime, zone } from "../lib/time";
+import { Diff, keyText } from "../ui/Diff";
+import { Await, Button, Code, Dialog, Notice, Problem } from "../ui/kit";
+import { offerUndo, undoing, type UndoTarget } from "./undo";
+
+const SHOWN_MAX = 100;
+
+const flashback = (target: UndoTarget) =>
+  "transaction" in target
+    ? `FLASHBACK TRANSACTION ${text(target.transaction)}`
+    : `FLASHBACK TABLE ${target.table} TO TIMESTAMP '${exactTime(target.at)}'`;
+
+function readPreview({ columns, rows }: Result) {
+  const named = rows.map((row) => Object.fromEntries(columns!.map((column, index) => [column.name, row[index]])));
+  const of = (kind: string) => named.filter((each) => each.kind === kind);
+  const title = (each: (typeof named)[0]) => `${each.table} · ${keyText(parseRow(each.key))}`;
+  return {
+    rows: Number(of("total")[0].rows),
+    digest: of("total")[0].digest,
+    tables: of("table").length,
+    conflicts: of("conflict").map((each) => ({
+      title: title(each),
+      before: parseRow(each.expected),
+      after: parseRow(each.current),
+    })),
+    changes: of("change").map((each) => ({ title: title(each), before: parseRow(each.current), after: parseRow(each.restored) })),
+  };
+}
+
+export default function UndoDialog({ target }: { target: UndoTarget }) {
+  const sql = flashback(target);
+  const dryRun = `${sql} DRY RUN LIMIT ${SHOWN_MAX}`;
+  const preview = useLoad(
+    async (signal) => readPreview(await query(`SET STATEMENT time_zone = '${zone()}' FOR ${dryRun}`, { signal, logged: dryRun })),
+    [sql],
+  );
+  const action = useAction();
+  const close = () => (undoing.value = null);
+  const guarded = `${sql} EXPECT ${text(preview.value?.digest ?? "")}`;
+
+  async function apply() {
+    try {
+      const { last_commit } = await writing((session) => session.run(guarded));
+      offerUndo(tn(preview.value!.rows, "Put back {n} row.", "Put back {n} rows."), last_commit);
+    } catch (error) {
+      if (errno(error) !== 1020) throw error;
+      preview.reload();
+      throw new Error(t("The data has changed since the preview, so nothing was written. This is the new preview."));
+    }
+    if ("table" in target) setParams({ at: undefined, to: undefined });
+    close();
+  }
+
+  const possible = preview.value && preview.value.rows > 0 && !preview.value.conflicts.length;
+  const actions = (
+    <>
+      <Button onClick={close}>{t("Cancel")}</Button>
+      <Button type="submit" kind="primary" disabled={!possible || preview.loading || action.busy}>
+        {action.busy ? t("Committing…") : t("Apply undo")}
+      </Button>
+    </>
+  );
+  const title =
+    "transaction" in target
+      ? t("Undo transaction {id}", { id: target.transaction })
+      : t("Restore the table to {time}", { time: shortTime(target.at) });
+  return (
+    <Dialog title={title} close={close} submit={() => action.run(apply)} actions={actions} wide>
+      <Problem error={action.error} />
+      <Await from={preview}>
+        {({ rows, tables, conflicts, changes }) =>
+          conflicts.length ? (
+            <>
+              <Notice kind="wrong">
+                {t(
+                  "These rows have changed since the transaction, so it cannot be undone. Undo the later changes first, or restore single rows.",
+                )}
+              </Notice>
+              <Diff changes={conflicts} />
+            </>
+          ) : (
+            <>
+              <p class="headline">
+                {rows
+                  ? t("Puts back {rows} in {tables}", {
+                      rows: tn(rows, "{n} row", "{n} rows"),
+                      tables: tn(tables, "{n} table", "{n} tables"),
+                    })
+                  : t("There is nothing to put back.")}
+              </p>
+              <Code sql={rows ? guarded : dryRun} />
+              {rows > 0 && <Diff changes={changes} />}
+              {rows > changes.length && <p class="muted">{t("{n} more", { n: rows - changes.length })}</p>}
+            </>
+          )
+        }
+      </Await>
+    </Dialog>
+  );
+}

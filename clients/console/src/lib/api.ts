@@ -1,0 +1,139 @@
+// The client of the HTTP API. Cells are text, exactly as the server prints them; bytes are hexadecimal.
+import { signal } from "@preact/signals";
+import { t } from "./i18n";
+import { nowUs, zone } from "./time";
+
+export type Cell = string | null;
+export interface ResultColumn {
+  name: string;
+  type: string;
+  binary: boolean;
+  numeric: boolean;
+}
+export interface Result {
+  columns: ResultColumn[] | null;
+  rows: Cell[][];
+  affected_rows: number;
+  insert_id: string;
+  warnings: number;
+  continued: boolean;
+}
+export interface Reply {
+  results: Result[];
+  cursor: string | null;
+  error: { errno: number; message: string } | null;
+  in_transaction: boolean;
+  database: string | null;
+  last_commit: string | null;
+  elapsed_ms: number;
+}
+export interface Me {
+  user: string | null;
+  account: string | null;
+  csrf: string | null;
+  version: string;
+  deployment: "embedded" | "server" | "cluster" | "remote";
+  logins: string[];
+  mysql?: { host: string; port: number } | null;
+  data?: string | null;
+  lacks?: Record<string, string>;
+}
+
+/** A refusal by the server. `errno` is MySQL's error number, or 0 if the server could not be reached. */
+export class ApiError extends Error {
+  constructor(
+    readonly errno: number,
+    message: string,
+  ) {
+    super(message);
+  }
+}
+
+export const errno = (error: unknown) => (error instanceof ApiError ? error.errno : undefined);
+export const me = signal<Me | null>(null);
+
+export async function request<T>(method: string, path: string, body?: object, signal?: AbortSignal): Promise<T> {
+  const isFile = body instanceof Blob;
+  const headers = {
+    "Content-Type": isFile ? "application/octet-stream" : "application/json",
+    "X-CSRF-Token": me.peek()?.csrf ?? "",
+  };
+  const response = await fetch(`api/${path}`, { method, headers, signal, body: isFile ? body : JSON.stringify(body) }).catch(
+    (error) => {
+      throw signal?.aborted ? error : new ApiError(0, t("The server cannot be reached. Check that it is running."));
+    },
+  );
+  const document = response.status === 204 ? {} : await response.json().catch(() => null);
+  if (response.ok && document) return document;
+  // The login may have ended, or another tab may have replaced it.
+  if ((response.status === 401 || response.status === 403) && path !== "login" && path !== "me") void refreshLogin();
+  const problem = document?.error ?? {
+    errno: 0,
+    message: t("The server's reply was incomplete (HTTP {status}).", { status: response.status }),
+  };
+  throw new ApiError(problem.errno, problem.message);
+}
+
+export async function refreshLogin() {
+  const found = await request<Me>("GET", "me").catch(() => null);
+  if (found && found.csrf !== me.peek()?.csrf) me.value = found;
+}
+
+export interface Logged {
+  sql: string;
+  at: number;
+  ms: number;
+  error?: string;
+}
+/** The latest statements of this tab, newest first. */
+export const statementLog = signal<Logged[]>([]);
+
+export interface Options {
+  signal?: AbortSignal;
+  database?: string;
+  session?: string;
+  rows?: number;
+  /** The text for the statement log; null leaves a periodic statement out. */
+  logged?: string | null;
+}
+
+/** Send one statement. A SQL error is returned in the reply. */
+export async function send(sql: string, { signal, logged = sql, ...options }: Options = {}): Promise<Reply> {
+  const reply = await request<Reply>("POST", "query", { sql, rows: 10_000, inline_errors: true, ...options }, signal);
+  if (logged !== null) {
+    const entry = { sql: logged.slice(0, 10_000), at: nowUs(), ms: reply.elapsed_ms, error: reply.error?.message };
+    statementLog.value = [entry, ...statementLog.peek().slice(0, 199)];
+  }
+  return reply;
+}
+
+export const fetchMore = (cursor: string, rows: number, signal?: AbortSignal) =>
+  request<Reply>("POST", `cursors/${cursor}`, { rows, inline_errors: true }, signal);
+
+export function checked(reply: Reply): Reply {
+  if (reply.error) throw new ApiError(reply.error.errno, reply.error.message);
+  return reply;
+}
+
+/** Run a statement of bounded size and return its first result, complete. */
+export async function query(sql: string, options: Options = {}): Promise<Result> {
+  let reply = checked(await send(sql, options));
+  const result = reply.results[0];
+  while (reply.cursor) {
+    reply = checked(await fetchMore(reply.cursor, 10_000, options.signal));
+    if (reply.results[0]?.continued) result.rows.push(...reply.results[0].rows);
+  }
+  return result;
+}
+
+/** Run a statement whose times are in the console's zone. */
+export const queryInZone = (sql: string, options: Options = {}) =>
+  query(`SET STATEMENT time_zone = '${zone()}' FOR ${sql}`, { logged: sql, ...options });
+
+export type Named = Record<string, string>;
+
+/** Return the rows of a system table by column name, with NULL as the empty string. */
+export async function records(sql: string, options: Options = {}): Promise<Named[]> {
+  const { columns, rows } = await query(sql, options);
+  return rows.map((row) => Object.fromEntries(columns!.map((column, index) => [column.name, row[index] ?? ""])));
+}

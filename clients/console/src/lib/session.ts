@@ -1,0 +1,50 @@
+// SQL sessions, which outlive a request and end with the tab.
+import { checked, type Options, query, type Reply, request, send } from "./api";
+import { changed, holdStream, streamId } from "./live";
+import { offsetMinutes, zone } from "./time";
+
+export class Session {
+  private constructor(
+    readonly id: string,
+    readonly stream: string,
+  ) {}
+
+  static async open(database?: string): Promise<Session> {
+    const stream = await streamId();
+    return new Session((await request<{ id: string }>("POST", "sessions", { database, stream })).id, stream);
+  }
+
+  send = (sql: string, options: Options = {}): Promise<Reply> => send(sql, { ...options, session: this.id });
+  run = async (sql: string, options: Options = {}) => checked(await this.send(sql, options));
+  query = (sql: string) => query(sql, { session: this.id });
+  cancel = () => request("POST", `sessions/${this.id}/cancel`, {}).catch(() => {});
+  close = () => request("DELETE", `sessions/${this.id}`).catch(() => {});
+}
+
+let dateModes: string[] = [];
+
+/** Read the server's offset from UTC and its rules for dates, which the console's own writes follow. */
+export async function readServerSettings() {
+  const { rows } = await query("SELECT TIMESTAMPDIFF(MINUTE, UTC_TIMESTAMP(), NOW()), @@sql_mode", { logged: null });
+  offsetMinutes.value = Number(rows[0][0]);
+  dateModes = rows[0][1]!.split(",").filter((mode) => mode.includes("DATE"));
+}
+
+/**
+ * Run writes in a session of their own, which is strict whatever the server's sql_mode: a value that does not fit is refused
+ * instead of cut. Closing the session rolls back whatever `work` has not committed.
+ */
+export async function writing<T>(work: (session: Session) => Promise<T>, { schema = false } = {}): Promise<T> {
+  const release = holdStream();
+  let session: Session | undefined;
+  try {
+    session = await Session.open();
+    const modes = ["STRICT_ALL_TABLES", "ERROR_FOR_DIVISION_BY_ZERO", "NO_AUTO_CREATE_USER", ...dateModes].join(",");
+    await session.run(`SET time_zone = '${zone()}', sql_mode = '${modes}', innodb_lock_wait_timeout = 10, autocommit = 1`);
+    return await work(session);
+  } finally {
+    await session?.close();
+    release();
+    changed(schema);
+  }
+}

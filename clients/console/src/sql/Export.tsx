@@ -1,0 +1,109 @@
+// Exporting rows as CSV or JSON. Values are written with the server's own digits.
+import { Download } from "lucide-preact";
+import { useEffect, useState } from "preact/hooks";
+import type { Table } from "../data/table";
+import { readExpression, shortestFloat } from "../data/values";
+import { type Cell, checked, fetchMore, type ResultColumn, send } from "../lib/api";
+import { download } from "../lib/bytes";
+import { useAction } from "../lib/hooks";
+import { t } from "../lib/i18n";
+import { asOf, name as quoted } from "../lib/sql";
+import { zone } from "../lib/time";
+import { bind, Button, Code, Dialog, Field, Notice, Problem, Progress } from "../ui/kit";
+
+export interface Batch {
+  columns: ResultColumn[];
+  rows: Cell[][];
+}
+type Source = (signal: AbortSignal) => AsyncIterable<Batch>;
+const BYTES_MAX = 500_000_000;
+
+/** NULL is an empty field and the empty string is "", as in PostgreSQL's CSV. */
+const csvField = (value: Cell) =>
+  value === null ? "" : /^$|[",\r\n]|^\s|\s$/.test(value) ? `"${value.replaceAll('"', '""')}"` : value;
+
+export function formatRows(format: string, { columns, rows }: Batch, first: boolean): string {
+  const shown = (value: Cell, index: number) => (value !== null && columns[index].binary ? `0x${value}` : value);
+  if (format === "csv") {
+    const lines = [...(first ? [columns.map((column) => column.name)] : []), ...rows.map((row) => row.map(shown))];
+    return lines.map((line) => `${line.map(csvField).join(",")}\r\n`).join("");
+  }
+  const member = (value: Cell, index: number) =>
+    `${JSON.stringify(columns[index].name)}:${value !== null && columns[index].numeric && /^-?(0|[1-9]\d*)(\.\d+)?(e[+-]?\d+)?$/i.test(value) ? value : JSON.stringify(shown(value, index))}`;
+  return rows.map((row) => `{${row.map(member).join(",")}}\n`).join("");
+}
+
+export function tableSource(table: Table, at: number | undefined, clauses: string): Source {
+  return async function* (signal) {
+    const list = table.columns.map(
+      (column) => (column.kind === "float" || column.kind === "bit" ? `${readExpression(column)} AS ` : "") + quoted(column.name),
+    );
+    const sql = `SELECT ${list.join(", ")} FROM ${table.sql}${asOf(at)}${clauses}`;
+    let reply = checked(await send(`SET STATEMENT time_zone = '${zone()}' FOR ${sql}`, { signal, logged: sql }));
+    const columns = reply.results[0].columns!;
+    const cell = (value: Cell, index: number) =>
+      value !== null && table.columns[index].kind === "float" ? shortestFloat(value) : value;
+    for (;;) {
+      yield { columns, rows: (reply.results[0]?.rows ?? []).map((row) => row.map(cell)) };
+      if (!reply.cursor) return;
+      reply = checked(await fetchMore(reply.cursor, 10_000, signal));
+    }
+  };
+}
+
+interface Props {
+  name: string;
+  sql: string;
+  source: Source;
+  note?: string;
+}
+
+function ExportDialog({ name, sql, source, note, close }: Props & { close(): void }) {
+  const [format, setFormat] = useState("csv");
+  const [written, setWritten] = useState(0);
+  const [abort] = useState(() => new AbortController());
+  const action = useAction();
+  useEffect(() => () => abort.abort(), []);
+
+  async function write() {
+    const parts: Blob[] = [];
+    let [rows, bytes] = [0, 0];
+    for await (const batch of source(abort.signal)) {
+      parts.push(new Blob([formatRows(format, batch, !parts.length)]));
+      setWritten((rows += batch.rows.length));
+      if ((bytes += parts.at(-1)!.size) > BYTES_MAX)
+        throw new Error(t("The result is too large for a browser. Use the faunadb export command."));
+    }
+    download(`${name}.${format}`, parts);
+    close();
+  }
+  const actions = (
+    <Button type="submit" kind="primary" disabled={action.busy}>
+      {t("Download")}
+    </Button>
+  );
+  return (
+    <Dialog title={t("Export")} close={close} submit={() => action.run(write)} actions={actions}>
+      <Field label={t("Format")}>
+        <select {...bind(format, setFormat)}>
+          <option value="csv">CSV</option>
+          <option value="jsonl">JSON Lines</option>
+        </select>
+      </Field>
+      <Code sql={sql} />
+      {note && <Notice kind="warning">{note}</Notice>}
+      {action.busy && <Progress>{t("{n} rows", { n: written })}</Progress>}
+      <Problem error={action.error} />
+    </Dialog>
+  );
+}
+
+export function ExportButton(props: Props) {
+  const [open, setOpen] = useState(false);
+  return (
+    <>
+      <Button icon={Download} label={t("Export")} onClick={() => setOpen(true)} />
+      {open && <ExportDialog {...props} close={() => setOpen(false)} />}
+    </>
+  );
+}

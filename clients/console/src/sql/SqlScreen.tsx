@@ -1,0 +1,246 @@
+// The SQL screen: tabs, the editor and the results.
+import type { EditorView } from "@codemirror/view";
+import { ListTree, Play, Plus, Square, SquareTerminal, Undo2, X } from "lucide-preact";
+import { useCallback, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { ValueDialog } from "../data/editors";
+import { previewUndo } from "../history/undo";
+import { checked, fetchMore } from "../lib/api";
+import { database, lacks, listColumns } from "../lib/catalog";
+import { useKey, useLoad } from "../lib/hooks";
+import { t, tn } from "../lib/i18n";
+import { schemaRevision } from "../lib/live";
+import { hrefWith, params, setParams } from "../lib/route";
+import { duration } from "../lib/time";
+import { Grid, type Position } from "../ui/Grid";
+import { Badge, Button, Checkbox, Code, Empty, Notice, Problem, Progress } from "../ui/kit";
+import { Editor } from "./Editor";
+import { ExportButton } from "./Export";
+import { isPlan, Plan } from "./Plan";
+import { closeTab, openTab, type Outcome, ROWS_MAX, split, type Statement, type Tab, tabs, TABS_MAX } from "./tabs";
+
+const caption = (sql: string) =>
+  sql
+    .trim()
+    .replace(/\s+/g, " ")
+    .replace(/^(.{26}).+/, "$1…");
+
+function ResultGrid({ tab, outcome }: { tab: Tab; outcome: Outcome }) {
+  const { rows, partial } = outcome;
+  const columns = outcome.columns!;
+  const [cursor, setCursor] = useState<Position | null>(null);
+  const [viewed, setViewed] = useState<Position>();
+  const onVisible = useCallback((_: number, last: number) => void (partial && last > rows.length - 100 && tab.more()), [rows]);
+  const column = viewed && columns[viewed.column];
+  return (
+    <div class="grid-frame">
+      <Grid
+        label={t("Result")}
+        columns={columns}
+        count={rows.length}
+        row={(index) => ({ cells: rows[index].map((value) => ({ value })) })}
+        cursor={cursor}
+        setCursor={setCursor}
+        onVisible={onVisible}
+        onActivate={(position, typed) => typed === undefined && setViewed(position)}
+      />
+      {column && (
+        <ValueDialog
+          column={{ ...column, kind: column.binary ? "bytes" : "text" }}
+          value={rows[viewed.row][viewed.column]}
+          close={() => setViewed(undefined)}
+        />
+      )}
+    </div>
+  );
+}
+
+function Results({ tab }: { tab: Tab }) {
+  const outcomes = tab.outcomes.value;
+  const outcome = outcomes[tab.shown.value];
+  if (tab.running.value)
+    return (
+      <div class="grid-frame">
+        <Progress>{t("Running… Esc cancels.")}</Progress>
+      </div>
+    );
+  if (!outcome) return <Empty icon={SquareTerminal} text={t("Results appear here.")} />;
+  const { columns, rows, partial, error } = outcome;
+  const continues = outcome === outcomes.at(-1) && tab.cursor;
+  const committed = outcome.transaction;
+
+  async function* source(signal: AbortSignal) {
+    let cursor = continues ? tab.cursor : null;
+    if (continues) tab.cursor = null;
+    yield { columns: columns!, rows };
+    while (cursor) {
+      const reply = checked(await fetchMore(cursor, 10_000, signal));
+      if (!reply.results[0]?.continued) return;
+      yield { columns: columns!, rows: reply.results[0].rows };
+      cursor = reply.results.length === 1 ? reply.cursor : null;
+    }
+  }
+  const summary = !columns
+    ? tn(outcome.affected, "{n} row affected", "{n} rows affected")
+    : partial
+      ? t("{n}+ rows", { n: rows.length })
+      : tn(rows.length, "{n} row", "{n} rows");
+  return (
+    <>
+      {outcomes.length > 1 && (
+        <div class="tabs" role="group" aria-label={t("Results")}>
+          {outcomes.map((each, index) => (
+            <button
+              aria-current={each === outcome ? "true" : undefined}
+              class={each.error && "wrong-text"}
+              title={each.sql.slice(0, 300)}
+              onClick={() => (tab.shown.value = index)}
+            >
+              {each.error ? "✕" : index + 1} {caption(each.sql)}
+            </button>
+          ))}
+        </div>
+      )}
+      {!columns ? (
+        <div class="page">
+          <div class="page-body">
+            {error ? <Problem error={error} /> : <Notice kind="good">{summary}</Notice>}
+            {outcome.sql && <Code text={outcome.sql} />}
+          </div>
+        </div>
+      ) : isPlan(outcome) ? (
+        <Plan outcome={outcome} />
+      ) : (
+        <ResultGrid key={columns} tab={tab} outcome={outcome} />
+      )}
+      {outcome.warnings.slice(0, 3).map((warning) => (
+        <Notice kind="warning">{warning}</Notice>
+      ))}
+      {!error && (
+        <div class="status-line">
+          <span class="row-count">
+            {summary} · {duration(outcome.ms)}
+          </span>
+          <span class="grow muted">
+            {outcome.warnings.length > 3 && t("{n} more warnings", { n: outcome.warnings.length - 3 })}
+            {partial &&
+              (!continues
+                ? t("Run the statement alone to read the other rows.")
+                : rows.length >= ROWS_MAX && t("Export the result to get the other rows."))}
+          </span>
+          {committed && !lacks("history") && (
+            <Button icon={Undo2} onClick={() => previewUndo({ transaction: committed })}>
+              {t("Undo")}
+            </Button>
+          )}
+          {columns && (
+            <ExportButton
+              name="result"
+              sql={outcome.sql}
+              source={source}
+              note={partial && !continues ? t("Only the rows that have been read will be exported.") : undefined}
+            />
+          )}
+        </div>
+      )}
+    </>
+  );
+}
+
+function Workspace({ tab }: { tab: Tab }) {
+  const db = database.value;
+  const view = useRef<EditorView | null>(null);
+  const catalog = useLoad(async (signal) => (db === undefined ? undefined : listColumns(db, signal)), [db], {
+    refresh: schemaRevision.value,
+  });
+  const busy = tab.running.value;
+  useKey((event) => event.key === "Escape" && tab.cancel());
+
+  async function run(find: () => Promise<Statement[]>) {
+    const after = await tab.run(find, db);
+    if (after !== db) setParams({ db: after }, true);
+  }
+  function selected(): Promise<Statement[]> {
+    const { state } = view.current!;
+    const { from, to, empty } = state.selection.main;
+    return empty ? split(state.doc.toString()) : split(state.sliceDoc(from, to), from);
+  }
+  async function explained(): Promise<Statement[]> {
+    const statements = await selected();
+    const under = statements.findLast((each) => each.from <= view.current!.state.selection.main.head) ?? statements[0];
+    return under ? [{ sql: /^\s*EXPLAIN\b/i.test(under.sql) ? under.sql : `EXPLAIN ${under.sql}`, from: -1 }] : [];
+  }
+  const end = (sql: string) => () => run(async () => [{ sql, from: -1 }]);
+  return (
+    <>
+      <div class="toolbar">
+        <Button
+          icon={busy ? Square : Play}
+          kind={busy ? "danger" : "primary"}
+          title={busy ? "Esc" : "Ctrl-Enter"}
+          onClick={() => (busy ? tab.cancel() : run(selected))}
+        >
+          {busy ? t("Cancel") : t("Run")}
+        </Button>
+        <Button icon={ListTree} disabled={busy} onClick={() => run(explained)}>
+          {t("Explain")}
+        </Button>
+        <span class="grow" />
+        {tab.inTransaction.value ? (
+          <>
+            <Badge kind="action">{t("Transaction open")}</Badge>
+            <Button disabled={busy} onClick={end("ROLLBACK")}>
+              {t("Roll back")}
+            </Button>
+            <Button disabled={busy} kind="primary" onClick={end("COMMIT")}>
+              {t("Commit")}
+            </Button>
+          </>
+        ) : (
+          <Checkbox checked={tab.manual.value} set={(on) => (tab.manual.value = on)}>
+            {t("Manual commit")}
+          </Checkbox>
+        )}
+      </div>
+      <Editor tab={tab} catalog={catalog.value} view={view} run={() => run(selected)} />
+      <Results tab={tab} />
+    </>
+  );
+}
+
+/** The tab that was shown last, to which the screen returns. */
+const last: { tab?: Tab } = {};
+
+export default function SqlScreen() {
+  const { q, tab: id } = params.value;
+  // A statement in the URL is opened, never run: anyone can send a link.
+  useLayoutEffect(() => void (q !== undefined && setParams({ q: undefined, tab: openTab(q).id }, true)), [q]);
+
+  const tab = (last.tab =
+    tabs.value.find((each) => each.id === id) ?? tabs.value.find((each) => each === last.tab) ?? tabs.value[0]);
+  const close = (each: Tab) =>
+    (!each.inTransaction.value || confirm(t("Close this tab and roll back its transaction?"))) && closeTab(each);
+  return (
+    <div class="pane">
+      <h1 class="unseen">SQL</h1>
+      <nav class="tabs editor-tabs" aria-label={t("Queries")}>
+        {tabs.value.map((each) => (
+          <span key={each.id} class={each === tab ? "current" : undefined}>
+            <a href={hrefWith({ tab: each.id })} aria-current={each === tab ? "page" : undefined}>
+              {(each.running.value || each.inTransaction.value) && <span class="dot" />}
+              {caption(each.text.value.slice(0, 200)) || t("Query {id}", { id: each.id })}
+            </a>
+            <Button icon={X} kind="quiet" label={t("Close the tab")} onClick={() => close(each)} />
+          </span>
+        ))}
+        <Button
+          icon={Plus}
+          kind="quiet"
+          label={t("New query")}
+          disabled={tabs.value.length >= TABS_MAX}
+          onClick={() => setParams({ tab: openTab().id })}
+        />
+      </nav>
+      {q === undefined && <Workspace key={tab.id} tab={tab} />}
+    </div>
+  );
+}

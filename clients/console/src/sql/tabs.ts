@@ -1,0 +1,240 @@
+// The editor's tabs. Each has its own session, which lasts while the page is open; the texts survive a reload.
+import { signal } from "@preact/signals";
+import { ApiError, type Cell, errno, fetchMore, me, type Reply, request, type ResultColumn } from "../lib/api";
+import { t } from "../lib/i18n";
+import { changed, holdStream, streamId } from "../lib/live";
+import { Session } from "../lib/session";
+import { name } from "../lib/sql";
+import { store, stored } from "../lib/storage";
+
+const PAGE = 1000;
+/** The rows of one result that a tab keeps. Export reads the rest without keeping them. */
+export const ROWS_MAX = 100_000;
+const OUTCOMES_MAX = 50;
+export const TABS_MAX = 12;
+const SECRET = /\b(IDENTIFIED\s+(BY|VIA|WITH)|PASSWORD\s*(\(|=|FOR\b))/i;
+
+export interface Statement {
+  sql: string;
+  /** The position in the editor, in UTF-16 units. */
+  from: number;
+}
+export interface Outcome {
+  sql: string;
+  columns: ResultColumn[] | null;
+  rows: Cell[][];
+  affected: number;
+  ms: number;
+  warnings: string[];
+  /** Whether the server has, or had, more rows than these. */
+  partial: boolean;
+  error?: Error;
+  transaction?: string;
+}
+
+export async function split(script: string, offset = 0): Promise<Statement[]> {
+  const { statements } = await request<{ statements: { sql: string; start: number }[] }>("POST", "split", { sql: script });
+  let [points, units] = [0, 0];
+  return statements.map(({ sql, start }) => {
+    for (; points < start; points++) units += script.codePointAt(units)! > 0xffff ? 2 : 1;
+    return { sql, from: offset + units };
+  });
+}
+
+/** Return the part of a statement that an error message points at, or else all of it. */
+export function errorRange({ sql, from }: Statement, message: string): [number, number] {
+  const near = /near '(.*)' at line \d+$/s.exec(message)?.[1];
+  if (near !== undefined) {
+    const at = near
+      ? sql.endsWith(near)
+        ? sql.length - near.length
+        : sql.indexOf(near.replace(/\.\.\.$/, ""))
+      : sql.search(/\S+\s*$/);
+    if (at >= 0) return [from + at, from + at + (/^(\w+|\S)/.exec(sql.slice(at))?.[0].length ?? 1)];
+  }
+  const named = /^(?:Unknown \w+|Table|Column) '([^']+)'/.exec(message)?.[1].split(".").at(-1);
+  const at = named ? sql.search(new RegExp(`(?<!\\w)${named.replace(/[.*+?^${}()|[\]\\]/g, "\\$&")}(?!\\w)`)) : -1;
+  return at >= 0 ? [from + at, from + at + named!.length] : [from, from + sql.length];
+}
+
+export class Tab {
+  readonly text = signal("");
+  readonly outcomes = signal<Outcome[]>([]);
+  readonly shown = signal(0);
+  readonly running = signal(false);
+  readonly inTransaction = signal(false);
+  readonly manual = signal(false);
+  readonly underlined = signal<[number, number] | null>(null);
+  /** The open cursor, which belongs to the last outcome. */
+  cursor: string | null = null;
+  private session?: Session;
+  private release?: () => void;
+  private database?: string;
+  private sessionIsManual = false;
+  private lastCommit: string | null = null;
+  private cancelled = false;
+
+  constructor(
+    readonly id: string,
+    text: string,
+  ) {
+    this.text.value = text;
+  }
+
+  /** Forget a session that has ended. If it had a transaction, the user must know before anything else runs. */
+  private lost(): ApiError {
+    const hadTransaction = this.inTransaction.value;
+    this.close();
+    return new ApiError(
+      2006,
+      hadTransaction
+        ? t("The session has ended and its transaction was rolled back. Nothing was run.")
+        : t("The session has ended, with its variables and temporary tables. Run the statement again."),
+    );
+  }
+
+  private async connect(database: string | undefined): Promise<Session> {
+    this.release ??= holdStream();
+    if (this.session && this.session.stream !== (await streamId())) throw this.lost();
+    if (!this.session)
+      [this.session, this.database, this.sessionIsManual, this.lastCommit] = [
+        await Session.open(database),
+        database,
+        false,
+        null,
+      ];
+    if (database !== undefined && database !== this.database) await this.session.run(`USE ${name(database)}`);
+    if (this.manual.value !== this.sessionIsManual) await this.session.run(`SET autocommit = ${this.manual.value ? 0 : 1}`);
+    [this.database, this.sessionIsManual] = [database, this.manual.value];
+    return this.session;
+  }
+
+  private add(outcome: Partial<Outcome> & { sql: string }) {
+    const added = { columns: null, rows: [], affected: 0, ms: 0, warnings: [], partial: false, ...outcome };
+    this.outcomes.value = [...this.outcomes.value, added].slice(-OUTCOMES_MAX);
+    const lastRows = this.outcomes.value.findLastIndex((each) => each.columns || each.error);
+    this.shown.value = lastRows >= 0 ? lastRows : this.outcomes.value.length - 1;
+  }
+
+  /** Add a reply's results to the outcomes; the first may continue the last outcome. */
+  private take(sql: string, reply: Reply) {
+    this.inTransaction.value = reply.in_transaction;
+    this.cursor = reply.cursor;
+    for (const [index, result] of reply.results.entries()) {
+      const partial = !!reply.cursor && index === reply.results.length - 1;
+      const last = this.outcomes.value.at(-1)!;
+      if (result.continued)
+        this.outcomes.value = [...this.outcomes.value.slice(0, -1), { ...last, rows: last.rows.concat(result.rows), partial }];
+      else if (result.columns || index === 0)
+        this.add({
+          sql,
+          columns: result.columns,
+          rows: result.rows,
+          affected: result.affected_rows,
+          ms: reply.elapsed_ms,
+          partial,
+        });
+    }
+    if (reply.error) throw new ApiError(reply.error.errno, reply.error.message);
+  }
+
+  private async runOne(session: Session, { sql }: Statement) {
+    let reply = await session.send(sql, { rows: PAGE, logged: SECRET.test(sql) ? null : sql });
+    this.take(sql, reply);
+    // A procedure goes on only as its results are read, so leaving its cursor would cut it short.
+    while (
+      reply.cursor &&
+      /^\s*(CALL|BEGIN|EXECUTE)\b|\bRETURNING\b/i.test(sql) &&
+      this.outcomes.value.at(-1)!.rows.length < ROWS_MAX
+    )
+      this.take(sql, (reply = await fetchMore(reply.cursor, 10_000)));
+    const last = this.outcomes.value.at(-1)!;
+    if (reply.last_commit && reply.last_commit !== this.lastCommit && !/^\s*(CREATE|ALTER|DROP|RENAME|GRANT|REVOKE)\b/i.test(sql))
+      last.transaction = reply.last_commit;
+    this.lastCommit = reply.last_commit;
+    if (!reply.cursor && reply.results.at(-1)?.warnings)
+      last.warnings = (await session.run("SHOW WARNINGS", { logged: null })).results[0].rows.map(
+        ([level, code, message]) => `${level} ${code}: ${message}`,
+      );
+    this.outcomes.value = [...this.outcomes.value];
+    return reply.database;
+  }
+
+  /** Run statements in order, up to the first error. Returns the session's database afterwards. */
+  async run(find: () => Promise<Statement[]>, database: string | undefined): Promise<string | undefined> {
+    if (this.running.value) return database;
+    [this.running.value, this.outcomes.value, this.underlined.value, this.cancelled, this.cursor] = [true, [], null, false, null];
+    let current: Statement | undefined;
+    let wrote = false;
+    try {
+      const statements = await find();
+      const session = await this.connect(database);
+      for (current of statements) {
+        if (this.cancelled) throw new ApiError(1317, t("Cancelled before this statement began."));
+        wrote ||= !/^\s*(SELECT|SHOW|EXPLAIN)\b/i.test(current.sql);
+        this.database = (await this.runOne(session, current)) ?? undefined;
+      }
+    } catch (caught) {
+      const error = errno(caught) === 2006 && this.session ? this.lost() : (caught as Error);
+      this.add({ sql: current?.sql ?? "", error });
+      if (current && current.from >= 0 && errno(error) !== 1317) this.underlined.value = errorRange(current, error.message);
+    }
+    this.running.value = false;
+    if (wrote) changed(true);
+    return this.database ?? database;
+  }
+
+  async more() {
+    const last = this.outcomes.value.at(-1);
+    if (!this.cursor || this.running.value || !last || last.rows.length >= ROWS_MAX) return;
+    const cursor = this.cursor;
+    this.cursor = null;
+    try {
+      const reply = await fetchMore(cursor, Math.min(10_000, last.rows.length, ROWS_MAX - last.rows.length));
+      if (this.outcomes.value.at(-1) === last) this.take(last.sql, reply);
+    } catch (error) {
+      if (this.outcomes.value.at(-1)?.columns === last.columns) this.add({ sql: last.sql, error: error as Error });
+    }
+  }
+
+  /** Ask until the run has ended, because a request to cancel can overtake its statement. */
+  cancel() {
+    if (!this.running.value) return;
+    this.cancelled = true;
+    void this.session?.cancel().then(() => setTimeout(() => this.cancelled && this.cancel(), 500));
+  }
+
+  close() {
+    void this.session?.close();
+    this.release?.();
+    [this.session, this.release, this.cursor, this.inTransaction.value] = [undefined, undefined, null, false];
+  }
+}
+
+const storageName = () => `sql.${me.peek()!.account}`;
+export const tabs = signal(stored<[string, string][]>(storageName(), [["1", ""]]).map(([id, text]) => new Tab(id, text)));
+
+/** Save the texts, except those that set a password. */
+export const saveTabs = () =>
+  store(
+    storageName(),
+    tabs.value.map((tab) => [tab.id, SECRET.test(tab.text.value) ? "" : tab.text.value]),
+  );
+
+export function openTab(text = ""): Tab {
+  const reusable = text ? tabs.value.find((tab) => tab.text.value === text || !tab.text.value) : undefined;
+  const tab = reusable ?? new Tab(String(Math.max(0, ...tabs.value.map((each) => Number(each.id))) + 1), text);
+  tab.text.value = text;
+  if (!reusable) tabs.value = [...tabs.value, tab];
+  saveTabs();
+  return tab;
+}
+
+export function closeTab(tab: Tab) {
+  tab.close();
+  const rest = tabs.value.filter((each) => each !== tab);
+  tabs.value = rest.length ? rest : [new Tab(String(Number(tab.id) + 1), "")];
+  saveTabs();
+}
+
+addEventListener("beforeunload", (event) => tabs.peek().some((tab) => tab.inTransaction.peek()) && event.preventDefault());

@@ -1,0 +1,46 @@
+// A dialog that shows statements and runs them when the user confirms.
+import type { ComponentChildren } from "preact";
+import { useAction } from "../lib/hooks";
+import { t } from "../lib/i18n";
+import { writing } from "../lib/session";
+import { Button, Code, Dialog, Problem, toast } from "./kit";
+
+interface Props {
+  title: string;
+  /** The statement; undefined while the form is incomplete. */
+  sql: string | undefined;
+  /** The statement as it is shown and logged, if `sql` contains a secret. */
+  shown?: string;
+  verb: string;
+  danger?: boolean;
+  wide?: boolean;
+  close(): void;
+  done?(): void;
+  children?: ComponentChildren;
+}
+
+export function RunDialog({ title, sql, shown = sql, verb, danger, wide, close, done, children }: Props) {
+  const action = useAction();
+  const submit = () =>
+    action.run(async () => {
+      await writing((session) => session.run(sql!, { logged: shown }), { schema: true });
+      toast(t("Done."));
+      close();
+      done?.();
+    });
+  const actions = (
+    <>
+      <Button onClick={close}>{t("Cancel")}</Button>
+      <Button type="submit" kind={danger ? "danger" : "primary"} disabled={!sql || action.busy}>
+        {verb}
+      </Button>
+    </>
+  );
+  return (
+    <Dialog title={title} close={close} submit={submit} actions={actions} wide={wide}>
+      {children}
+      {sql && <Code sql={shown} />}
+      <Problem error={action.error} />
+    </Dialog>
+  );
+}

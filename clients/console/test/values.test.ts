@@ -1,0 +1,98 @@
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { type Column, keepLineEndings, kindOf, literal, members, shortestFloat, unstorable } from "../src/data/values";
+import { parseJson, parseRow } from "../src/lib/json";
+import { name, pattern, text } from "../src/lib/sql";
+import { exactTime, parseTime } from "../src/lib/time";
+import { shownValue } from "../src/proof/stored";
+import { grantsBehind, parseGrant, withoutPassword } from "../src/screens/grants";
+
+const column = (type: string) => ({ name: "c", type, kind: kindOf(type), nullable: false }) as Column;
+
+test("names and strings are quoted whatever the sql_mode", () => {
+  assert.equal(name("a`b"), "`a``b`");
+  assert.equal(text("it's"), "'it''s'");
+  assert.equal(text("\\'"), "_utf8mb4 X'5c27'");
+  assert.equal(pattern("%", "5%_!", "%"), "'%5!%!_!!%' ESCAPE '!'");
+});
+
+test("a number is never anything but digits", () => {
+  assert.equal(literal(column("bigint(20) unsigned"), "18446744073709551615"), "18446744073709551615");
+  for (const [type, value] of [
+    ["int(11)", "1 OR 1"],
+    ["int(11)", "1.5"],
+    ["int(11)", "1\n"],
+    ["decimal(5,2)", ""],
+    ["blob", "0g"],
+    ["double", "0x1"],
+  ])
+    assert.throws(() => literal(column(type), value));
+});
+
+test("a value that the server would round is refused", () => {
+  for (const [type, value] of [
+    ["decimal(5,2)", "1.234"],
+    ["datetime", "2026-01-01 00:00:00.5"],
+    ["time(2)", "1:00:00.123"],
+    ["date", "2026-01-01 10:00"],
+  ])
+    assert.ok(unstorable(column(type), value), value);
+  assert.equal(unstorable(column("decimal(5,2)"), "1.2300"), undefined);
+  assert.ok(unstorable(column("text"), null));
+});
+
+test("the short form of a float denotes the same float", () => {
+  assert.equal(shortestFloat("0.10000000149011612"), "0.1");
+  for (let bits = 1; bits < 0x7f800000; bits += 104_729) {
+    const value = new Float32Array(Uint32Array.of(bits).buffer)[0];
+    assert.equal(Math.fround(Number(shortestFloat(String(value)))), value);
+  }
+  assert.ok(Number(shortestFloat("3.4028234663852886e38")) <= 3.4028234663852886e38);
+});
+
+test("an edit keeps the line endings that it did not touch", () => {
+  assert.equal(keepLineEndings("a\r\nb\nc\rd", "a\nB\nc\nd"), "a\r\nB\nc\rd");
+  assert.equal(keepLineEndings("a\r\nb", "a\nb\nc"), "a\r\nb\r\nc");
+  assert.equal(keepLineEndings("a\r\n\nb", "a\n\nb"), "a\r\n\nb");
+});
+
+test("JSON keeps its digits and has no duplicate members", () => {
+  assert.deepEqual(
+    [...parseRow('{"a": 9007199254740993, "b": null, "__proto__": "\\""}')!],
+    [
+      ["a", "9007199254740993"],
+      ["b", null],
+      ["__proto__", '"'],
+    ],
+  );
+  for (const wrong of ['{"a": 1, "a": 2}', "[1,]", '"a', "1 2", "", "01"]) assert.throws(() => parseJson(wrong));
+});
+
+test("times keep their microseconds at any offset", () => {
+  assert.equal(parseTime("2026-09-21 19:43:20.000002", 330), 1790000000000002);
+  assert.equal(exactTime(1790000000000002, -90), "2026-09-21 12:43:20.000002");
+});
+
+test("stored values are decoded by their type", () => {
+  assert.equal(shownValue(-5n, "decimal(10,2)"), "-0.05");
+  assert.equal(shownValue(-3_723_500_000n, "time(1)"), "-01:02:03.5");
+  assert.equal(shownValue(5n, "set('a','b','c''d')"), "a,c'd");
+  assert.equal(shownValue(new Uint8Array(8).fill(255), "bigint(20) unsigned"), "18446744073709551615");
+  assert.deepEqual(members("enum('a\\\\b','x,y','')"), ["a\\b", "x,y", ""]);
+});
+
+test("a privilege names the grants behind it", () => {
+  const grants = [
+    "GRANT USAGE ON *.* TO `ann`@`%` IDENTIFIED BY PASSWORD '*00'",
+    "GRANT DELETE ON `sh%`.* TO `ann`@`%`",
+    "GRANT INSERT ON `shop`.* TO `ann`@`%`",
+    "GRANT SELECT (`id`, `a ON b`), UPDATE ON `shop`.`orders` TO `ann`@`%`",
+  ].map((line) => parseGrant(line)!);
+  assert.deepEqual(grantsBehind(grants, "UPDATE", "shop", "orders"), [grants[3]]);
+  assert.deepEqual(grantsBehind(grants, "UPDATE", "shop"), []);
+  assert.deepEqual(grantsBehind(grants, "DELETE", "shop", "orders"), []);
+  assert.deepEqual(grantsBehind(grants, "DELETE", "shed", "tools"), [grants[1]]);
+  assert.equal(grants[3].privileges.get("SELECT"), "`id`, `a ON b`");
+  assert.equal(withoutPassword(`${grants[0].sql} WITH GRANT OPTION`), "GRANT USAGE ON *.* TO `ann`@`%` WITH GRANT OPTION");
+  assert.equal(parseGrant("GRANT `reader` TO `ann`@`%`"), undefined);
+});

@@ -1,0 +1,88 @@
+"""The places in the chains of the changes that a proof needs: that of an event, and those that define its table."""
+
+from __future__ import annotations
+
+import contextlib
+from collections.abc import Callable
+from typing import NamedTuple
+
+from fauna.chain import table_names
+from fauna.chain.encoding import SCHEMA, Change, decode_change, decode_header
+from fauna.chain.source import ChainSource
+from fauna.changes import event, position
+from fauna.changes.reader import ChangeSource
+from fauna.changes.transaction_events import Told
+from fauna.errors import error
+
+
+class Place(NamedTuple):
+    """A block, and the number of a change in it or None."""
+
+    shard: int
+    height: int
+    change: int | None
+
+
+def of_event(source: ChangeSource, text: str) -> Place:
+    """Return the place of the event at a stream position; for DDL, that is its block. Raise error 1236 if there is none."""
+    told = _event(source, text)
+    if told.op in (event.DDL, event.TRUNCATE):
+        return Place(told.header.shard, told.header.height, None)
+    time_us, shards = told.header.time_us, source.shards()
+
+    def is_it(change: Change) -> bool:
+        # An event may combine a removal and an insertion; the insertion stands for it.
+        is_row = change.after == told.after and (bool(told.after) or change.before == told.before)
+        return change.table == told.table.physical and is_row
+
+    for number in dict.fromkeys([told.header.shard, *told.header.shards]):
+        with shards[number].chain.reading() as blocks:
+            height = blocks.height_at(time_us)
+            for index, encoded in enumerate(blocks.changes_at(height)):
+                if is_it(decode_change(encoded)):
+                    return Place(number, height, index)
+    raise error("WRONG_POSITION", text, "this row was not written by the commit, which only added a column; prove its block")
+
+
+def _event(source: ChangeSource, text: str) -> Told:
+    wanted = position.parse(text)
+    found: list[Told] = []
+
+    def note(told: Told) -> Told:
+        if not found:
+            found.append(told)
+        return told
+
+    if isinstance(wanted, position.Position) and wanted.event:
+        before = position.Position(wanted.time_us, wanted.event - 1)
+        with contextlib.closing(source.open(str(before), visible=note)) as reader:
+            while not found and reader.is_behind and reader.position.startswith(f"{wanted.time_us}."):
+                reader.fetch(1)
+        if found and position.Position(found[0].header.time_us, found[0].number) == wanted:
+            return found[0]
+    raise error("WRONG_POSITION", text, "no change has that position; take one from fauna.changes")
+
+
+def of_definition(catalog: ChainSource, own: ChainSource, height: int, physical: str) -> tuple[Place, Place] | None:
+    """Return the places of a table's definition as of a block of `own`, and of its creation there; None if one is missing.
+
+    catalog  the chain of the first shard
+    """
+    time_us = decode_header(own.header(height)).time_us
+    creation = _latest(own, time_us, lambda each: each.kind == SCHEMA and table_names.creates(each.statement, physical))
+    definition = _latest(
+        catalog, time_us, lambda each: each.table == table_names.ENTRIES and table_names.defines(each.row_after, physical)
+    )
+    return None if creation is None or definition is None else (definition, creation)
+
+
+def _latest(source: ChainSource, time_us: int, is_it: Callable[[Change], bool]) -> Place | None:
+    """Return the latest such change among the DDL blocks up to that time. Each header names the latest DDL block."""
+    height = source.height()
+    while height > 0 and (height := decode_header(source.header(height)).schema):
+        if decode_header(source.header(height)).time_us <= time_us:
+            found = [index for index, encoded in enumerate(source.changes(height)) if is_it(decode_change(encoded))]
+            if found:
+                return Place(source.shard, height, found[-1])
+        height -= 1
+    return None

@@ -1,0 +1,204 @@
+"""A query node's connections to the replica groups of its cluster."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+import logging
+import ssl
+from collections.abc import Callable, Coroutine, Iterator
+from concurrent.futures import ThreadPoolExecutor
+from functools import partial
+from typing import Any, Final
+
+from fauna import background
+from fauna.catalog.mariadb import SHARED
+from fauna.cluster.topology import SHARDS_MAX, shard_count
+from fauna.coordinator.protocol import Coordinator
+from fauna.errors import FaunaError, error
+from fauna.router.backend.connection import BackendClosed
+from fauna.router.backend.discovery import Primary
+from fauna.router.backend.pool import Pool
+from fauna.router.backend.reachability import Reachability
+from fauna.router.backend.settings import NAMES, UTF8MB4
+from fauna.router.loop_bridge import LoopBridge
+from fauna.router.metadata.catalog_cache import CatalogCache
+from fauna.router.metadata.catalog_store import CatalogStore
+from fauna.router.metadata.connection import ControlConnection
+from fauna.router.metadata.ddl_connection import DdlConnection
+from fauna.router.metadata.kills import Kills
+from fauna.router.row_link import Link, Target
+from fauna.rowstore.shards import schema
+from fauna.rowstore.shards.connections import Coordination
+from fauna.session.instance.instance import Instance
+from fauna.session.instance.process_list import Sessions
+
+log = logging.getLogger("fauna")
+SHARED_MAX: Final = 64
+WAIT_S: Final = 30.0
+_IDLE_LINKS_MAX: Final = 16
+_TEND_S: Final = 1.0
+_ANNOUNCE_S: Final = 1.0
+# The idle timeout frees the barrier of a query node that has stalled.
+_ASIDE: Final = {
+    NAMES: UTF8MB4, "autocommit": "autocommit=1", "transaction_isolation": "tx_isolation='READ-UNCOMMITTED'",
+    "innodb_snapshot_isolation": "innodb_snapshot_isolation=0", "idle_transaction_timeout": "idle_transaction_timeout=60",
+}  # fmt: skip
+
+
+class ShardGroup:
+    """The connections to one shard's replica group, and their background work.  It is created on the event loop."""
+
+    def __init__(
+        self, coordinator: Coordinator, shard: int, node: str, tls: ssl.SSLContext | None, sessions: Sessions,
+        is_sharded: Callable[[], bool],
+    ) -> None:  # fmt: skip
+        self.shard = shard
+        self.primary = Primary(coordinator, shard)
+        self.pool = pool = Pool(self.primary, node, tls, SHARED_MAX, WAIT_S)
+        self.control = ControlConnection(pool)
+        self.ddl = DdlConnection(pool, self.control)
+        self.target = Target(LoopBridge(), pool, Kills(self.control, sessions), lambda: shard if is_sharded() else None)
+        self.idle: list[Link] = []
+        self.is_tended = False
+        self._reachability = Reachability(coordinator, self.primary, node, tls, lambda: pool.is_connected)
+        self._tasks: list[asyncio.Task[None]] = []
+
+    async def start(self) -> None:
+        await self.primary.start()
+        for work in (self._reachability.run(), self.pool.close_former_primary(), self.pool.reclaim_idle()):
+            self.run(work)
+
+    def run(self, work: Coroutine[Any, Any, None]) -> None:
+        self._tasks.append(background.start_task(work, f"{getattr(work, '__qualname__', '')} of shard {self.shard}"))
+
+    async def close(self) -> None:
+        for task in self._tasks:
+            task.cancel()
+        self.ddl.close()
+        self.control.close()
+        await self.pool.close()
+        await self.primary.close()
+
+
+class ShardGroups:
+    """The `rowstore.shards.node.Shards` of a query node.  `groups` also has the shards that are being added."""
+
+    def __init__(self, coordinator: Coordinator, node: str, tls: ssl.SSLContext | None, instance: Instance) -> None:
+        self.groups: list[ShardGroup] = []
+        self.coordination = Coordination(self)
+        self.bridge = LoopBridge()
+        self.cache: CatalogCache
+        self._coordinator = coordinator
+        self._instance = instance
+        self._group = partial(ShardGroup, coordinator, node=node, tls=tls, sessions=instance.sessions)
+        self._connecting = asyncio.Lock()
+        self._threads = ThreadPoolExecutor(SHARDS_MAX + 1, "fauna-shards")  # created on demand
+        self._in_use = 1
+
+    def available(self) -> int:
+        """Return the number of replica groups that the cluster has, whether or not they have rows.  This blocks."""
+        return shard_count(self._coordinator)
+
+    async def connect(self, count: int) -> None:
+        """Start following the groups of the first `count` shards."""
+        async with self._connecting:
+            for shard in range(len(self.groups), count):
+                group = self._group(shard, is_sharded=lambda: self.count > 1)
+                await group.start()
+                if shard:
+                    group.pool.catalog.reload = lambda: self.cache.reload()
+                    group.pool.catalog.loaded = self.groups[0].pool.catalog.loaded
+                self.groups.append(group)
+
+    async def on_load(self, version: int) -> None:
+        """Announce a version to the shards that are up, so that they refuse a query node that is cut off from shard 0."""
+        self.coordination.counters.forget()
+        for group in self.groups[1:]:
+            group.pool.catalog.loaded = version
+        count, before, self._in_use = self.count, self._in_use, self.count
+        while count < before and len(self.groups) > count:
+            await self.groups.pop().close()
+        for group in [group for group in self.groups[:count] if count > 1 and not group.is_tended]:
+            group.is_tended = True
+            group.run(self._tend(group))
+        raising = [group.pool.catalog.raise_to(version) for group in self.groups[1:count] if group.pool.is_connected]
+        await asyncio.gather(*[asyncio.wait_for(each, _ANNOUNCE_S) for each in raising], return_exceptions=True)
+
+    async def create_tables(self, count: int) -> None:
+        """Create the internal tables on the first `count` shards, where they are missing."""
+        await self.connect(count)
+        for group in self.groups[:count]:
+            await CatalogStore(group.control).create()
+            await group.target.kills.create()
+            there = {f"{SHARED}.{name}" for [name] in await group.control.ask(f"SHOW TABLES IN {SHARED}")}
+            for name in schema.DEFINITIONS.keys() - there:
+                await group.control.ask(f"CREATE TABLE IF NOT EXISTS {name} {schema.DEFINITIONS[name]}")
+            for name, row in schema.FIRST_ROWS.items():
+                if not await group.control.ask(f"SELECT 1 FROM {name}"):
+                    await group.control.ask(f"INSERT IGNORE INTO {name} VALUES {row}")
+
+    async def close(self) -> None:
+        for group in self.groups:
+            await group.close()
+        self._threads.shutdown(wait=False)
+
+    # ── for row stores ──
+
+    @property
+    def count(self) -> int:
+        return self._instance.storage.catalog.slots.shards
+
+    @contextlib.contextmanager
+    def aside(self, shard: int) -> Iterator[Link]:
+        if shard >= len(self.groups):
+            raise error("SHARD_DOWN", shard, "It has been removed")
+        idle = self.groups[shard].idle
+        try:
+            link = idle.pop()
+        except IndexError:
+            link = Link(self.groups[shard].target, _ASIDE)
+        try:
+            yield link
+        except BaseException:
+            link.close()
+            raise
+        link.on_wait = None
+        if link.backend.has_transaction or len(idle) >= _IDLE_LINKS_MAX:
+            link.close()
+        else:
+            idle.append(link)
+
+    def is_up(self, shard: int) -> bool:
+        return shard < len(self.groups) and self.groups[shard].pool.is_connected
+
+    def catch_up(self, version: int) -> None:
+        if version > self.cache.loaded.header.version:
+            self.cache.refresh()
+
+    # ── background work ──
+
+    def in_thread(self, work: Callable[[], None]) -> asyncio.Future[None]:
+        """Run work that may wait for a shard, and so must not occupy the few threads that load the topology and the catalog."""
+        return self.bridge.loop.run_in_executor(self._threads, work)
+
+    async def _tend(self, group: ShardGroup) -> None:
+        """Complete the shard's orphans and delete its old decisions, until cancelled.  This also keeps a connection open."""
+        failing = False
+        while True:
+            try:
+                await group.control.ask("DO 0")  # waits for a primary without occupying a thread
+                await self.in_thread(partial(self._recover, group.shard))
+                failing = False
+            except (BackendClosed, FaunaError) as problem:
+                log.log(
+                    logging.DEBUG if failing else logging.WARNING, "Recovery on shard %d has to wait: %s", group.shard, problem
+                )
+                failing = True
+            await group.primary.changed(_TEND_S)
+
+    def _recover(self, shard: int) -> None:
+        recovery = self.coordination.recovery
+        recovery.complete_all(shard)
+        if all(map(self.is_up, range(self.count))):
+            recovery.sweep(shard)

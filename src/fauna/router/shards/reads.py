@@ -1,0 +1,68 @@
+"""Queries that pass through to the one shard that has all their rows.
+
+The first execution of a query is planned. Its cached plan then names the shard for the literals of later ones. Writes and
+statements in transactions never pass through, because a commit must know the shards that it has used.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+
+from fauna.errors import SqlError
+from fauna.parser.normalize import normalize
+from fauna.plan.query import QueryPlan
+from fauna.plan.steps import OnOneShard, to_read
+from fauna.router.backend.session import BackendSession
+from fauna.router.backend.session_state import BackendSessionState
+from fauna.router.row_link import Link
+from fauna.router.shards.groups import ShardGroups
+from fauna.session.state import State
+from fauna.sqltypes import MustMove
+
+
+def only_shard(session: State, text: str) -> int | None:
+    """Return the shard that has all rows of a query, if a cached plan says so."""
+    scope = session.current_scope()
+    normalized = normalize(text, scope.flags)
+    plan = session.instance.plans.find(normalized.digest, scope.key, normalized) if normalized is not None else None
+    if normalized is None or not isinstance(plan, QueryPlan) or plan.count is not None:
+        return None
+    try:
+        step = to_read(plan.distribution, normalized.literals, session.supply, scope.slots.shards)
+    except (SqlError, MustMove):
+        return None
+    return step.shard if isinstance(step, OnOneShard) else None
+
+
+class ShardReaders:
+    """A client's backend sessions for such queries on the shards other than the first."""
+
+    def __init__(self, shards: ShardGroups, first: BackendSession) -> None:
+        self._shards = shards
+        self._first = first
+        self._links: dict[int, Link] = {}
+
+    def reader(self, shard: int) -> BackendSession:
+        """Return a session that has the state of the one on shard 0, and the catalog version of its statement."""
+        link, mine = self._links.get(shard), self._first.remembered
+        if link is None or link.is_retired or link.backend.ended or not _has_state(link.backend.remembered, mine):
+            if link is not None:
+                link.backend.end()
+            link = self._links[shard] = Link(self._shards.groups[shard].target, {})
+            link.backend.capabilities = self._first.capabilities
+            link.backend.remembered = BackendSessionState(mine.database, dict(mine.settings))
+        link.backend.killed = False
+        link.backend.begin_routing()
+        link.backend.put_catalog_version(self._first.take_catalog_version())
+        return link.backend
+
+    def stopper(self, shard: int) -> Callable[[], None]:
+        return self._links[shard].stop
+
+    def end(self) -> None:
+        while self._links:
+            self._links.popitem()[1].backend.end()
+
+
+def _has_state(state: BackendSessionState, wanted: BackendSessionState) -> bool:
+    return state.database == wanted.database and state.settings == wanted.settings

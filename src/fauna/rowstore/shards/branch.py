@@ -1,0 +1,268 @@
+"""The part of a transaction that runs on one shard of several."""
+
+from __future__ import annotations
+
+import itertools
+from collections.abc import Hashable, Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager, contextmanager
+from typing import Any, Final, Protocol
+
+import apsw
+
+from fauna.catalog.schema import Catalog, Table
+from fauna.errors import SqlError, error
+from fauna.rowstore.engines import Engine
+from fauna.rowstore.layout import Key, Layout
+from fauna.rowstore.row_numbers import RowNumbers
+from fauna.rowstore.server import Effect, RawRow, Reply, ShardServer
+from fauna.rowstore.shards import moving_rows
+from fauna.rowstore.shards.connections import Coordination, ShardConnections
+from fauna.rowstore.shards.deadlocks import Connection, Label, is_victim
+from fauna.rowstore.shards.pinned_tables import PinnedTables
+from fauna.rowstore.shards.redo_log import Batch, RedoLog
+from fauna.rowstore.statements import SHARED_LOCK, RemoteStatements, Transaction
+from fauna.rowstore.store import TABLE_LOCKS
+from fauna.shard.shard import Isolation, Params
+
+_SET: Final = "SET STATEMENT "
+_FOR_RECOVERY: Final = {"max_statement_time": 0, "innodb_snapshot_isolation": 0, "innodb_lock_wait_timeout": 50}
+_requests: Final = itertools.count(1)
+
+
+class _Contended(Exception):
+    """The signal that a probe has met a lock, or has failed for a reason that the branch's own read will report."""
+
+
+class Whole(Protocol):
+    """The transaction that a branch belongs to; see `transaction.ShardedTransaction`."""
+
+    store: ShardConnections
+    node: Coordination
+    isolation: Isolation
+    alone: bool
+    lock_wait_timeout_s: float
+    age: int
+    numbers: list[RowNumbers]
+    pinned: PinnedTables
+
+    @property
+    def has_snapshot(self) -> bool: ...
+    def before_consistent_read(self, shard: int) -> None: ...
+    def use(self, shard: int) -> None: ...
+    def locking_connections(self, besides: int) -> tuple[Connection, ...]: ...
+    def check_again(self, shard: int, sql: str, params: Params) -> None: ...
+    def note_id(self, table: Table, value: int) -> None: ...
+    def next_row_id(self, table: Table) -> int: ...
+    def must_fit(self) -> None: ...
+    def abort(self, reason: SqlError) -> SqlError: ...
+
+
+class _ShardHost:
+    """The `statements.Host` of a branch: the session's row store, with one shard's server."""
+
+    def __init__(self, whole: Whole, shard: int) -> None:
+        store = self._store = whole.store
+        self.server = store.server_of(shard)
+        self.watch = store.watch
+        self.table, self.zone, self.settle_keys = store.table, store.zone, store.settle_keys
+        self.is_changing, self.await_definition = store.is_changing, store.await_definition
+        self.await_thaw = store.await_thaw
+        self._shard = shard
+
+    @property
+    def is_frozen(self) -> bool:
+        return self._store.is_frozen
+
+    @property
+    def settings(self) -> Mapping[str, Any]:
+        return self._store.settings
+
+    @property
+    def catalog(self) -> Catalog:
+        return self._store.catalog
+
+    @property
+    def local(self) -> apsw.Connection | None:
+        return self._store.local if self._shard == 0 else None
+
+    def starting(self, isolation: Isolation) -> tuple[list[str], list[str]]:
+        return self._store.starting_on(isolation, holds_table_locks=self.server.holds(TABLE_LOCKS))
+
+    def continuing(self, transaction: Transaction) -> Transaction:
+        return transaction
+
+    def engine(self, *, keeps: bool = False) -> AbstractContextManager[Engine]:
+        return self._store.engine(keeps=keeps)
+
+
+class Branch(Transaction):
+    """A transaction on one shard's primary. The branch of shard 0 also has the savepoints of the temporary tables.
+
+    redo     its writes
+    probing  scans run on another connection, and neither wait nor keep locks
+    """
+
+    def __init__(self, whole: Whole, shard: int) -> None:
+        host = _ShardHost(whole, shard)
+        super().__init__(host, whole.isolation, whole.lock_wait_timeout_s, alone=whole.alone)
+        self.whole = whole
+        self.shard = shard
+        self.server: ShardServer = host.server
+        self.numbers = whole.numbers[shard]
+        self.redo = RedoLog()
+        self.probing = False
+        self._label: Label | None = None
+        self._is_victim = False
+
+    @property
+    def locks_sources(self) -> bool:
+        """Return True: without locks, a write could read half of another transaction."""
+        return True
+
+    def next_row_id(self, table: Table) -> int:
+        return self.whole.next_row_id(table)
+
+    def reader(self, shard: int) -> BranchStatements:
+        return BranchStatements(self, latest=self.alone and bool(self.targets))
+
+    def writer(self, shard: int) -> BranchStatements:
+        return BranchStatements(self, latest=True)
+
+    # ── requests ──
+
+    def prefix(self, layout: Layout, *, strict: bool = False, **overrides: object) -> str:
+        # With this setting MariaDB would take a snapshot of its own at the first locking read.
+        checks = self.whole.has_snapshot and not self.alone and self.host.settings["innodb_snapshot_isolation"]
+        return super().prefix(layout, strict=strict, **{"innodb_snapshot_isolation": int(checks), **overrides})
+
+    def before_scan(self, lock: str) -> str:
+        if self.probing:
+            return SHARED_LOCK
+        if self.isolation is Isolation.SERIALIZABLE:
+            lock = lock or SHARED_LOCK
+        if lock:
+            self.whole.use(self.shard)
+        else:
+            self.whole.before_consistent_read(self.shard)
+        return lock
+
+    def fetch(self, layout: Layout, query: str) -> Sequence[RawRow]:
+        if not self.probing:
+            return super().fetch(layout, query)
+        self.whole.use(self.shard)
+        with self.whole.node.shards.aside(self.shard) as server:
+            (reply,) = server.run([f"{self.prefix(layout, innodb_snapshot_isolation=0)}{query} NOWAIT"], Effect.READS)
+        if reply.error is not None or reply.rows:
+            raise _Contended
+        return ()
+
+    def send(self, layout: Layout, statements: Sequence[str], *, strict: bool) -> list[Reply]:
+        self.whole.use(self.shard)
+        replies = super().send(layout, statements, strict=strict)
+        prefix, affected = self.prefix(layout, strict=strict, **_FOR_RECOVERY), sum([reply.affected for reply in replies])
+        self.redo.add(self._applied, Batch(prefix, [*statements], affected))
+        self.whole.must_fit()
+        return replies
+
+    def note_keys(self, layout: Layout, keys: Sequence[Key]) -> None:
+        for statement in moving_rows.inserts([(moving_rows.UNFILED, key) for key in keys], layout):
+            self.send(layout, [statement], strict=True)
+
+    @property
+    def notes_keys(self) -> bool:
+        return self.whole.store.planned_catalog.slots.moving
+
+    def run_on(self, layout: Layout, statements: Sequence[str], effect: Effect, prefix: str) -> list[Reply]:
+        """Run statements, labelled so that a deadlock with the transaction's other branches can be found."""
+        others = self.whole.locking_connections(besides=self.shard)
+        if others:
+            self._label = Label(self.whole.age, next(_requests), others)
+            self.server.on_wait = self._look_for_deadlock
+            prefix = f"{_SET}{self._label.comment()} {prefix.removeprefix(_SET)}"
+        try:
+            return super().run_on(layout, statements, effect, prefix)
+        finally:
+            self.server.on_wait = None
+            if self._is_victim:
+                raise self.whole.abort(error("LOCK_DEADLOCK"))
+
+    def _look_for_deadlock(self) -> None:
+        assert self._label is not None
+        if self._is_victim or is_victim(self._label, self.whole.node.waits.current()):
+            self._is_victim = True
+            self.server.stop()
+
+    def _request_on(self, layout: Layout, statements: Sequence[str], effect: Effect) -> list[Reply]:
+        return self.whole.pinned.using(layout.table, lambda check: self.request(statements, effect, check))
+
+    def control(self, *statements: str, effect: Effect = Effect.READS) -> list[Reply]:
+        """Run statements on the shard's internal tables, inside the branch, and raise the first error."""
+        prefix = f"{_SET}innodb_snapshot_isolation=0, max_statement_time=0, sql_safe_updates=0 FOR "
+        replies = self.request([each if each.startswith("SET ") else prefix + each for each in statements], effect, None)
+        if replies[-1].error is not None:
+            raise replies[-1].error
+        return replies
+
+    def restore_after_end(self, statement: str) -> None:
+        """Have a statement run after COMMIT or ROLLBACK."""
+        self._restoring = [*self._restoring, statement]
+
+    # ── savepoints and the end ──
+
+    def rollback_to(self, name: str | None) -> None:
+        applied = self._savepoints[self._position(name)].applied
+        super().rollback_to(name)
+        self.redo.undo_after(applied)
+
+    def commit_or_fail(self) -> None:
+        """Commit, or raise the reason why that has failed or may have failed."""
+        if not self.is_open:
+            raise error("TRANSACTION_LOST")
+        self.commit()
+
+    def _end_local(self, statement: str) -> None:
+        """Leave the temporary tables to the whole transaction, whose outcome may differ from this branch's."""
+        self._ended = True
+        self._savepoints.clear()
+
+
+class BranchStatements(RemoteStatements):
+    """The `shard.Statements` of a branch."""
+
+    branch: Branch
+
+    def finds(self, locks: Sequence[tuple[Hashable, ...]], sql: str, params: Params, *, inline: bool) -> bool:
+        """Tell whether this shard has a unique value. If not, the statement checks again after it has written the value."""
+        found = self.has_value(sql, params)
+        if not found:
+            self.branch.whole.check_again(self.branch.shard, sql, params)
+        return found
+
+    def has_value(self, sql: str, params: Params) -> bool:
+        """Look a value up at the latest state.
+
+        The branch's own locking read would lock the gap of a missing value, and so deadlock with every writer that inserts on
+        this shard and looks on the branch's. It is used only after a probe has met a row or a lock."""
+        self.branch.probing = True
+        try:
+            self.query(sql, params, (), inline=False)
+            return False
+        except _Contended:
+            pass
+        finally:
+            self.branch.probing = False
+        return bool(self.lock_query(sql, params, (), inline=False, shared=True).fetch(1))
+
+    @contextmanager
+    def _atomic(self, execution: Any) -> Iterator[None]:
+        local = self.branch.whole.store.local
+        had_changes = local is not None and local.in_transaction
+        try:
+            with super()._atomic(execution):
+                yield
+                execution.writer.flush(with_keys=True)
+            if execution.writer.highest_id is not None:
+                self.branch.whole.note_id(*execution.writer.highest_id)
+        finally:
+            if had_changes and local is not None and not local.in_transaction:  # an interruption has rolled them back
+                self.branch.rollback()

@@ -1,0 +1,150 @@
+"""The commit of a transaction that has written several shards, by the state machine of `txn.two_phase`.
+
+    prepare  the commit shard inserts the decision row; each other branch has its redo rows committed by a second connection,
+             deletes them in its own transaction, and locks the barrier
+    decide   the commit shard commits
+    commit   the other branches commit; one that has lost its connection is repeated from its redo rows
+
+The client is answered after the last step, so that its next statement sees the transaction on any shard.
+"""
+
+from __future__ import annotations
+
+import logging
+from collections import deque
+from collections.abc import Sequence
+from typing import Final
+
+from fauna.errors import SqlError, error
+from fauna.rowstore.server import COMMIT, Effect, ask
+from fauna.rowstore.shards.barrier import LOCK_WAIT_TIMEOUT
+from fauna.rowstore.shards.branch import Branch
+from fauna.rowstore.shards.node import Shards
+from fauna.rowstore.shards.recovery import Recovery, new_gtrid
+from fauna.rowstore.shards.schema import BARRIER, DECISIONS, LIVE_BRANCHES, REDO
+from fauna.txn import two_phase
+
+log = logging.getLogger("fauna")
+_BARRIER_WAIT_S: Final = 10
+# The server ends a branch whose query node has stalled in the middle of a commit, which recovery then settles.
+_LIMIT_IDLING: Final = f"SET idle_transaction_timeout = {2 * _BARRIER_WAIT_S}"
+_ALLOW_IDLING: Final = "SET idle_transaction_timeout = DEFAULT"
+_DEADLOCK: Final = 1213
+
+
+class TwoPhaseCommit:
+    """One commit. The branch with the most writes is the commit shard's, because it needs no redo rows."""
+
+    def __init__(self, shards: Shards, recovery: Recovery, writers: Sequence[Branch]) -> None:
+        self._shards = shards
+        self._recovery = recovery
+        self._branches = {branch.shard: branch for branch in writers}
+        self._home = max(writers, key=lambda branch: branch.redo.characters)
+        self._gtrid = new_gtrid(self._home.shard)
+        self._unfinished: set[int] = set()  # the shards that may have redo rows
+        self._answer: two_phase.Answer | None = None
+
+    def run(self) -> SqlError | None:
+        """End all branches, and return the client's error if the transaction is not known to be committed."""
+        state, actions = two_phase.begin(self._gtrid, self._branches)
+        home = two_phase.Prepare(self._gtrid, self._home.shard)
+        waiting = deque(sorted(actions, key=lambda action: action != home))
+        while waiting:
+            action = waiting.popleft()
+            if isinstance(action, two_phase.Prepare) and state.phase is not two_phase.Phase.PREPARING:
+                continue
+            event = self._perform(action)
+            if event is not None:
+                state, actions = two_phase.step(state, event)
+                waiting += actions
+        assert self._answer is not None
+        return self._answer.error
+
+    def complete_orphans(self) -> None:
+        """Settle the branches that `run` could not. The transaction must hold no locks any more."""
+        is_known = self._answer is not None and self._answer.outcome is not two_phase.Outcome.UNKNOWN
+        for shard in sorted(self._unfinished) if is_known else ():
+            try:
+                self._recovery.complete(shard, self._gtrid)
+            except SqlError as problem:
+                log.warning("The transaction %s is left to recovery on shard %d: %s", self._gtrid, shard, problem)
+
+    def _perform(self, action: two_phase.Action) -> two_phase.Event | None:
+        match action:
+            case two_phase.Prepare(_, shard):
+                return self._prepare(self._branches[shard])
+            case two_phase.Decide():
+                return self._decide()
+            case two_phase.Settle():
+                return self._settle()
+            case two_phase.Commit(_, shard):
+                return self._commit(self._branches[shard])
+            case two_phase.Rollback(_, shard):
+                self._branches[shard].rollback()
+                return two_phase.RolledBack(shard)
+            case two_phase.Answer():
+                self._answer = action
+        return None  # `Recovery.sweep` forgets decisions
+
+    def _prepare(self, branch: Branch) -> two_phase.Event:
+        gtrid = self._gtrid
+        try:
+            table = DECISIONS if branch is self._home else LIVE_BRANCHES
+            branch.restore_after_end(_ALLOW_IDLING)
+            branch.control(_LIMIT_IDLING, f"INSERT INTO {table} VALUES ('{gtrid}')", effect=Effect.WRITES)
+            if branch is not self._home:
+                self._store_redo(branch)
+        except SqlError as problem:
+            branch.server.abandon()  # the settings may not be restored otherwise
+            if problem.errno == LOCK_WAIT_TIMEOUT:
+                problem = error("ROLLED_BACK_ON_SHARDS", f"a long query has held the barrier of shard {branch.shard}")
+            return two_phase.Refused(branch.shard, problem)
+        return two_phase.Prepared(branch.shard)
+
+    def _store_redo(self, branch: Branch) -> None:
+        """Commit the redo rows. The branch's next request proves that it has kept its locks until they were visible."""
+        gtrid, parts = self._gtrid, branch.redo.parts()
+        self._unfinished.add(branch.shard)
+        inserts = [f"INSERT INTO {REDO} VALUES ('{gtrid}', {number}, X'{part.hex()}')" for number, part in enumerate(parts)]
+        with self._shards.aside(branch.shard) as server:
+            if len(inserts) > 1:
+                for statement in ["START TRANSACTION", *inserts]:
+                    ask(server, statement, effect=Effect.WRITES)
+            ask(server, COMMIT if len(inserts) > 1 else inserts[0], effect=Effect.AUTOCOMMITS)
+        # By whole keys, which lock no gaps that another branch's redo rows would wait for.
+        deletes = [f"DELETE FROM {REDO} WHERE gtrid = '{gtrid}' AND part = {number}" for number in range(len(parts))]
+        replies = branch.control(
+            *deletes,
+            f"DELETE FROM {LIVE_BRANCHES} WHERE gtrid = '{gtrid}'",
+            f"SELECT id FROM {BARRIER} WHERE id = 1 LOCK IN SHARE MODE WAIT {_BARRIER_WAIT_S}",
+            effect=Effect.WRITES,
+        )
+        if any(reply.affected != 1 for reply in replies[:-1]):
+            raise error("TRANSACTION_LOST")
+
+    def _decide(self) -> two_phase.Event:
+        try:
+            self._home.commit_or_fail()
+        except SqlError as problem:
+            return two_phase.DecisionFailed(problem) if problem.errno == _DEADLOCK else two_phase.DecisionUnknown(problem)
+        return two_phase.Decided()
+
+    def _settle(self) -> two_phase.Event:
+        """Read the decision after the reply to the commit shard's COMMIT was lost."""
+        try:
+            if self._recovery.is_committed(self._gtrid):
+                return two_phase.Decided()
+            # A decision is deleted once all branches are finished, so its absence counts only while one is still prepared.
+            next(branch for branch in self._branches.values() if branch is not self._home).control("DO 0")
+        except SqlError:
+            return two_phase.DecisionUnknown(error("OUTCOME_UNKNOWN"))
+        return two_phase.DecisionFailed(error("TRANSACTION_LOST"))
+
+    def _commit(self, branch: Branch) -> two_phase.Event:
+        if branch is not self._home:
+            try:
+                branch.commit_or_fail()
+            except SqlError as problem:
+                return two_phase.ShardLost(branch.shard, problem)
+            self._unfinished.discard(branch.shard)
+        return two_phase.Committed(branch.shard)

@@ -1,0 +1,114 @@
+"""A session's connections to the shards of a cluster, and its table locks on them."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Sequence
+
+from fauna.catalog.placement import placement_of
+from fauna.catalog.schema import Catalog, Table
+from fauna.errors import SqlError, error
+from fauna.rowstore.engines import Engines
+from fauna.rowstore.server import Effect, RawRow, ShardServer, ask
+from fauna.rowstore.shards.barrier import LOCK_WAIT_TIMEOUT
+from fauna.rowstore.shards.counters import Counters
+from fauna.rowstore.shards.deadlocks import WaitGraph
+from fauna.rowstore.shards.node import Shards
+from fauna.rowstore.shards.recovery import Recovery
+from fauna.rowstore.shards.schema import USED_BY_BRANCHES
+from fauna.rowstore.store import TABLE_LOCKS, RowStore, SessionView
+
+
+class Coordination:
+    """The state that the sharded row stores of a query node share."""
+
+    def __init__(self, shards: Shards) -> None:
+        self.shards = shards
+        self.recovery = Recovery(shards)
+        self.counters = Counters(shards)
+        self.waits = WaitGraph(shards)
+
+
+class ShardConnections(RowStore):
+    """A row store with a connection for each shard that the session uses. Sequences and named locks are on shard 0.
+
+    own_aborts  the number of transactions that the query node has rolled back in the middle of a statement
+    """
+
+    def __init__(self, connect: Callable[[int], ShardServer], engines: Engines, session: SessionView, node: Coordination) -> None:
+        self.node = node
+        self.own_aborts = 0
+        self._connect = connect
+        self._servers = {0: connect(0)}
+        super().__init__(self._servers[0], engines, session)
+
+    def server_of(self, shard: int) -> ShardServer:
+        if shard not in self._servers or self._servers[shard].is_retired:
+            self._servers[shard] = self._connect(shard)
+        return self._servers[shard]
+
+    @property
+    def is_sharded(self) -> bool:
+        return self.node.shards.count > 1
+
+    @property
+    def planned_catalog(self) -> Catalog:
+        return self._session.catalogs()[0]
+
+    @property
+    def aborts(self) -> int:
+        return self.own_aborts + sum([server.aborts for server in self._servers.values()])
+
+    def connections(self) -> list[tuple[int, int]]:
+        return [(shard, server.thread) for shard, server in list(self._servers.items())]
+
+    def shards_of(self, table: Table) -> Sequence[int]:
+        return range(self.node.shards.count if not table.temporary and placement_of(table).kind == "HASH" else 1)
+
+    def maintain(self, text: str) -> Sequence[RawRow]:
+        """Run the statement on all shards, and return the distinct lines of their reports."""
+        servers = [self.server_of(shard) for shard in range(self.node.shards.count)]
+        reports = [ask(server, text, effect=Effect.AUTOCOMMITS)[0].rows for server in servers]
+        return list(dict.fromkeys([tuple(row) for report in reports for row in report]))
+
+    # ── LOCK TABLES ──
+
+    def lock_tables(self, locks: Sequence[str], timeout_s: float) -> None:
+        """Lock the tables on all shards. A shard that is busy releases the others, because its transaction may need them."""
+        if not self.is_sharded:
+            return super().lock_tables(locks, timeout_s)
+        self.unlock_tables()
+        deadline_s = time.monotonic() + timeout_s
+        clauses = ", ".join([*locks, *[f"{table} WRITE CONCURRENT" for table in USED_BY_BRANCHES]])
+        while locks:
+            try:
+                for server in map(self.server_of, range(self.node.shards.count)):
+                    server.hold(TABLE_LOCKS, taken=True)
+                    ask(server, f"SET STATEMENT innodb_table_locks = 0 FOR LOCK TABLES {clauses} WAIT {int(timeout_s >= 0.5)}")
+                return
+            except BaseException as problem:
+                self.unlock_tables()
+                if not isinstance(problem, SqlError) or problem.errno != LOCK_WAIT_TIMEOUT:
+                    raise
+            reason = self.watch.stop_reason() or (error("LOCK_WAIT_TIMEOUT") if time.monotonic() >= deadline_s else None)
+            if reason is not None:
+                raise reason
+
+    @property
+    def holds_table_locks(self) -> bool:
+        return any(server.holds(TABLE_LOCKS) for server in self._servers.values())
+
+    def unlock_tables(self) -> None:
+        for server in self._servers.values():
+            if server.holds(TABLE_LOCKS):
+                ask(server, "UNLOCK TABLES")
+                server.hold(TABLE_LOCKS, taken=False)
+
+    def reset(self) -> None:
+        super().reset()
+        for shard in [shard for shard in self._servers if shard]:
+            self._servers.pop(shard).close()
+
+    def close(self) -> None:
+        for server in self._servers.values():
+            server.close()

@@ -1,0 +1,29 @@
+"""The interface between sharded row stores and their query node."""
+
+from __future__ import annotations
+
+from contextlib import AbstractContextManager
+from typing import Protocol
+
+from fauna.rowstore.server import ShardServer
+
+
+class Shards(Protocol):
+    """A query node's access to all shards. Its methods block, and any worker thread may call them."""
+
+    @property
+    def count(self) -> int: ...
+
+    def aside(self, shard: int) -> AbstractContextManager[ShardServer]:
+        """Lend a connection that belongs to no session. It is in autocommit mode, at READ UNCOMMITTED.
+
+        Its locking reads therefore take no gap locks. A transaction that is left open on it is rolled back."""
+        ...
+
+    def is_up(self, shard: int) -> bool:
+        """Tell whether this node has a connection to the shard's primary. This does not block."""
+        ...
+
+    def catch_up(self, version: int) -> None:
+        """Load the catalog unless this version or a later one is loaded."""
+        ...

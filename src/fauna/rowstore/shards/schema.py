@@ -1,0 +1,38 @@
+"""The internal tables on each shard of a sharded cluster.
+
+redo           the writes of each prepared branch, committed by a second connection; the branch deletes them as it commits
+live_branches  a row that a prepared branch inserts and never commits.  InnoDB undoes it before any of the branch's writes, and
+               before it releases any lock, so READ UNCOMMITTED shows it only while the branch is intact
+decisions      the committed transactions that this shard has decided, until no shard has their redo rows
+barrier        one row, which is only ever locked
+shard_state    one row, whose `generation` changes whenever recovery repeats a branch
+moving_rows    while slots are moved, the keys of the rows that may have to leave
+counters       on shard 0, the next AUTO_INCREMENT value of each table, and the next hidden row id
+"""
+
+from __future__ import annotations
+
+from typing import Final
+
+from fauna.catalog.mariadb import SHARED
+
+REDO: Final = f"{SHARED}.redo"
+LIVE_BRANCHES: Final = f"{SHARED}.live_branches"
+DECISIONS: Final = f"{SHARED}.decisions"
+BARRIER: Final = f"{SHARED}.barrier"
+SHARD_STATE: Final = f"{SHARED}.shard_state"
+MOVING_ROWS: Final = f"{SHARED}.moving_rows"
+COUNTERS: Final = f"{SHARED}.counters"
+VERSION: Final = f"{SHARED}.catalog_version"
+USED_BY_BRANCHES: Final = (REDO, LIVE_BRANCHES, DECISIONS, BARRIER, MOVING_ROWS)
+_GTRID: Final = "gtrid VARBINARY(64)"
+DEFINITIONS: Final = {
+    REDO: f"({_GTRID}, part INT, writes LONGBLOB NOT NULL, PRIMARY KEY (gtrid, part))",
+    LIVE_BRANCHES: f"({_GTRID} PRIMARY KEY)",
+    DECISIONS: f"({_GTRID} PRIMARY KEY)",
+    BARRIER: "(id INT PRIMARY KEY)",
+    SHARD_STATE: "(id INT PRIMARY KEY, generation BIGINT NOT NULL)",
+    MOVING_ROWS: "(slot INT, id BIGINT, tag BIGINT NOT NULL, row_key BLOB NOT NULL, PRIMARY KEY (slot, id))",
+    COUNTERS: "(id BIGINT PRIMARY KEY, next DECIMAL(21) NOT NULL)",
+}
+FIRST_ROWS: Final = {BARRIER: "(1)", SHARD_STATE: "(1, 0)"}

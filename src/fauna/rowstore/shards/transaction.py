@@ -1,0 +1,336 @@
+"""A session's transaction on a cluster with several shards."""
+
+from __future__ import annotations
+
+import itertools
+import secrets
+import time
+from collections.abc import Callable, Collection, Iterator, Sequence
+from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
+from typing import Final
+
+from fauna.catalog.schema import Column, Table
+from fauna.errors import SqlError, error
+from fauna.rowstore.row_numbers import RowNumbers
+from fauna.rowstore.shards import barrier
+from fauna.rowstore.shards.branch import Branch, BranchStatements
+from fauna.rowstore.shards.commit import TwoPhaseCommit
+from fauna.rowstore.shards.connections import ShardConnections
+from fauna.rowstore.shards.deadlocks import Connection
+from fauna.rowstore.shards.pinned_tables import PinnedTables
+from fauna.rowstore.shards.redo_log import CHARACTERS_MAX
+from fauna.rowstore.shards.schema import BARRIER
+from fauna.rowstore.statements import lacks_value
+from fauna.shard.engine_errors import NoSuchObject
+from fauna.shard.shard import Isolation, Params
+from fauna.sqltypes import MustMove, Stored, Ticket
+from fauna.ticket import done_ticket
+
+_UNCHECKED_MAX: Final = 4096
+_Lookup = tuple[str, tuple[Stored, ...]]
+
+
+class ShardedTransaction:
+    """A `shard.Transaction` with a branch on each shard that it uses. Locks are MariaDB's, so most hooks do nothing.
+
+    age       its start time with random digits appended, by which a deadlock's victim is chosen
+    expected  the shards of its snapshot; None for all that are up
+    """
+
+    holds_lock = False
+    spans_shards = True
+    written: Sequence[int] = ()
+    slots = None
+
+    def __init__(self, store: ShardConnections, isolation: Isolation, lock_wait_timeout_s: float, *, alone: bool) -> None:
+        self.store = store
+        self.node = store.node
+        self.isolation = isolation
+        self.alone = alone
+        self.lock_wait_timeout_s = lock_wait_timeout_s
+        self.published: Callable[[], None] | None = None
+        self.age = time.time_ns() * 1000 + secrets.randbelow(1000)
+        self.expected: Collection[int] | None = None
+        self.batches_inserts = False
+        self.pinned = PinnedTables(store, self.abort)
+        self._unused = itertools.count(1)
+        self.numbers: list[RowNumbers] = []
+        self._branches: dict[int, Branch] = {}
+        self._savepoints: list[str | None] = []
+        self._targets: Collection[str] = ()
+        self._snapshot: Collection[int] | None = None
+        self._slots_version = 0  # of the snapshot
+        self._used: dict[int, int] = {}  # the shards that it has read with locks or written, and their generations before that
+        self._unchecked: dict[_Lookup, set[int]] = {}  # the unique values that the running statement has found free, and where
+        self._highest_ids: dict[int, tuple[Table, int]] = {}
+        self._ended = False
+
+    # ── branches ──
+
+    def _branch(self, shard: int) -> Branch:
+        branch = self._branches.get(shard)
+        if branch is None:
+            if self._ended:
+                raise error("TRANSACTION_LOST")
+            for _ in range(len(self.numbers), max(self.node.shards.count, shard + 1)):
+                self.numbers.append(RowNumbers(self._unused, self.numbers))
+            branch = self._branches[shard] = Branch(self, shard)
+            for name in self._savepoints:
+                branch.savepoint(name)
+        branch.targets, branch.batches_inserts = self._targets, self.batches_inserts
+        branch.lock_wait_timeout_s = self.lock_wait_timeout_s
+        return branch
+
+    def reader(self, shard: int) -> BranchStatements:
+        return self._branch(shard).reader(shard)
+
+    def writer(self, shard: int) -> BranchStatements:
+        return self._branch(shard).writer(shard)
+
+    def use(self, shard: int) -> None:
+        """Note that the transaction is about to depend on the latest state of a shard."""
+        if shard not in self._used:
+            self._used[shard] = self.node.recovery.generation(shard)
+
+    def locking_connections(self, besides: int) -> tuple[Connection, ...]:
+        branches = [branch for shard, branch in self._branches.items() if shard != besides and shard in self._used]
+        return tuple([(branch.shard, branch.server.thread) for branch in branches if branch.begun])
+
+    @property
+    def is_open(self) -> bool:
+        if not self._ended and not all(branch.is_open for branch in self._branches.values()):
+            self.rollback()
+        return not self._ended
+
+    @property
+    def is_large(self) -> bool:
+        """Return True if ending the transaction needs a request, which the event loop cannot wait for."""
+        return bool(self._used) or any(branch.begun for branch in self._branches.values())
+
+    @property
+    def has_written(self) -> bool:
+        return any(branch.has_written for branch in self._branches.values())
+
+    @property
+    def changes_count(self) -> int:
+        return sum([branch.changes_count for branch in self._branches.values()])
+
+    @property
+    def reads_latest(self) -> bool:
+        return self.isolation < Isolation.REPEATABLE_READ
+
+    @property
+    def lock_owner(self) -> object:
+        return self
+
+    # ── snapshots ──
+
+    @property
+    def has_snapshot(self) -> bool:
+        return self._snapshot is not None
+
+    def before_consistent_read(self, shard: int) -> None:
+        if self.isolation is not Isolation.REPEATABLE_READ:
+            return
+        self.open_snapshot(needed=shard)
+        if self._slots_version != self.store.planned_catalog.slots.version:
+            if self.alone:
+                raise NoSuchObject("rows have moved to other shards")
+            raise self.abort(error("ROLLED_BACK_ON_SHARDS", "rows have moved to other shards since its snapshot"))
+        if shard not in (self._snapshot or ()):
+            self._branch(shard).control("DO 0")  # if it is still down, its error says so
+            raise self.abort(error("ROLLED_BACK_ON_SHARDS", f"shard {shard} had no primary when its snapshot was taken"))
+
+    def open_snapshot(self, needed: int | None = None) -> None:
+        """Take the snapshots of all shards at one moment, because a later one could show half of another transaction."""
+        if self._snapshot is not None or self.isolation is not Isolation.REPEATABLE_READ:
+            return
+        self._slots_version = self.store.planned_catalog.slots.version
+        shards = self.shards_to_read(self.expected, needed)
+        if len(shards) > 1 or needed is None:
+            for shard in shards:
+                if not self._branch(shard).begun:  # getting a connection may take long, which it must not under the barrier
+                    self._branch(shard).control("DO 0")
+            try:
+                with self.barrier(shards):
+                    for shard in shards:
+                        self._branch(shard).control(f"SELECT id FROM {BARRIER}")
+            except SqlError as problem:  # some shards may have their snapshot, and would keep it
+                raise self.abort(problem) from None
+        self._snapshot = shards
+
+    def shards_to_read(self, known: Collection[int] | None, needed: int | None = None) -> Collection[int]:
+        shards = self.node.shards
+        return known if known is not None else [each for each in range(shards.count) if each == needed or shards.is_up(each)]
+
+    def barrier(self, shards: Collection[int]) -> AbstractContextManager[None]:
+        node = self.node
+        return barrier.held(node.shards, node.recovery, shards, self.lock_wait_timeout_s, self.store.watch.stop_reason)
+
+    @property
+    def reads_with_locks(self) -> bool:
+        return self.alone and bool(self._targets)
+
+    # ── writes ──
+
+    @contextmanager
+    def writing_to(self, targets: Collection[str]) -> Iterator[None]:
+        """Run a write statement on the tables with these physical names."""
+        outer = self._targets, self._unchecked
+        self._targets, self._unchecked = targets, {}
+        try:
+            yield
+            self._check_unique_values(len(self._unchecked))
+            self._raise_counters()
+        finally:
+            self._targets, self._unchecked = outer
+            for branch in self._branches.values():
+                branch.targets = self._targets
+
+    def check_again(self, shard: int, sql: str, params: Params) -> None:
+        """Have the statement look a unique value up again once it has written it.
+
+        Two transactions can both find a value free and write it on different shards. Then at least one finds the other's."""
+        self._unchecked.setdefault((sql, tuple(params)), set()).add(shard)
+        if len(self._unchecked) > _UNCHECKED_MAX:
+            self._check_unique_values(_UNCHECKED_MAX // 2)  # not the latest, whose row is not written yet
+
+    def _check_unique_values(self, count: int) -> None:
+        everywhere = range(self.node.shards.count)
+        for sql, params in list(itertools.islice(self._unchecked, count)):
+            if any(self.writer(shard).has_value(sql, params) for shard in self._unchecked.pop((sql, params))):
+                if sum([self.writer(shard).has_value(sql, params) for shard in everywhere]) > 1:
+                    raise self.abort(error("ROLLED_BACK_ON_SHARDS", "another one has written the same unique value"))
+
+    def must_fit(self) -> None:
+        if sum([not branch.redo.is_complete for branch in self._branches.values()]) > 1:
+            self.rollback()
+            raise error("TOO_LARGE_FOR_SHARDS", CHARACTERS_MAX >> 20)
+
+    def note_id(self, table: Table, value: int) -> None:
+        """Note a value that was written to an AUTO_INCREMENT column."""
+        self._highest_ids[table.id] = table, max(value, self._highest_ids.get(table.id, (table, 0))[1])
+
+    def _raise_counters(self) -> None:
+        while self._highest_ids:
+            self.node.counters.raise_past(*self._highest_ids.popitem()[1])
+
+    def reserve_ids(self, table: Table, columns: Sequence[Column], row: Sequence[Stored], count: int, lowest: int) -> int:
+        """Reserve consecutive AUTO_INCREMENT values, as `rowstore.statements.Transaction.reserve_ids` does."""
+        if lacks_value(columns, row):
+            return 0
+        self.pinned.await_ddl(table)
+        self._raise_counters()
+        settings = self.store.settings
+        step, offset = settings["auto_increment_increment"], settings["auto_increment_offset"]
+        return self.node.counters.reserve(table, count, lowest, step, offset)
+
+    def next_row_id(self, table: Table) -> int:
+        return self.node.counters.row_id() if table.row_key else next(self._unused)
+
+    # ── savepoints ──
+
+    def savepoint(self, name: str | None) -> None:
+        self._savepoints.append(name)
+        for branch in self._branches.values():
+            branch.savepoint(name)
+
+    def _position(self, name: str | None) -> int:
+        return max([place for place, each in enumerate(self._savepoints) if each == name])
+
+    def rollback_to(self, name: str | None) -> None:
+        del self._savepoints[self._position(name) + 1 :]
+        try:
+            for branch in self._branches.values():
+                branch.rollback_to(name)
+        except BaseException:
+            self.rollback()
+            raise
+
+    def release(self, name: str | None) -> None:
+        del self._savepoints[self._position(name) :]
+        for branch in self._branches.values():
+            branch.release(name)
+
+    def begin_statement(self) -> None:
+        self.savepoint(None)
+
+    def end_statement(self, *, keep: bool) -> None:
+        if self.is_open and not keep:
+            self.rollback_to(None)
+        if self.is_open:
+            self.release(None)
+
+    # ── the end ──
+
+    def commit(self) -> Ticket:
+        if not self.is_open:
+            return done_ticket()
+        writers = [branch for _, branch in sorted(self._branches.items()) if not branch.redo.is_empty]
+        commit = TwoPhaseCommit(self.node.shards, self.node.recovery, writers) if len(writers) > 1 else None
+        try:
+            self._validate(writers)
+            problem = commit.run() if commit is not None else None
+            if problem is not None:
+                raise problem
+            if len(writers) == 1:
+                writers[0].commit_or_fail()
+            self._end("COMMIT")
+        except MustMove:  # from the first request: the commit is repeated in a worker thread
+            raise
+        except BaseException:
+            self.rollback()
+            raise
+        finally:
+            if commit is not None:
+                commit.complete_orphans()
+        return done_ticket()
+
+    def _validate(self, writers: Sequence[Branch]) -> None:
+        """Check, while all locks are held, that what the transaction has read with them was the committed state."""
+        recovery = self.node.recovery
+        for shard, generation in self._used.items():
+            if not recovery.is_intact(shard, generation):
+                self.rollback()
+                with suppress(SqlError):  # so that the next attempt succeeds
+                    recovery.complete_all(shard)
+                raise error("ROLLED_BACK_ON_SHARDS", f"shard {shard} was recovering another transaction")
+        if self._used and not self.pinned.may_commit():
+            raise error("ROLLED_BACK_ON_SHARDS", "a table that it uses is being altered")
+        for shard, branch in self._branches.items():
+            if shard in self._used and branch.begun and branch not in writers:
+                branch.control("DO 0")  # a lost connection has lost its locks
+
+    def abort(self, reason: SqlError) -> SqlError:
+        """Roll back in the middle of a statement, and return the error to raise."""
+        self.store.own_aborts += 1
+        self.rollback()
+        return reason
+
+    def rollback(self) -> None:
+        self._end("ROLLBACK")
+
+    def _end(self, statement: str) -> None:
+        """End the temporary tables' transaction, and roll back the branches that are still open."""
+        if self._ended:
+            return
+        self._ended, local = True, self.store.local
+        self._savepoints.clear()
+        for branch in self._branches.values():
+            branch.rollback()
+        if local is not None and local.in_transaction:
+            local.execute(statement)
+
+    # ── hooks of the session ──
+
+    def pause(self) -> None:
+        for each in self.numbers:
+            each.clear()
+
+    def aside(self) -> AbstractContextManager[None]:
+        return nullcontext()
+
+    def lock(self) -> None:
+        pass
+
+    stop_waiting = keep_snapshot = retreat = lock

@@ -1,0 +1,90 @@
+"""The diff of a FLASHBACK: the result of DRY RUN, and the digest that EXPECT compares."""
+
+from __future__ import annotations
+
+import hashlib
+import json
+from collections import Counter
+from collections.abc import Iterable, Sequence
+from typing import Final, NamedTuple
+
+from fauna.catalog.schema import Table
+from fauna.chain.encoding import encode_row
+from fauna.changes.transaction_events import RowShape
+from fauna.sqltypes import BIGINT_TYPE, DEFAULT_COLLATION, Kind, ResultColumn, Row, SqlType, Stored, varchar
+
+LISTED: Final = 1000
+LISTED_CHARACTERS_MAX: Final = 32 << 20
+_JSON: Final = SqlType(Kind.LONGTEXT, 4_294_967_295, collation=DEFAULT_COLLATION)
+COLUMNS: Final = (
+    ResultColumn("kind", varchar(8), False),
+    ResultColumn("database", varchar(64)),
+    ResultColumn("table", varchar(64)),
+    ResultColumn("op", varchar(6)),
+    *(ResultColumn(name, _JSON) for name in ("key", "current", "restored", "expected")),
+    ResultColumn("rows", BIGINT_TYPE),
+    ResultColumn("digest", varchar(32)),
+    ResultColumn("conflicts", BIGINT_TYPE),
+)
+
+
+class Difference(NamedTuple):
+    """One row that an undo changes. The rows are encoded, with the stored `columns`; b"" means that the row is absent.
+
+    expected  the row as the undone transaction left it; it differs from `current` in a conflict
+    """
+
+    table: Table
+    columns: tuple[str, ...]
+    key: int
+    current: bytes
+    restored: bytes
+    expected: bytes
+
+
+class Preview:
+    """A diff of any size, of which at most `listed` rows are kept: conflicts first."""
+
+    def __init__(self, differences: Iterable[Difference], listed: int = 0) -> None:
+        self._rows: Counter[tuple[str, str]] = Counter()
+        self._conflicts: Counter[tuple[str, str]] = Counter()
+        self._listed = listed
+        self._kept: dict[str, list[Row]] = {"conflict": [], "change": []}
+        self._shapes: dict[int, RowShape] = {}
+        room = dict.fromkeys(self._kept, LISTED_CHARACTERS_MAX)
+        hashed = hashlib.sha256()
+        for each in differences:
+            hashed.update(encode_row((each.table.schema, each.table.name, each.key, each.current, each.restored)))
+            name, kind = (each.table.schema, each.table.name), "change" if each.current == each.expected else "conflict"
+            self._rows[name] += 1
+            self._conflicts[name] += kind == "conflict"
+            if len(self._kept[kind]) < listed and room[kind] > 0:
+                self._kept[kind].append(self._row(kind, each))
+                room[kind] -= len(each.current) + len(each.restored) + len(each.expected)
+        self.digest = hashed.hexdigest()[:32]
+
+    @property
+    def has_conflicts(self) -> bool:
+        return self._conflicts.total() > 0
+
+    def rows(self) -> list[Row]:
+        blank, digest = (None,) * 5, None if self.has_conflicts else self.digest
+        return [
+            ("total", None, None, *blank, self._rows.total(), digest, self._conflicts.total()),
+            *(("table", *name, *blank, count, None, self._conflicts[name]) for name, count in sorted(self._rows.items())),
+            *[*self._kept["conflict"], *self._kept["change"]][: self._listed],
+        ]
+
+    def _row(self, kind: str, each: Difference) -> Row:
+        if each.table.id not in self._shapes:
+            self._shapes[each.table.id] = RowShape(each.table, each.columns)
+        shape = self._shapes[each.table.id]
+        current, restored, expected = (shape.values(row) if row else None for row in (each.current, each.restored, each.expected))
+        op = "INSERT" if expected is None else "DELETE" if restored is None else "UPDATE"
+        documents = (shape.key(restored or expected, each.key), current, restored, expected if kind == "conflict" else None)
+        texts = [None if one is None else json.dumps(one, ensure_ascii=False, separators=(",", ":")) for one in documents]
+        return (kind, each.table.schema, each.table.name, op, *texts, None, None, None)
+
+
+def encoded(row: Sequence[Stored] | None) -> bytes:
+    return encode_row(row) if row is not None else b""

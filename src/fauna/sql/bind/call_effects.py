@@ -1,0 +1,31 @@
+"""The side effects and table reads of the stored functions that a statement calls."""
+
+from __future__ import annotations
+
+from fauna.ir.expressions import Op
+from fauna.ir.operations import CallbackFunction
+from fauna.sql.bind.context import BindContext
+from fauna.sql.routines.stored import has_effects, reads_tables
+
+
+def calls_have_effects(context: BindContext) -> bool:
+    """Return whether a function bound so far must run exactly once per row.  A Python function is assumed to have effects."""
+    found = [context.catalog.routine("FUNCTION", schema, name) for schema, name in context.needed.functions]
+    return any(function is None or has_effects(context.catalog, function) for function in found)
+
+
+def calls_read_tables(context: BindContext) -> bool:
+    """Tell whether a stored function that is bound so far may see the rows that its statement has written."""
+    found = [context.catalog.routine("FUNCTION", schema, name) for schema, name in context.needed.functions]
+    return any(function is not None and reads_tables(context.catalog, function) for function in found)
+
+
+def has_call_with_effects(context: BindContext, tree: Op) -> bool:
+    """Tell whether an expression, subqueries aside, calls a stored function that has effects and is not DETERMINISTIC."""
+    if not context.needed.functions:
+        return False
+    if isinstance(tree.operation, CallbackFunction) and tree.operation.name == "routine_":
+        function = context.catalog.routine("FUNCTION", str(tree.operation.first[0]), str(tree.operation.first[1]))
+        if function is not None and not function.deterministic and has_effects(context.catalog, function):
+            return True
+    return any(isinstance(arg, Op) and has_call_with_effects(context, arg) for arg in tree.args)

@@ -1,0 +1,83 @@
+"""The topology of a cluster, as a query node learns it from the coordinator and the agents."""
+
+from __future__ import annotations
+
+import asyncio
+import ssl
+import time
+from datetime import UTC, datetime
+from typing import Final
+
+from msgspec.structs import replace
+
+from fauna.cluster.admin import groups_of
+from fauna.cluster.peer_client import Peers
+from fauna.cluster.role_changes import read_role_changes
+from fauna.cluster.status import node_statuses
+from fauna.coordinator.protocol import Coordinator
+from fauna.errors import FaunaError
+from fauna.web.api.documents import ClusterEvent, Health, Node, Shard, Topology
+from fauna.web.write_pauses import WritePauses
+
+FRESH_S: Final = 0.75  # all clients share one answer for this long
+_GONE_MAX: Final = 32
+
+
+class ClusterNodes:
+    """The source of the topology. A query node that has left stays listed as down, up to `_GONE_MAX` of them."""
+
+    def __init__(self, coordinator: Coordinator, name: str, tls: ssl.SSLContext | None, pauses: WritePauses) -> None:
+        self._coordinator = coordinator
+        self._name = name
+        self._tls = tls or ssl.create_default_context()
+        self._pauses = pauses
+        self._known = Topology("cluster", Health(), [])
+        self._asking: asyncio.Future[None] | None = None
+        self._asked_s = 0.0
+
+    async def topology(self) -> Topology:
+        if self._asking is None or (self._asking.done() and time.monotonic() > self._asked_s + FRESH_S):
+            self._asked_s = time.monotonic()
+            self._asking = asyncio.ensure_future(asyncio.to_thread(self._ask))
+        await asyncio.shield(self._asking)
+        known, health = self._known, Health(*self._pauses.monitor.health())
+        pauses = [
+            ClusterEvent(
+                datetime.fromtimestamp(each.ended_s, UTC).isoformat(timespec="milliseconds").replace("+00:00", "Z"), self._name,
+                "pause", 0, f"Writes paused for {each.duration_ms / 1000:.1f} s: {each.reason}.", each.duration_ms,
+            )
+            for each in self._pauses.pauses
+        ]  # fmt: skip
+        events = sorted([*known.events, *pauses], key=lambda each: each.time)
+        return replace(known, health=known.health if health == Health() else health, events=events)
+
+    def _ask(self) -> None:
+        peers = Peers(self._name, self._tls)
+        try:
+            groups, statuses = groups_of(self._coordinator), node_statuses(self._coordinator, peers)
+            changes = read_role_changes(self._coordinator)
+        except FaunaError:
+            self._known = replace(self._known, health=Health("degraded", "the coordinator does not answer"))
+            return
+        finally:
+            peers.close()
+        nodes = [Node(n.name, n.kind, n.role, n.shard, n.state, n.lag_ms, n.host, n.port, n.problem) for n in statuses]
+        failed = [node.name for node in nodes if node.state != "up"]
+        names = {node.name for node in nodes}
+        gone = [replace(node, state="down") for node in self._known.nodes if node.kind == "query" and node.name not in names]
+        shards = [
+            Shard(
+                shard,
+                group.leader is not None and not group.alone,
+                primary=group.primary if group.leader else None,
+                epoch=group.epoch,
+            )
+            for shard, group in groups.items()
+        ]
+        self._known = Topology(
+            "cluster",
+            Health("degraded", f"not running or not answering: {', '.join(failed)}") if failed else Health(),
+            shards,
+            sorted([*nodes, *gone[:_GONE_MAX]], key=lambda node: node.name),
+            [ClusterEvent(each.time, each.node, each.kind, each.epoch, each.message) for each in changes],
+        )

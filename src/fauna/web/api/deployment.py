@@ -1,0 +1,128 @@
+"""The interfaces between the API and the database behind it."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from decimal import Decimal
+from typing import Final, Literal, NamedTuple, Protocol
+
+from fauna.access.acl import Name
+from fauna.web.api.documents import Column, MysqlAddress, Scope, Topology
+from fauna.web.messages import Request
+from fauna.web.series import Series
+
+LOOKED_BACK: Final = 100
+Value = None | bool | int | Decimal | str | bytes
+Cells = Sequence[str | None]
+
+
+@dataclass(frozen=True, slots=True)
+class Identity:
+    """An authenticated client.
+
+    account     None for the user who started `faunadb console`
+    credential  the proof of the login, which `Deployment.check` compares with the account
+    token       the id of the API token that was presented, if any
+    """
+
+    user: str
+    host: str
+    account: Name | None
+    scope: Scope = "write"
+    credential: str = field(default="", repr=False)
+    token: str = ""
+
+
+class TextResult(Protocol):
+    """One result of a statement. The counts are final once `rows` is exhausted."""
+
+    @property
+    def columns(self) -> list[Column] | None: ...
+    @property
+    def rows(self) -> Iterator[Cells]: ...
+    def outcome(self) -> Outcome: ...
+    def following(self) -> TextResult | None:
+        """Return the statement's next result, once `rows` is exhausted."""
+        ...
+
+    def close(self) -> None:
+        """Discard the remaining rows. `following` may still be called."""
+        ...
+
+
+class Outcome(NamedTuple):
+    affected_rows: int
+    insert_id: int
+    warnings: int
+    info: str
+
+
+class SessionState(NamedTuple):
+    in_transaction: bool
+    database: str | None
+    last_commit: str | None
+
+
+class Connection(Protocol):
+    """A SQL session. Its calls block and raise SqlError; only `interrupt` may overlap with another call."""
+
+    @property
+    def connection_id(self) -> int: ...
+    def use(self, database: str) -> None: ...
+    def execute(self, sql: str, params: Sequence[Value] = ()) -> TextResult: ...
+    def finished(self, errno: int) -> None:
+        """Record that the last statement has ended, with this error or 0."""
+        ...
+
+    def state(self) -> SessionState: ...
+    def interrupt(self) -> None: ...
+    def close(self) -> None: ...
+
+
+class Deployment(Protocol):
+    """The database. Its methods are called on the event loop.
+
+    lacks   the reason why a feature is missing, by the feature's name
+    series  the recent metrics
+    """
+
+    kind: Literal["embedded", "server", "cluster", "remote"]
+    mysql: MysqlAddress | None
+    data: str | None
+    lacks: Mapping[str, str]
+    series: Series
+
+    async def with_password(self, user: str, password: str, request: Request) -> Identity:
+        """Authenticate a client; raise HttpError or SqlError if that fails."""
+        ...
+
+    async def with_token(self, token: str, request: Request) -> Identity: ...
+    def owner(self) -> Identity:
+        """Return the identity of the user who started `faunadb console`."""
+        ...
+
+    def check(self, identity: Identity) -> None:
+        """Raise SqlError if the login is no longer valid."""
+        ...
+
+    async def must_monitor(self, identity: Identity, request: Request) -> None:
+        """Raise SqlError unless the account has the PROCESS privilege."""
+        ...
+
+    async def connect(self, identity: Identity, request: Request, killed: Callable[[], None]) -> Connection:
+        """Open a session. `killed` is called, from any thread, after KILL CONNECTION."""
+        ...
+
+    async def heights(self) -> Mapping[int, int]:
+        """Return the height of each shard's latest block that an account has committed, if it is among the last LOOKED_BACK.
+
+        The server's own commits are left out: they include audit records, which asking about a commit would add to.
+        """
+        ...
+
+    async def cluster(self) -> Topology | None:
+        """Return the topology of the cluster, or None if the shards are embedded."""
+        ...
+
+    def close(self) -> None: ...

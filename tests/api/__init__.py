@@ -1,0 +1,1 @@
+"""Tests of the HTTP API, on a server, on `faunadb console` and on a query node."""

@@ -1,0 +1,89 @@
+"""`faunadb console`, `faunadb demo --console` and the static files."""
+
+from __future__ import annotations
+
+import asyncio
+import gzip
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from fauna.web.messages import HttpError, Request, Response
+from fauna.web.static_files import StaticFiles
+from tests.api.client import Console
+from tests.harness import Server, faunadb
+
+
+def test_the_link_works_once_and_only_on_loopback_names(tmp_path: Path) -> None:
+    with Console("console", "--data", str(tmp_path)) as console:
+        owner = console.client.logged_in(token=console.token)
+        assert console.client.ask("POST", "/api/login", {"token": console.token}).refusal == (401, 1045)
+        me = owner.ok("GET", "/api/me")
+        assert (me["deployment"], me["user"], me["data"], me["mysql"]) == ("embedded", "root", str(tmp_path), None)
+        for host, status in (("localhost:1", 200), ("other.example", 403), ("127.0.0.1.other.example", 403), ("[", 403)):
+            assert owner.having(Host=host).ask("GET", "/api/me").status == status
+
+        assert owner.ok("POST", "/api/sample") == {"database": "shop"}
+        assert owner.ask("POST", "/api/sample").status == 409
+        assert owner.rows("SELECT COUNT(*) FROM shop.orders") == [["39"]]
+        assert owner.rows("SELECT count FROM fauna.statements WHERE statement LIKE 'SELECT COUNT(*) FROM shop%'") == [["1"]]
+        owner.query("GRANT SELECT ON shop.products TO ann IDENTIFIED BY 'pw'")
+        assert console.client.logged_in("ann", "pw").errno("SELECT * FROM shop.orders") == 1142
+
+        owner.ok("POST", "/api/logout")
+        replaced = console.next_token()
+        print(file=console.process.stdin, flush=True)
+        latest = console.next_token()
+        assert console.client.ask("POST", "/api/login", {"token": replaced}).status == 401
+        assert console.client.logged_in(token=latest).rows("SELECT 1") == [["1"]]
+
+
+def test_the_demo_has_a_past_with_several_authors() -> None:
+    with Console("demo", "--console") as console:
+        owner = console.client.logged_in(token=console.token)
+        authors = {row[0] for row in owner.rows("SELECT DISTINCT user FROM fauna.changes WHERE `table` = 'products'")}
+        assert {"pricing@localhost", "storefront@localhost", "warehouse@localhost"} <= authors
+        assert {row[0] for row in owner.rows("CALL fauna.verify()")} == {"ok"}
+
+
+def test_a_directory_in_use_and_a_wrong_password_end_with_one_line(server: Server) -> None:
+    for arguments, advice in (
+        (["--data", str(server.directory)], "faunadb console --uri"),
+        (["--uri", f"mysql://nobody:wrong@127.0.0.1:{server.port}"], "1045"),
+    ):
+        command = [sys.executable, "-m", "fauna", "console", "--no-browser", *arguments]
+        done = subprocess.run(command, capture_output=True, text=True, env=faunadb.environment(), timeout=60, check=False)
+        assert (done.returncode, done.stdout, done.stderr.count("\n")) == (1, "", 1) and advice in done.stderr
+
+
+def test_static_files_have_a_strict_policy_and_are_cacheable(tmp_path: Path) -> None:
+    (tmp_path / "console" / "assets").mkdir(parents=True)
+    (tmp_path / "outside.txt").write_text("secret")
+    for name, text in {
+        "index.html": "<meta content=__CSP_NONCE__>",
+        "verify.html": "<script>1</script>",
+        "assets/a-1.js": "1",
+    }.items():
+        (tmp_path / "console" / name).write_text(text)
+    files = StaticFiles(tmp_path / "console")
+
+    def get(path: str, **headers: str) -> tuple[Response, dict[str, str]]:
+        named = {name.replace("_", "-"): value for name, value in headers.items()}
+        response = asyncio.run(files.answer(Request("GET", path, {}, named, b"", "localhost")))
+        return response, dict(response.headers)
+
+    page, headers = get("/")
+    policy = headers["Content-Security-Policy"]
+    assert "default-src 'none'" in policy and "script-src 'self';" in policy and "unsafe" not in policy
+    assert f"'nonce-{page.body[14:-1].decode()}'" in policy and get("/")[0].body != page.body
+    assert "script-src 'sha256-a4ayc/80/OGda4BO/1o/V0etpOqiLx1JwB5S3beHW0s='" in get("/verify.html")[1]["Content-Security-Policy"]
+    script, headers = get("/assets/a-1.js", accept_encoding="br, gzip")
+    assert (gzip.decompress(script.body), headers["Content-Encoding"]) == (b"1", "gzip") and "immutable" in headers[
+        "Cache-Control"
+    ]
+    assert get("/assets/a-1.js", if_none_match=headers["ETag"])[0].status == 304
+    for path in ("/../outside.txt", "/assets/", "/missing.js"):
+        with pytest.raises(HttpError, match="404"):
+            get(path)

@@ -1,0 +1,86 @@
+"""Large results, generated requests, and the formats that other tools read."""
+
+from __future__ import annotations
+
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from tests.api.client import Client
+from tests.api.statement_cases import DIGITS
+from tests.harness import faunadb
+from tests.harness.monitoring import scrape
+
+
+def resident_mib(pid: int) -> float:
+    return int(Path(f"/proc/{pid}/status").read_text().split("VmRSS:")[1].split()[0]) / 1024
+
+
+def read_a_million_rows(api: Client, database: str, pid: int) -> None:
+    api.query("CREATE TABLE many (id INT PRIMARY KEY, s VARCHAR(100))", database=database)
+    number = " + ".join(f"{alias}.n * {10**place}" for place, alias in enumerate("abcde"))
+    for part in range(10):
+        tables = ", ".join(f"{DIGITS} {alias}" for alias in "abcde")
+        api.query(f"INSERT INTO many SELECT {part * 100_000} + {number}, REPEAT('x', 100) FROM {tables}", database=database)
+    total, sizes = 0, [resident_mib(pid)]
+    page = api.query("SELECT * FROM many", database=database, rows=10_000)
+    while True:
+        total += sum(int(row[0]) + 1 for row in page["results"][0]["rows"])
+        sizes.append(resident_mib(pid))
+        if page["cursor"] is None:
+            break
+        page = api.ok("POST", f"/api/cursors/{page['cursor']}", {"rows": 10_000})
+    print(f"resident MiB: {sizes[0]:.0f} before, {sizes[10]:.0f} after ten pages, {max(sizes):.0f} at most")
+    assert total == sum(range(1_000_001))
+    assert max(sizes) - sizes[0] < 40  # the rows are 110 MB
+
+
+@pytest.mark.long
+def test_a_million_rows_are_read_in_flat_memory() -> None:
+    with faunadb.start() as server:
+        server.query("CREATE DATABASE d")
+        read_a_million_rows(Client(faunadb.http_port(server)).logged_in(), "d", server.pid)
+
+
+@pytest.mark.long
+@pytest.mark.timeout(1200)
+def test_schemathesis_finds_no_server_error_and_no_undocumented_response(tmp_path: Path) -> None:
+    with faunadb.start("--api-requests-per-s", "0") as server:
+        checks = "not_a_server_error,status_code_conformance,content_type_conformance,response_schema_conformance"
+        command = [
+            sys.executable, "-m", "schemathesis.cli", "run", f"https://127.0.0.1:{faunadb.http_port(server)}/api/openapi.json",
+            "--tls-verify", "false", "--checks", checks, "--seed", "1", "--suppress-health-check", "all", "--no-color",
+        ]  # fmt: skip
+        # The event stream never ends, and each failed login delays the next one.
+        others = [
+            "--exclude-path",
+            "/api/events",
+            "--exclude-path",
+            "/api/login",
+            "--auth",
+            f"root:{server.password}",
+            "-n",
+            "50",
+        ]
+        for selection in (others, ["--include-path", "/api/login", "--phases", "fuzzing", "-n", "10"]):
+            done = subprocess.run([*command, *selection], capture_output=True, text=True, cwd=tmp_path, check=False)
+            print(done.stdout[-600:])
+            assert done.returncode == 0, done.stdout + done.stderr
+        assert not any("Traceback" in line for line in server.output), server.last_words()
+
+
+def test_the_statements_of_the_api_count_in_the_metrics(root: Client) -> None:
+    selects = 'faunadb_statement_duration_seconds_count{kind="select"}'
+    before = scrape(root.port)[selects]  # `scrape` also runs promtool
+    root.query("SELECT ?", 1)
+    assert scrape(root.port)[selects] == before + 1
+
+
+def test_an_idle_server_has_not_loaded_the_api() -> None:
+    code = "import sys, fauna.server.standalone, fauna.server.web_front_end; print(*sys.modules)"
+    loaded = subprocess.run(
+        [sys.executable, "-c", code], capture_output=True, text=True, env=faunadb.environment(), check=True
+    ).stdout
+    assert [name for name in loaded.split() if name.startswith(("msgspec", "fauna.web.api", "fauna.importing"))] == []

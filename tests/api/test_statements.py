@@ -1,0 +1,54 @@
+"""The statement cases on a server and on `faunadb console`, and what only a database with a chain has."""
+
+from __future__ import annotations
+
+import fauna
+from tests.api.client import Client
+from tests.api.statement_cases import *  # noqa: F403
+
+
+def test_a_write_reports_its_commit(api: Client, db: str) -> None:
+    assert api.query("SELECT 1")["last_commit"] is None
+    commit = api.query("UPDATE t SET v = v + 1", database=db)["last_commit"]
+    api.query(f"FLASHBACK TRANSACTION '{commit}'")
+    assert api.rows(f"SELECT v FROM {db}.t ORDER BY id") == [["10"], ["20"]]
+    versions = api.ok("GET", f"/api/history?table={db}.t&key=1")["results"][0]["rows"]
+    assert [(row[0], row[-1]) for row in versions] == [("UPDATE", "10"), ("UPDATE", "11"), ("INSERT", "10")]
+    assert versions[1][3] == commit
+
+
+def test_the_event_stream_reports_commits_and_metrics(api: Client, db: str) -> None:
+    with api.events() as events:
+        events.next("hello")
+        events.next("metrics")
+        commit = api.query("INSERT INTO t VALUES (3, 30)", database=db)["last_commit"]
+        while (event := events.next("commit"))["transaction"] != commit:
+            pass
+        assert (event["user"], event["changes"]) == ("root@localhost", 1)
+    samples = api.ok("GET", "/api/metrics")["samples"]
+    assert samples == sorted(samples, key=lambda each: each["time"]) and any(each["statements"] for each in samples)
+
+
+def test_the_topology_lists_the_embedded_shards(api: Client) -> None:
+    found = api.ok("GET", "/api/topology")
+    assert (found["kind"], found["health"]["status"], sum(each["slots"] for each in found["shards"])) == ("embedded", "ok", 16384)
+
+
+def test_a_script_is_split_with_offsets(root: Client) -> None:
+    script = "SELECT 'é;'; -- note\nSELECT 2;\nDELIMITER //\nCREATE PROCEDURE p() BEGIN SELECT 1; END//\nSELECT 2"
+    found = root.ok("POST", "/api/split", {"sql": script})["statements"]
+    assert [each["sql"].splitlines()[-1] for each in found] == [
+        "SELECT 'é;'",
+        "SELECT 2",
+        "CREATE PROCEDURE p() BEGIN SELECT 1; END",
+        "SELECT 2",
+    ]
+    assert all(script.startswith(each["sql"], each["start"]) for each in found)
+
+
+def test_a_proof_comes_with_its_checkpoint(api: Client, db: str) -> None:
+    [[position]] = api.rows("SELECT position FROM fauna.changes WHERE `database` = ? AND `key` = '{\"id\":2}'", db)
+    found = api.ok("POST", "/api/proofs", {"position": position})
+    change = fauna.verify_proof(found["proof"], found["checkpoint"], found["public_key"]).change
+    assert (change.table_name, change.values_after) == (f"{db}.t", {"id": 2, "v": 20})
+    assert api.ask("POST", "/api/proofs", {"position": position, "block": 1}).status == 400

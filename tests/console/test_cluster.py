@@ -1,0 +1,67 @@
+"""The console of a local cluster's query node."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterator
+
+import pytest
+
+from tests.console.browser import Tab, expect
+from tests.harness.local_cluster import LocalCluster
+
+pytestmark = pytest.mark.long
+
+
+@pytest.fixture(scope="module")
+def cluster(browser: object, tmp_path_factory: pytest.TempPathFactory) -> Iterator[LocalCluster]:
+    started = LocalCluster(tmp_path_factory.mktemp("console") / "cluster")
+    try:
+        started.run("up", "--coordinator", "etcd")
+    except AssertionError as failed:
+        if "not installed" in str(failed):
+            pytest.skip(str(failed).splitlines()[0])
+        started.run("down")
+        raise
+    yield started
+    started.run("down")
+
+
+@pytest.fixture
+def tab(cluster: LocalCluster, visit: Callable[..., Tab]) -> Tab:
+    port = next(node["http_port"] for node in cluster.nodes().values() if node["kind"] == "query")
+    return visit(f"https://127.0.0.1:{port}/").log_in()
+
+
+def test_rows_are_edited_and_missing_features_give_their_reason(tab: Tab, cluster: LocalCluster) -> None:
+    with cluster.connect() as connection, connection.cursor() as cursor:
+        cursor.execute("CREATE DATABASE d")
+        cursor.execute("CREATE TABLE d.t (id BIGINT PRIMARY KEY, f FLOAT, note TEXT, b BLOB, pw VARCHAR(50) HASHED)")
+        cursor.execute(
+            "INSERT INTO d.t VALUES (9007199254740992, 1.2345678, 'a', X'00ff', 'x'), (9007199254740993, 2, 'b', NULL, 'y')"
+        )
+        tab.open("data", db="d", table="t").edit(1, 2, "new")
+        tab.commit()
+        cursor.execute("SELECT note FROM d.t ORDER BY id")
+        assert cursor.fetchall() == (("a",), ("new",))
+    expect(tab.cell(0, 1)).to_have_text("1.2345678")
+    for screen in ("data", "home", "history", "trust"):
+        tab.open(screen).sees("so it has no history, undo or proofs")
+    for screen in ("home", "activity", "backups", "access"):
+        tab.open(screen).settle()
+        tab.photograph(f"cluster-{screen}")
+        expect(tab.page.locator(".notice.wrong")).to_have_count(0, timeout=1)
+
+
+def test_a_primary_dies_and_another_takes_over(tab: Tab, cluster: LocalCluster, axe: str) -> None:
+    old = cluster.primary()
+    primary = tab.open("cluster").page.locator(".node.primary")
+    expect(primary).to_have_attribute("aria-label", old)
+    places = "() => [...document.querySelectorAll('.node')].map(node => [node.ariaLabel, node.offsetLeft, node.offsetTop])"
+    before = tab.page.evaluate(places)
+    cluster.run("kill", old)
+    expect(primary).to_have_attribute("aria-label", re.compile(f"^(?!{old}$)"))
+    tab.photograph("failover-now")
+    tab.sees("Writes paused for")
+    assert tab.page.evaluate(places) == before
+    tab.inspect("failover", axe)
