@@ -71,6 +71,7 @@ _TAKEN_ON = (
     | CLIENT_SESSION_TRACK | CLIENT_DEPRECATE_EOF | MARIADB_CLIENT_STMT_BULK_OPERATIONS | MARIADB_CLIENT_EXTENDED_METADATA
 )  # fmt: skip
 _CONFIRM_S_MAX = 1.0
+_CATCH_UP_S_MAX = 5.0  # longer, because the primary has answered and loading accounts syncs the disk
 
 
 class _Backend(Backend):
@@ -82,7 +83,9 @@ class _Backend(Backend):
         """Load the latest accounts and databases before a login.  Without a primary, those known here decide."""
         with contextlib.suppress(TimeoutError, FaunaError, BackendClosed):
             if self._pool.is_connected:
-                await asyncio.wait_for(asyncio.shield(self._pool.catalog.confirm()), _CONFIRM_S_MAX)
+                catalog = self._pool.catalog
+                version = await asyncio.wait_for(asyncio.shield(catalog.at_proxy()), _CONFIRM_S_MAX)
+                await asyncio.wait_for(asyncio.shield(catalog.catch_up(version)), _CATCH_UP_S_MAX)
         host_name = super().look_up(user, host)
         if host_name is not None:
             await host_name

@@ -26,7 +26,7 @@ _MADE: Final = (
 class GroupAccounts:
     """The cluster's accounts on this node.
 
-    number    the version of the cached document; each change increases it, and the catalog's version with it
+    number    the version of the document in effect; each change increases it, and the catalog's version with it
     announce  blocks until no query node can run a statement without the stored changes
     """
 
@@ -50,10 +50,11 @@ class GroupAccounts:
         await self.take(int((await self._control.ask(f"SELECT number FROM {ACCOUNTS} WHERE id = 1"))[0][0] or 0))
 
     async def take(self, number: int) -> None:
-        """Load the document with that version, or a later one."""
+        """Return once the document with that version, or a later one, is in effect."""
         if number > self.number:
             self._learn(*self._read(*(await self._control.ask(f"SELECT number, roster FROM {ACCOUNTS} WHERE id = 1"))[0]))
             await asyncio.to_thread(self._accounts.keep, self._known)
+            self.number = max(self.number, number)  # only now, so that a concurrent caller waits too
 
     def _learn(self, number: int, acl: AclSnapshot) -> None:
         with self._learning:
@@ -62,8 +63,7 @@ class GroupAccounts:
 
     def _known(self, _: AclSnapshot) -> AclSnapshot:
         """Return the newest snapshot to `Accounts.keep`, which serializes calls, so an older one never replaces a newer."""
-        self.number, acl = self._newest
-        return acl
+        return self._newest[1]
 
     @staticmethod
     def _read(number: str | None, acl: str | None) -> tuple[int, AclSnapshot]:
