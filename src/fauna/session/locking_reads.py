@@ -9,6 +9,7 @@ from dataclasses import replace
 from itertools import islice
 from typing import TYPE_CHECKING, Final
 
+from fauna.errors import error
 from fauna.execute.executor import Locking
 from fauna.execute.run import Run
 from fauna.plan.distribution import Distribution
@@ -29,6 +30,9 @@ Args = Sequence[Stored]
 
 def read(session: State, transaction: Transaction, plan: QueryPlan, args: Args) -> Rows:
     """Return the rows of a locking query."""
+    if plan.locking != INSIDE and not plan.shared and session.transactions.is_read_only:
+        if not {table.physical for table in session.temporaries.by_name.values()}.issuperset(plan.tables):
+            raise error("READ_ONLY_TRANSACTION")
     if plan.locks:
         lock_parts(session, transaction, plan.locks, args)
     reads = plan.reads(args, session.supply)

@@ -357,8 +357,7 @@ class State:
     def sequences_ready(self, numbers: Sequence[int]) -> None:
         """Ensure that the statement's sequences have reserved values."""
         self.must_be_writable()
-        transactions = self.transactions
-        if numbers and (transactions.read_only if transactions.explicit else transactions.next.is_read_only):
+        if numbers and self.transactions.is_read_only:
             raise error("READ_ONLY_TRANSACTION")
         for number in numbers:
             if not self.sequences.ready(number):

@@ -249,6 +249,11 @@ class Transactions:
         self.last_commit.note(ticket)
         self._ended(committed=True)
 
+    @property
+    def is_read_only(self) -> bool:
+        """Whether the open transaction, or else the next one, is READ ONLY."""
+        return self.read_only if self.explicit else self.next.is_read_only
+
     def for_locking(self) -> Transaction:
         """Return the transaction for a locking read: as for writing, but READ ONLY transactions are allowed."""
         if self.explicit or not self.autocommit:
