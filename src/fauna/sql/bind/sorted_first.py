@@ -52,11 +52,11 @@ def may_sort_first(context: BindContext, select: BoundSelect, *, ties: bool) -> 
     """Return whether a SELECT must be passed to `sorted_first`.  ties: it has WITH TIES, which needs its ORDER BY in place."""
     if context.users.assignments:
         return True
-    return bool(select.order_by and context.needed.functions) and not ties and _outputs_have_effects(context, select)
+    return bool(select.order_by) and not ties and _outputs_have_effects(context, select)
 
 
 def _outputs_have_effects(context: BindContext, select: BoundSelect) -> bool:
-    """Return whether the select list sets a user variable or calls a stored function with side effects."""
+    """Return whether the select list sets a user variable, uses a sequence or calls a stored function with side effects."""
     return any(_has_effect(context, output.expr) for output in select.outputs)
 
 
@@ -65,7 +65,8 @@ def _has_effect(context: BindContext, node: Typed) -> bool:
 
 
 def _assigns(node: Typed) -> bool:
-    return isinstance(node, Op) and (node.name == ":=" or any(_assigns(a) for a in node.args))
+    """Return whether an expression sets a user variable or uses a sequence."""
+    return isinstance(node, Op) and (node.name in (":=", "NEXTVAL") or any(_assigns(a) for a in node.args))
 
 
 def _is_plain(node: Typed) -> bool:
