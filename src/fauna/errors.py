@@ -380,6 +380,7 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
         "HY000",
         "View '{}.{}' references invalid table(s) or column(s) or function(s) or definer/invoker of view lack rights to use them",
     ),
+    "FK_DEPTH_EXCEEDED": (3008, "HY000", "Foreign key cascade delete/update exceeds max depth of {}"),
     "NO_DEFAULT_FOR_FIELD": (1364, "HY000", "Field '{}' doesn't have a default value"),
     "DIVISION_BY_ZERO": (1365, "22012", "Division by 0"),
     "INCORRECT_FIELD_VALUE": (1366, "22007", "Incorrect {} value: '{}' for column `{}`.`{}`.`{}` at row {}"),

@@ -102,7 +102,7 @@ def _folded(child: ChildAction, values: Sequence[Stored]) -> list[Stored]:
 def _children(run: Run, child: ChildAction, values: Sequence[Stored], depth: int) -> list[tuple[int, Stored]]:
     """Lock the child rows and return the shard and rowid of each; a broadcast table is read on the first shard."""
     if depth >= DEPTH_MAX:
-        raise error("UNKNOWN_ERROR", f"Foreign key cascade delete/update exceeds max depth of {DEPTH_MAX}")
+        raise error("FK_DEPTH_EXCEEDED", DEPTH_MAX)
     match = MatchCheck(child.match, values, child.table.physical)
     found = []
     for shard in _all(child.shards(values), run.shards):
