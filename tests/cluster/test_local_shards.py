@@ -58,12 +58,9 @@ def test_each_shard_has_its_own_primary(cluster: LocalCluster) -> None:
     assert until(switchovers, "the switchover is not listed") == [(second, 1)]
 
 
-def test_what_would_cover_only_a_part_is_refused(
-    cluster: LocalCluster, tmp_path: Path, capsys: pytest.CaptureFixture[str]
-) -> None:
+def test_a_wrong_shard_is_refused(cluster: LocalCluster, capsys: pytest.CaptureFixture[str]) -> None:
     data = ["--data", str(cluster.directory)]
     for arguments, problem in [
-        (["backup", str(tmp_path / "backup")], "a cluster of 2 shards cannot be backed up"),
         (["cluster", "up", "--shards", "3"], "is 2, not 3"),
         (["cluster", "kill", "primary", "--shard", "2"], "no shard 2"),
         (["cluster", "kill", "node1", "--shard", "1"], "not a data node of shard 1"),
@@ -71,7 +68,20 @@ def test_what_would_cover_only_a_part_is_refused(
         (["cluster", "add-node", "--shard", "-1"], "no shard -1"),
     ]:
         assert main([*arguments, *data]) == 1 and problem in capsys.readouterr().err
-    assert not (tmp_path / "backup").exists()
+
+
+def test_a_backup_covers_all_shards(cluster: LocalCluster, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    backup = str(tmp_path / "backup")
+    assert main(["backup", backup, "--data", str(cluster.directory), "--json"]) == 0, capsys.readouterr().err
+    gtids = json.loads(capsys.readouterr().out)["gtid"].split(",")
+    restore = ["restore", backup, "--data", str(tmp_path / "node"), "--json"]
+    for arguments, problem in [
+        ([], "name one with --shard"),
+        (["--shard", "1", "--to-time", "2020-01-01"], "only to the time of"),
+    ]:
+        assert main([*restore, *arguments]) == 1 and problem in capsys.readouterr().err
+    assert main([*restore, "--shard", "1"]) == 0
+    assert json.loads(capsys.readouterr().out)["gtid"] == gtids[1]
 
 
 def test_a_node_refuses_the_agents_of_another_shard(cluster: LocalCluster) -> None:

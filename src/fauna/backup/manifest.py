@@ -128,7 +128,9 @@ def read(directory: Path, secret: Secret | None) -> tuple[Manifest, Key | None]:
     return parsed(directory, lambda: _parsed(found, encryption)), key
 
 
-def read_sealed(directory: Path, secret: Secret | None) -> tuple[dict[str, Any], Encryption | None, Key | None]:
+def read_sealed(
+    directory: Path, secret: Secret | None, newest: int = FORMAT
+) -> tuple[dict[str, Any], Encryption | None, Key | None]:
     """Read and authenticate a manifest of any kind, and return its JSON content, encryption and key."""
     path = directory / NAME
     try:
@@ -145,8 +147,8 @@ def read_sealed(directory: Path, secret: Secret | None) -> tuple[dict[str, Any],
         number = found["format"]
     except (ValueError, TypeError, KeyError):
         raise Damaged(f"'{path}' is damaged: it is not a valid manifest") from None
-    if number != FORMAT:
-        raise BackupError(f"'{path}' has format {number}, but this version supports format {FORMAT}")
+    if number not in (FORMAT, newest):
+        raise BackupError(f"'{path}' has format {number}, but this version supports format {newest}")
     key: Key | None = None
     encryption: Encryption | None = None
     try:

@@ -183,22 +183,26 @@ def _steps() -> Callable[[str], None]:
 
 
 def _up_from_backup(args: argparse.Namespace) -> int:
+    from fauna.backup.cluster.manifest import read
     from fauna.backup.cluster.new_cluster import fill, start_and_add_nodes
+    from fauna.backup.cluster.restore import shards_at
     from fauna.cli.backup_options import given_secret, progress_watcher
     from fauna.cluster.local.starting import start
 
     if (args.data / FILE_NAME).exists():
         raise StartError(f"{args.data} already contains a cluster", "give another directory with --data")
-    if args.shards not in (None, 1):
-        raise StartError("a backup of one shard cannot start a cluster of several", "omit --shards")
     at_us = time_us_of(args.to_time) if args.to_time is not None else None
+    secret = given_secret(args)
+    shards = shards_at(args.from_backup, read(args.from_backup, secret)[0], at_us)
+    if args.shards not in (None, shards):
+        raise StartError(f"the backup's number of shards is {shards}, not {args.shards}", "omit --shards")
     tell, progress = _steps(), Progress("restore", quiet=not sys.stderr.isatty())
-    cluster = LocalCluster.make(args.data, 1, args.coordinator or "", args.port)
+    cluster = LocalCluster.make(args.data, 1, args.coordinator or "", args.port, shards)
     try:
-        fill(cluster, args.from_backup, given_secret(args), at_us, progress_watcher(progress))
+        fill(cluster, args.from_backup, secret, at_us, progress_watcher(progress))
     finally:
         progress.end()
-    tell("restored the backup to the first data node")
+    tell("restored the backup to the first data node" + " of each shard" * (shards > 1))
     start(start_and_add_nodes(cluster, args.nodes), "", tell)
     print(
         f"ready for connections on 127.0.0.1:{cluster.port}, data in {cluster.directory}; log in with an account from the backup",

@@ -6,10 +6,10 @@ import argparse
 import contextlib
 import json
 import time
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from pathlib import Path
 
-from fauna.backup.cluster.manifest import CHANGES, Taken
+from fauna.backup.cluster.manifest import CHANGES, GroupBackup, Taken
 from fauna.backup.manifest import shown_utc
 from fauna.cli.backup_options import given_secret, progress_watcher
 from fauna.cluster.peer_client import Peers
@@ -31,10 +31,11 @@ def take(args: argparse.Namespace, target: Path) -> int:
     with contextlib.closing(cluster.coordinator.open()) as coordinator:
         peers = Peers("backup", client_context(cluster.certificates))
         try:
-            taken = Backup(coordinator, peers, target, progress_watcher(progress)).take(given_secret(args), full=args.full)
+            added = Backup(coordinator, peers, target, progress_watcher(progress)).add(given_secret(args), full=args.full)
         finally:
             progress.end()
             peers.close()
+    taken = _summary(added)
     if args.json:
         print(json.dumps({"state": "done", "target": str(target.absolute()), **_shown(taken)}, indent=1))
         return 0
@@ -42,6 +43,17 @@ def take(args: argparse.Namespace, target: Path) -> int:
     size, at = shown_bytes(sum(file.size for file in taken.files)), shown_utc(taken.at_us)
     print(f"{target.absolute()}: backup {taken.number}, {what}, {size} from {taken.node}; as of {at}")
     return 0
+
+
+def _summary(added: GroupBackup) -> Taken:
+    """Return the last run, or the runs of several shards combined into one."""
+    if not added.points:
+        return added.taken[-1]
+    runs, point = added.taken, added.points[-1]
+    return replace(
+        runs[-1], kind=runs[0].kind, at_us=point.at_us, node=", ".join(sorted({run.node for run in runs})), since="", group="",
+        gtid=",".join(point.gtids), files=tuple(file for run in runs for file in run.files),
+    )  # fmt: skip
 
 
 def _shown(taken: Taken) -> dict[str, object]:
@@ -68,7 +80,7 @@ def restore(args: argparse.Namespace, at_us: int | None) -> int:
 
     progress, began_s = Progress("restore", quiet=args.json), time.monotonic()
     try:
-        last = restore(args.source, args.data, given_secret(args), at_us, progress_watcher(progress))
+        last = restore(args.source, args.data, given_secret(args), at_us, progress_watcher(progress), args.shard)
     finally:
         progress.end()
     seconds = time.monotonic() - began_s

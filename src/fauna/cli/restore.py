@@ -52,6 +52,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
         type=Path,
         help="a newer shredded-keys.json, so that rows erased by fauna.shred after the backup stay erased",
     )
+    parser.add_argument("--shard", metavar="K", type=int, help="the shard to restore from the backup of a cluster with several")
     add_secret(parser)
     parser.add_argument(
         "--reset-root-password",
@@ -72,6 +73,9 @@ def run(args: argparse.Namespace) -> int:
         return 2
     if is_of_cluster(args.source):
         return _cluster(args, until)
+    if args.shard is not None:
+        print("faunadb restore: --shard applies only to a cluster backup", file=sys.stderr)
+        return 2
     made = ""
     settings = with_key(args.data, vars(args))
 

@@ -13,11 +13,10 @@ import uvloop
 
 from fauna.cluster.agent import Agent
 from fauna.cluster.consistency.inspector import Inspector
-from fauna.cluster.enrollment import Placement, enroll
+from fauna.cluster.enrollment import Placement, Restored, enroll
 from fauna.cluster.failover.fence import FenceState
 from fauna.cluster.failover.observer import Node
 from fauna.cluster.identity import NodeIdentity
-from fauna.cluster.mariadb.clone import RESTORED
 from fauna.cluster.mariadb.process import Place
 from fauna.cluster.mariadb.server import Server
 from fauna.cluster.mariadb.settings import FILE_NAME, must_be_safe
@@ -67,7 +66,7 @@ class DataNode:
         try:
             if (options.data / FILE_NAME).exists():
                 must_be_safe(options.data / FILE_NAME)  # check before cloning starts
-            enroll(coordinator, options.name, options.placement, node_identity, restored=(options.data / RESTORED).exists())
+            enroll(coordinator, options.name, options.placement, node_identity, restored=Restored.read(options.data))
         except BaseException:
             node_identity.close()
             raise

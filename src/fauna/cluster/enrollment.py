@@ -7,16 +7,19 @@ from __future__ import annotations
 
 import uuid
 from dataclasses import dataclass
-from typing import Final
+from pathlib import Path
+from typing import Final, NamedTuple
 
 from fauna.cluster.admin import groups_of, is_retired, read_group, wait_for_change
 from fauna.cluster.identity import NodeIdentity
+from fauna.cluster.mariadb.clone import RESTORED
 from fauna.cluster.topology import SHARDS, SHARDS_MAX, Group, count_to_json, node_holder, node_lease, server_id, shard_count
 from fauna.coordinator.protocol import Coordinator
 from fauna.errors import StartError
 
 _DECLARED_S_MAX: Final = 10.0  # the node that has --shards may start a little later
 _CLAIM_S: Final = 4.0
+_RESTORE_POINT: Final = "restore-point"
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,13 +43,52 @@ class Placement:
             raise StartError(f"--shard must be from 0 to {count - 1}, not {self.shard}", "shards are numbered from 0")
 
 
+class Restored(NamedTuple):
+    """The origin of a data directory that was restored from a backup and has not bootstrapped its group yet."""
+
+    cluster: str
+    gtid: str
+    shard: int = 0
+    shards: int = 1
+    at_us: int = 0
+
+    @classmethod
+    def read(cls, directory: Path) -> Restored | None:
+        if not (directory / RESTORED).exists():
+            return None
+        cluster, gtid, *numbers = (directory / RESTORED).read_text().rstrip("\n").split(" ")
+        return cls(cluster, gtid, *map(int, numbers))
+
+    def write(self, directory: Path) -> None:
+        (directory / RESTORED).write_text(" ".join(map(str, self)) + "\n")
+
+
+def _must_fit_backup(coordinator: Coordinator, restored: Restored, shard: int, shards: int) -> None:
+    """Require the backup's placement, and the same restore point for all shards."""
+    if (shard, shards) != (restored.shard, restored.shards):
+        if restored.shards == 1:
+            raise StartError("a backup of one shard cannot start a cluster of several", "omit --shard and --shards")
+        raise StartError(
+            f"this directory has shard {restored.shard} of {restored.shards} from a backup",
+            f"use --shard {restored.shard} --shards {restored.shards}",
+        )
+    if shards > 1:
+        point = f"{restored.cluster} {restored.at_us}".encode()
+        coordinator.compare_and_set(_RESTORE_POINT, None, point)
+        stored = coordinator.read(_RESTORE_POINT)
+        if stored is None or stored.value != point:
+            raise StartError("another shard was restored to a different point", "restore all shards with the same --to-time")
+
+
 def must_be_count(shards: int, most: int = SHARDS_MAX) -> None:
     if not 1 <= shards <= most:
         raise StartError(f"--shards must be from 1 to {most}, not {shards}")
 
 
-def enroll(coordinator: Coordinator, name: str, placement: Placement, identity: NodeIdentity, *, restored: bool) -> None:
-    """Raise StartError unless the node may run in this place. `restored` means that its data comes from a backup."""
+def enroll(
+    coordinator: Coordinator, name: str, placement: Placement, identity: NodeIdentity, *, restored: Restored | None
+) -> None:
+    """Raise StartError unless the node may run in this place."""
     shard, own = placement.shard, read_group(coordinator, placement.shard)
     if own is not None:
         identity.must_be_of(own)
@@ -55,8 +97,8 @@ def enroll(coordinator: Coordinator, name: str, placement: Placement, identity: 
     else:
         identity.must_be_new()
     wanted = max(placement.shards or 1, identity.shards)
-    if restored and (shard or wanted > 1 or shard_count(coordinator) > 1):
-        raise StartError("a backup of one shard cannot start a cluster of several", "omit --shard and --shards")
+    if restored is not None:
+        _must_fit_backup(coordinator, restored, shard, max(wanted, shard_count(coordinator)))
     count = _declared(coordinator, wanted if placement.shards or identity.cluster or not shard else None)
     if wanted > count and not (identity.cluster and own is not None):  # a member's options may predate a removal
         raise StartError(

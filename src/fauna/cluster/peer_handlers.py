@@ -12,6 +12,7 @@ from fauna.cluster.failover.fence import FenceState
 from fauna.cluster.failover.leader_election import LEASE_S
 from fauna.cluster.mariadb.backup_sender import send
 from fauna.cluster.mariadb.clone import take
+from fauna.cluster.mariadb.commit_pause import CommitPause
 from fauna.cluster.mariadb.progress import RELAY_LOG, end_of_log
 from fauna.cluster.mariadb.server import Server
 from fauna.cluster.mariadb.sql import ServerFailed
@@ -106,6 +107,7 @@ class PeerHandlers:
         self._complete = complete
         self._leave = leave
         self._changed = changed
+        self._pause = CommitPause(server.sql)
 
     def __call__(self, question: Reply) -> Reply:
         self._check_shard(question)
@@ -116,6 +118,8 @@ class PeerHandlers:
             "confirm": self._confirm,
             "fence": self._fence,
             "follow": self._follow,
+            "pause_commits": self._pause_commits,
+            "resume_commits": self._resume_commits,
             "received": self._received,
             "remove": self._remove,
             "restart": self._restart,
@@ -197,10 +201,22 @@ class PeerHandlers:
         self._leave()
         return {}
 
-    def _remove(self, node: str, question: Reply) -> Reply:
-        """Lock a member out of replication, and ensure that a remaining replica has every commit that it acknowledged."""
+    def _must_be_primary(self) -> None:
         if not self._fence_state.open or not self._fence_state.is_primary:
             raise Refused("this node is not the primary")
+
+    def _pause_commits(self, node: str, question: Reply) -> Reply:
+        self._must_be_primary()
+        return {"gtid": self._pause.begin()}
+
+    def _resume_commits(self, node: str, question: Reply) -> Reply:
+        gtid = self._pause.end()
+        self._must_be_primary()
+        return {"gtid": gtid}
+
+    def _remove(self, node: str, question: Reply) -> Reply:
+        """Lock a member out of replication, and ensure that a remaining replica has every commit that it acknowledged."""
+        self._must_be_primary()
         user, sql = replica_user(str(question["member"])), self._server.sql
         sql.run(f"DROP USER IF EXISTS '{user}'@'%'")
         for row in sql.run("SHOW PROCESSLIST"):

@@ -21,7 +21,7 @@ from fauna.cluster.admin import (
     set_shard_count,
     shard_of,
 )
-from fauna.cluster.enrollment import Placement, enroll, new_group
+from fauna.cluster.enrollment import Placement, Restored, enroll, new_group
 from fauna.cluster.identity import NodeIdentity
 from fauna.cluster.topology import SHARDS, Group, Member, UnreadableTopology, group_key, shard_count
 from fauna.coordinator.local import LocalCoordinator
@@ -49,7 +49,7 @@ class Cluster:
         placement.check()
         identity = NodeIdentity(self.directory / (data or name), name, shard=shard, bootstraps=flags.get("found", False))
         with contextlib.closing(identity):
-            enroll(self.coordinator, name, placement, identity, restored=flags.get("restored", False))
+            enroll(self.coordinator, name, placement, identity, restored=flags.get("restored"))
             if read_group(self.coordinator, shard) is None:
                 if (group := new_group(self.coordinator, identity)) is None:
                     return None
@@ -158,7 +158,7 @@ def test_a_node_does_not_join_an_empty_group_that_replaced_its_own(cluster: Clus
 
 def test_a_backup_starts_only_one_shard(cluster: Cluster) -> None:
     with pytest.raises(StartError, match="a backup of one shard"):
-        cluster.start("a", 0, 2, restored=True)
+        cluster.start("a", 0, 2, restored=Restored("old", "0-1-5"))
     assert cluster.coordinator.read(SHARDS) is None
 
 
@@ -176,3 +176,13 @@ def test_an_unreadable_count_is_refused(cluster: Cluster, text: bytes) -> None:
     cluster.coordinator.compare_and_set(SHARDS, None, text)
     with pytest.raises(UnreadableTopology):
         shard_count(cluster.coordinator)
+
+
+def test_restored_shards_keep_their_places_and_share_one_point(cluster: Cluster) -> None:
+    first, second = Restored("old", "0-1-5", 0, 2, 1000), Restored("old", "1-2-7", 1, 2, 1000)
+    with pytest.raises(StartError, match="has shard 1 of 2"):
+        cluster.start("a", 0, 2, restored=second)
+    cluster.start("a", 0, 2, restored=first)
+    with pytest.raises(StartError, match="restored to a different point"):
+        cluster.start("b", 1, 2, restored=second._replace(at_us=2000))
+    cluster.start("b", 1, 2, restored=second)

@@ -1,10 +1,11 @@
-"""Backup and restore of a replica group.
+"""Backup and restore of a cluster's replica groups.
 
 This package copies a member while clients write, adds later commits, verifies, and restores to a point in time. It uses the
 file format and encryption of `fauna.backup`, which handles standalone servers and their blocks.
 
     create.py       chooses a member and adds its data to a backup; `cluster.mariadb.backup_sender` sends the data
     manifest.py     the backup's manifest
+    restore_point.py  the positions of all shards at one instant
     restore.py      creates the directory of a new group's first node
     verify.py       checks that a backup can be restored
     new_cluster.py  creates a local cluster from a backup

@@ -12,16 +12,18 @@ from typing import IO, Any, Final
 
 from fauna.backup import manifest as manifests
 from fauna.backup.cluster.manifest import CHANGES, FULL, File, GroupBackup, Taken, begin, read, with_run, write
+from fauna.backup.cluster.restore_point import take_point
 from fauna.backup.container import SUFFIX, FileWriter
 from fauna.backup.directory_lock import LOCK, locked
 from fauna.backup.errors import BackupError
 from fauna.backup.progress import Step, Watcher
 from fauna.backup.secrets import Key, Secret
 from fauna.cluster.admin import group_of
+from fauna.cluster.failover.gtid import furthest, position_of
 from fauna.cluster.mariadb.backup_sender import BEGINS_LATER
 from fauna.cluster.mariadb.clone import pieces
 from fauna.cluster.peer_client import Peers
-from fauna.cluster.topology import Group
+from fauna.cluster.topology import Group, shard_count
 from fauna.coordinator.protocol import Coordinator
 from fauna.directories import sync_directory
 from fauna.errors import FaunaError
@@ -80,14 +82,20 @@ class Backup:
         self._peers = peers
         self._target = target
         self._watcher = watcher
+        self._ids: list[str] = []  # of the groups when the run began
 
     def take(self, secret: Secret | None, *, full: bool) -> Taken:
-        """Add a full copy on the first run or if `full`, and the commits since the last run.
+        """Call `add`, and return the last run."""
+        return self.add(secret, full=full).taken[-1]
+
+    def add(self, secret: Secret | None, *, full: bool) -> GroupBackup:
+        """Add a full copy on the first run or if `full`, and the commits since the last run. Return only what was added.
 
         Raise BackupError, leaving the backup unchanged, if no member can supply the data or the directory holds something
         else.
         """
-        group = self._only_group()
+        self._ids = []
+        self._ids, group = list(self._groups()), group_of(self._coordinator)
         with locked(self._target):
             if manifests.exists(self._target):
                 backup, key = read(self._target, secret)
@@ -100,26 +108,65 @@ class Backup:
             else:
                 self._must_be_free()
                 backup, key = begin(group.cluster, secret)
-            since = backup.taken[-1].gtid if backup.taken else ""
-            if full or not since:
-                backup = self._run(backup, key, "")
-            if since:
-                try:
-                    backup = self._run(backup, key, since)
-                except ChangesGone:
-                    if not full:
-                        backup = self._run(backup, key, "")  # a full copy includes the purged changes
-            return backup.taken[-1]
+            grown = (self._add_shards if len(self._ids) > 1 else self._add_only_shard)(backup, key, full)
+            return replace(grown, taken=grown.taken[len(backup.taken) :], points=grown.points[len(backup.points) :])
 
-    def _only_group(self) -> Group:
-        """Return the cluster's group; raise BackupError if it has several."""
-        group = group_of(self._coordinator)
-        if group.shards > 1:
-            raise BackupError(
-                f"a cluster of {group.shards} shards cannot be backed up, because its shards cannot be copied at one "
-                "consistent point: use faunadb export or mariadb-dump through a query node"
-            )
-        return group
+    def _add_only_shard(self, backup: GroupBackup, key: Key | None, full: bool) -> GroupBackup:
+        since = backup.taken[-1].gtid if backup.taken else ""
+        if full or not since:
+            backup = self._saved(self._run(backup, key, "", ""), backup, key)
+        if since:
+            try:
+                backup = self._saved(self._run(backup, key, "", since), backup, key)
+            except ChangesGone:
+                if not full:  # a full copy includes the purged changes
+                    backup = self._saved(self._run(backup, key, "", ""), backup, key)
+        return backup
+
+    def _add_shards(self, before: GroupBackup, key: Key | None, full: bool) -> GroupBackup:
+        """Copy the groups that need a copy, take a restore point, and add each group's commits up to it."""
+        backup, to_copy = before, [id_ for id_ in self._ids if full or not before.runs_of(id_)]
+        try:
+            for _ in range(_ROUNDS):
+                for id_ in to_copy:
+                    backup = self._run(backup, key, id_, "")
+                point, to_copy = take_point(self._peers, self._groups), []
+                for id_, gtid in zip(point.groups, point.gtids, strict=True):
+                    try:
+                        backup = self._run(backup, key, id_, backup.runs_of(id_)[-1].gtid, gtid)
+                    except ChangesGone:
+                        to_copy.append(id_)
+                if not to_copy:
+                    break
+            else:
+                raise BackupError(f"the members purge their binlogs before a copy ends, and '{self._target}' is unchanged")
+        except BaseException:
+            self._discard(backup, before)
+            raise
+        return self._saved(replace(backup, points=(*backup.points, point)), before, key)
+
+    def _saved(self, backup: GroupBackup, before: GroupBackup, key: Key | None) -> GroupBackup:
+        try:
+            self._groups()  # a shard that was added meanwhile may have taken rows away
+            with _here(self._target):
+                write(self._target, backup, key)
+        except BaseException:
+            self._discard(backup, before)
+            raise
+        return backup
+
+    def _discard(self, backup: GroupBackup, before: GroupBackup) -> None:
+        for taken in backup.taken[len(before.taken) :]:
+            self._take_back(taken.number)
+
+    def _groups(self) -> dict[str, Group]:
+        """Return the groups by id, in shard order. A shard that is removed and added again has another id."""
+        count = max(shard_count(self._coordinator), group_of(self._coordinator).shards)
+        groups = [group_of(self._coordinator, shard) for shard in range(count)]
+        found = {f"{shard}:{group.origin}" if count > 1 else "": group for shard, group in enumerate(groups)}
+        if self._ids and self._ids != list(found):
+            raise BackupError(f"a shard was added or removed during the backup, and '{self._target}' is unchanged: run it again")
+        return found
 
     def _must_be_free(self) -> None:
         names = [each.name for each in self._target.iterdir()]
@@ -127,35 +174,32 @@ class Backup:
         if others:
             raise BackupError(f"'{self._target}' contains '{min(others)}' and is not a backup: use a new directory")
 
-    def _run(self, backup: GroupBackup, key: Key | None, since: str) -> GroupBackup:
+    def _run(self, backup: GroupBackup, key: Key | None, id_: str, since: str, until: str = "") -> GroupBackup:
+        """Fetch a group's copy, or its commits from `since` to at least `until`. The manifest is not written."""
         number = backup.taken[-1].number + 1 if backup.taken else 1
         problems: dict[str, str] = {}
         for again in range(_ROUNDS):
             if again:
                 time.sleep(_PAUSE_S)
-            group, begun_us = self._only_group(), time.time_ns() // 1000
+            group, begun_us = self._groups()[id_], time.time_ns() // 1000
             givers = self._givers(group)
             if group.primary not in givers and again < _ROUNDS - 1:
                 problems[group.primary or "the primary"] = "does not answer, and no other node is primary"
                 continue
             for node in givers:
-                question = {"backup": since, "has": givers.get(group.primary or "", "")}
+                question = {"backup": since, "has": furthest(until, givers.get(group.primary or ""))}
                 try:
                     with self._peers.asked(group.members[node].address, question, _IDLE_S_MAX) as (_, line):
                         taken = self._written(Given(node, line), number, since, group.epoch, key)
-                    self._only_group()  # a shard that was added meanwhile may have taken rows away
-                    if since:
-                        taken = replace(taken, at_us=begun_us)
-                    grown = with_run(backup, taken)
-                    with _here(self._target):
-                        write(self._target, grown, key)
+                    if position_of(taken.gtid) < position_of(until):
+                        raise BackupError(f"its binlog ends before {until}")
                 except BaseException as problem:
                     self._take_back(number)
                     if not isinstance(problem, FaunaError) or isinstance(problem, CannotWrite):
                         raise
                     problems[node] = str(problem)
                 else:
-                    return grown
+                    return with_run(backup, replace(taken, group=id_, at_us=begun_us if since else taken.at_us))
             if problems and all(BEGINS_LATER in problem for problem in problems.values()):
                 raise ChangesGone(f"no member has the binlog since {since} any more")
         said = "; ".join(f"{node}: {problem}" for node, problem in problems.items()) or "no member answers"

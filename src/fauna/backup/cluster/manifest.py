@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import Any, Final
@@ -14,6 +14,7 @@ from fauna.cluster.failover.gtid import position_of
 
 FULL: Final = "full"
 CHANGES: Final = "changes"
+_SHARDED_FORMAT: Final = 2  # a release that knows only one shard refuses it
 
 
 @dataclass(frozen=True, slots=True)
@@ -39,6 +40,7 @@ class Taken:
     at_us        a copy contains nothing later; changes contain every earlier commit
     node, epoch  the source node, and the group's epoch at the time
     since, gtid  the run contains the commits after `since`, up to `gtid`
+    group        the id of the replica group, if the cluster had several
     """
 
     number: int
@@ -51,6 +53,16 @@ class Taken:
     mariadb: str
     faunadb: str
     files: tuple[File, ...]
+    group: str = ""
+
+
+@dataclass(frozen=True, slots=True)
+class RestorePoint:
+    """An instant of a cluster with several shards: the id and the GTID of each replica group, in shard order."""
+
+    at_us: int
+    groups: tuple[str, ...]
+    gtids: tuple[str, ...]
 
 
 @dataclass(frozen=True, slots=True)
@@ -60,6 +72,21 @@ class GroupBackup:
     cluster: str
     encryption: Encryption | None
     taken: tuple[Taken, ...]
+    points: tuple[RestorePoint, ...] = ()
+
+    def runs_of(self, group: str) -> list[Taken]:
+        return [taken for taken in self.taken if taken.group == group]
+
+    def point_at(self, at_us: int | None) -> RestorePoint | None:
+        """Return the last restore point in the second of `at_us`, or the last of all for None."""
+        found = [point for point in self.points if at_us is None or point.at_us // 1_000_000 == at_us // 1_000_000]
+        return found[-1] if found else None
+
+    def until_point(self, point: RestorePoint, shard: int) -> Sequence[Taken]:
+        """Return the runs needed to restore a shard to a point."""
+        runs, wanted = self.runs_of(point.groups[shard]), position_of(point.gtids[shard])
+        copies = [taken for taken in runs if taken.kind == FULL and position_of(taken.gtid) <= wanted]
+        return [copies[-1], *[taken for taken in _changes_after(copies[-1], runs) if position_of(taken.since) < wanted]]
 
     def until(self, at_us: int | None) -> Sequence[Taken]:
         """Return the runs needed to restore `at_us` (None: the latest state), or none if the backup does not cover that
@@ -67,17 +94,25 @@ class GroupBackup:
 
         They are the newest copy that is not later, and the changes after it.
         """
-        copies = [taken for taken in self.taken if taken.kind == FULL and (at_us is None or taken.at_us <= at_us)]
+        runs = self.runs_of("")
+        copies = [taken for taken in runs if taken.kind == FULL and (at_us is None or taken.at_us <= at_us)]
         if not copies:
             return ()
-        found, reached = copies[-1:], position_of(copies[-1].gtid)
-        for taken in self.taken:
-            if taken.kind == CHANGES and position_of(taken.since) <= reached < position_of(taken.gtid):
-                found.append(taken)
-                reached = position_of(taken.gtid)
-                if at_us is not None and taken.at_us >= at_us:
-                    return found
+        found = copies[-1:]
+        for taken in _changes_after(copies[-1], runs):
+            found.append(taken)
+            if at_us is not None and taken.at_us >= at_us:
+                return found
         return found if at_us is None else ()
+
+
+def _changes_after(copy: Taken, runs: Sequence[Taken]) -> Iterator[Taken]:
+    """Yield the runs that continue a copy without a gap."""
+    reached = position_of(copy.gtid)
+    for taken in runs:
+        if taken.kind == CHANGES and position_of(taken.since) <= reached < position_of(taken.gtid):
+            yield taken
+            reached = position_of(taken.gtid)
 
 
 def is_of_cluster(directory: Path) -> bool:
@@ -97,8 +132,14 @@ def begin(cluster: str, secret: Secret | None) -> tuple[GroupBackup, Key | None]
 
 def read(directory: Path, secret: Secret | None) -> tuple[GroupBackup, Key | None]:
     """Read the manifest and derive its key, as `fauna.backup.manifest.read` does."""
-    found, encryption, key = read_sealed(directory, secret)
-    return parsed(directory, lambda: GroupBackup(str(found["cluster"]), encryption, _taken(found["taken"]))), key
+    found, encryption, key = read_sealed(directory, secret, _SHARDED_FORMAT)
+    return parsed(directory, lambda: GroupBackup(str(found["cluster"]), encryption, _taken(found["taken"]), _points(found))), key
+
+
+def _points(found: dict[str, Any]) -> tuple[RestorePoint, ...]:
+    return tuple(
+        RestorePoint(int(each["at_us"]), tuple(each["groups"]), tuple(each["gtids"])) for each in found.get("points", ())
+    )
 
 
 def _taken(found: list[dict[str, Any]]) -> tuple[Taken, ...]:
@@ -109,7 +150,7 @@ def _taken(found: list[dict[str, Any]]) -> tuple[Taken, ...]:
             raise ValueError
         texts = {name: str(each[name]) for name in ("kind", "node", "since", "gtid", "mariadb", "faunadb")}
         numbers = {name: int(each[name]) for name in ("number", "at_us", "epoch")}
-        taken.append(Taken(files=files, **texts, **numbers))  # type: ignore[arg-type]
+        taken.append(Taken(files=files, group=str(each.get("group", "")), **texts, **numbers))  # type: ignore[arg-type]
     if not taken or taken[0].kind != FULL:
         raise ValueError
     return tuple(taken)
@@ -121,10 +162,11 @@ def _file(found: dict[str, Any]) -> File:
 
 def write(directory: Path, backup: GroupBackup, key: Key | None) -> None:
     write_sealed(directory, {
-        "format": FORMAT,
+        "format": _SHARDED_FORMAT if backup.points else FORMAT,
         "cluster": backup.cluster,
         "encryption": backup.encryption.to_json() if backup.encryption is not None else None,
         "taken": [{"at": shown_utc(taken.at_us), **asdict(taken)} for taken in backup.taken],
+        "points": [{"at": shown_utc(point.at_us), **asdict(point)} for point in backup.points],
     }, key)  # fmt: skip
 
 

@@ -6,7 +6,7 @@ import tempfile
 from pathlib import Path
 
 from fauna.backup.cluster.manifest import read
-from fauna.backup.cluster.restore import content, restore
+from fauna.backup.cluster.restore import content, restore, shards_at
 from fauna.backup.errors import BackupError
 from fauna.backup.progress import Watcher
 from fauna.backup.secrets import Secret
@@ -23,10 +23,10 @@ def problems(source: Path, secret: Secret | None, scratch: Path | None, watcher:
                     pass
             except BackupError as problem:
                 found.append(str(problem))
-    if scratch is not None and not found:
+    for shard in range(shards_at(source, backup, None)) if scratch is not None and not found else ():
         with tempfile.TemporaryDirectory(prefix="fauna-restored-", dir=scratch) as directory:
             try:
-                restore(source, Path(directory) / "node", secret, None, watcher)
+                restore(source, Path(directory) / "node", secret, None, watcher, shard)
             except BackupError as problem:
                 found.append(str(problem))
     return found
