@@ -5,8 +5,9 @@ from __future__ import annotations
 from typing import Final
 
 from fauna.ir.dialect import Dialect
+from fauna.ir.expressions import BoundSelect
 from fauna.ir.statements import Statement
-from fauna.plan.parameters import ShardStatement, parameters
+from fauna.plan.parameters import Grouping, ShardStatement, parameters
 
 
 class Compiler:
@@ -20,6 +21,8 @@ class Compiler:
     def statement(self, statement: Statement) -> ShardStatement:
         """Compile a reusable statement whose parameters come from each run's arguments."""
         text, sources = self._dialect.statement(statement)
+        if isinstance(statement, BoundSelect) and (statement.aggregate or statement.group_by):
+            return ShardStatement(text, parameters(sources), Grouping(statement, tuple(sources)))
         return ShardStatement(text, parameters(sources))
 
     def noting(self) -> RecordingCompiler:

@@ -11,7 +11,7 @@ from typing import Any
 import apsw
 
 from fauna.errors import SqlError, error
-from fauna.ir.expressions import DIRECT_MAX, Const, ParamSource, SessionValue, Slot, Unchanged, ValueList
+from fauna.ir.expressions import DIRECT_MAX, BoundSelect, Const, ParamSource, SessionValue, Slot, Unchanged, ValueList
 from fauna.plan.context import current
 from fauna.sqltypes import Stored
 
@@ -160,11 +160,20 @@ def _slot_maker(source: Slot) -> BuildOne:
 
 
 @dataclass(frozen=True, slots=True)
+class Grouping:
+    """The typed form of a grouping query, from which a cluster's row store writes it for MariaDB.  sources: its parameters."""
+
+    select: BoundSelect
+    sources: Sequence[ParamSource]
+
+
+@dataclass(frozen=True, slots=True)
 class ShardStatement:
     """A SQLite statement with its parameters."""
 
     sql: str
     params: Parameters
+    grouping: Grouping | None = None
 
 
 def gathered(values: Sequence[Any]) -> Any:

@@ -13,10 +13,12 @@ from typing import Any, Final, Protocol
 
 import apsw
 
-from fauna.catalog.schema import Catalog, Column, Table
+from fauna.catalog.schema import Catalog, Column, Table, is_reserved
 from fauna.errors import SqlError, error, unsupported
 from fauna.execute.row_buffer import RowBuffer
 from fauna.plan.context import current
+from fauna.plan.parameters import Grouping
+from fauna.rowstore.aggregates import NotPushable, PushedQuery
 from fauna.rowstore.engines import Engine
 from fauna.rowstore.fetching import FIRST_PAGE_ROWS, PAGE_ROWS_MAX, Fetcher
 from fauna.rowstore.layout import Key, Layout
@@ -333,6 +335,33 @@ class RemoteStatements:
 
     def query(self, sql: str, params: Params, reads: Sequence[TableAccess], *, inline: bool) -> Rows:
         return self._read(sql, params, _Locks(self.branch, LATEST, takes=self._latest), inline)
+
+    def groups(self, grouping: Grouping, params: Params) -> Rows | None:
+        """Have MariaDB compute a grouping query from the snapshot. Return None if `query` must run it instead."""
+        if self._latest:
+            return None
+        transaction = self._host.continuing(self.branch)
+        try:
+            query = PushedQuery(grouping, params, self._layout)
+            if transaction.before_scan(""):
+                return None
+            first, *others = query.layouts.values()
+            for layout in others:  # pins its definition
+                transaction.fetch(layout, f"SELECT 1 FROM {layout.name} LIMIT 0")
+            return MemoryRows(query.rows(transaction.fetch(first, query.text)))
+        except NotPushable:
+            return None
+        except SqlError as problem:
+            if problem.errno != _OVERFLOW:
+                raise
+            return None
+
+    def _layout(self, planned: Table) -> Layout:
+        table = self._host.table(planned.id)
+        if table is None or is_reserved(table.schema):
+            raise NotPushable
+        with self._host.engine() as engine:
+            return engine.layout(table)
 
     def lock_query(
         self, sql: str, params: Params, reads: Sequence[TableAccess], *, match: MatchCheck | None = None, inline: bool,

@@ -55,10 +55,16 @@ class RemoteRows:
         self, transaction: StoreTransaction | None, step: ReadStep, statement: ShardStatement, args: Args,
         reads: Sequence[TableAccess],
     ) -> Rows:  # fmt: skip
+        statements = [statement] if isinstance(step, OnOneShard) else [each.gather.statement for each in step.gathers]
+        groupings = {each.sql: each.grouping for each in statements if each.grouping is not None}
+
+        def read(shard: int, sql: str, params: Params) -> Rows:
+            reader = reading.reader(shard)
+            groups = reader.groups(groupings[sql], params) if sql in groupings else None
+            return groups if groups is not None else reader.query(sql, params, reads, inline=False)
+
         with self._store.reading(transaction, None if calls_routines(statement.sql) else _shards_of(step)) as reading:
-            return self._rows(
-                step, statement, args, lambda shard, sql, params: reading.reader(shard).query(sql, params, reads, inline=False)
-            )
+            return self._rows(step, statement, args, read)
 
     def lock_and_read(
         self, transaction: Transaction, step: ReadStep, statement: ShardStatement, args: Args,

@@ -1,0 +1,108 @@
+"""Generated grouping queries on three shards, compared with one MariaDB server."""
+
+from __future__ import annotations
+
+from random import Random
+
+import pymysql
+import pytest
+
+from tests.router.shards.support import on_each, run
+
+# name -> type, values
+COLUMNS = {
+    "n": ("INT", "0 1 -1 7 2147483647 NULL"),
+    "u": ("INT(5) UNSIGNED ZEROFILL", "0 1 7 4294967295 NULL"),
+    "b": ("BIGINT", "0 7 -9223372036854775807 9223372036854775807 NULL"),
+    "h": ("BIGINT UNSIGNED", "0 7 18446744073709551615 NULL"),
+    "d": ("DECIMAL(10,2)", "0 0.05 -0.5 7 99999999.99 NULL"),
+    "w": ("DECIMAL(24,4)", "0 -0.0001 7 99999999999999999999.9999 NULL"),
+    "s": ("VARCHAR(9)", "'' 'a' 'B' 'é' '7' NULL"),
+    "l": ("CHAR(9) COLLATE latin1_bin", "'a' 'A' 'é' '€' NULL"),
+    "e": ("ENUM('z','a','m')", "'z' 'a' 'm' NULL"),
+    "dt": ("DATE", "'0000-00-00' '2020-02-29' '2021-01-01' NULL"),
+    "ts": ("TIMESTAMP(3) NULL", "'2020-02-29' '2020-02-29T23:59:59.999' NULL"),
+}
+NUMBERS = "n u b h d w".split()
+
+
+def value(random, name):
+    return random.choice(COLUMNS[name][1].split())
+
+
+def condition(random, aliases, depth=2):
+    if depth and random.random() < 0.4:
+        parts = [condition(random, aliases, depth - 1) for _ in range(2)]
+        return f"{random.choice(['', 'NOT '])}({random.choice([' AND ', ' OR ']).join(parts)})"
+    name = random.choice(list(COLUMNS))
+    one, other = value(random, name), value(random, name)
+    peer = f"{random.choice(aliases)}.{random.choice(NUMBERS) if name in NUMBERS else name}"
+    compared = f"{random.choice(['=', '<>', '<', '>=', '<=>'])} {random.choice([one, one, peer])}"
+    tests = [compared, compared, "IS NULL", "IS NOT NULL", f"NOT IN ({one}, {other})", f"BETWEEN {one} AND {other}"]
+    return f"{random.choice(aliases)}.{name} {random.choice(tests)}"
+
+
+def query(random):
+    source = random.choice(["p", "c", "p JOIN c ON c.id = p.id", "p LEFT JOIN c ON c.id = p.id AND c.n > 0"])
+    aliases = [source] if len(source) == 1 else ["p", "c"]
+
+    def column(names):
+        return f"{random.choice(aliases)}.{random.choice(list(names))}"
+
+    keys = list(dict.fromkeys(column(["id", "id", *COLUMNS]) for _ in range(random.randrange(3))))
+    product = f"{column('d')} * ({random.choice(['1.5', column('d')])} - {column('nud')})"
+    aggregates = [
+        "COUNT(*)", f"COUNT({column(COLUMNS)})", f"COUNT(DISTINCT {column(COLUMNS)})", f"SUM({column(NUMBERS)})", f"SUM({product})",
+        f"AVG({column('nd')})", f"MIN({column(COLUMNS)})", f"MAX({column(NUMBERS)})",
+    ]  # fmt: skip
+    outputs = [*random.sample(aggregates, 2), *keys]
+    text = f"SELECT {', '.join(outputs)} FROM {source} WHERE {condition(random, aliases)}"
+    text += f" GROUP BY {', '.join(keys)}" * bool(keys) + random.choice(
+        ["", "", " HAVING COUNT(*) > 1", f" HAVING SUM({column('d')}) < 7.5"]
+    )
+    return text + f" ORDER BY {random.choice(['', 'COUNT(*) DESC, '])}{', '.join(keys)} LIMIT {random.choice([3, 999])}" * bool(
+        keys
+    )
+
+
+def outcome(connection, text):
+    try:
+        return run(connection, text)
+    except pymysql.MySQLError as problem:
+        return problem.args[0]
+
+
+@pytest.mark.parametrize(("seed", "count"), [(1, 150), pytest.param(2, 3000, marks=pytest.mark.long)])
+def test_groups_equal_those_of_mariadb(client, mariadb_server, seed, count):
+    random, columns = Random(seed), ", ".join([f"{name} {kind}" for name, (kind, _) in COLUMNS.items()])
+    setup = [
+        f"CREATE TABLE p (id INT PRIMARY KEY, {columns})",
+        f"CREATE TABLE c (id INT, {columns}, KEY (id)) PARTITION BY KEY (id)",
+    ]
+    for table, ids in (("p", range(30)), ("c", random.choices(range(35), k=60))):
+        rows = [f"({id_}, {', '.join([value(random, name) for name in COLUMNS])})" for id_ in ids]
+        setup.append(f"INSERT INTO {table} VALUES {', '.join(rows)}")
+    with mariadb_server.database("aggregates"), mariadb_server.connect(database="aggregates") as oracle:
+        for each in (client, oracle):
+            run(each, *setup)
+        texts = [
+            text
+            for zone in ("+00:00", "+05:30")
+            for text in (f"SET time_zone = '{zone}'", *[query(random) for _ in range(count // 2)])
+        ]
+        results = [(text, outcome(client, text), outcome(oracle, text)) for text in texts]
+    different = [f"{text}\n{found}\n{expected}" for text, found, expected in results if found != expected]
+    assert not different, f"{len(different)} differ:\n" + "\n".join(different[:8])
+
+
+def test_only_the_groups_leave_the_shards(shards, client):
+    def rows_sent():
+        return sum([int(rows[0][1]) for rows in on_each(shards, "SHOW GLOBAL STATUS LIKE 'Rows_sent'")])
+
+    run(client, "CREATE TABLE t (id INT PRIMARY KEY, kind CHAR(1), price DECIMAL(9,2))")
+    run(client, "INSERT INTO t SELECT seq, seq % 2, 0.25 FROM seq_1_to_4000", "BEGIN", "DELETE FROM t WHERE id = 1")
+    before = rows_sent()
+    joined = "SELECT a.kind, SUM(b.price * 2) FROM t a JOIN t b ON a.id = b.id WHERE b.price < 1 GROUP BY a.kind"
+    assert run(client, joined) == [("0", 1000), ("1", 999.5)]
+    assert run(client, "SELECT COUNT(*), AVG(price) FROM t") == [(3999, 0.25)]
+    assert rows_sent() - before < 2000
