@@ -80,9 +80,9 @@ def test_script_when_everything_is_planned(node: Server, name: str) -> None:
         node.query("SET GLOBAL plan_all_statements = OFF")
 
 
-def check(node: Server, name: str, different: dict[tuple[str, int], str]) -> None:
+def check(node: Server, name: str, different: dict[tuple[str, int], str], shards: int = 1) -> None:
     recorded = {statement.line: statement.expected for statement in script.load(name).statements}
-    found = run.differences(node, script.load(name))
+    found = run.differences(node, script.load(name), shards=shards)
     unexpected = [
         each for each in found
         if not run.same(recorded[each.line], each.actual) and (name, each.line) not in different

@@ -1,0 +1,53 @@
+"""The golden scripts on a cluster of 2 and of 3 shards. Results match MariaDB's, except as listed here and for the simpler
+deployments."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.golden import test_query_node, test_shards
+from tests.harness import NotAvailable
+from tests.router.cluster import sharded_cluster
+
+_GAPS = "refused rows leave other gaps in AUTO_INCREMENT"
+_ROW_ORDER = "without ORDER BY, a write visits the rows shard by shard"
+_LOCKS_MORE = "FOR UPDATE with LIMIT locks that many rows on each shard"
+
+# (script, line) -> why
+DIFFERENT = {
+    ("ddl/alter_table", 64): "cardinalities are estimates",
+    ("programs/prices", 33): _ROW_ORDER,
+    **{("transactions/lock_tables", line): "DDL under LOCK TABLES is error 1235" for line in (41, 43)},
+    ("transactions/lock_tables", 138): "a query takes its snapshot before it waits for a table lock",
+    ("triggers/before_insert", 14): _GAPS,
+    ("triggers/on_duplicate", 28): _ROW_ORDER,
+    ("whole/together", 72): _LOCKS_MORE,
+    ("whole/together", 128): _GAPS,
+    **{("write/auto_increment", line): _GAPS for line in (99, 101)},
+    ("write/ignored_rows", 24): _GAPS,
+    **{("write/strict_mode", line): _GAPS for line in (220, 234, 244, 286)},
+}
+NOT_COMPARED = {
+    "partitions/moving": "moving a partition to or from another table is error 1235",
+    "programs/who_waits": _LOCKS_MORE,
+    **{
+        f"transactions/{name}": _LOCKS_MORE
+        for name in ("queue_batches", "queue_joins", "queue_parts", "skip_locked", "solid_queue")
+    },
+}
+
+
+@pytest.fixture(scope="module", params=[2, 3])
+def cluster(request):
+    try:
+        with sharded_cluster(request.param) as found:
+            yield found
+    except NotAvailable as reason:
+        pytest.skip(str(reason))
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("name", [name for name in test_query_node.NAMES if name not in NOT_COMPARED])
+def test_script(cluster, name):
+    known = test_query_node.DIFFERENT | test_query_node.DIFFERENT_WHEN_PLANNED | test_shards.DIFFERENT | DIFFERENT
+    test_query_node.check(cluster.node, name, known, len(cluster.shards))
