@@ -45,6 +45,8 @@ test-quick: .venv/.tests .venv/.sources ## run the unit tests and golden scripts
 
 test-long: .venv/.tests .venv/.compiled ## also run the long tests: compliance suites, crashes, fuzzing, other server releases
 	tools/system_packages.sh containers
+	tools/system_packages.sh browser
+	$(PIP) --editable '.[browser]'
 	PATH="$$PATH:$$(tools/deploy_tools.sh)" FAUNA_TEST_FORK=0 FAUNA_TEST_SERVERS="$$(tools/test_servers.sh)" $(PYTEST) $(ARGS)
 
 durations: .venv/.tests .venv/.compiled ## run the tests of `make test` and record how long they take
