@@ -75,7 +75,9 @@ def update(run: Run, plan: UpdatePlan, args: Args, step: WriteOnShards) -> Count
     def write(writer: Statements) -> None:
         writer.branch.lock()
         try:
-            writer.write(statement.sql, params, match=check(run, plan.match, args, plan.table.physical), inline=run.inline)
+            writer.write(
+                statement.sql, params, match=_awaited(run, writer, plan.match, args, plan.table.physical), inline=run.inline
+            )
         except UniqueViolation as problem:
             raise _duplicate(run, writer, plan, args, problem) from None
         except EngineError as problem:
@@ -87,6 +89,14 @@ def update(run: Run, plan: UpdatePlan, args: Args, step: WriteOnShards) -> Count
     if plan.auto >= 0 and context.changed and run.counts_ids(plan.table):
         run.autos.updated(plan.table, run.transaction, run.shards)
     return Counts(context.matched if run.found_rows else context.changed, context.matched, context.changed)
+
+
+def _awaited(run: Run, writer: Statements, match: ShardStatement, args: Args, table: str) -> MatchCheck:
+    """Return the check for a write's rows, once no other transaction has an uncommitted row with the key that it names."""
+    found = check(run, match, args, table)
+    if match.fixed:
+        writer.await_keys(match.fixed, found.params)
+    return found
 
 
 def _lock_missing(run: Run, plan: UpdatePlan | DeletePlan, args: Args, writer: Statements) -> None:
@@ -195,6 +205,8 @@ def _lock_found(run: Run, plan: RowwisePlan, args: Args, rows: RowBuffer) -> Non
             for shard in _shards_of_found(run, target.place, row):
                 keys.setdefault(shard, []).append((table, row[at]))
     if not keys:
+        for shard in range(run.shards) if plan.select.fixed else ():
+            _awaited(run, run.transaction.writer(shard), plan.select, args, table)
         named = _named_rows(run, plan, table, args)
         keys = dict.fromkeys(range(run.shards), named) if named else {}
     for shard in sorted(keys):
@@ -334,7 +346,7 @@ def delete(run: Run, plan: DeletePlan, args: Args, step: WriteOnShards) -> Count
     def write(writer: Statements) -> None:
         writer.branch.lock()
         try:
-            match = check(run, plan.match, args, plan.table.physical)
+            match = _awaited(run, writer, plan.match, args, plan.table.physical)
             written = writer.write(statement.sql, params, match=match, inline=run.inline)
         except EngineError as problem:
             raise run.explain(problem, plan.table, None, ()) from None

@@ -7,6 +7,7 @@ from typing import Final
 from fauna.ir.dialect import Dialect
 from fauna.ir.expressions import BoundSelect
 from fauna.ir.statements import Statement
+from fauna.plan.fixed_columns import fixed_columns
 from fauna.plan.parameters import Grouping, ShardStatement, parameters
 
 
@@ -21,9 +22,10 @@ class Compiler:
     def statement(self, statement: Statement) -> ShardStatement:
         """Compile a reusable statement whose parameters come from each run's arguments."""
         text, sources = self._dialect.statement(statement)
+        grouping = None
         if isinstance(statement, BoundSelect) and (statement.aggregate or statement.group_by):
-            return ShardStatement(text, parameters(sources), Grouping(statement, tuple(sources)))
-        return ShardStatement(text, parameters(sources))
+            grouping = Grouping(statement, tuple(sources))
+        return ShardStatement(text, parameters(sources), grouping, fixed_columns(statement, sources))
 
     def noting(self) -> RecordingCompiler:
         return RecordingCompiler(self._dialect)

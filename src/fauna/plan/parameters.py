@@ -13,6 +13,7 @@ import apsw
 from fauna.errors import SqlError, error
 from fauna.ir.expressions import DIRECT_MAX, BoundSelect, Const, ParamSource, SessionValue, Slot, Unchanged, ValueList
 from fauna.plan.context import current
+from fauna.shard.shard import FixedColumns
 from fauna.sqltypes import Stored
 
 # Any: a stored value, or an object that only our SQL functions understand.
@@ -174,6 +175,7 @@ class ShardStatement:
     sql: str
     params: Parameters
     grouping: Grouping | None = None
+    fixed: tuple[FixedColumns, ...] = ()
 
 
 def gathered(values: Sequence[Any]) -> Any:

@@ -31,7 +31,7 @@ from fauna.rowstore.violations import engine_error
 from fauna.shard.engine_errors import CheckViolation, EngineError, NoSuchObject, RaisedByTrigger
 from fauna.shard.interrupt import Watch
 from fauna.shard.memory_rows import MemoryRows
-from fauna.shard.shard import LATEST, Into, Isolation, MatchCheck, Params, Rows, TableAccess, Written
+from fauna.shard.shard import LATEST, FixedColumns, Into, Isolation, MatchCheck, Params, Rows, TableAccess, Written
 from fauna.shard.sqlite.connection import Mode
 from fauna.shard.sqlite.errors import translate
 from fauna.sqltypes import MustMove, Row, Stored
@@ -448,6 +448,9 @@ class RemoteStatements:
 
     def claim(self, keys: Sequence[tuple[Hashable, ...]]) -> None:
         """Do nothing: MariaDB has locked the rows, and the gaps of missing ones, as they were read."""
+
+    def await_keys(self, fixed: Sequence[FixedColumns], params: Params, *, shared: bool = False) -> None:
+        """Do nothing: MariaDB's locking reads wait for uncommitted rows."""
 
     def has_written_to(self, tables: Collection[str]) -> bool:
         return True

@@ -18,7 +18,7 @@ from fauna.plan.writing import ChangePlan, DeletePlan, InsertPlan, RowwiseUpdate
 from fauna.result.packets import PacketForms, Packets, PacketSource
 from fauna.session import system_time
 from fauna.shard.keyed_change import KeyedChange
-from fauna.shard.shard import Counted, Isolation, Params, Rows, Statements, TableAccess, Transaction
+from fauna.shard.shard import Counted, FixedColumns, Isolation, Params, Rows, Statements, TableAccess, Transaction
 from fauna.sqltypes import MustMove, Stored, Ticket
 
 if TYPE_CHECKING:
@@ -140,7 +140,10 @@ class EmbeddedShards:
             transaction.lock()
             session.must_be_current()
 
+            fixed = {each.gather.statement.sql: each.gather.statement.fixed for each in step.gathers}
+
             def read(shard: int, sql: str, params: Params) -> Rows:
+                _await_keys(transaction.writer(shard), fixed.get(sql, ()), params, locking)
                 return transaction.writer(shard).lock_query(sql, params, reads, match=match, inline=False, shared=shared)
 
             return _rows(session, step, args, read, locking=True)
@@ -148,6 +151,7 @@ class EmbeddedShards:
         if session.storage.gate is not None:
             transaction.writer(step.shard).branch.lock()
             session.must_be_current()
+        _await_keys(transaction.writer(step.shard), statement.fixed, params, locking)
         rows = transaction.writer(step.shard).lock_query(statement.sql, params, reads, match=match, inline=inline, shared=shared)
         return _kept(session, session.statement.past_states, rows)
 
@@ -201,6 +205,14 @@ def _reads_past(session: State) -> scatter_gather.Read:
     """Return a reader outside any transaction, because a transaction's connections may see outdated history."""
     shards, watch = session.storage.shards, session.watch
     return lambda n, sql, params: shards[n].autocommit_query(sql, params, inline=False, watch=watch)
+
+
+def _await_keys(writer: Statements, fixed: Sequence[FixedColumns], params: Params, locking: Locking) -> None:
+    """Wait for uncommitted rows that a locking read names by a unique key of a table that it locks."""
+    match = locking.match
+    if fixed and match is not None and not match.skips_locked:
+        tables = [each.table for each in (match, *match.also)]
+        writer.await_keys([each for each in fixed if each.table in tables], params, shared=locking.shared)
 
 
 def _kept(session: State, states: Sequence[tuple[int, int]], rows: Rows) -> Rows:

@@ -73,6 +73,14 @@ LATEST: Final = MatchCheck("", (), "", looks=True)
 
 
 @dataclass(frozen=True, slots=True)
+class FixedColumns:
+    """The columns of a table that a condition equates with parameters, each with its parameter's position."""
+
+    table: str
+    params: dict[str, int]
+
+
+@dataclass(frozen=True, slots=True)
 class Into:
     """The target of an INSERT of one row of parameters: the table, and the column of each parameter."""
 
@@ -365,6 +373,10 @@ class Statements(Protocol):
 
     def claim(self, keys: Sequence[tuple[Hashable, ...]]) -> None:
         """Lock values of unique keys, whether a row has them or not.  A key: (table, index, values …) or (table, rowid)."""
+        ...
+
+    def await_keys(self, fixed: Sequence[FixedColumns], params: Params, *, shared: bool = False) -> None:
+        """Wait for transactions that have written these values of unique keys, because no query finds their rows yet."""
         ...
 
     def finds(self, keys: Sequence[tuple[Hashable, ...]], sql: str, params: Params, *, inline: bool) -> bool:

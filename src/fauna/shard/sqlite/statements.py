@@ -24,7 +24,7 @@ from fauna.shard.interrupt import Watch
 from fauna.shard.keyed_change import CHANGED, LEFT, MATCHED, MISSED, KeyedChange
 from fauna.shard.memory_rows import MemoryRows
 from fauna.shard.row_locks import Key, RowTicket
-from fauna.shard.shard import Into, Isolation, MatchCheck, Params, TableAccess, Written
+from fauna.shard.shard import FixedColumns, Into, Isolation, MatchCheck, Params, TableAccess, Written
 from fauna.shard.sqlite.branch import SqliteBranch
 from fauna.shard.sqlite.bulk_insert import MORE, BulkInserter, bulk_inserter
 from fauna.shard.sqlite.compile.conditions import free
@@ -196,6 +196,18 @@ class SqliteStatements:
         blocked = held.locks.blocked(held.owner, named, shared=shared) if named and held.locks else None
         if blocked is not None:
             self.branch.give_way(blocked, shared=shared)
+
+    def await_keys(self, fixed: Sequence[FixedColumns], params: Params, *, shared: bool = False) -> None:
+        branch = self.branch
+        branch.lock()
+        locks, owner = branch.rows.locks, branch.rows.owner
+        for each in fixed if locks else ():
+            if locks.held_by_others(owner, (each.table,)) is not None:
+                keys = branch.work.writer.shapes.keys_among(each.table, {name: params[at] for name, at in each.params.items()})
+                blocked = locks.blocked(owner, keys, shared=True)
+                if blocked is not None:
+                    branch.work.begin_statement()
+                    branch.give_way(blocked, shared=shared)
 
     def _lock_matching(self, match: MatchCheck, *, shared: bool, inline: bool) -> None:
         """Lock the rows that match at the latest state; a row that others have changed since the snapshot is a conflict."""

@@ -143,6 +143,11 @@ class TableMetadataCache:
         rows = self._rows(table, rowid, shape)
         return self._values(table, shape.keys, rows[0]) if rows else []
 
+    def keys_among(self, table: str, values: dict[str, Stored]) -> list[tuple[Any, ...]]:
+        """Return the values of the unique keys whose columns are all in `values`."""
+        shape = self.of(table)
+        return self._values(table, shape.keys or (), [values.get(name) for name in shape.columns])
+
     def _values(self, table: str, keys: Sequence[UniqueKey], row: Sequence[Stored]) -> list[tuple[Any, ...]]:
         values = []
         for key in keys:
