@@ -55,6 +55,34 @@ class _ZstdFile(io.RawIOBase):
         return size
 
 
+class _StreamsFile(io.RawIOBase):
+    """A reader of concatenated bzip2 or xz streams. Python's own readers take a damaged later stream for the end of the file."""
+
+    def __init__(self, file: IO[bytes], decompressor: Callable[[], bz2.BZ2Decompressor | lzma.LZMADecompressor]) -> None:
+        self._file = file
+        self._decompressor = decompressor
+        self._stream = decompressor()
+
+    def readable(self) -> bool:
+        return True
+
+    def readinto(self, buffer: Any) -> int:
+        data = b""
+        while not data:
+            packed = b""
+            if self._stream.eof:
+                packed = self._stream.unused_data
+                while not (packed := packed.lstrip(b"\0")):  # padding
+                    if not (packed := self._file.read(HEAD_BYTES)):
+                        return 0
+                self._stream = self._decompressor()
+            elif self._stream.needs_input and not (packed := self._file.read(HEAD_BYTES)):
+                raise EOFError("the compressed data is truncated")
+            data = self._stream.decompress(packed, len(buffer))
+        buffer[: len(data)] = data
+        return len(data)
+
+
 class _UnownedReader(io.RawIOBase):
     """A reader that returns data from `file` as soon as any is available, and does not close it."""
 
@@ -97,8 +125,8 @@ def _zip_member(file: IO[bytes]) -> IO[bytes]:
 
 _FORMS: Final[dict[bytes, Callable[[IO[bytes]], Any]]] = {
     b"\x1f\x8b": lambda file: gzip.open(file, "rb"),
-    b"BZh": lambda file: bz2.open(file, "rb"),
-    b"\xfd7zXZ\0": lambda file: lzma.open(file, "rb"),
+    b"BZh": lambda file: _StreamsFile(file, bz2.BZ2Decompressor),
+    b"\xfd7zXZ\0": lambda file: _StreamsFile(file, lzma.LZMADecompressor),
     b"\x28\xb5\x2f\xfd": _ZstdFile,
     _ZIP: _zip_member,
 }  # fmt: skip
