@@ -28,7 +28,8 @@ class EngineSettings:
                       a larger transaction keeps the write lock to its end
     write_set_rows_per_locked   extra rows for each row read FOR UPDATE, up to `images_max`, since a batch of jobs is
                       marked, copied and removed. All of it is replayed whenever others have written
-    worker_rows_min   the lowest such limit after SKIP LOCKED, so that other workers need not wait
+    worker_rows_min   the lowest such limit after SKIP LOCKED, so that other workers need not wait; also the limit
+                      for a series of statements that each stay within `write_set_rows_max`
     hidden_rowid      the name of the invisible rowid column
     chain             whether commits are sealed in blocks
     unsealed          tables whose changes are in no block

@@ -42,7 +42,7 @@ class PendingWrites:
 
     __slots__ = (
         "_every_row", "_grace_ends_s", "_pausable", "_queue", "_repeated_s", "_settings", "writer", "base", "before_unlock",
-        "changes", "locked", "offered", "rows_max", "savepoints",
+        "changes", "locked", "offered", "rows_max", "savepoints", "_bytes", "_counted",
     )  # fmt: skip
 
     def __init__(self, writer: Writer, queue: WriteQueue, settings: EngineSettings, *, pausable: bool, two_phase: bool) -> None:
@@ -61,10 +61,12 @@ class PendingWrites:
         self.rows_max = settings.write_set_rows_max
         self._repeated_s = 0.0  # start time of a batch replay, until that statement ends
         self._grace_ends_s = 0.0
+        self._counted = 0  # the changes of the client's earlier statements
+        self._bytes = 0  # of the values that its statements have written
 
     def begin(self) -> None:
         """Begin the engine transaction and replay the write set. Requires the write lock."""
-        if self.rows_max > self._settings.write_set_rows_max and len(self.changes) > _GRACE_FROM_ROWS:
+        if len(self.changes) > (_GRACE_FROM_ROWS if self.has_room_for_many else max(self.rows_max, _GRACE_FROM_ROWS)):
             self._repeated_s = time.monotonic()
         self.savepoints.begin(self.changes, images=self._pausable or self._every_row, every_row=self._every_row)
         self.changes = []
@@ -156,23 +158,25 @@ class PendingWrites:
         return self.changes
 
     def can_be_repeated(self) -> bool:
-        """Return whether the write set is complete and small enough to replay."""
-        writer, settings = self.writer, self._settings
-        if (
-            writer.change_capture.whole
-            or not writer.change_capture.complete
-            or len(writer.change_capture.changes) > self.rows_max
-        ):
+        """Return whether the write set is complete and small enough to replay. Call this once, at the end of a statement."""
+        captured, settings = self.writer.change_capture, self._settings
+        count, batch_bytes_max = len(captured.changes), settings.write_set_bytes_max * _BATCH_BYTES_TIMES
+        if captured.whole or not captured.complete:
             return False
-        bytes_max = settings.write_set_bytes_max * (_BATCH_BYTES_TIMES if self.has_room_for_many else 1)
-        return size_of(writer.change_capture.changes[self.base :]) <= bytes_max
+        start, self._counted = min(self._counted, self.base), count
+        if count > self.rows_max:  # a series of small statements may grow as large as a worker's batch
+            if count > settings.worker_rows_min or count - start > settings.write_set_rows_max or self._bytes > batch_bytes_max:
+                return False
+        added_bytes = size_of(captured.changes[start:])
+        self._bytes += added_bytes
+        return added_bytes <= (batch_bytes_max if self.has_room_for_many else settings.write_set_bytes_max)
 
     # -- deferred row writes
 
     def add(self, change: Change) -> None:
         """Append a frozen change, which the engine applies with the next statement or the commit."""
         self.changes.append(change)
-        self.savepoints.kept = self.base = len(self.changes)
+        self.savepoints.kept = self._counted = self.base = len(self.changes)
 
     def take_back_latest(self) -> None:
         """Remove the change that was added last."""
