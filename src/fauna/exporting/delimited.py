@@ -6,7 +6,7 @@ NULL is an empty cell, and an empty string is "".  Bytes that are not text are w
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
@@ -19,6 +19,7 @@ FORMULA: Final = re.compile(rf"'*(?:{_UNSEEN}*[=+\-@＝＋－＠]|[\t\r\n\x00])"
 _INNER_FORMULA: Final = r"[;,\t][^\w;,\t]*[=+\-@＝＋－＠]"
 """A formula after a character that a spreadsheet in another locale takes for the delimiter."""
 _MOMENTS: Final = frozenset({"date", "datetime", "timestamp", "time"})
+_IN_NUMBERS_AND_DATES: Final = frozenset("0123456789+-.:e ")
 _HEX: Final = re.compile(r"0x(?:[0-9A-Fa-f]{2})*")
 
 
@@ -53,11 +54,9 @@ def _cell(text: str, form: Form, special: re.Pattern[str]) -> str:
 
 
 def _writer(column: Column, form: Form, special: re.Pattern[str]) -> Any:
-    if column.is_number:
-        return column.float_text if column.data_type == "float" else str
-
-    if column.data_type in _MOMENTS:
-        return str
+    if column.is_number or column.data_type in _MOMENTS:
+        plain: Callable[[str], str] = column.float_text if column.data_type == "float" else str
+        return (lambda value: f'"{plain(value)}"') if form.delimiter in _IN_NUMBERS_AND_DATES else plain
 
     def write(value: str | bytes) -> str:
         return _cell(text_of(value, binary=column.is_binary), form, special)

@@ -18,6 +18,7 @@ from fauna.link.exceptions import InterfaceError
 
 SCHEMA: Final = "schema.sql"
 STEP_ROWS: Final = 10_000
+_WARNINGS_SHOWN: Final = 5
 _FLOAT: Final = 4
 _BIT: Final = 16
 _SCALE_MAX: Final = 30  # a greater one means that none is declared
@@ -50,6 +51,7 @@ class Form:
 
 def write_query_result(source: Snapshot, sql: str, path: Path | None, form: Form, told: Told) -> list[str]:
     """Write the rows of a SELECT; return what the file does not keep."""
+    zone = _unused_time_zone(source)
     answer = source.link.run(sql, stream=True, as_text=True)
     if answer.shape is None:
         raise InterfaceError(0, "this statement returns no result set to export")
@@ -67,11 +69,26 @@ def write_query_result(source: Snapshot, sql: str, path: Path | None, form: Form
         left_out = rounded + renamed + _write(form, path, columns, rows, "query", told)
     finally:
         answer.close()
+    left_out += _warnings(source) + zone  # a streamed result from a server has no warning count
     doubt = (
         "the values of this BIT column may be wrong if it is an expression, because the server sends those as digits; "
         "add + 0 to get exact values"
     )
     return left_out + [f"{columns[place].name}: {doubt}" for place in sorted(doubtful) if not source.is_faunadb]
+
+
+def _warnings(source: Snapshot) -> list[str]:
+    """Return the first warnings of the last statement, such as the one for a truncated GROUP_CONCAT."""
+    rows = source.link.run(f"SHOW WARNINGS LIMIT {_WARNINGS_SHOWN}").rows
+    return [f"possibly part of a value, because the query raised warning {code}: {message}" for _, code, message in rows]
+
+
+def _unused_time_zone(source: Snapshot) -> list[str]:
+    """Return a note if other clients would run the query in another time zone, and so might get other rows."""
+    (zone,) = source.strings("SELECT IF(@@global.time_zone = 'SYSTEM', @@system_time_zone, @@global.time_zone)")
+    if zone in ("UTC", "Etc/UTC", "+00:00"):
+        return []
+    return [f"the server's time zone {zone}; the query compares and writes TIMESTAMP values and NOW() in UTC"]
 
 
 def _make_names_unique(columns: list[Column]) -> list[str]:

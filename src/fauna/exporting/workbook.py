@@ -134,7 +134,8 @@ def _cells(table: str, columns: Sequence[Column], letters: list[str], number: in
 def _typed(column: Column, text: str) -> str | None:
     """Return a cell's attributes and content if a spreadsheet holds the value exactly as a number."""
     if column.is_number:
-        exact = column.is_floating or len(text.replace(".", "").strip("-0")) <= _DIGITS and abs(float(text)) < 10**_DIGITS
+        digits = len(text.lower().partition("e")[0].replace(".", "").strip("-0"))
+        exact = digits <= _DIGITS and (column.is_floating or abs(float(text)) < 10**_DIGITS)
         return f"><v>{text}</v>" if exact else None
     if column.data_type == "time" and (clock := _CLOCK.fullmatch(text)):
         span = timedelta(hours=int(clock[1]), minutes=int(clock[2]), seconds=int(clock[3]))
