@@ -17,12 +17,29 @@ def test_query_results(tmp_path: Path, capfd: pytest.CaptureFixture[str]) -> Non
         return out, err
 
     with database.connect(path=tmp_path, database="r") as db:
+        db.execute("SET GLOBAL time_zone = '+00:00'")
         db.execute("CREATE TABLE t (a BIT(1), b BIT(8), c BIT(64))")
         db.execute("INSERT INTO t VALUES (1, 53, 18446744073709551615), (0, 49, NULL)")
         assert export("SELECT * FROM t", "csv") == ("a,b,c\r\n1,53,18446744073709551615\r\n0,49,\r\n", "")
         assert export("SELECT MAX(b) b FROM t", "jsonl") == ('{"b": 53}\n', "")
         out, err = export("SELECT 1 id, 2 id, 3 id_2", "jsonl")
         assert out == '{"id": 1, "id_3": 2, "id_2": 3}\n' and "written as id_3" in err
+        db.execute("SET GLOBAL group_concat_max_len = 5")
+        assert "warning 1260" in export("SELECT GROUP_CONCAT(c + 0) FROM t", "csv")[1]
+        db.execute("SET GLOBAL time_zone = '+05:30'")
+        assert "time zone +05:30" in export("SELECT NOW()", "csv")[1]
+
+
+@pytest.mark.parametrize(("name", "delimiter"), [("t.xlsx", ""), ("t.csv", " "), ("t.csv", ":"), ("t.csv", ".")])
+def test_numbers_and_dates_come_back(name: str, delimiter: str, tmp_path: Path) -> None:
+    options = ["--path", str(tmp_path / "data"), "-D", "r", *(["--delimiter", delimiter] if delimiter else [])]
+    with database.connect(path=tmp_path / "data", database="r") as db:
+        db.execute("CREATE TABLE s (d DOUBLE, f FLOAT, at DATETIME)")
+        db.execute("CREATE TABLE t LIKE s")
+        db.execute("INSERT INTO s VALUES (1000000000000002, 3.4028234e38, NOW()), (0.1e0 + 0.2e0, -1.5, NOW())")
+        assert main(["export", "s", "-o", str(tmp_path / name), *options]) == 0
+        assert main(["import", str(tmp_path / name), *options]) == 0
+        assert len(list(db.query("SELECT 1 FROM s NATURAL JOIN t"))) == 2
 
 
 def test_definitions_that_sqlite_does_not_get(tmp_path: Path, capfd: pytest.CaptureFixture[str]) -> None:

@@ -21,6 +21,7 @@ SKIP: Final = "skip"
 """The --type value that leaves a column out."""
 NOW: Final = "the current time"
 NEXT_NUMBER: Final = "the next AUTO_INCREMENT value"
+NOT_DEFAULT: Final = "NULL, not the column's default, even if the JSON member is absent"
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,6 +33,14 @@ class ExistingColumn:
     required: bool = False
     computed: bool = False
     counted: bool = False
+    has_default: bool = False
+
+    @property
+    def for_null(self) -> str:
+        """Return what the server silently stores instead of NULL, or ""."""
+        if self.required and self.sql_type.lower().startswith("timestamp"):
+            return NOW
+        return NEXT_NUMBER if self.counted else ""
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,7 +54,7 @@ class ColumnPlan:
     written   False if the column is skipped or generated
     slips     cells that do not fit the inferred type, each with the reason
     rounds    the user chose the type, so rounded values are reported instead of refused
-    for_null  what the server silently stores instead of NULL: `NOW` or `NEXT_NUMBER`, if anything
+    for_null  what an empty cell gets, if the user must be told: `NOW`, `NEXT_NUMBER` or `NOT_DEFAULT`
     """
 
     name: str
@@ -94,6 +103,14 @@ def with_given_type(column: Column, sql_type: str, given: Conventions, *, formul
     return replace(_of_type(column, sql_type, given, formulas, told=True), rounds=True)
 
 
+def as_created(plan: ColumnPlan, column: Column, created: ExistingColumn, given: Conventions, *, formulas: bool) -> ColumnPlan:
+    """Adapt a plan to the column that the server created, which resolves synonyms such as INT8 and implied attributes."""
+    if plan.rounds:
+        resolved = _of_type(column, created.sql_type, given, formulas, told=True)
+        plan = replace(plan, literal=resolved.literal, notes=tuple(dict.fromkeys((*plan.notes, *resolved.notes))))
+    return replace(plan, for_null=created.for_null)
+
+
 def _type_for(word: str, column: Column, given: Conventions) -> str:
     if word == "number":
         measured = column.kinds["number"].count or column.code.count
@@ -118,10 +135,8 @@ def into(column: Column, known: ExistingColumn, given: Conventions, *, formulas:
     elif kind == "date" and not told:
         inference.check_zones(column, f"correct them, or read those without a zone as UTC with --type '{column.name}=date'")
     nothing = "''" if known.required and kind in ("text", "binary") else "NULL"
-    stamped = known.required and known.sql_type.lower().startswith("timestamp")
-    for_null = NOW if stamped else NEXT_NUMBER if known.counted else ""
     found = _of_type(column, known.sql_type, given, formulas, told=told)
-    return replace(found, name=known.name, nothing=nothing, for_null=for_null)
+    return replace(found, name=known.name, nothing=nothing, for_null=known.for_null)
 
 
 def without(column: Column) -> ColumnPlan:
@@ -136,8 +151,21 @@ def places(names: Sequence[str], known: Sequence[ExistingColumn]) -> dict[str, E
     return {name: each for name, each in found.items() if each is not None}
 
 
+def inexact_matches(matched: dict[str, ExistingColumn]) -> list[str]:
+    """Return a note for each match that ignores a symbol, which may be a unit: `price €` and `price $`."""
+    return [
+        f"the file's column {name!r} is imported into {each.name!r}"
+        for name, each in matched.items()
+        if _without_spaces(name) != _without_spaces(each.name)
+    ]
+
+
+def _without_spaces(name: str) -> str:
+    return re.sub(r"[\s_-]+", "", unicodedata.normalize("NFKC", name)).casefold()
+
+
 def _key(name: str) -> str:
-    return re.sub(r"[\W_]+", "", unicodedata.normalize("NFKC", name)).casefold()
+    return "".join(char for char in _without_spaces(name) if unicodedata.category(char)[0] in "LMN")
 
 
 def _of_type(column: Column, sql_type: str, given: Conventions, formulas: bool, *, told: bool = False) -> ColumnPlan:
@@ -171,6 +199,8 @@ def _number_notes(column: Column, mark: str) -> Iterator[str]:
         if seen is not None and seen.count:
             with contextlib.suppress(ValueError):  # such a value is refused with its row
                 yield f"{seen.value!r} is {numbers.number(seen.value, mark)} (line {seen.line})"
+    if column.shortened.count:
+        yield f"a spreadsheet may have shortened long numbers; their missing digits are stored as zeros ({column.shortened})"
     if column.code.count:
         yield f"leading zeros are removed from the numbers ({column.code})"
 
@@ -179,6 +209,8 @@ def _date_notes(column: Column, order: str, given: Conventions) -> Iterator[str]
     if len(column.notations) > 1:
         examples = "; ".join(str(notation.seen) for notation in column.notations.values())
         yield f"dates in several formats are all read as {dates.ORDERS[order]} ({examples})"
+    elif (dotted := column.notations.get(".")) and not dotted.day_first and given.order_for(column) is None:
+        yield f"dates with dots are read as {dates.ORDERS[order]} ({dotted.seen}); --dates chooses another order"
     if column.zoned.count:
         yield f"times are converted from their time zones to UTC ({column.zoned})"
     if column.short_years.count:

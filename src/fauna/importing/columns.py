@@ -32,6 +32,8 @@ _LEADING_ZERO: Final = re.compile(r"[-+]?(0[0-9]+)(?:[.,]([0-9]+))?")
 _ADDRESS: Final = re.compile(r"[0-9]{1,3}(?:\.[0-9]{1,3}){3}")
 # Numbers by their form, but more often phone numbers, IP addresses or identifiers: 555.123.456, 10.100.100.200, 12E3.
 _LIKE_CODE: Final = re.compile(r"[0-9]{3}(?:\.[0-9]{3}){2,}|[0-9]+(?:\.(?:[01][0-9]{2}|2[0-5][0-9])){3}|[0-9]+[Ee][0-9]+")
+# Excel writes a whole number of 12 or more digits to CSV with only the first six.
+_SHORTENED: Final = re.compile(r"[1-9][.,][0-9]{1,5}E\+(?:1[1-9]|2[0-9])")
 _ISO_DATE: Final = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2}(?:[T ][0-9]{2}:[0-9:.]+(?:Z|[+-][0-9:]+)?)?")
 
 
@@ -70,10 +72,12 @@ class Conventions:
 class Notation:
     """The dates of a column that use the same separator.
 
-    orders  the field orders in which all of these dates are valid
+    orders     the field orders in which all of these dates are valid
+    day_first  some date begins with a number that cannot be a month
     """
 
     orders: frozenset[str] = frozenset(dates.ORDERS)
+    day_first: bool = False
     seen: Occurrences = field(default_factory=Occurrences)
 
 
@@ -112,6 +116,7 @@ class Column:
     like_code: bool = True  # all of them match `_LIKE_CODE`
     spellings: dict[str, str] = field(default_factory=dict)  # of fractions, by their digits without trailing zeros
     serial: str = ""  # the first one that may be a spreadsheet's day
+    shortened: Occurrences = field(default_factory=Occurrences)  # 1.23457E+15
     respelled: Occurrences = field(default_factory=Occurrences)  # 1.10 beside 1.1
 
     # Dates and times.
@@ -189,6 +194,8 @@ class Column:
     def _number(self, line: int, value: str, form: str) -> Occurrences:
         self.like_code = self.like_code and _LIKE_CODE.fullmatch(value) is not None
         self.signed = self.signed or value[0] == "-"
+        if "E" in value and _SHORTENED.fullmatch(value):
+            self.shortened.add(line, value)
         if form not in self.marks:
             self.marks[form] = Occurrences()
         self.marks[form].add(line, value)
@@ -262,6 +269,7 @@ class Column:
         if moment.mark:
             notation = self.notations.setdefault(moment.mark, Notation())
             notation.orders &= frozenset(moment.orders)
+            notation.day_first = notation.day_first or moment.proves_day_first
             notation.seen.add(line, value)
         if len(moment.orders) > 1:
             self.open_dates.add(line, value)

@@ -26,6 +26,7 @@ _DURATION: Final = re.compile(
     r"(?:(?P<minus>-)(?=.*:.*:))?(?P<hour>[0-9]{1,3}):(?P<minute>[0-5][0-9])"
     r"(?::(?P<second>[0-5][0-9])(?:[.,](?P<fraction>[0-9]+))?)?"
 )
+_OFFSET_MAX: Final = timedelta(hours=14)
 HOURS_MAX: Final = 838  # of a TIME column
 FIRST_YEAR: Final = 1970
 """The default start of the hundred years in which two-digit years fall, as in MySQL."""
@@ -58,6 +59,11 @@ class ParsedDate:
         self.short_year = len(match["c"] or match["year"] or "") == 2
         self.orders = tuple(order for order in self._possible() if self._date(order, FIRST_YEAR) is not None)
 
+    @property
+    def proves_day_first(self) -> bool:
+        """Return whether the first of three numbers cannot be the month."""
+        return bool(self.mark) and int(self._match["a"]) > 12
+
     def _possible(self) -> tuple[str, ...]:
         if self._match["a"] is None:
             return ("",)
@@ -74,6 +80,8 @@ class ParsedDate:
             name = found["name"] or found["name2"]
             month = _month(name) if name else int(found["m"] or found["m3"])
             day = int(found["d"] or found["day"] or found["day2"] or found["d3"])
+            if order == "ymd" and self.short_year and len(found["day"]) == 2:  # 24-Jan-31
+                year, day = found["day"], int(year)
         try:
             return date(_full_year(year, first_year), month, day)
         except ValueError:
@@ -81,7 +89,7 @@ class ParsedDate:
 
     def literal(self, order: str, first_year: int = FIRST_YEAR) -> str:
         """Return the value in SQL format, converted to UTC if it has an offset; raise ValueError if it is invalid in `order`."""
-        day = self._date(order if self._match["a"] is not None else "", first_year)
+        day = self._date(order, first_year)
         if day is None:
             raise ValueError(self._match[0])
         if not self.has_time:
@@ -131,6 +139,8 @@ def _zone(text: str) -> timezone:
         return UTC
     digits = text[1:].replace(":", "").ljust(4, "0")
     away = timedelta(hours=int(digits[:2]), minutes=int(digits[2:]))
+    if int(digits[2:]) > 59 or away > _OFFSET_MAX:  # such as the range of hours 14:00-16:00
+        raise ValueError(text)
     return timezone(-away if text[0] == "-" else away)
 
 

@@ -110,6 +110,11 @@ class Records:
             self.left_out.append(
                 f"the members other than {self.path}: {', '.join(others[:10])}; --rows . imports the whole object"
             )
+        self.left_out += [
+            f"all but the last value of the duplicate member {each.repeated!r}"
+            for each in (document, *members.values())
+            if isinstance(each, _Object)
+        ]
         return self._rows_in(members[self.path])
 
     def _only_table(self, document: dict[str, Any], members: dict[str, Any]) -> str | None:

@@ -38,7 +38,9 @@ _GEOMETRIES: Final = frozenset(
     "geometry point linestring polygon multipoint multilinestring multipolygon geometrycollection geomcollection".split()
 )
 _FLOAT_BITS: Final = 24
-_FLOAT_MAX: Final = 3.4028235e38
+_FLOAT_MAX: Final = 3.4028234663852886e38
+_FLOAT_MAX_PRINTED: Final = 3.4028235e38  # the shortest spelling, which servers refuse as out of range
+_MEMBER: Final = re.compile(r"'((?:[^']|'')*)'")
 
 
 class Inexact(ValueError):
@@ -90,10 +92,26 @@ def for_texts(sql_type: str, *, formulas: bool, decodes: bool) -> Literal:
     if word in _TEXT_BYTES:
         return partial(_spaces_fit, text, _TEXT_BYTES[word])
     if word in ("enum", "set"):
-        return partial(_member, text, sql_type)
+        members = frozenset(each.replace("''", "'").lower() for each in _MEMBER.findall(sql_type))
+        return partial(_member, text, members, word == "set", "?" not in sql_type and "\\" not in sql_type)
     if word in ("char", "varchar"):
         return partial(_spaces_kept, text, size if word == "varchar" else 0)
     return partial(_json, text, decodes) if word == "json" else text
+
+
+def is_rounded(value: str, sql_type: str) -> bool:
+    """Return whether an exact numeric, date or time column would round or cut a value in SQL's notation."""
+    kind = family(sql_type)
+    try:
+        if kind == "number" and _parts(sql_type)[0] != "double":
+            for_numbers(sql_type, ".")(value)
+        elif kind == "date":
+            for_dates(sql_type, "ymd", dates.FIRST_YEAR, dates.SERIAL_ZERO)(value)
+        elif kind == "time":
+            for_times(sql_type)(value)
+    except ValueError as problem:
+        return isinstance(problem, Inexact)
+    return False
 
 
 def _is_missing(value: str) -> bool:
@@ -134,8 +152,9 @@ def _double(literal: str) -> str:
 
 def _float(literal: str) -> str:
     stored = float(literal)
-    if abs(stored) > _FLOAT_MAX:
+    if abs(stored) > _FLOAT_MAX_PRINTED:
         raise ValueError(literal)
+    stored = max(-_FLOAT_MAX, min(stored, _FLOAT_MAX))
     if not numbers.converts_back(literal, struct.unpack("f", struct.pack("f", stored))[0]):
         raise Inexact(numbers.double_literal(stored))
     return numbers.double_literal(stored)
@@ -199,11 +218,16 @@ def _spaces_fit(text: Literal, size: int, value: str) -> str:
     return text(value)
 
 
-def _member(text: Literal, sql_type: str, value: str) -> str:
-    """Refuse digits that are not a member of the ENUM or SET, because the server would read them as a position."""
-    if value.isdigit() and f"'{value}'" not in sql_type:
+def _member(text: Literal, members: frozenset[str], is_set: bool, exact: bool, value: str) -> str:
+    """Refuse a value that the server would store as another member: digits by position, or a word with other accents.
+
+    exact  `members` is reliable; the server lists some characters as escapes or question marks
+    """
+    literal = text(value)
+    stored = literal[1:-1].replace("''", "'").lower().rstrip(" ")
+    if stored and (exact or stored.isdigit()) and not members.issuperset(stored.split(",") if is_set else [stored]):
         raise ValueError(value)
-    return text(value)
+    return literal
 
 
 def _json(text: Literal, decodes: bool, value: str) -> str:

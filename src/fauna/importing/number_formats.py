@@ -56,7 +56,9 @@ def unit_of(number_format: str) -> Unit:
         if currency := _CURRENCY.fullmatch(token):
             symbol += currency[1]
             locale = "" if _ONE_CURRENCY.fullmatch(currency[1]) else currency[2] or ""
-        elif token[0] == '"' or token[0] not in "[_*" and _CURRENCY_SIGN.search(token):
+        elif (
+            token[0] == '"' or token[0] == "\\" and token[-1].isalpha() or token[0] not in "[_*" and _CURRENCY_SIGN.search(token)
+        ):
             symbol += _literal(token)
     if re.fullmatch(r"[0-9A-Fa-f]+", locale):
         locale = locale[-_LOCALE_DIGITS:].lstrip("0").upper()

@@ -59,6 +59,13 @@ def _has_several_arguments(mask: str, start: int) -> bool:
     return False
 
 
+def conflict_clauses(sql: str) -> list[str]:
+    """Return the ON CONFLICT clauses of a table's definition, except ABORT, which is also MySQL's behaviour."""
+    words = [token[0].upper() for token, _ in _tokens(sql) if token[0][:2] not in ("--", "/*")]
+    triples = zip(words, words[1:], words[2:], strict=False)
+    return sorted({" ".join(each) for each in triples if each[:2] == ("ON", "CONFLICT") and each[2] != "ABORT"})
+
+
 def computes(sql: str) -> bool:
     """Check whether a query has operators or functions, which convert between types by other rules in MySQL."""
     words = [token[0].lower() for token, _ in _tokens(sql)]

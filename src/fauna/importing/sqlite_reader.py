@@ -147,7 +147,7 @@ class SqliteFile:
         return self._with_dates(facts, table, column) if texts and texts == facts.count and is_temporal(declared) else facts
 
     def _with_dates(self, facts: ColumnStatistics, table: str, column: str) -> ColumnStatistics:
-        moments = days = clocks = zoned = 0
+        moments = days = clocks = zoned = digits = 0
         fractions = False
         for (value,) in self.rows(table, [column]):
             if value is None:
@@ -156,6 +156,8 @@ class SqliteFile:
             found = dates.moment(value) if _ISO_DAY.match(value) else None
             if found is not None and found.digits <= SECOND_DIGITS or _ZERO_DATE.fullmatch(value):
                 moments, days, zoned = moments + 1, days + (len(value) == len("2024-01-31")), zoned + bool(found and found.zoned)
+                digits = max(digits, found.digits if found else 0)
             elif (clock := dates.clock(value)) and len(clock.partition(".")[2]) <= SECOND_DIGITS:
                 clocks += 1
-        return replace(facts, moments=moments, days=days, clocks=clocks, zoned=zoned, fractions=fractions)
+                digits = max(digits, len(clock.partition(".")[2]))
+        return replace(facts, moments=moments, days=days, clocks=clocks, zoned=zoned, fractions=fractions, second_digits=digits)

@@ -9,7 +9,7 @@ from typing import Any, Final
 from fauna.catalog.literals import quote_name, quote_plain
 from fauna.importing import keys, sqlite_expressions
 from fauna.importing.definitions import make
-from fauna.importing.literals import family
+from fauna.importing.literals import family, is_rounded
 from fauna.importing.report import Report
 from fauna.importing.sqlite_reader import Index, SqliteFile, quoted
 from fauna.importing.sqlite_types import ColumnStatistics, type_note, type_of
@@ -107,6 +107,8 @@ class Schema:
                 self._generate(table, column)
         for index in table.indexes:
             self._add_index(table, index, case_sensitive)
+        for clause in sqlite_expressions.conflict_clauses(self._file.definition(name)):
+            self._report.left_out.append(f"{name}: {clause}; a statement that violates the constraint fails instead")
         return table
 
     def _read(self, name: str) -> Table:
@@ -231,8 +233,7 @@ class Schema:
         default = column.default.strip()
         if re.fullmatch(r'"(?:[^"]|"")*"', default):  # SQLite reads an unknown quoted name as a string
             default = quote_plain(default[1:-1].replace('""', '"'))
-        rounded = "INT" in column.sql_type and re.fullmatch(r"'?[-+]?[0-9]*\.0*[1-9][0-9]*'?", default)
-        if _LITERAL.fullmatch(default) and not rounded:
+        if _LITERAL.fullmatch(default) and not is_rounded(default.strip("'"), column.sql_type):
             return default
         self._report.left_out.append(f"{table.name}.{column.name}: its default {default}")
         return None

@@ -9,6 +9,7 @@ import re
 from dataclasses import dataclass
 from typing import Final
 
+from fauna.importing.inference import SECOND_DIGITS
 from fauna.importing.keys import KEY_CHARS
 from fauna.importing.literals import family
 
@@ -49,6 +50,7 @@ class ColumnStatistics:
     nulls: int = 0
     zoned: int = 0
     fractions: bool = False  # of a second
+    second_digits: int = 0  # of those fractions, without trailing zeros
     padded: bool = False
     infinite: bool = False
     beyond_double: bool = False
@@ -84,6 +86,8 @@ def type_note(declared: str, sql_type: str, facts: ColumnStatistics) -> str | No
         notes.append(f"{sql_type} instead of {declared}, because some values have a time of day")
     elif _word(declared) in ("decimal", "numeric") and sql_type == "DOUBLE":
         notes.append(f"DOUBLE instead of {declared}, because some values have too many digits or binary rounding errors")
+    elif _word(declared) in (*INT_BITS, "integer", "bool", "boolean") and facts.reals:
+        notes.append(f"{sql_type} instead of {declared}, because it holds {held} values")
     return "; ".join(notes) or None
 
 
@@ -94,6 +98,9 @@ def type_of(declared: str, facts: ColumnStatistics, *, in_key: bool) -> str:
     size, scale = (int(match[name] or 0) if match else 0 for name in ("size", "scale"))
     if facts.blobs:
         return _binary(facts, in_key) if facts.blobs == facts.count else "LONGBLOB"
+    if word in _MOMENTS - {"date"} and 0 < size <= SECOND_DIGITS and facts.second_digits <= size:
+        if (facts.clocks if word == "time" else facts.moments) == facts.count:
+            return f"{'TIME' if word == 'time' else 'DATETIME'}({size})"
     if facts.texts or facts.infinite:
         return _text(word, size, facts, in_key)
     if facts.reals or word in ("real", "double", "float", "double precision", "decimal", "numeric"):

@@ -120,8 +120,10 @@ def import_table(
         bad.stop(name, "--skip-bad leaves these rows out, --type COLUMN=text imports a column as text")
     if known and not options.add and value_of(link, f"SELECT 1 FROM {quote_name(database, table)} LIMIT 1") is not None:
         raise InterfaceError(0, f"{database}.{table} is not empty; use --add to append to it")
-    rows = _Rows(source, decisions, options, notices)
     with transaction(link) if known else _made(link, database, table, decisions, key) as made:
+        if made and options.types:
+            decisions = _as_created(source, decisions, seen.columns, _columns_of(link, database, made), options)
+        rows = _Rows(source, decisions, options, notices)
         count = _write(link, quote_name(database, made or table), rows, seen.rows, progress)
     columns = [(each.name, each.sql_type) for each in decisions if each.written]
     notes = [
@@ -139,15 +141,43 @@ def _planned(
     source: TableSource, columns: list[Column], known: list[column_plans.ExistingColumn], options: TableOptions
 ) -> tuple[list[ColumnPlan], list[str], list[str]]:
     """Return the plan for each column, notes on columns that only one side has, and the clauses of a new table's key."""
-    given = replace(options.conventions, point=source.declares, day_zero=source.day_zero)
-    try:
+    with _conventions(source, options) as given:
         _must_be_there(columns, [*(name.lower() for name in options.types), *given.marks, *given.orders])
         if known and options.key:
             raise AmbiguousInput("--primary-key applies only to a new table; use ALTER TABLE to add a key to an existing one")
         if known:
-            return *_known_columns(columns, known, options, given), []
+            decisions, notes = _known_columns(columns, known, options, given)
+            optional = {each.name for each in known if source.sparse and each.has_default and not each.required}
+            return (
+                [replace(each, for_null=column_plans.NOT_DEFAULT) if each.name in optional else each for each in decisions],
+                notes,
+                [],
+            )
         decisions, key = keys.laid_out(_new_columns(columns, options, given), columns, options.key)
         return decisions, [], key
+
+
+def _as_created(
+    source: TableSource,
+    plans: list[ColumnPlan],
+    columns: list[Column],
+    created: list[column_plans.ExistingColumn],
+    options: TableOptions,
+) -> list[ColumnPlan]:
+    """Adapt the plans to the new table, whose last columns are the file's."""
+    remaining = iter(created[-sum(plan.written for plan in plans) :])
+    with _conventions(source, options) as given:
+        return [
+            column_plans.as_created(plan, column, next(remaining), given, formulas=options.formulas) if plan.written else plan
+            for plan, column in zip(plans, columns, strict=True)
+        ]
+
+
+@contextmanager
+def _conventions(source: TableSource, options: TableOptions) -> Iterator[Conventions]:
+    """Yield the conventions for planning columns, and report an ambiguity as an error in the file."""
+    try:
+        yield replace(options.conventions, point=source.declares, day_zero=source.day_zero)
     except AmbiguousInput as question:
         raise InterfaceError(0, f"{source.name}: {question}") from None
 
@@ -259,6 +289,7 @@ def _known_columns(
         raise AmbiguousInput(f"the table has no column {more[0]!r}, and the file has no column {absent[0]!r}: {hint}")
     notes = [f"columns left out because the table does not have them: {', '.join(more)}"] if more else []
     notes += [f"columns that are not in the file get their default values: {', '.join(absent)}"] if absent else []
+    notes += column_plans.inexact_matches(places)
     return [
         column_plans.into(column, places[column.name], given, formulas=options.formulas, told=column.name.lower() in told)
         if column.name in places
@@ -270,21 +301,20 @@ def _known_columns(
 def _columns_of(link: Link, database: str, table: str) -> list[column_plans.ExistingColumn]:
     """Return the columns of an existing table.  Generated columns are marked, because they are not written."""
     answer = link.run(
-        "SELECT column_name, column_type, is_nullable, extra FROM information_schema.columns WHERE table_schema = ? AND "
-        "table_name = ? "
-        "ORDER BY ordinal_position", (database, table),
+        "SELECT column_name, column_type, is_nullable, extra, COALESCE(column_default, 'NULL') FROM information_schema.columns "
+        "WHERE table_schema = ? AND table_name = ? ORDER BY ordinal_position", (database, table),
     )  # fmt: skip
     rows = [[str(value) for value in row] for row in answer.rows]
     checks = ""  # MariaDB and FaunaDB keep JSON as LONGTEXT with a check
-    if any(sql_type == "longtext" for _, sql_type, _, _ in rows):
+    if any(sql_type == "longtext" for _, sql_type, *_ in rows):
         with suppress(Error):  # an account with privileges on single columns may not read the definition
             checks = str(next(iter(link.run(f"SHOW CREATE TABLE {quote_name(database, table)}").rows))[1])
     return [
         column_plans.ExistingColumn(
             name, "json" if f"json_valid({quote_name(name)})" in checks else sql_type, nullable == "NO", is_generated(extra),
-            "auto_increment" in extra.lower(),
+            "auto_increment" in extra.lower(), default != "NULL",
         )
-        for name, sql_type, nullable, extra in rows
+        for name, sql_type, nullable, extra, default in rows
     ]  # fmt: skip
 
 
@@ -322,7 +352,7 @@ class _Rows:
     def _takes_null(self, line: int, column: ColumnPlan) -> bool:
         """Refuse or report a NULL that the server would replace with a value of its own."""
         if column.for_null == column_plans.NOW:
-            self._refuse(line, column, None, f"NOT NULL would store {column.for_null} instead", "")
+            self._refuse(line, column, None, f"would store {column.for_null} instead, because it is NOT NULL", "")
             return False
         self._notices.add(f"{column.name}: empty cells get {column.for_null}", line, "")
         return True

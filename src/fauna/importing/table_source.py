@@ -55,6 +55,7 @@ class TableSource:
     left_out    parts of the file that are not imported
     notes       doubts about the detected format
     day_zero    the epoch of the file's serial dates
+    sparse      a row may omit any column, as a JSON object does
     """
 
     name: str
@@ -68,6 +69,7 @@ class TableSource:
     left_out: tuple[str, ...] = ()
     notes: tuple[str, ...] = ()
     day_zero: datetime = dates.SERIAL_ZERO
+    sparse: bool = False
 
     def rows(self, bad: Told, notices: Notices) -> Iterator[tuple[int, Cells]]:
         """Yield the rows that have the table's width, and report the others to `bad`."""
@@ -127,7 +129,7 @@ def _json(file: TextFile, options: SourceOptions) -> TableSource:
     else:
         names = records.names()
         source = TableSource(file.name, partial(records.rows, names), layout.named(list(names)), told, skipped=options.skipped)
-    return replace(source, declares=True, left_out=tuple(records.left_out))
+    return replace(source, declares=True, sparse=not records.arrays, left_out=tuple(records.left_out))
 
 
 def _delimited(file: TextFile, options: SourceOptions) -> TableSource:

@@ -11,7 +11,6 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import datetime, time, timedelta
 from decimal import Decimal
-from itertools import zip_longest
 from pathlib import Path, PurePosixPath
 from typing import Any, Final
 
@@ -19,6 +18,7 @@ from fauna.importing import dates, number_formats
 from fauna.importing.cells import Cells, Code, Malformed, Notices, Number, Text
 from fauna.importing.delimited import EMPTY_ROWS
 from fauna.importing.number_formats import Unit
+from fauna.importing.sheet_cells import UNCALCULATED, stored_rows
 from fauna.link.exceptions import InterfaceError
 
 UNPACKED_BYTES_MAX: Final = 4 << 30
@@ -29,6 +29,7 @@ _NOISE_DIGITS: Final = 12
 _RELATIONSHIPS_BYTES: Final = 1 << 26
 _ATTACHMENTS: Final = {b'/hyperlink"': "the targets of hyperlinks", b'/comments"': "the comments on cells"}
 _DAY_MILLISECONDS: Final = 86_400_000
+_FALSE_LEAP_DAY: Final = 60  # 29 February 1900, which only the 1900 calendar of spreadsheets has
 _NOISE_MILLISECONDS: Final = 0.02  # a day's number of 15 digits is exact to about 0.01 ms
 _ESCAPE: Final = re.compile(r"_x([0-9A-Fa-f]{4})_")
 # openpyxl raises whatever its parsers do; xml.etree's ParseError and lxml's are SyntaxErrors.
@@ -77,19 +78,16 @@ class Sheet:
             self.day_zero: datetime = book.epoch
 
     @contextmanager
-    def _opened(self, *, formulas: bool = False) -> Iterator[Any]:
+    def _opened(self) -> Iterator[Any]:
         from openpyxl import load_workbook  # type: ignore[import-untyped]
 
         warnings.filterwarnings("ignore", module="openpyxl")  # about styles and extensions, which are not imported
         try:
             with self._path.open("rb") as file:
-                book = load_workbook(file, read_only=True, data_only=not formulas)
-                if formulas:
-                    book._date_formats = set()  # dates stay numbers, which openpyxl does not round
-                else:
-                    styles = enumerate(book._cell_styles)
-                    local = {place for place, style in styles if style.numFmtId in number_formats.LOCAL_DATE_IDS}
-                    book._date_formats = {*book._date_formats, *local}
+                book = load_workbook(file, read_only=True, data_only=True)
+                styles = enumerate(book._cell_styles)
+                local = {place for place, style in styles if style.numFmtId in number_formats.LOCAL_DATE_IDS}
+                book._date_formats = {*book._date_formats, *local}
                 for sheet in book.worksheets:
                     sheet.reset_dimensions()  # some programs declare a smaller range than they write
                 yield book
@@ -97,12 +95,11 @@ class Sheet:
             raise InterfaceError(0, f"{self._file}: cannot read the workbook: {problem}; save the table as CSV") from None
 
     def rows(self, notices: Notices) -> Iterator[tuple[int, Cells | Malformed]]:
-        with self._opened() as book, self._opened(formulas=True) as formulas:
-            pairs = zip(book[self.name].iter_rows(), formulas[self.name].iter_rows(values_only=True), strict=True)
+        with self._opened() as book:
             last = 0
             units: dict[int, Unit] = {}
-            for number, (row, written) in enumerate(pairs, 1):
-                if any(_is_uncalculated(cell, text) for cell, text in zip_longest(row, written)):
+            for number, row in stored_rows(book[self.name]):
+                if any(cell.data_type == UNCALCULATED for cell in row):
                     yield (
                         number,
                         Malformed("a formula has no calculated value; open the file in a spreadsheet program and save it again"),
@@ -110,9 +107,8 @@ class Sheet:
                 elif any(cell.value not in (None, "") for cell in row):
                     for empty in range(last + 1, number):
                         notices.add(EMPTY_ROWS, empty, "")
-                    _notice_units(row, units, number, notices)
-                    _notice_rounded_times(row, written, number, notices)
-                    yield number, [_cell(cell, self.day_zero, number, notices) for cell in row]
+                    _notice_units([cell for cell in row if not _is_serial(cell, book)], units, number, notices)
+                    yield number, [_cell(cell, book, number, notices) for cell in row]
                 else:
                     continue
                 last = number
@@ -140,53 +136,67 @@ def _notice_units(row: Any, units: dict[int, Unit], line: int, notices: Notices)
             units[cell.column] = unit
 
 
-def _notice_rounded_times(row: Any, written: Any, line: int, notices: Notices) -> None:
-    for cell, days in zip(row, written, strict=False):
-        if cell.data_type == "d" and isinstance(days, float):
-            milliseconds = days % 1 * _DAY_MILLISECONDS
-            if abs(milliseconds - round(milliseconds)) > _NOISE_MILLISECONDS:
-                notices.add("times are rounded to milliseconds, as the spreadsheet does on display", line, str(cell.value))
-
-
-def _is_uncalculated(cell: Any, written: Any) -> bool:
-    """Return whether the cell is a formula without a saved result.  An empty string result has no value either, but is typed
-    as text.
-    """
-    return written is not None and cell.value is None and cell.data_type == "n"
-
-
 def _has_rows(sheet: Any, rows: int, cells: int) -> bool:
     full = (row for row in sheet.iter_rows(values_only=True) if sum(value is not None for value in row) >= cells)
     return all(next(full, None) is not None for _ in range(rows))
 
 
-def _cell(cell: Any, day_zero: datetime, line: int, notices: Notices) -> str | None:
+def _cell(cell: Any, book: Any, line: int, notices: Notices) -> str | None:
     value = cell.value
     if value is None or value == "":
         if cell.data_type != "n":
             notices.add("empty strings are read as NULL", line, "")
         return None
+    if cell.data_type == "d":
+        return (
+            _duration_text(value)
+            if isinstance(value, timedelta)
+            else re.sub(r"T00:00:00(?:\.0+)?\Z", "", str(value)).replace("T", " ")
+        )
     if isinstance(value, str):
         return value if cell.data_type == "e" else Text(_ESCAPE.sub(_unescaped, value))
     if isinstance(value, bool):
         return "true" if value else "false"
-    if isinstance(value, int | float):
+    if not _is_serial(cell, book):
         return _number(value, cell.number_format or "", line, notices)
-    if isinstance(value, datetime) and not number_formats.shows_day(cell.number_format or ""):
-        value = _duration(value, day_zero) or value
-    if isinstance(value, datetime):
-        return value.date().isoformat() if value.time() == time() else value.isoformat(" ")
-    if isinstance(value, timedelta):
-        hours, rest = divmod(abs(value), timedelta(hours=1))
-        return f"{'-' if value < timedelta() else ''}{hours:02}:{str(rest)[2:]}"
-    return str(value)
+    text = _serial_text(cell, book)
+    if text is None:
+        notices.add("numbers that are formatted as dates but lie outside the calendar are read as numbers", line, str(value))
+        return _number(value, "", line, notices)
+    milliseconds = value % 1 * _DAY_MILLISECONDS
+    if abs(milliseconds - round(milliseconds)) > _NOISE_MILLISECONDS:
+        notices.add("times are rounded to milliseconds, as the spreadsheet does on display", line, text)
+    return text
 
 
-def _duration(value: datetime, day_zero: datetime) -> timedelta | None:
-    """Return the duration that openpyxl took for one of the first days of the calendar; None if TIME cannot hold it."""
-    # The 1900 calendar has a 29 February 1900, so its earlier days count from one day later.
-    passed = value - day_zero - timedelta(days=day_zero == dates.SERIAL_ZERO)
-    return passed if timedelta() < passed < timedelta(hours=dates.HOURS_MAX + 1) else None
+def _is_serial(cell: Any, book: Any) -> bool:
+    """Return whether the cell is a number of days that its format shows as a date or time."""
+    return cell.data_type == "n" and cell.value is not None and cell._style_id in book._date_formats
+
+
+def _serial_text(cell: Any, book: Any) -> str | None:
+    """Return the date or duration that a number of days stands for; None if the workbook's calendar has no such day."""
+    try:
+        passed = timedelta(days=cell.value // 1, milliseconds=round(cell.value % 1 * _DAY_MILLISECONDS))
+        if cell._style_id in book._timedelta_formats:
+            return _duration_text(passed)
+        if not number_formats.shows_day(cell.number_format or "") and passed < timedelta(hours=dates.HOURS_MAX + 1):
+            return _duration_text(passed)
+        if book.epoch == dates.SERIAL_ZERO and 0 <= passed.days <= _FALSE_LEAP_DAY:
+            if passed.days == _FALSE_LEAP_DAY or not passed:
+                return None
+            if not passed.days:
+                return _duration_text(passed)
+            passed += timedelta(days=1)
+        moment: datetime = book.epoch + passed  # LibreOffice writes dates before 1900 as negative numbers
+    except (OverflowError, ValueError):
+        return None
+    return moment.date().isoformat() if moment.time() == time() else moment.isoformat(" ")
+
+
+def _duration_text(value: timedelta) -> str:
+    hours, rest = divmod(abs(value), timedelta(hours=1))
+    return f"{'-' if value < timedelta() else ''}{hours:02}:{str(rest)[2:]}"
 
 
 def _unescaped(found: re.Match[str]) -> str:
