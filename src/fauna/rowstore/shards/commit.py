@@ -30,6 +30,7 @@ _BARRIER_WAIT_S: Final = 10
 _LIMIT_IDLING: Final = f"SET idle_transaction_timeout = {2 * _BARRIER_WAIT_S}"
 _ALLOW_IDLING: Final = "SET idle_transaction_timeout = DEFAULT"
 _DEADLOCK: Final = 1213
+_OUTCOME_UNKNOWN: Final = 1180
 
 
 class TwoPhaseCommit:
@@ -98,6 +99,8 @@ class TwoPhaseCommit:
             branch.server.abandon()  # the settings may not be restored otherwise
             if problem.errno == LOCK_WAIT_TIMEOUT:
                 problem = error("ROLLED_BACK_ON_SHARDS", f"a long query has held the barrier of shard {branch.shard}")
+            elif problem.errno == _OUTCOME_UNKNOWN:  # of the redo rows, which count for nothing without a decision
+                problem = error("TRANSACTION_LOST")
             return two_phase.Refused(branch.shard, problem)
         return two_phase.Prepared(branch.shard)
 
