@@ -162,6 +162,21 @@ def _list(items: tuple[Expr, ...]) -> str:
     return ",".join(_print(item, _OR) for item in items)
 
 
+def _operand(expr: Expr, floor: int, as_json: bool) -> str:
+    """Print an operand.  TRUE and FALSE are 1 and 0, except `as_json`: JSON tells booleans from numbers."""
+    if as_json and isinstance(expr, Literal) and expr.kind in (LiteralKind.TRUE, LiteralKind.FALSE):
+        return "true" if expr.kind is LiteralKind.TRUE else "false"
+    return _print(expr, floor)
+
+
+def _operands(items: tuple[Expr, ...], as_json: bool) -> str:
+    return ",".join([_operand(item, _OR, as_json) for item in items])
+
+
+def _is_json(expr: Expr) -> bool:
+    return isinstance(expr, Cast) and expr.to.name == "JSON" or isinstance(expr, Call) and expr.name == "JSON_EXTRACT"
+
+
 # ── literals and names ──
 
 
@@ -242,6 +257,8 @@ def _binary(expr: Binary) -> tuple[str, int]:
     if expr.op == "SOUNDS LIKE":
         return f"soundex({_print(expr.left, _OR)}) = soundex({_print(expr.right, _OR)})", _COMPARE
     level, separator = _BINARY[expr.op]
+    if _is_json(expr.left) or _is_json(expr.right):
+        return f"{_operand(expr.left, level, True)}{separator}{_operand(expr.right, level + 1, True)}", level
     return f"{_print(expr.left, level)}{separator}{_print(expr.right, level + 1)}", level
 
 
@@ -313,7 +330,7 @@ def _between(expr: Between) -> tuple[str, int]:
 def _in_list(expr: InList) -> tuple[str, int]:
     if len(expr.items) == 1:
         return _binary(Binary("<>" if expr.negated else "=", expr.operand, expr.items[0]))
-    return f"{_tested(expr)} {'not in' if expr.negated else 'in'} ({_list(expr.items)})", _LIKE
+    return f"{_tested(expr)} {'not in' if expr.negated else 'in'} ({_operands(expr.items, _is_json(expr.operand))})", _LIKE
 
 
 def _in_query(expr: InQuery) -> tuple[str, int]:
@@ -355,7 +372,8 @@ def _call(expr: Call) -> tuple[str, int]:
             return found
     if expr.schema is not None:
         return f"{quote_name(expr.schema)}.{quote_name(expr.name.lower())}({_list(expr.args)})", _ATOM
-    return f"{_FUNCTIONS.get(expr.name, expr.name.lower())}({_list(expr.args)})", _ATOM
+    arguments = _operands(expr.args, True) if expr.name.startswith("JSON_") else _list(expr.args)
+    return f"{_FUNCTIONS.get(expr.name, expr.name.lower())}({arguments})", _ATOM
 
 
 def _date_arithmetic(expr: Call) -> tuple[str, int]:
@@ -416,7 +434,7 @@ def _weekofyear(expr: Call) -> tuple[str, int]:
 def _member_of(expr: Call) -> tuple[str, int] | None:
     if len(expr.args) != 2:
         return None
-    return f"({_print(expr.args[0], _SUM)} member of ({_print(expr.args[1], _OR)}))", _ATOM
+    return f"({_operand(expr.args[0], _SUM, True)} member of ({_print(expr.args[1], _OR)}))", _ATOM
 
 
 def _json_value(expr: Call) -> tuple[str, int] | None:
@@ -452,7 +470,7 @@ _CALLS: Final[dict[str, Callable[[Call], tuple[str, int] | None]]] = {
 
 
 def _cast(expr: Cast) -> tuple[str, int]:
-    return f"cast({_print(expr.operand, _OR)} as {_cast_type(expr.to)})", _ATOM
+    return f"cast({_operand(expr.operand, _OR, _is_json(expr))} as {_cast_type(expr.to)})", _ATOM
 
 
 def _cast_type(to: TypeName) -> str:
@@ -480,7 +498,7 @@ def _aggregate(expr: AggregateCall) -> tuple[str, int]:
     name = _FUNCTIONS.get(expr.name, expr.name.lower())
     if expr.star:
         return f"{name}(0)", _ATOM
-    text = f"{'distinct ' if expr.distinct else ''}{_list(expr.args)}"
+    text = f"{'distinct ' if expr.distinct else ''}{_operands(expr.args, expr.name.startswith('JSON_'))}"
     if expr.order_by:
         items = ",".join(f"{_print(i.expr, _OR)} {'DESC' if i.descending else 'ASC'}" for i in expr.order_by)
         text += f" order by {items}"
