@@ -139,7 +139,9 @@ def test_every_column_attribute_arrives(
     if source.name == "mariadb118":
         expected = [] if way == "live" else ["stamped: the dump has no history", "versioned: the dump has no history"]
     else:
-        expected = [] if way == "export" else ["v_casts: "]  # its CAST(… AS CHAR) has the target's default collation
+        expected = ["v_casts: "]  # its CAST(… AS CHAR) has the target's default collation
+    if way == "live":
+        expected.append("the time: a_view_of_a_view, v_join")  # not compared: they call a stored function
     assert len(notes) == len(expected) and all(what in "\n".join(notes) for what in expected), notes
     assert_equal(source, "old", target, "new", USE)
 

@@ -10,7 +10,7 @@ from fauna.exporting.sql_text import group_end, masked
 
 INVISIBLE_INDEX: Final = "/*M!100600 IGNORED */ /*!80000 INVISIBLE */"
 _COLUMN: Final = re.compile(r"\s+(?P<name>`_*`) (?P<type>\w+)")
-_DEFAULT: Final = re.compile(r" DEFAULT (?P<value>(?P<function>\w+)\(|`_*`|'_*')")
+_DEFAULT: Final = re.compile(r" DEFAULT (?P<value>(?P<function>\w+)\(|`_*`|(?P<literal>[xX]?'_*'|-?\d[\w.+-]*))")
 _IGNORED: Final = re.compile(r"\s+(?:\w+ )?KEY .* (IGNORED),?")
 _JSON_STORAGE: Final = re.compile(r"longtext(?: CHARACTER SET utf8mb4)? COLLATE utf8mb4_bin")
 _MARIADB_MODES: Final = frozenset({"NO_AUTO_CREATE_USER"})
@@ -51,7 +51,7 @@ def _with_default_in_parentheses(line: str, mask: str, data_type: str) -> str:
         return line
     if default["function"] == "current_timestamp" and data_type in ("datetime", "timestamp"):
         return line
-    if default["value"][0] == "'" and not data_type.endswith(("text", "blob")):
+    if default["literal"] and not data_type.endswith(("text", "blob")):
         return line
     start = default.start("value")
     end = group_end(mask, start) if default["function"] else default.end()

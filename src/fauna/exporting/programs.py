@@ -30,6 +30,10 @@ class Program(NamedTuple):
     database_collation: str
     time_zone: str = ""
 
+    @property
+    def backslash_escapes(self) -> bool:
+        return "NO_BACKSLASH_ESCAPES" not in self.sql_mode
+
 
 def programs(source: Snapshot, left_out: list[str]) -> Iterator[Program]:
     """Yield the programs in an order in which they can be created after the tables; add unreadable ones to `left_out`."""

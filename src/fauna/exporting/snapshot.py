@@ -92,6 +92,10 @@ def is_mariadb(link: Link) -> bool:
     return "MariaDB" in str(next(iter(link.run("SELECT VERSION()").rows))[0])
 
 
+def is_faunadb(link: Link) -> bool:
+    return "faunadb" in str(next(iter(link.run("SELECT CONCAT(VERSION(), @@version_comment)").rows))[0]).lower()
+
+
 def _is_json(data_type: str, checked: bool) -> bool:
     return checked or data_type.lower() == "json"
 
@@ -103,7 +107,7 @@ class Snapshot:
         self.link = link
         self.database = database
         self.is_mariadb = is_mariadb(link)
-        self.is_faunadb = "faunadb" in self.strings("SELECT CONCAT(VERSION(), @@version_comment)")[0].lower()
+        self.is_faunadb = is_faunadb(link)
         link.run("SET sql_mode = '', time_zone = '+00:00'")
         with contextlib.suppress(Error):
             link.run(f"SET net_write_timeout = {_WRITE_TIMEOUT_S}")  # the server must wait for a slow consumer
@@ -197,6 +201,34 @@ class Snapshot:
             )
             for name, data_type, column_type, extra, expression in rows
             if computed or not is_generated(str(extra)) or expression in ("ROW START", "ROW END")
+        ]
+
+    def collation(self) -> str:
+        return self.strings("SELECT @@collation_database")[0]
+
+    def unconvertible(self, table: str) -> list[str]:
+        """Report the text columns with bytes that do not survive the conversion to Unicode, in which rows are read."""
+        if self.is_faunadb:
+            return []
+        columns = list(
+            self.link.run(
+                "SELECT column_name, character_set_name FROM information_schema.columns "
+                f"WHERE table_schema = DATABASE() AND table_name = {quote_for_any_mode(table)} "
+                "AND character_set_name NOT IN ('utf8mb4', 'utf8mb3', 'utf8', 'latin1', 'binary') ORDER BY ordinal_position"
+            ).rows
+        )
+        if not columns:
+            return []
+        changed = "SUM(CAST(CONVERT(CONVERT({0} USING utf8mb4) USING {1}) AS BINARY) <> CAST({0} AS BINARY))"
+        sums = ", ".join(changed.format(quote_name(name), quote_name(charset)) for name, charset in columns)
+        self.link.run("SAVEPOINT before_table")
+        [counts] = self.link.run(f"SELECT {sums} FROM {quote_name(table)}").rows
+        self.link.run("ROLLBACK TO SAVEPOINT before_table")
+        return [
+            f"{table}.{name}: in {int(count):,} of its values, {charset} codes that have no Unicode character of their own; "
+            "they become ? or an equivalent code; make the column binary in the source to keep them"
+            for (name, charset), count in zip(columns, counts, strict=True)
+            if count
         ]
 
     def next_number(self, sequence: str) -> int:

@@ -7,8 +7,9 @@ from collections.abc import Callable
 from typing import Final
 
 _MYSQL_QUOTED: Final = re.compile(
-    r"""'(?:[^'\\]++|\\.|'')*+'|"(?:[^"\\]++|\\.|"")*+"|`(?:[^`]++|``)*+`|--\s[^\n]*|/\*(?!M?!).*?\*/""", re.DOTALL
+    r"""'(?:[^'\\]++|\\.|'')*+'|"(?:[^"\\]++|\\.|"")*+"|`(?:[^`]++|``)*+`|(?:--(?=\s)|#)[^\n]*|/\*(?!M?!).*?\*/""", re.DOTALL
 )
+_QUOTED_WITHOUT_ESCAPES: Final = re.compile(r"""'(?:[^']++|'')*+'|"(?:[^"]++|"")*+"|""" + _MYSQL_QUOTED.pattern, re.DOTALL)
 
 
 def masked(sql: str, quoted: re.Pattern[str] = _MYSQL_QUOTED) -> str:
@@ -16,9 +17,14 @@ def masked(sql: str, quoted: re.Pattern[str] = _MYSQL_QUOTED) -> str:
 
     def mask(found: re.Match[str]) -> str:
         text = found[0]
-        return " " * len(text) if text[0] in "-/" else text[0] + "_" * (len(text) - 2) + text[-1]
+        return " " * len(text) if text[0] in "-/#" else text[0] + "_" * (len(text) - 2) + text[-1]
 
     return quoted.sub(mask, sql)
+
+
+def masked_program(sql: str, *, backslash_escapes: bool) -> str:
+    """Mask a stored program, which keeps the quoting rules of its own sql_mode."""
+    return masked(sql, _MYSQL_QUOTED if backslash_escapes else _QUOTED_WITHOUT_ESCAPES)
 
 
 def replaced(sql: str, pattern: re.Pattern[str], replacement: Callable[[re.Match[str]], str]) -> str:

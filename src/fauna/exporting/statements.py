@@ -8,15 +8,18 @@ from typing import Any, Final
 
 from fauna.catalog.literals import quote_name, quote_plain
 from fauna.exporting.portable import set_sql_mode
-from fauna.exporting.programs import programs
+from fauna.exporting.programs import Program, programs
 from fauna.exporting.snapshot import Column, Snapshot
+from fauna.exporting.sql_text import replaced
 
 STATEMENT_CHARS: Final = 1 << 19
 # Here a backslash is an escape, as it is by default where the statements are run.
 _ESCAPES: Final = str.maketrans({"\0": r"\0", "\n": r"\n", "\r": r"\r", "\x1a": r"\Z", "'": r"\'", "\\": r"\\"})
+_STRING: Final = re.compile("'_*'")
+_CARRIAGE_RETURN: Final = re.compile(r"(\\[^\r])|\\?\r")
 _HEAD: Final = """\
 SET NAMES utf8mb4;
-SET @old_sql_mode = @@sql_mode, sql_mode = 'NO_AUTO_VALUE_ON_ZERO';
+SET @old_sql_mode = @@sql_mode, sql_mode = 'NO_AUTO_VALUE_ON_ZERO,ALLOW_INVALID_DATES';
 SET @old_time_zone = @@time_zone, time_zone = '+00:00';
 SET @old_foreign_key_checks = @@foreign_key_checks, foreign_key_checks = 0;
 """
@@ -36,13 +39,16 @@ def statements(
     """
     left_out = [] if left_out is None else left_out
     objects, versioned = source.objects(), source.versioned()
-    yield f"-- {_one_line(source.database)}, by faunadb export\n" + _HEAD
+    yield f"-- {_one_line(source.database)}, by faunadb export\n"
+    yield f"-- Database collation: {source.collation()}\n"  # a comment, so that no existing database is altered
+    yield f"-- Server version: {_one_line(source.strings('SELECT VERSION()')[0])}\n{_HEAD}"
     for name, kind in objects.items():
         if kind == "SEQUENCE" and tables is None:
             yield f"\n{source.shown('SEQUENCE', name)};\nSELECT SETVAL({quote_name(name)}, {source.next_number(name)}, 0);\n"
     for name, kind in objects.items():
         if kind not in ("SEQUENCE", "VIEW") and (tables is None or name in tables):
             yield f"\n{source.table_definition(name, left_out)};\n"
+            left_out += source.unconvertible(name)
             if rows:
                 if name in versioned:
                     left_out.append(f"{name}: the history of its rows; the current rows are exported")
@@ -95,9 +101,18 @@ def _programs(source: Snapshot, left_out: list[str]) -> Iterator[str]:
     for program in programs(source, left_out):
         any_ = True
         zone = f"SET time_zone = {quote_plain(program.time_zone)};\n" if program.time_zone else ""
-        yield f"\n{set_sql_mode(program.sql_mode)};\n{zone}DELIMITER ;;\n{program.text} ;;\nDELIMITER ;\n"
+        yield f"\n{set_sql_mode(program.sql_mode)};\n{zone}DELIMITER ;;\n{_program_text(program)}\n;;\nDELIMITER ;\n"
     if any_:
         yield "SET sql_mode = 'NO_AUTO_VALUE_ON_ZERO', time_zone = '+00:00';\n"
+
+
+def _program_text(program: Program) -> str:
+    """Escape the carriage returns in strings, because the clients of MySQL and MariaDB drop one at the end of a line."""
+
+    def escaped(string: re.Match[str]) -> str:
+        return _CARRIAGE_RETURN.sub(lambda found: found[1] or r"\r", program.text[string.start() : string.end()])
+
+    return replaced(program.text, _STRING, escaped) if program.backslash_escapes else program.text
 
 
 def _views(waiting: dict[str, str]) -> Iterator[str]:

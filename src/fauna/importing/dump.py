@@ -4,18 +4,20 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Final
 
 from fauna.catalog.literals import quote_name
 from fauna.client.sql_lines import sql_lines
 from fauna.client.statements import Piece, Splitter
-from fauna.exporting.snapshot import is_mariadb
+from fauna.exporting.snapshot import is_faunadb, is_mariadb
 from fauna.exporting.sql_text import masked
 from fauna.importing.definitions import NOT_SUPPORTED, UNKNOWN_COLLATION, default_collation_notes, from_mysql, make
 from fauna.importing.empty_database import Databases
 from fauna.importing.encodings import SAMPLE_BYTES, recognised
+from fauna.importing.mysql_expressions import difference_notes, with_json_types
+from fauna.importing.renaming import with_database_renamed
 from fauna.importing.report import Report, Table
 from fauna.importing.substitutes import lost_encryption, with_local_sequences
 from fauna.importing.target import value_of
@@ -42,7 +44,20 @@ _SEQUENCE: Final = re.compile(_BEFORE + rb"CREATE\s+SEQUENCE\s+(?:IF\s+NOT\s+EXI
 _SET: Final = re.compile(_BEFORE + rb"SET\s", re.IGNORECASE)
 # Replication statements: they concern the old server's log, not the data, and need replication privileges.
 _REPLICATION: Final = re.compile(_BEFORE + rb"SET\s+@@GLOBAL\.GTID_PURGED|" + _BEFORE + rb"CHANGE\s+MASTER\s", re.IGNORECASE)
-_VIEW: Final = re.compile(_BEFORE + rb"CREATE\s[^`]*(?:`[^\n]*\n[^`]*)?\bVIEW\s+" + _NAME, re.IGNORECASE)
+_PROGRAM: Final = re.compile(
+    _BEFORE + rb"CREATE(?:[\s*/!\d]|OR\s+REPLACE|AGGREGATE|(?:ALGORITHM|DEFINER)\s*=\s*(?:`[^`]*`|\S)++|SQL\s+SECURITY\s+\w+)++"
+    rb"(?P<kind>VIEW|TRIGGER|FUNCTION|PROCEDURE|EVENT)\s+(?:IF\s+NOT\s+EXISTS\s+)?(?:(?:`[^`]+`|\w+)\.)?" + _NAME, re.IGNORECASE,
+)  # fmt: skip
+_ALTER_DATABASE: Final = re.compile(
+    _BEFORE + rb"ALTER\s+(?:DATABASE|SCHEMA)\s++(?!(?:DEFAULT|CHARACTER|CHARSET|COLLATE|COMMENT)\b)(?P<name>" + _NAME + rb")",
+    re.IGNORECASE,
+)
+_TEXT_DEFAULTS: Final = re.compile(
+    rb"COMMENT[\s=]*'(?:[^'\\]|\\.|'')*'|\b((?:CHARACTER\s+SET|CHARSET|COLLATE)[\s=]+[\w'`]+)", re.I
+)
+# The comments of mysqldump, phpMyAdmin and `faunadb export` that describe the source database.
+_SOURCE: Final = re.compile(rb"-- (?:Host: \S* +Database: ([^\r\n]+)|Database: `(.+)`|(.+), by faunadb export)")
+_SOURCE_COLLATION: Final = re.compile(rb"-- Database collation: (\w+)")
 _MYSQL_8: Final = re.compile(rb"-- Server version:?\s+(?:[89]|\d\d)\.(?![^\n]*MariaDB)")
 _VERSIONED: Final = re.compile(r"\bWITH\s+SYSTEM\s+VERSIONING\b", re.IGNORECASE)
 _FOREIGN: Final = {
@@ -84,10 +99,15 @@ class _Run:
     versioned: list[str] = field(default_factory=list)
     has_history: bool = False
     from_mysql_8: bool = False
+    source: str = ""  # the dump's own database, according to its comments or its last USE
 
     def watched(self, lines: Iterator[bytes]) -> Iterator[bytes]:
-        """Yield the lines, and recognise the comment that names the source server."""
-        for line in lines:
+        """Yield the lines, and recognise the comments that describe the source."""
+        for number, line in enumerate(lines, 1):
+            if not self.source and (source := _SOURCE.match(line)):
+                self.source = b"".join(source.groups(b"")).decode("utf-8", "replace")
+            elif number == 2 and (collation := _SOURCE_COLLATION.match(line)):
+                self._set_defaults(b"COLLATE " + collation[1])
             if _MYSQL_8.match(line):
                 self.from_mysql_8 = True
             yield line
@@ -110,13 +130,40 @@ class _Run:
         elif sequence := _SEQUENCE.match(piece.sql):
             self._define_sequence(piece, _name(sequence))
         else:
+            piece = piece if insert else self._adapted(piece, splitter)
             self._run(piece, insert)
-        if self.from_mysql_8 and insert is None and (defined := table or _VIEW.match(piece.sql)) and is_mariadb(self.link):
-            notes = default_collation_notes(piece.sql.decode("utf-8", "replace"))
+        if self.from_mysql_8 and insert is None and (defined := table or _PROGRAM.match(piece.sql)) and is_mariadb(self.link):
+            text = piece.sql.decode("utf-8", "replace")
+            notes = default_collation_notes(text) + difference_notes(text)
             self.report.notes += [f"line {piece.line}: {_name(defined)}: {note}" for note in notes]
         if _SET.match(piece.sql):
             self.has_history |= b"system_versioning_insert_history" in piece.sql
             splitter.charset, splitter.backslash_escapes = self.link.text_rules()
+
+    def _adapted(self, piece: Piece, splitter: Splitter) -> Piece:
+        """Return the statement with the target database in place of the dump's, and with MySQL's JSON types in a view."""
+        into, source, sql = self.options.into, self.renamed or self.source, piece.sql
+        if into and (altered := _ALTER_DATABASE.match(sql)) and source in ("", _name(altered)):
+            sql = sql[: altered.start("name")] + quote_name(into).encode() + sql[altered.end("name") :]
+        elif program := _PROGRAM.match(sql):
+            text = sql.decode("utf-8", "surrogateescape")
+            if self.database:
+                text, notes = with_database_renamed(text, source, self.database, backslash_escapes=splitter.backslash_escapes)
+                self.report.notes += [f"line {piece.line}: {_name(program)}: {note}" for note in notes]
+            if self.from_mysql_8 and program["kind"].upper() == b"VIEW" and is_faunadb(self.link):
+                text = with_json_types(text)
+            sql = text.encode("utf-8", "surrogateescape")
+        return replace(piece, sql=sql)
+
+    def _set_defaults(self, clauses: bytes) -> None:
+        """Give a database that `--into` has created the source's character set and collation."""
+        into = self.options.into
+        if into and clauses.strip() and self.databases.is_new(into):
+            try:
+                lost = make(self.link.run, f"ALTER DATABASE {quote_name(into)} {clauses.decode()}")
+            except Error as problem:
+                lost = [problem.message]
+            self.report.left_out += [f"the database's collation: {what}" for what in lost]
 
     def _enter_current(self, piece: Piece) -> None:
         """Use the connection's current database, because the dump names none."""
@@ -136,10 +183,11 @@ class _Run:
                     "import it without --into"
                 )  # fmt: skip
             self.renamed = name
+            self._set_defaults(b" ".join(_TEXT_DEFAULTS.findall(piece.sql, chosen.end())))
             return False
         self.databases.enter(name)
         if chosen["verb"].upper().startswith((b"USE", b"CREATE")):
-            self.database = name
+            self.database = self.source = name
         return True
 
     def _define(self, piece: Piece, table: str, *, creates: bool) -> None:

@@ -23,6 +23,9 @@ class Databases:
     def names(self) -> list[str]:
         return list(self._made)
 
+    def is_new(self, name: str) -> bool:
+        return name in self._made and self._made[name] is None
+
     def enter(self, name: str) -> None:
         """Record the database's state so that later changes can be undone; raise InterfaceError if it is not empty."""
         if name in self._made:

@@ -11,13 +11,16 @@ from fauna.catalog.literals import quote_name, quote_plain
 from fauna.exporting.exact import STRING
 from fauna.exporting.portable import set_sql_mode
 from fauna.exporting.programs import Program, programs
-from fauna.exporting.snapshot import Column, Snapshot, is_generated, is_mariadb
+from fauna.exporting.snapshot import Column, Snapshot, is_faunadb, is_generated, is_mariadb
 from fauna.exporting.sql_text import masked
 from fauna.exporting.visibility import hidden_objects
 from fauna.importing.checksums import Checksums
 from fauna.importing.definitions import FLAT_GEOMETRY, default_collation_notes, from_mysql, make, run_in_dependency_order
 from fauna.importing.empty_database import Databases
+from fauna.importing.mysql_expressions import difference_notes, with_json_types
+from fauna.importing.renaming import with_database_renamed
 from fauna.importing.report import Report, Table
+from fauna.importing.server_views import view_notes
 from fauna.importing.substitutes import lost_encryption, with_local_sequences
 from fauna.importing.target import RefusedRow, Row, insert, set_modes, value_of
 from fauna.link.exceptions import Error, InterfaceError
@@ -62,7 +65,7 @@ def import_server(
 
 
 def _make_database(link: Link, old: Snapshot, into: str) -> list[str]:
-    collation = old.strings("SELECT @@collation_database")[0]
+    collation = old.collation()
     lost = make(link.run, f"CREATE DATABASE IF NOT EXISTS {quote_name(into)} COLLATE {quote_plain(collation)}")
     link.run(f"USE {quote_name(into)}")
     return [f"the database's collation: {what}" for what in lost]
@@ -88,31 +91,40 @@ def _bring(link: Link, old: Snapshot, report: Report, progress: Callable[[float,
             progress(min((done + count) / total, 1.0), f"{name}: {count:,} rows")
 
         _create_table(link, old, name, sequences, report)
+        report.left_out += old.unconvertible(name)
         report.tables.append(_copy_rows(link, old, name, report, told, stable=sizes[name][1] in _TRANSACTIONAL))
         done += sizes[name][0]
     collation = value_of(link, "SELECT @@collation_connection") or ""
     _bring_programs(link, old, report)
-    _bring_views(link, old, [name for name, kind in objects.items() if kind == "VIEW"], report)
+    views = _bring_views(link, old, [name for name, kind in objects.items() if kind == "VIEW"], report)
     _set_collation(link, collation)
+    if views:
+        progress(1.0, "comparing the views")
+        report.notes += view_notes(link, old, views)
 
 
-def _bring_views(link: Link, old: Snapshot, names: list[str], report: Report) -> None:
+def _bring_views(link: Link, old: Snapshot, names: list[str], report: Report) -> dict[str, str]:
+    """Create the views; return the source's definitions of those that the target accepts."""
     views = old.views(names, report.left_out)
 
     def create(name: str) -> str:
+        text, notes = with_database_renamed(views[name], old.database, report.database)
+        if not old.is_mariadb and is_faunadb(link):
+            text = with_json_types(text)
         try:
             lost = _set_collation(link, old.shown("VIEW", name, 3))
-            link.run(views[name])
+            link.run(text)
         except Error as problem:
             return problem.message
         report.left_out += [f"the view {name}: {what}" for what in lost]
         if _changes_default_collation(link, old):
-            report.notes += [f"the view {name}: {note}" for note in default_collation_notes(views[name])]
+            notes += default_collation_notes(text) + difference_notes(text)
+        report.notes += [f"the view {name}: {note}" for note in notes]
         return ""
 
-    report.left_out += [
-        f"the view {name}: {why}" for name, why in run_in_dependency_order({name: name for name in views}, create).items()
-    ]
+    failed = run_in_dependency_order({name: name for name in views}, create)
+    report.left_out += [f"the view {name}: {why}" for name, why in failed.items()]
+    return {name: text for name, text in views.items() if name not in failed}
 
 
 def _changes_default_collation(link: Link, old: Snapshot) -> bool:
@@ -132,7 +144,7 @@ def _create_table(link: Link, old: Snapshot, name: str, sequences: list[str], re
     definition, lost = with_local_sequences(old.table_definition(name, report.notes), sequences), list[str]()
     report.notes += _empty_member_notes(old, name)
     if _changes_default_collation(link, old):
-        report.notes += [f"{name}: {note}" for note in default_collation_notes(definition)]
+        report.notes += [f"{name}: {note}" for note in default_collation_notes(definition) + difference_notes(definition)]
     if not old.is_mariadb and is_mariadb(link):
         definition, lost = from_mysql(definition)
         if not any(FLAT_GEOMETRY in each for each in lost):
@@ -254,8 +266,14 @@ def _bring_programs(link: Link, old: Snapshot, report: Report) -> None:
     before = value_of(link, "SELECT @@sql_mode") or "", value_of(link, "SELECT @@time_zone") or "SYSTEM"
     for program in programs(old, report.left_out):
         _set(link, program.sql_mode, program.time_zone or before[1])
+        text, notes = with_database_renamed(
+            program.text, old.database, report.database, backslash_escapes=program.backslash_escapes
+        )
+        if not old.is_mariadb and is_mariadb(link):
+            notes += difference_notes(text)
         try:
-            lost = _create_program(link, program)
+            lost = _create_program(link, program._replace(text=text))
+            report.notes += [f"{program.what} {program.name}: {note}" for note in notes]
         except Error as problem:
             lost = [problem.message]
         report.left_out += [f"{program.what} {program.name}: {what}" for what in lost]

@@ -1,0 +1,164 @@
+"""Views, stored programs and defaults mean the same after an import or an SQL export, or the difference is reported."""
+
+from __future__ import annotations
+
+import json
+import subprocess
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from fauna import database
+from fauna.cli import main
+from fauna.exporting.portable import portable_table
+from fauna.importing import server_views
+from fauna.importing.renaming import with_database_renamed
+from tests.harness import Server, other_releases
+
+
+class Copy:
+    """The database `origin` on a server, and its copy in a data directory."""
+
+    def __init__(self, server: Server, directory: Path, capsys: pytest.CaptureFixture[str]) -> None:
+        self.server, self.file, self.data, self.capsys = server, directory / "origin.sql", directory / "data", capsys
+        self.uri = f"mysql://root:{server.password}@{server.host}:{server.port}/origin"
+        server.query("CREATE DATABASE origin COLLATE utf8mb4_bin")
+
+    def prepare(self, *statements: str) -> None:
+        with self.server.connect(database="origin", autocommit=True) as connection, connection.cursor() as cursor:
+            for sql in statements:
+                cursor.execute(sql)
+
+    def run(self, way: str) -> str:
+        """Import the database; return the notes and what is left out."""
+        if way == "export":
+            assert main(["export", "--uri", self.uri, "-o", str(self.file)]) == 0
+        elif way == "dump":
+            login = [f"-h{self.server.host}", f"-P{self.server.port}", "-uroot", f"--password={self.server.password}"]
+            self.file.write_bytes(subprocess.check_output(["mariadb-dump", "--no-defaults", *login, "-R", "-B", "origin"]))
+        told = self.capsys.readouterr().err
+        source = self.uri if way == "live" else str(self.file)
+        assert main(["import", source, "--path", str(self.data), "--into", "copy", "--json"]) == 0
+        report = json.loads(self.capsys.readouterr().out)
+        return told + "\n".join(report["notes"] + report["left_out"])
+
+    def rows(self, sql: str) -> list[tuple[Any, ...]]:
+        with database.connect(path=self.data, database="copy") as db:
+            return [tuple(row) for row in db.query(sql)]
+
+
+@pytest.fixture
+def copy(mariadb_server: Server, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> Iterator[Copy]:
+    yield Copy(mariadb_server, tmp_path, capsys)
+    mariadb_server.query("DROP DATABASE origin")
+
+
+@pytest.mark.parametrize("way", ["live", "dump", "export"])
+def test_a_renamed_copy_uses_its_own_tables_and_keeps_the_collation(copy: Copy, way: str) -> None:
+    copy.prepare(
+        "CREATE TABLE t (n INT)",
+        "CREATE TABLE log (n INT)",
+        "CREATE TRIGGER r AFTER INSERT ON t FOR EACH ROW INSERT INTO origin.log VALUES (NEW.n)",
+        "CREATE FUNCTION f(s CHAR(1)) RETURNS INT DETERMINISTIC RETURN s = 'A'",
+        "CREATE VIEW v AS SELECT n, origin.f('a') f FROM log",
+    )
+    assert "r: its references to the database origin now name copy" in copy.run(way)
+    copy.rows("INSERT INTO t VALUES (7)")
+    assert copy.rows("SELECT *, @@collation_database FROM v") == [(7, 0, "utf8mb4_bin")]
+
+
+def test_a_dump_alters_the_copy(copy: Copy) -> None:
+    copy.prepare("CREATE FUNCTION f(s CHAR(1)) RETURNS INT DETERMINISTIC RETURN s = 'A'", "ALTER DATABASE origin CHARSET latin1")
+    assert not copy.run("dump")
+    assert copy.rows("SELECT f('a'), @@collation_database") == [(0, "latin1_swedish_ci")]
+
+
+@pytest.mark.parametrize(
+    ("old", "sql", "expected", "doubtful"),
+    [
+        ("a", "SELECT `a`.t.n, ba.n, @a # it's\nFROM a . t", "SELECT `b`.t.n, ba.n, @a # it's\nFROM `b` . t", False),
+        ("a", "DEFINER=`a`@`%` CALL a.p('a')", "DEFINER=`a`@`%` CALL `b`.p('a')", False),
+        ("a", "SELECT a.n FROM a.t a", None, True),
+        ("a", "SELECT a.n FROM a.a", None, True),
+        ("a", "EXECUTE IMMEDIATE 'DELETE FROM a.t'", None, True),
+        ("old", "FOR EACH ROW SET @n = old.n", None, False),
+        ("old", "FOR EACH ROW DELETE FROM old.t WHERE n = old.n", None, True),
+    ],
+)
+def test_only_certain_references_are_renamed(old: str, sql: str, expected: str | None, doubtful: bool) -> None:
+    text, notes = with_database_renamed(sql, old, "b")
+    assert (text, "may still use" in "".join(notes)) == (expected or sql, doubtful)
+
+
+def test_views_are_compared_without_side_effects(copy: Copy, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(server_views, "ROWS_MAX", 1)
+    copy.prepare(
+        "CREATE SEQUENCE s NOCACHE",
+        "CREATE VIEW counter AS SELECT NEXTVAL(s) n",
+        "CREATE VIEW above AS SELECT n FROM counter",
+        "CREATE VIEW large AS SELECT 1 n UNION SELECT 2",
+        "CREATE VIEW other AS SELECT 1 n, REGEXP_REPLACE('a', '(a)', '$1') r",
+        "CREATE VIEW same AS SELECT 1e0 / 3 n, EXTRACT(DAY FROM d) d FROM (SELECT DATE '2020-01-01' d) q",
+    )
+    told = copy.run("live")
+    assert "other: the values of r differ" in told and "same" not in told
+    assert "the time: above, counter" in told and "large: its rows were not compared" in told
+    assert copy.server.query("SELECT n FROM origin.counter")[0][0] == 1
+
+
+@pytest.mark.parametrize("way", ["live", "export"])
+def test_unusual_values(copy: Copy, way: str) -> None:
+    copy.prepare(
+        "SET sql_mode = 'ALLOW_INVALID_DATES'",
+        "CREATE TABLE t (bad TEXT CHARSET cp1250, good TEXT CHARSET cp1250, d DATE)",
+        "INSERT INTO t VALUES (0x81, 'ř?', '2020-02-31')",
+        "CREATE FUNCTION f() RETURNS TEXT DETERMINISTIC RETURN 'a\r\n\\\\\r\n'",
+    )
+    told = copy.run(way)
+    assert "t.bad: in 1 of its values" in told and "t.good" not in told
+    assert copy.rows("SELECT good, CONCAT(d), f() FROM t") == [("ř?", "2020-02-31", "a\r\n\\\r\n")]
+    assert way == "live" or b"\r" not in copy.file.read_bytes()
+
+
+@pytest.mark.parametrize("default", ["x'FF'", "0xff", "-1.5"])
+def test_mysql_gets_every_blob_default_in_parentheses(default: str) -> None:
+    lines = "  `a` blob DEFAULT {},\n  `b` varbinary(9) DEFAULT {}"
+    assert portable_table(lines.format(default, default)) == lines.format(f"({default})", default)
+
+
+def test_stored_expressions_keep_json_booleans(tmp_path: Path) -> None:
+    with database.connect(path=tmp_path, database="d") as db:
+        db.execute("CREATE TABLE t (j JSON DEFAULT (JSON_OBJECT('a', TRUE)), k TEXT AS (JSON_ARRAY(FALSE)))")
+        db.execute("INSERT INTO t () VALUES ()")
+        assert tuple(db.query("SELECT j->>'$.a', k FROM t")[0]) == ("true", "[false]")
+        for expression in (
+            "j->'$.a' = TRUE",
+            "j->'$.a' IN (TRUE, 2)",
+            "CAST(TRUE AS JSON)",
+            "FALSE MEMBER OF (k)",
+            "JSON_ARRAYAGG(TRUE)",
+        ):
+            db.execute(f"CREATE OR REPLACE VIEW v AS SELECT CONCAT({expression}) x FROM t")
+            assert db.query("SELECT x FROM v")[0].x == db.query(f"SELECT CONCAT({expression}) x FROM t")[0].x, expression
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("way", ["live", "mysqldump", "export"])
+def test_json_from_mysql(way: str, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    with other_releases.start("mysql84") as server:
+        copy = Copy(server, tmp_path, capsys)
+        copy.prepare(
+            "CREATE TABLE t (n INT, j JSON, CHECK (j->'$[0]' <> 5))",
+            """INSERT INTO t VALUES (1, '[9]'), (2, '["9"]'), (3, '[10]'), (4, '[true]'), (5, '[1]')""",
+            "CREATE VIEW v AS SELECT n, j->'$[0]' = 9 a, j->'$[0]' = TRUE b, RANK() OVER (ORDER BY j->'$[0]') c FROM t",
+            "CREATE VIEW w AS SELECT REGEXP_SUBSTR(n, 'z') s FROM t",
+            "CREATE VIEW b AS SELECT HEX(UNHEX(MD5(n)) & UNHEX(MD5(1))) h FROM t",
+            "CREATE FUNCTION f() RETURNS INT DETERMINISTIC RETURN 1 -- comment",
+        )
+        if way == "mysqldump":
+            copy.file.write_bytes(other_releases.client("mysql84", server, "origin", dump=True))
+        told = copy.run(way)
+        assert "bit operators" in told and "REGEXP_SUBSTR" in told and "ignores the JSON type" in told and " v: " not in told
+        assert copy.rows("SELECT * FROM v ORDER BY n") == list(server.query("SELECT * FROM origin.v ORDER BY n"))
