@@ -162,3 +162,13 @@ def test_json_from_mysql(way: str, tmp_path: Path, capsys: pytest.CaptureFixture
         told = copy.run(way)
         assert "bit operators" in told and "REGEXP_SUBSTR" in told and "ignores the JSON type" in told and " v: " not in told
         assert copy.rows("SELECT * FROM v ORDER BY n") == list(server.query("SELECT * FROM origin.v ORDER BY n"))
+
+
+def test_triggers_do_not_fire_for_the_rows_of_a_directory(copy: Copy, tmp_path: Path) -> None:
+    trigger = "CREATE TRIGGER r BEFORE INSERT ON t FOR EACH ROW SET NEW.n = NEW.n + 1"
+    copy.prepare("CREATE TABLE t (n INT)", trigger, "INSERT INTO t VALUES (1)")
+    copy.file = tmp_path / "files"
+    assert main(["export", "--uri", copy.uri, "-o", f"{copy.file}/"]) == 0
+    copy.run("directory")
+    copy.rows("INSERT INTO t VALUES (1)")
+    assert copy.rows("SELECT n FROM t") == [(2,), (2,)]

@@ -37,12 +37,16 @@ def import_directory(
     exact = TableOptions(
         "utf-8-sig", ",", True, Conventions(".", "ymd"), sums=True, add=True, formulas=formulas, backslashes="plain"
     )
+
+    def define(*, triggers: bool) -> None:
+        chosen = dump.Options(into, add=True, triggers=triggers)
+        schema = dump.import_dump(link, directory / SCHEMA, f"{name}/{SCHEMA}", chosen, lambda done, what: None)
+        report.left_out += schema.left_out
+        report.notes += schema.notes
+
     try:
         databases.enter(into)
-        schema = dump.import_dump(
-            link, directory / SCHEMA, f"{name}/{SCHEMA}", dump.Options(into, add=True), lambda done, what: None
-        )
-        report.left_out += schema.left_out
+        define(triggers=False)
         link.run("SET foreign_key_checks = 0")
         for number, path in enumerate(files):
             usual = _FORMS[path.suffix[1:]]
@@ -53,6 +57,7 @@ def import_directory(
             progress(number / len(files), path.name)
             done = import_table(link, path, str(path), (into, unquote(path.stem)), options, lambda done, what: None)
             report.tables += done.tables
+        define(triggers=True)  # last, because the rows already show their effects
     except BaseException:
         if link.open and not add:
             databases.take_back()

@@ -75,12 +75,14 @@ class Options:
     encoding  the dump's encoding, overriding what the dump declares
     add       allow a database that is not empty
     skip_bad  continue after statements that fail
+    triggers  False skips the triggers and events; True creates only those
     """
 
     into: str | None = None
     encoding: str | None = None
     add: bool = False
     skip_bad: bool = False
+    triggers: bool | None = None
 
 
 @dataclass(slots=True)
@@ -113,6 +115,8 @@ class _Run:
             yield line
 
     def statement(self, piece: Piece, splitter: Splitter) -> None:
+        if self.options.triggers is not None and not _SET.match(piece.sql) and _fires(piece) != self.options.triggers:
+            return
         if _REPLICATION.match(piece.sql):
             self.report.left_out.append(f"line {piece.line}: {_shown(piece)}, a replication statement")
             return
@@ -267,6 +271,11 @@ class _Run:
             hint = _other_encoding(piece) or "change its definition; --skip-bad leaves out the table with all its rows"
         hint = f" ({hint})" if self.options.add else f"; nothing is imported ({hint})"
         raise InterfaceError(0, f"{self.name}, {message}{hint}") from None
+
+
+def _fires(piece: Piece) -> bool:
+    program = _PROGRAM.match(piece.sql)
+    return program is not None and program["kind"].upper() in (b"TRIGGER", b"EVENT")
 
 
 def _name(found: re.Match[bytes]) -> str:
