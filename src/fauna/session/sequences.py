@@ -7,21 +7,23 @@ statement starts, and again (`NoValuesLeft`) when it turns out to take more than
 from __future__ import annotations
 
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from typing import Final
 
 from fauna.catalog.placement import SINGLE_SHARD
 from fauna.catalog.schema import Catalog, Sequence
-from fauna.errors import error
+from fauna.errors import FaunaError, error
 from fauna.rowstore.sequences import RemoteSequences
-from fauna.shard.shard import Shard, Statements, Transaction, locked
-from fauna.sqltypes import INT64_MAX
+from fauna.shard.shard import Isolation, Shard, Statements, Transaction, TransactionOptions, lock_now, locked
+from fauna.sqltypes import INT64_MAX, MustWait
 
 RESERVED_MIN: Final = 1000  # values reserved at a time, unless the sequence's CACHE is larger
 READY_MIN: Final = 100  # fewer than this in memory: reserve before a statement starts
 
 _READ: Final = "SELECT next, cycles FROM {}"
+_WRITE: Final = "UPDATE {} SET next = ?1, cycles = ?2"
+_CLOSE_WAIT_S: Final = 1.0
 
 
 class NoValuesLeft(Exception):
@@ -134,17 +136,47 @@ class Sequences:
             pool.next, pool.left, pool.uncached = following, 0, following
             return value
 
+    def release(self, number: int) -> list[tuple[str, tuple[int, int]]]:
+        """Stop using the reserved values, and return the script that returns those beyond CACHE to the file.
+
+        The caller holds the write lock, so nothing is reserved again before the script has run."""
+        with self._lock:
+            pool = self._pools.get(number)
+            if pool is None:
+                return []
+            pool.left = 0
+            return [(_WRITE.format(self.must_get(number).physical), (self._after(number, pool.uncached, 0), pool.cycles))]
+
+    def close(self) -> None:
+        """Release all reservations.  If the shard cannot be written at once, they remain as gaps."""
+        numbers = [each.id for each in self._all() if each.id in self._pools]
+        if not numbers:
+            return
+        branch = self._shard.begin(TransactionOptions(Isolation.READ_COMMITTED, lock_wait_timeout_s=_CLOSE_WAIT_S, alone=True))
+        try:
+            lock_now(branch)
+            for sql, params in [line for number in numbers for line in self.release(number)]:
+                branch.statements.write(sql, params)
+            branch.commit().wait()
+        except (FaunaError, MustWait):
+            branch.rollback()
+
     def forget(self, number: int) -> None:
         """Discard the pool after DDL has changed or restarted the sequence."""
         with self._lock:
             self._pools.pop(number, None)
 
     def must_get(self, number: int) -> Sequence:
+        for sequence in self._all():
+            if sequence.id == number:
+                return sequence
+        raise error("UNKNOWN_SEQUENCES", number)
+
+    def _all(self) -> Iterator[Sequence]:
         for database in self._catalog().databases.values():
             for relation in database.relations.values():
-                if isinstance(relation, Sequence) and relation.id == number:
-                    return relation
-        raise error("UNKNOWN_SEQUENCES", number)
+                if isinstance(relation, Sequence):
+                    yield relation
 
     def _chunk(self, number: int) -> int:
         return max(self.must_get(number).cache, RESERVED_MIN)
@@ -160,7 +192,7 @@ class Sequences:
             ((following, cycles),) = writer.query(_READ.format(physical), (), (), inline=False)
             pool = self._pools[number] = _Pool(int(following), 0, int(following), int(cycles))  # type: ignore[arg-type]
         end = self._after(number, pool.next, pool.left + max(wanted, self._chunk(number)))
-        writer.write(f"UPDATE {physical} SET next = ?1, cycles = ?2", (end, pool.cycles))
+        writer.write(_WRITE.format(physical), (end, pool.cycles))
         return pool
 
 

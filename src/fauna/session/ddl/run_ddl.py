@@ -78,16 +78,17 @@ def run(session: State, statement: ast.Statement) -> Result:
     if not plan.commits and (may_be_reading or session.transactions.explicit):
         plan = _dropping_later(session, plan, only_empty=may_be_reading)
     shards = range(len(session.storage.shards)) if plan.commits else (SINGLE_SHARD,)
+    sequence = _altered_sequence(session, statement)
+    if sequence is not None:
+        plan = replace(plan, script=(*session.instance.numbers.sequences.release(sequence.id), *plan.script))
 
     def publish() -> None:
         """Publish the new catalog.  The locks must be held, or it could replace a later catalog."""
         session.instance.numbers.auto_increments.forget(session.storage.catalog, plan.catalog)
         if session.remote is None:  # on a query node only temporary tables get here
             session.storage.catalog = plan.catalog
-        if isinstance(statement, ast.CreateSequence) and statement.alter:
-            changed = plan.catalog.relation(statement.sequence.schema or session.database or "", statement.sequence.name)
-            if isinstance(changed, SqlSequence):
-                session.instance.numbers.sequences.forget(changed.id)
+        if sequence is not None:
+            session.instance.numbers.sequences.forget(sequence.id)
 
     if plan.commits:
         transaction.published = publish
@@ -117,6 +118,13 @@ def run(session: State, statement: ast.Statement) -> Result:
     result = session.done(affected=affected, insert_id=insert_id, info=info if _counts_records(statement) else "")
     result.durable = durable
     return result
+
+
+def _altered_sequence(session: State, statement: ast.Statement) -> SqlSequence | None:
+    if not isinstance(statement, ast.CreateSequence) or not statement.alter:
+        return None
+    found = session.storage.catalog.relation(statement.sequence.schema or session.database or "", statement.sequence.name)
+    return found if isinstance(found, SqlSequence) else None
 
 
 def _commit_open_transaction(session: State, *, temporary: bool) -> None:

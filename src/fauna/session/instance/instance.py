@@ -232,6 +232,7 @@ class Instance:
         self.table_locks.close()
         self.audit.close()
         self.mover.close()
+        self.numbers.sequences.close()
         if self.chain is not None:
             self.chain.changes.close()
         self.backups.close()
