@@ -62,7 +62,7 @@ def test_the_topology_shows_a_failover(api: Client, cluster: LocalCluster) -> No
     assert (before["kind"], old) == ("cluster", cluster.primary())
     assert {(node["kind"], node["state"]) for node in before["nodes"]} == {("data", "up"), ("query", "up")}
     with api.events() as events:
-        cluster.run("kill", old)
+        cluster.run("pause", old, "--machine")  # a killed server may be back before the topology shows it
         while (after := events.next("topology"))["shards"][0]["primary"] in (old, None):
             pass
     assert after["shards"][0]["epoch"] > before["shards"][0]["epoch"]
@@ -72,3 +72,4 @@ def test_the_topology_shows_a_failover(api: Client, cluster: LocalCluster) -> No
         return old in found["health"]["reason"] and any(each["paused_ms"] for each in found["events"])
 
     until(is_told, "the dead node and the pause are not reported")
+    cluster.run("resume", old)
