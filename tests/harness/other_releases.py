@@ -31,8 +31,8 @@ def programs(name: str) -> Path:
     return Path(servers, name, "bin")
 
 
-def start(name: str) -> Server:
-    """Start an empty server on loopback."""
+def start(name: str, *options: str) -> Server:
+    """Start an empty server on loopback; `options` are further arguments of it."""
     found = programs(name)
     directory, port = Path(tempfile.mkdtemp(prefix=f"fauna-{name}-")), free_port()
     common = ["--no-defaults", f"--datadir={directory}/data", f"--tmpdir={directory}"]
@@ -53,7 +53,7 @@ def start(name: str) -> Server:
         "GRANT ALL ON *.* TO root@'127.0.0.1' WITH GRANT OPTION;\n"
     )
     command += [f"--port={port}", "--bind-address=127.0.0.1", f"--socket={directory}/s.sock", "--skip-name-resolve",
-                f"--init-file={directory}/init.sql"]  # fmt: skip
+                f"--init-file={directory}/init.sql", *options]  # fmt: skip
     run = functools.partial(
         subprocess.Popen, command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True
     )

@@ -430,7 +430,7 @@ def _tables_with(server: Server, name: str) -> list[str]:
 
 
 def test_who_cannot_be_followed(
-    source: Server, tmp_path: Path, mariadb_server: Server, capsys: pytest.CaptureFixture[str]
+    source: Server, tmp_path: Path, capsys: pytest.CaptureFixture[str]
 ) -> None:
     source.query("CREATE TABLE test.t (id INT PRIMARY KEY)")
     data = tmp_path / "copy"
@@ -441,7 +441,6 @@ def test_who_cannot_be_followed(
         words = capsys.readouterr().err
         assert text in words and words.count("\n") <= 2, words
 
-    told("is not FaunaDB", of=mariadb_server)
     told("Access denied", uri=f"mysql://root:wrong@127.0.0.1:{source.port}")
     told("Can't connect", uri="mysql://root:x@127.0.0.1:1")
     told("must begin with mysql://", uri="http://root:x@127.0.0.1:1")

@@ -21,7 +21,7 @@ LAYERS = """
     dialects database aio
     demo
     server
-    web
+    web ledger
     importing exporting
     router
     wire
@@ -29,7 +29,7 @@ LAYERS = """
     serving
     session
     follow resharding backup verification changes
-    cluster rowstore
+    cluster rowstore binlog
     execute
     txn coordinator
     ddl

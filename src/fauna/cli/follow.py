@@ -6,6 +6,8 @@
 A follower resumes after a restart, and reconnects after an outage of the source. Clients log in with the source's accounts;
 writes fail with error 1290. If the URI has no password, FAUNADB_PASSWORD or FAUNADB_PASSWORD_FILE is used.
 
+If the source is MariaDB or MySQL, the copy is a ledger: it applies the source's binlog, and has accounts of its own.
+
 To turn the copy permanently into an independent database: faunadb serve --promote --data ./copy
 """
 
@@ -13,10 +15,16 @@ from __future__ import annotations
 
 import argparse
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 from fauna import background
 from fauna.cli.serve import add_setting, settings_of
-from fauna.settings import SETTINGS, password_from
+from fauna.errors import StartError
+from fauna.printable import printable
+from fauna.settings import SETTINGS, Settings, password_from
+
+if TYPE_CHECKING:
+    from fauna.link.address import Address
 
 _OF_THE_SOURCE = frozenset({"shards", "chain", "init_sql"})
 
@@ -31,15 +39,47 @@ def configure(parser: argparse.ArgumentParser) -> None:
     for setting in SETTINGS:
         if setting.flag and setting.name not in _OF_THE_SOURCE:
             add_setting(parser, setting)
+    ledger = parser.add_argument_group("for a MariaDB or MySQL source")
+    ledger.add_argument("--check", action="store_true", help="only list what prevents following the source")
+    ledger.add_argument(
+        "--ignore", action="append", metavar="DB.TABLE", help="do not follow these tables; * matches any text; may be repeated"
+    )
+    ledger.add_argument("--recopy", action="store_true", help="copy all tables again and skip the binlog up to now")
+    ledger.add_argument(
+        "--promote", action="store_true", help="accept writes permanently once the source is read-only and all of it is applied"
+    )
 
 
 def run(args: argparse.Namespace) -> int:
     background.exit_on_sigterm()
     settings = settings_of(args)
+    from fauna.follow.start import follows_binlog
     from fauna.link.address import address_of
     from fauna.server.standalone import follow
 
     address = address_of(args.source, {})
     if not address.password:
         address = address_of(args.source, {"password": password_from("FAUNADB_PASSWORD") or None})
+    if follows_binlog(settings.data, address):
+        return _run_ledger(args, settings, address)
+    if args.check or args.ignore or args.recopy or args.promote:
+        raise StartError("--check, --ignore, --recopy and --promote need a MariaDB or MySQL source", "omit them")
     return follow(settings, address)
+
+
+def _run_ledger(args: argparse.Namespace, settings: Settings, address: Address) -> int:
+    from fauna.ledger.ledger import Options
+    from fauna.ledger.start import check
+    from fauna.server.standalone import follow_binlog
+
+    if address.database:
+        raise StartError("a ledger follows all databases", "remove the database from the URI; --ignore 'DB.*' leaves one out")
+    ignored = None if args.ignore is None else tuple(sorted(set(filter(None, args.ignore))))
+    if not all("." in pattern for pattern in ignored or ()):
+        raise StartError("--ignore needs a database and a table", "write 'DB.*' for a whole database")
+    options = Options(ignored, args.recopy, args.promote)
+    if not args.check:
+        return follow_binlog(settings, address, options)
+    for line in (*check(address, options), "the source can be followed"):
+        print(printable(line))
+    return 0

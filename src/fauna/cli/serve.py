@@ -82,8 +82,12 @@ def run(args: argparse.Namespace) -> int:
 
     disable_memory_statistics()
     if args.promote:
-        from fauna.follow.start import promote
+        from fauna.follow.ledger_mark import is_ledger
 
+        if is_ledger(settings.data):
+            from fauna.ledger.start import promote
+        else:
+            from fauna.follow.start import promote
         promote(settings)
     return int(serve(settings))
 

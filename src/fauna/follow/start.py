@@ -8,7 +8,7 @@ it.
 from __future__ import annotations
 
 import logging
-from contextlib import suppress
+from contextlib import closing, suppress
 from pathlib import Path
 from typing import Final
 
@@ -22,9 +22,11 @@ from fauna.follow.consistent_cut import Cut
 from fauna.follow.first_copy import fetch_files, must_be_sealed
 from fauna.follow.follower import known_heads, streams
 from fauna.follow.inbox import FILE, Inbox, is_follower
+from fauna.follow.ledger_mark import is_ledger
 from fauna.follow.source import Heads, Source, WrongSource, must_continue, shown
 from fauna.link.address import Address
 from fauna.link.exceptions import Error
+from fauna.link.server_link import ServerLink
 from fauna.progress import Progress
 from fauna.settings import Settings
 from fauna.shard import atomic_ddl
@@ -38,6 +40,18 @@ _LOG: Final = logging.getLogger(__name__)
 _YES: Final = "yes"
 _ACCESS_DENIED: Final = frozenset({1044, 1045, 1251, 2026, 3159})
 """Errors that a retry cannot fix, caused by the account or its connection requirements."""
+
+
+def follows_binlog(directory: Path, address: Address) -> bool:
+    """Return whether the source is MariaDB or MySQL rather than FaunaDB. It is asked only if the directory does not tell."""
+    if is_ledger(directory) or is_follower(directory):
+        return is_ledger(directory)
+    _must_be_ours(directory)
+    try:
+        with closing(ServerLink(address)) as link:
+            return "faunadb" not in str(list(link.run("SELECT VERSION(), @@version_comment").rows)).lower()
+    except (Error, OSError) as problem:
+        raise StartError(f"cannot follow {shown(address)}: {problem}") from None
 
 
 def begin(directory: DataDirectory, settings: Settings, address: Address) -> None:

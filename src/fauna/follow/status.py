@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
-from typing import Final
+from typing import Final, Protocol
 
 from fauna.clock import shown
 from fauna.link.address import Address
@@ -12,10 +12,12 @@ from fauna.sqltypes import Row, Stored
 
 CONNECTING: Final = "connecting"
 FOLLOWING: Final = "following"
+COPYING: Final = "copying"
 STOPPED: Final = "stopped"
 _IO_STATES: Final = {
     CONNECTING: "Connecting to master",
     FOLLOWING: "Waiting for master to send event",
+    COPYING: "Copying tables",
     STOPPED: "",
 }
 
@@ -37,6 +39,7 @@ class Status:
     settled_us                     all of the source's commits up to this time have been applied
     source_us                      the current time at the source
     connection_error, apply_error  the number and text of the last error; (0, "") if there is none now
+    of_ledger                      the status variables that only a ledger has
     """
 
     state: str
@@ -46,6 +49,7 @@ class Status:
     source_us: int
     connection_error: tuple[int, str]
     apply_error: tuple[int, str]
+    of_ledger: tuple[tuple[str, str], ...] = ()
 
     @property
     def blocks_behind(self) -> int:
@@ -59,10 +63,18 @@ class Status:
         return max(self.source_us - self.settled_us, 0) / 1_000_000 if self.blocks_behind else 0.0
 
 
+class RunningLedger(Protocol):
+    """A ledger as its instance sees it."""
+
+    def status(self) -> Status: ...
+    def close(self) -> None: ...
+
+
 def variables(status: Status) -> list[tuple[str, str]]:
     """Return the variables for SHOW STATUS."""
     behind = status.seconds_behind
     return [
+        *status.of_ledger,
         ("Follower_blocks_behind", str(status.blocks_behind)),
         ("Follower_last_error", status.apply_error[1] or status.connection_error[1]),
         ("Follower_seconds_behind", "" if behind is None else f"{behind:.3f}"),
@@ -97,7 +109,7 @@ def replica(status: Status) -> Mapping[str, Stored]:
         "Last_SQL_Errno": sql_number,
         "Last_SQL_Error": sql_text,
         "Master_Server_Id": 1,
-        "Using_Gtid": "No",
+        "Using_Gtid": "Slave_Pos" if status.of_ledger else "No",
         "Parallel_Mode": "conservative",
         "Slave_SQL_Running_State": "" if status.state == STOPPED else "Slave has read all relay log; waiting for more updates",
     }

@@ -26,7 +26,7 @@ from pymysql.protocol import FieldDescriptorPacket, MysqlPacket  # type: ignore[
 from fauna.link import hosts
 from fauna.link.address import Address
 from fauna.link.binary_protocol import Read, execute_payload, read_row, reader
-from fauna.link.exceptions import InterfaceError, OperationalError, ProgrammingError, error_of
+from fauna.link.exceptions import Error, InterfaceError, OperationalError, ProgrammingError, error_of
 from fauna.link.interface import Answer, Column, Guard, Shape
 from fauna.link.invalidation import keeps_prepared_valid
 from fauna.link.placeholders import arrange, statement_of
@@ -138,6 +138,47 @@ class ServerLink:
                 return self._run_text(sql, stream, as_text)
             except pymysql.err.Error as problem:
                 raise _translated(problem) from None
+
+    def raw_rows(self, sql: str, *, stored: bool = False) -> Iterator[list[bytes | None]]:
+        """Yield the rows of a query undecoded; with `stored`, texts are in their columns' character sets instead of UTF-8.
+
+        The link can only be closed if they are not read to the end."""
+        if stored:
+            self._set_results("binary")
+        try:
+            packets = self._packets(COMMAND.COM_QUERY, _bytes(sql))
+            columns = range(next(packets).read_length_encoded_integer())
+            while columns and not next(packets).is_eof_packet():
+                pass
+            while columns and not (packet := next(packets)).is_eof_packet():
+                yield [packet.read_length_coded_string() for _ in columns]
+        except Error:
+            if stored and self.open:
+                self._set_results("utf8mb4")
+            raise
+        if stored:
+            self._set_results("utf8mb4")
+
+    def _set_results(self, charset: str) -> None:
+        next(self._packets(COMMAND.COM_QUERY, f"SET character_set_results = {charset}".encode()))
+
+    def replies(self, command: int, payload: bytes) -> Iterator[bytes]:
+        """Send a command whose replies never end, such as a binlog request, and yield them without their status byte."""
+        for packet in self._packets(command, payload):
+            if packet.is_eof_packet():
+                raise OperationalError(_SERVER_LOST, "the server has ended the stream", "08S01")
+            yield packet.get_all_data()[1:]
+
+    def _packets(self, command: int, payload: bytes) -> Iterator[Any]:
+        connection = self._connection
+        if connection is None:
+            raise InterfaceError(0, "the connection is closed")
+        try:
+            connection._execute_command(command, payload)
+            while True:
+                yield connection._read_packet()
+        except pymysql.err.Error as problem:
+            raise _translated(problem) from None
 
     def text_rules(self) -> tuple[str, bool]:
         rows = self.run("SELECT @@character_set_client, @@sql_mode").rows

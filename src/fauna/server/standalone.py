@@ -51,6 +51,7 @@ from fauna.shard.data_directory import LOCK_FILE
 from fauna.shard.full_disk import report_full_disk
 
 if TYPE_CHECKING:
+    from fauna.ledger.ledger import Options
     from fauna.web.server import WebServer
     from fauna.wire.server import WireServer
 
@@ -185,6 +186,22 @@ def follow(settings: Settings, address: Address) -> int:
             if made and [each.name for each in settings.data.iterdir()] == [LOCK_FILE]:
                 shutil.rmtree(settings.data)
             directory.close()
+            raise
+        return serve_instance(instance, settings, ports)
+
+
+def follow_binlog(settings: Settings, address: Address, options: Options) -> int:
+    """Serve a ledger of the MariaDB or MySQL server at `address`, like `follow`."""
+    from fauna.ledger.start import open_ledger
+
+    prepare_process(settings)
+    with report_full_disk(settings.data), contextlib.closing(Ports.take(settings)) as ports:
+        instance = open_ledger(settings, address, options)
+        try:
+            first_start(instance, settings)
+            EventScheduler(instance)  # idle until a promotion
+        except BaseException:
+            instance.close()
             raise
         return serve_instance(instance, settings, ports)
 

@@ -31,6 +31,7 @@ class ClientInfo:
     traffic               bytes received from and sent to the client
     timed                 its statements count in the digests and metrics although it has no `account`
     read_scope            it has authenticated with an API token of the scope `read`
+    applies_binlog        it is a ledger's own session, the only one that may change its definitions
     """
 
     connection_id: int
@@ -51,3 +52,4 @@ class ClientInfo:
     traffic: Callable[[], tuple[int, int]] = lambda: (0, 0)
     timed: bool = False
     read_scope: bool = False
+    applies_binlog: bool = False

@@ -43,6 +43,7 @@ from fauna.session.transactions import Transactions
 from fauna.session.variables import SessionVariables
 from fauna.shard.engine_errors import NoSuchObject
 from fauna.shard.interrupt import Watch
+from fauna.shard.shard import Statements
 from fauna.sql.bind.context import SessionScope
 from fauna.sql.convert.timestamp import zone
 from fauna.sql.functions.information import leave_the_event_loop
@@ -97,6 +98,7 @@ class State:
     hashes           the hashes computed for the running statement
     status_counters  the counters for SHOW STATUS
     bodies           the linked bodies of routines and triggers
+    with_ddl         is called in the transaction of a DDL statement, with the new catalog
     """
 
     def __init__(self, instance: Instance, client: ClientInfo) -> None:
@@ -114,6 +116,7 @@ class State:
         self.watch.worked = self.status_counters.worked
         self.hashes: Hashes = Hashes(instance.means.hashing, leave_the_event_loop)
         self.killed = False
+        self.with_ddl: Callable[[Statements, Catalog], None] | None = None
         self.database: str | None = None
         self.temporaries = TemporaryTables()
         self.calls = UnfinishedCalls()
@@ -349,9 +352,9 @@ class State:
             stamp = stamp.astimezone(zone(name))
         return stamp.strftime("%Y-%m-%d %H:%M:%S.%f")
 
-    def must_be_writable(self) -> None:
-        """Raise error 1290 on a follower, which is read-only."""
-        if self.storage.read_only:
+    def must_be_writable(self, *, local: bool = False) -> None:
+        """Raise error 1290 on a follower or a ledger. A ledger allows `local` writes: to its own accounts and checkpoints."""
+        if self.storage.read_only or self.instance.is_ledger and not (local or self.client.applies_binlog):
             raise error("OPTION_PREVENTS_STATEMENT", "--read-only")
 
     def sequences_ready(self, numbers: Sequence[int]) -> None:

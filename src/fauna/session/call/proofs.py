@@ -152,7 +152,7 @@ def _checkpoint_for(session: State, source: ChainSource, block: int) -> Checkpoi
 
 
 def _new_checkpoint(session: State) -> Checkpoint:
-    session.must_be_writable()
+    session.must_be_writable(local=True)
     return session.instance.checkpoints.make()
 
 

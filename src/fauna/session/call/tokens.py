@@ -41,7 +41,7 @@ def create(session: State, name: str, scope: str, lifetime_s: int) -> Result:
         raise error("UNKNOWN_ERROR", f"A token's scope must be 'read' or 'write', not {scope!r}")
     if not 1 <= lifetime_s <= api_tokens.LIFETIME_S_MAX:
         raise error("UNKNOWN_ERROR", f"A token's lifetime must be from 1 to {api_tokens.LIFETIME_S_MAX} seconds")
-    session.must_be_writable()
+    session.must_be_writable(local=True)
     owner, now_s = current_account(session), time.time()
     token_id, text = api_tokens.new_token()
     token = ApiToken(token_id, name, scope, int(now_s), math.ceil(now_s + lifetime_s), "")
@@ -71,7 +71,7 @@ def listed(session: State) -> Result:
 
 def revoke(session: State, token_id: str) -> Result:
     """Run revoke_token(id)."""
-    session.must_be_writable()
+    session.must_be_writable(local=True)
 
     def changed(acl: AclSnapshot) -> AclSnapshot:
         for account in _managed(session, acl):

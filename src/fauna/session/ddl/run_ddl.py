@@ -99,6 +99,8 @@ def run(session: State, statement: ast.Statement) -> Result:
     if plan.ordered_copy is not None and not context.strict:
         read = _count(transaction, f"SELECT count(*) FROM {plan.ordered_copy.old.physical}", counted)
     _run_script(session, transaction, plan, shards)
+    if session.with_ddl is not None:
+        session.with_ddl(transaction.writer(SINGLE_SHARD), plan.catalog)
     affected = _count(transaction, plan.count_rows, counted) if plan.count_rows else plan.affected_rows
     skipped = max(read - affected, 0) if plan.count_rows else 0
     affected += skipped

@@ -64,7 +64,7 @@ class EventScheduler:
 
     @property
     def _is_on(self) -> bool:
-        return self._instance.variables.values["event_scheduler"] == "ON" and not self._instance.storage.read_only
+        return self._instance.variables.values["event_scheduler"] == "ON" and not self._instance.is_read_only
 
     def changed(self) -> None:
         """Wake the scheduler after events or event_scheduler have changed."""

@@ -31,7 +31,9 @@ from fauna.execute.auto_increment import AutoIncrement
 from fauna.execute.engine import configure, open_directory, scratches, shard_opener, without_tables
 from fauna.execute.row_ids import RowIds
 from fauna.execute.scatter_gather import QueryResources
+from fauna.follow import ledger_mark
 from fauna.follow.inbox import followed, is_follower
+from fauna.follow.status import RunningLedger, Status
 from fauna.link.address import Address
 from fauna.plan.context import current
 from fauna.plan.program_functions import ProgramFunctions
@@ -84,15 +86,18 @@ class Instance:
     chain      None in a database without a chain, as is `past`
     node       the query node whose sessions keep their rows in a replica group; None otherwise
     follower   None unless the instance follows another server
+    ledger     None unless it follows a binlog; `is_ledger` is set from the opening of such a directory until its promotion
     cluster    None unless the instance is a query node
     """
 
-    def __init__(self, directory: DataDirectory, settings: Settings, *, follows: bool = False) -> None:
+    def __init__(self, directory: DataDirectory, settings: Settings, *, follows: bool = False, is_ledger: bool = False) -> None:
         """Open the components.  With `follows`, only the block applier writes the shards.
 
         Opening a follower's directory without `follows` raises StartError, because it would diverge unnoticed.
         """
-        _must_not_fork(directory.path, follows)
+        _must_not_fork(directory.path, follows, is_ledger)
+        self.is_ledger = is_ledger
+        self.ledger: RunningLedger | None = None
         self.settings = settings
         self.chain: ChainServices | None = None
         self.follower: Follower | None = None
@@ -131,7 +136,11 @@ class Instance:
         self.mover = Mover(storage)
         self.statistics = StatisticsGatherer(lambda: storage.shards, lambda: storage.catalog)
         self.variables: GlobalVariables = GlobalVariables(
-            {**settings_variables(settings), "read_only": follows, "open_files_limit": max(getrlimit(RLIMIT_NOFILE)[0], 0)}
+            {
+                **settings_variables(settings),
+                "read_only": self.is_read_only,
+                "open_files_limit": max(getrlimit(RLIMIT_NOFILE)[0], 0),
+            }
         )
         self.plans = PlanCache(settings.plan_cache_size)
         self.numbers: Numbers = Numbers(storage)
@@ -153,6 +162,23 @@ class Instance:
     @property
     def past(self) -> Past | None:
         return self.chain.past if self.chain is not None and self.node is None else None
+
+    @property
+    def is_read_only(self) -> bool:
+        """Whether the data comes from another server, so that no account may change it."""
+        return self.storage.read_only or self.is_ledger
+
+    def follower_status(self) -> Status | None:
+        following = self.ledger if self.is_ledger else self.follower
+        return following.status() if following is not None else None
+
+    def promote_ledger(self) -> None:
+        """Permanently open a ledger for writes. Nothing may apply the binlog any more."""
+        self.storage.shards[0].sync_pending()
+        ledger_mark.unmark_ledger(self.storage.directory.path)
+        self.is_ledger = False
+        self.variables.set("read_only", False)
+        self.event_runs.changed()
 
     @classmethod
     def open(cls, path: str | Path, settings: Settings | None = None) -> Instance:
@@ -220,6 +246,8 @@ class Instance:
         """Roll back open transactions, sync, and release the directory.  Idempotent."""
         if self.sessions.closing:
             return
+        if self.ledger is not None:
+            self.ledger.close()
         self.event_runs.close()
         self.sessions.closing = True
         self.storage.growth.close()
@@ -255,10 +283,11 @@ def _hashing_threads() -> int:
     return max(1, (os.cpu_count() or 1) // 2)
 
 
-def _must_not_fork(path: Path, follows: bool) -> None:
-    if not follows and is_follower(path):
+def _must_not_fork(path: Path, follows: bool, is_ledger: bool) -> None:
+    if not follows and is_follower(path) or not is_ledger and ledger_mark.is_ledger(path):
+        source = followed(path) if is_follower(path) else "a binlog"
         raise StartError(
-            f"'{path}' is a copy that follows {followed(path)}; local changes would prevent it from following again",
+            f"'{path}' is a copy that follows {source}; local changes would prevent it from following again",
             "use faunadb follow to continue, or faunadb serve --promote to make it an independent database permanently",
         )
 

@@ -57,6 +57,7 @@ class Kind(NamedTuple):
     ends          it first commits the open transaction, which must not be an XA transaction
     long          it never runs on an event loop
     again         its warnings replace those of the last statement
+    local         it writes only accounts, which a ledger does not take from its source
     """
 
     run: Run
@@ -65,6 +66,7 @@ class Kind(NamedTuple):
     ends: bool = False
     long: bool = False
     again: bool = True
+    local: bool = False
 
 
 def run(session: State, statement: ast.Statement) -> Result | LocalInfile:
@@ -84,12 +86,12 @@ def run(session: State, statement: ast.Statement) -> Result | LocalInfile:
     if session.instance.audit.rules.on:
         hooks.stated(session, statement)
     if kind.writes:
-        session.must_be_writable()
+        session.must_be_writable(local=kind.local)
     if kind.again:
         session.new_context(storing=False, keeps_warnings=isinstance(statement, _WITHOUT_TABLES))
     if session.security.granted_privileges is not None:
         must_hold(session, tuple(kind.requirements(session, statement)))
-    if kind.writes and table_access.is_restricted(session):
+    if kind.writes and table_access.is_restricted(session) and not session.client.applies_binlog:
         table_access.check_statement(session, statement, kind.requirements(session, statement))
     result = kind.run(session, statement)
     name = counted(statement)
@@ -192,7 +194,7 @@ _CREATE_USER: Final = on_server("CREATE USER")
 
 
 def _of_accounts(run: Run, requirements: RequiredPrivileges = _CREATE_USER) -> Kind:
-    return Kind(run, with_clauses(requirements), writes=True, ends=True, long=True)
+    return Kind(run, with_clauses(requirements), writes=True, ends=True, long=True, local=True)
 
 
 KINDS: Final[dict[type[ast.Statement], Kind]] = {
@@ -259,7 +261,7 @@ KINDS: Final[dict[type[ast.Statement], Kind]] = {
     ast.Flush: Kind(table_maintenance.flush, on_server("RELOAD"), ends=True, long=True),
     ast.Kill: Kind(_kill, checked_when_run),
     # accounts
-    ast.SetPassword: Kind(_set_password, checked_when_run, writes=True, ends=True, long=True),
+    ast.SetPassword: Kind(_set_password, checked_when_run, writes=True, ends=True, long=True, local=True),
     account_ast.CreateUser: _of_accounts(users.create_user),
     account_ast.AlterUser: _of_accounts(users.alter_user, checked_when_run),
     account_ast.DropUser: _of_accounts(users.drop_user),

@@ -139,7 +139,7 @@ def _acquire(session: State, wanted: Accesses, statement: ast.LockTables) -> Non
         return
     try:
         table_access.request(session, wanted, timeout_s=timeout_s, locking=True)
-        if session.storage.read_only:
+        if session.instance.is_read_only:
             locks.grant(number)
         else:
             _drain(session, wanted, timeout_s)

@@ -102,7 +102,7 @@ def _set_variable(session: State, item: ast.SetSystemVariable) -> Any:
         elif name in stop_words.TABLE_VARIABLES:
             stop_words.check_table(session, name, value)
     if of_server:
-        if name == "read_only" and session.storage.read_only:
+        if name == "read_only" and session.instance.is_read_only:
             raise error("OPTION_PREVENTS_STATEMENT", "--read-only")
         session.instance.variables.set(given, value)
         return None

@@ -224,7 +224,7 @@ def end(session: State, statement: ast.XaEnd) -> Result:
 
 
 def prepare(session: State, statement: ast.XaPrepare) -> Result:
-    if session.storage.read_only:
+    if session.instance.is_read_only:
         raise error("OPTION_PREVENTS_STATEMENT", "--read-only")  # the rows that it has read would stay locked
     own = xa_states.prepare(_own(session), statement.xid)
     transactions = _of(session)

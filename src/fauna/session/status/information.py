@@ -87,13 +87,13 @@ def info_argument(session: State) -> Any:
 
 def show_context(session: State) -> ShowContext:
     warnings = session.diagnostics.context.warnings
-    follower = session.instance.follower
+    following = session.instance.follower_status()
     return ShowContext(
         info_context(session),
         warnings,
         session.diagnostics.context.warnings_count,
         sum(w.level == "Error" for w in warnings),
-        follower_status.replica(follower.status()) if follower is not None else None,
+        follower_status.replica(following) if following is not None else None,
         session.current_scope().settings.sql_mode,
         session.variables.values["sql_quote_show_create"],
     )
@@ -119,7 +119,8 @@ def fauna_rows(name: str, session: State) -> str:
     if name == "audit":
         return "[]"
     if name == "follower":
-        return json.dumps(list(follower_status.rows(instance.follower.status())) if instance.follower is not None else [])
+        following = instance.follower_status()
+        return json.dumps(list(follower_status.rows(following)) if following is not None else [])
     facts = instance.node.shard_facts if instance.node is not None else partial(_shard_facts, instance)
     return json.dumps(list(fauna_schema.shards(instance.storage.catalog.slots, facts)))
 

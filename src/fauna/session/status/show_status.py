@@ -62,7 +62,7 @@ def _counted_here(session: State, scope: str) -> list[tuple[str, str]]:
         ("Threads_running", str(sessions.running)),
         ("Uptime", str(int(time.monotonic() - instance.sessions.started))),
         ("Uptime_since_flush_status", str(int(time.monotonic() - sessions.flushed))),
-        *(follower_status.variables(instance.follower.status()) if instance.follower is not None else ()),
+        *(follower_status.variables(following) if (following := instance.follower_status()) is not None else ()),
     ]
 
 

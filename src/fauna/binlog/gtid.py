@@ -1,0 +1,95 @@
+"""Global transaction identifiers (GTIDs), and positions: the sets of transactions that a server has executed."""
+
+from __future__ import annotations
+
+import re
+import struct
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import Final, NamedTuple
+
+from fauna.binlog.cursor import BinlogError
+
+_MARIADB: Final = re.compile(r"(\d+)-(\d+)-(\d+)")
+_MYSQL: Final = re.compile(r"([0-9a-f-]{36})((?::\d+(?:-\d+)?)+)")
+Ranges = tuple[tuple[int, int], ...]
+
+
+class Gtid(NamedTuple):
+    """A GTID. `origin` is MariaDB's replication domain or MySQL's server UUID; `server_id` is None for MySQL."""
+
+    origin: str
+    number: int
+    server_id: int | None = None
+
+    def __str__(self) -> str:
+        return f"{self.origin}:{self.number}" if self.server_id is None else f"{self.origin}-{self.server_id}-{self.number}"
+
+
+@dataclass(frozen=True, slots=True)
+class Position:
+    """An immutable set of transactions.
+
+    ranges      sorted inclusive ranges of numbers, by origin; a MariaDB GTID stands for all numbers up to its own
+    server_ids  for MariaDB, the server that wrote the last transaction of each domain
+    """
+
+    ranges: Mapping[str, Ranges] = field(default_factory=dict)
+    server_ids: Mapping[str, int] = field(default_factory=dict)
+
+    @classmethod
+    def parse(cls, text: str) -> Position:
+        """Parse the value of @@gtid_binlog_pos or @@gtid_executed."""
+        ranges: dict[str, Ranges] = {}
+        server_ids: dict[str, int] = {}
+        for part in text.replace(",", " ").split():
+            if found := _MARIADB.fullmatch(part):
+                ranges[found[1]], server_ids[found[1]] = ((1, int(found[3])),), int(found[2])
+            elif found := _MYSQL.fullmatch(part):
+                bounds = [each.split("-") for each in found[2][1:].split(":")]
+                ranges[found[1]] = tuple([(int(each[0]), int(each[-1])) for each in bounds])
+            else:
+                raise BinlogError(f"the GTID position '{part}' is invalid or has tags, which are not supported")
+        return cls(ranges, server_ids)
+
+    def __str__(self) -> str:
+        return ",".join([self._text_of(origin) for origin in sorted(self.ranges)])
+
+    def _text_of(self, origin: str) -> str:
+        ranges = self.ranges[origin]
+        if origin in self.server_ids:
+            return str(Gtid(origin, ranges[0][1], self.server_ids[origin]))
+        return origin + "".join([f":{low}" if low == high else f":{low}-{high}" for low, high in ranges])
+
+    def __contains__(self, gtid: Gtid) -> bool:
+        return any(low <= gtid.number <= high for low, high in self.ranges.get(gtid.origin, ()))
+
+    def after(self, gtid: Gtid) -> Position:
+        """Return the position that also includes `gtid`."""
+        origin, number, server_id = gtid
+        if server_id is not None:
+            return Position({**self.ranges, origin: ((1, number),)}, {**self.server_ids, origin: server_id})
+        merged: list[tuple[int, int]] = []
+        for low, high in sorted([*self.ranges.get(origin, ()), (number, number)]):
+            if merged and low <= merged[-1][1] + 1:
+                merged[-1] = merged[-1][0], max(high, merged[-1][1])
+            else:
+                merged.append((low, high))
+        return Position({**self.ranges, origin: tuple(merged)})
+
+    def lacks(self, other: Position) -> int:
+        """Count the transactions of `other` that this position does not include."""
+        count = 0
+        for origin, ranges in other.ranges.items():
+            for low, high in ranges:
+                shared = [max(min(high, last) - max(low, first) + 1, 0) for first, last in self.ranges.get(origin, ())]
+                count += high - low + 1 - sum(shared)
+        return count
+
+    def encoded(self) -> bytes:
+        """Return a MySQL position as COM_BINLOG_DUMP_GTID takes it."""
+        parts = [struct.pack("<Q", len(self.ranges))]
+        for origin, ranges in self.ranges.items():
+            parts += [bytes.fromhex(origin.replace("-", "")), struct.pack("<Q", len(ranges))]
+            parts += [struct.pack("<QQ", low, high + 1) for low, high in ranges]
+        return b"".join(parts)

@@ -1,0 +1,22 @@
+"""The ledger: an embedded database that follows the binlog of a MariaDB or MySQL server, its source, and keeps a chain for it.
+
+    ledger.py        the thread that connects, applies, copies and promotes; start.py opens a ledger's directory
+    source.py        queries and snapshots on the source; preflight.py: what prevents following it
+    applier.py       event groups as local transactions; table_writer.py: row changes
+    statements.py    logged statements; alterations.py: which ALTER TABLE statements compute values
+    state.py         the position and the stale tables, which are stored with every commit
+    refresh.py       the copy of stale objects: definitions.py, row_copy.py and programs.py
+    target.py        the local database
+
+Invariants
+    - Every table that is not *stale* equals the source's table at the stored position.
+    - Whatever cannot be repeated exactly makes its tables stale, and they are copied again. The initial copy is the case in
+      which everything is stale. Whatever is not understood stops the ledger.
+    - One source transaction is one block. Memory use does not depend on the size of a transaction or a table.
+    - The package needs an instance and an address, but no server or command line, so any process can run a ledger.
+
+Known limits
+    - A ledger has one shard. A block has the time at which the ledger applied it, and no author.
+    - A stale table keeps its old rows until it is copied, also in its history.
+    - A change that bypasses the binlog is found only when a logged change meets the same row.
+"""

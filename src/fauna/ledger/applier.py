@@ -1,0 +1,230 @@
+"""The applier, which turns each event group into one local transaction that also stores the position."""
+
+from __future__ import annotations
+
+import logging
+import pickle
+import re
+from dataclasses import dataclass, field
+from typing import Final
+
+from fauna.binlog.events import Begin, Commit, Event, Heartbeat, Prepare, Rows
+from fauna.binlog.gtid import Position
+from fauna.binlog.query import Query
+from fauna.binlog.rows import LayoutMismatch
+from fauna.binlog.table_map import TableMap
+from fauna.bounded_cache import BoundedCache
+from fauna.catalog.schema import Sequence, Table
+from fauna.ledger.errors import CannotFollow, Mismatch
+from fauna.ledger.source import Source
+from fauna.ledger.state import Name, State, listed
+from fauna.ledger.statements import StatementApplier
+from fauna.ledger.table_writer import SequenceWriter, TableWriter
+from fauna.ledger.target import Target
+from fauna.shard.shard import Statements
+from fauna.shard.spool import Spool
+
+log = logging.getLogger(__name__)
+_TABLES_CACHED: Final = 1024
+_PREPARED_MAX: Final = 1000  # each has an open file
+_UNSAVED_MAX: Final = 1000  # groups that changed nothing here
+_CONTROL: Final = re.compile(rb"(BEGIN$|COMMIT$|ROLLBACK$|SAVEPOINT|ROLLBACK TO|XA (?:START|END|COMMIT|ROLLBACK)) ?(.*)", re.S)
+
+
+@dataclass(slots=True)
+class _Xa:
+    """The events of an undecided XA transaction, and the position from which they can be read again."""
+
+    start: Position
+    events: Spool = field(default_factory=Spool)
+    xid: bytes = b""
+
+
+class Applier:
+    """The applier of one connection's events, which start at `read`. After an exception, `state` must be loaded again.
+
+    read   the position of the groups read so far; it is behind the state's while undecided XA transactions are read again
+    group  the start of the open group
+    """
+
+    def __init__(self, source: Source, target: Target, state: State) -> None:
+        self._target, self._state = target, state
+        self._statements = StatementApplier(source, target, state, self._mark_stale)
+        self.read = state.resume or state.position
+        self.group: Begin | None = None
+        self._is_applied = False  # the open group is being read again
+        self._xa: _Xa | None = None
+        self._prepared: dict[bytes, _Xa] = {}
+        self._unsaved = 0
+        self._writers: BoundedCache[TableMap, TableWriter | SequenceWriter] = BoundedCache(_TABLES_CACHED)
+        self._misfits: BoundedCache[TableMap, Table | Sequence] = BoundedCache(_TABLES_CACHED)
+
+    def apply(self, event: Event) -> None:
+        if isinstance(event, Heartbeat):
+            if self.group is None and self._unsaved:
+                self._commit()
+        elif isinstance(event, Begin):
+            self._begin(event)
+        elif self.group is None:
+            raise CannotFollow("the binlog has an event without a GTID")
+        elif isinstance(event, Rows):
+            self._change(event)
+        elif isinstance(event, Commit):
+            self._end()
+        elif isinstance(event, Prepare):
+            self._prepare(event)
+        else:
+            self._query(event, self.group)
+
+    def close(self) -> None:
+        self._discard_group()
+        for each in self._prepared.values():
+            each.events.close()
+
+    # ── groups ──
+
+    def _begin(self, event: Begin) -> None:
+        self._discard_group()  # a crash of the source leaves a group without an end
+        if event.gtid in self.read:
+            raise CannotFollow(f"the GTID {event.gtid} is out of order; set gtid_strict_mode = ON")
+        self.group, self._is_applied = event, event.gtid in self._state.position
+        self._xa = _Xa(self.read) if event.is_xa else None
+
+    def _discard_group(self) -> None:
+        self._target.rollback()
+        if self._xa is not None:
+            self._xa.events.close()
+            self._xa = None
+
+    def _advance(self) -> None:
+        """Move the position past the open group."""
+        group, state = self.group, self._state
+        assert group is not None
+        self.read, self.group = self.read.after(group.gtid), None
+        if not self._is_applied:
+            state.previous, state.position, state.last = state.position, state.position.after(group.gtid), fingerprint(group)
+            state.resume = next((each.start for each in self._prepared.values()), None)
+            if state.horizon is not None and not state.position.lacks(state.horizon):
+                state.horizon = None
+            self._unsaved += 1
+
+    def _end(self) -> None:
+        if self._xa is not None:
+            self._replay(self._xa)
+        self._advance()
+        if self._target.in_transaction or self._unsaved >= _UNSAVED_MAX:
+            self._commit()
+
+    def _commit(self) -> None:
+        self._state.save(self._target.writer)
+        self._target.commit()
+        self._unsaved = 0
+
+    def _record_ddl(self, writer: Statements) -> None:
+        """Store the position with a DDL statement. One that rows follow is repeated after a crash, fails, and causes a copy."""
+        if self.group is not None and self.group.standalone:
+            self._advance()
+        self._state.save(writer)
+        self._unsaved = 0
+
+    def _query(self, query: Query, group: Begin) -> None:
+        found = _CONTROL.match(query.text)
+        verb, argument = found.groups() if found else (b"", b"")
+        if verb in (b"BEGIN", b"XA START"):
+            group.standalone = False
+            if verb == b"XA START" and self._xa is None:
+                self._xa = _Xa(self.read)
+        elif verb == b"XA END":
+            if self._xa is not None:
+                self._xa.xid = argument
+        elif verb in (b"XA COMMIT", b"XA ROLLBACK"):
+            self._decide(argument, commits=verb == b"XA COMMIT")
+        elif verb in (b"COMMIT", b"ROLLBACK"):
+            if verb == b"ROLLBACK":
+                self._discard_group()
+            self._end()
+        else:
+            self._change(query)
+            if group.standalone and self.group is not None:
+                self._end()
+
+    # ── XA ──
+
+    def _prepare(self, event: Prepare) -> None:
+        if self._xa is None or not self._xa.xid:
+            raise CannotFollow("the binlog has XA PREPARE outside an XA transaction")
+        if not event.one_phase:
+            if len(self._prepared) >= _PREPARED_MAX:
+                raise CannotFollow(f"the source has more than {_PREPARED_MAX} prepared XA transactions")
+            self._prepared[self._xa.xid], self._xa = self._xa, None
+        self._end()
+
+    def _decide(self, xid: bytes, *, commits: bool) -> None:
+        self._xa = self._prepared.pop(xid, self._xa)
+        if not commits:
+            self._discard_group()
+        elif self._xa is None and not self._is_applied:
+            names = {(table.schema, table.name) for table in self._target.catalog.tables()}
+            self._mark_stale(names, "an XA transaction was prepared before the copy and committed after it")
+        self._end()
+
+    def _replay(self, xa: _Xa) -> None:
+        self._xa = None
+        try:
+            for event in xa.events:
+                self._change(pickle.loads(event))  # from this process's own unnamed file
+        finally:
+            xa.events.close()
+
+    # ── changes ──
+
+    def _change(self, event: Rows | Query) -> None:
+        if self._xa is not None:
+            self._xa.events.add(pickle.dumps(event))
+        elif self._is_applied:
+            return
+        elif isinstance(event, Rows):
+            self._write(event)
+        elif found := _CONTROL.match(event.text):
+            branch, name = self._target.writer.branch, found[2].decode(errors="replace").strip('`"').lower()
+            (branch.savepoint if found[1] == b"SAVEPOINT" else branch.rollback_to)(name)
+        else:
+            self._statements.apply(event, self._record_ddl)
+
+    def _write(self, event: Rows) -> None:
+        name, target = (event.table.database, event.table.name), self._target
+        if name in self._state.stale or not self._state.follows(name):
+            return
+        target.context.foreign_key_checks = event.cascades and event.operation != "INSERT"
+        try:
+            self._writer_of(name, event.table).apply(target.writer, event)
+        except (Mismatch, LayoutMismatch) as problem:
+            self._mark_stale({name}, str(problem))
+
+    def _writer_of(self, name: Name, logged: TableMap) -> TableWriter | SequenceWriter:
+        relation, writer = self._target.catalog.relation(*name), self._writers.get(logged)
+        if writer is not None and writer.relation is relation:
+            return writer
+        if not isinstance(relation, (Table, Sequence)):
+            raise Mismatch("the table does not exist here")
+        try:
+            writer = TableWriter(relation, logged) if isinstance(relation, Table) else SequenceWriter(relation, logged)
+        except LayoutMismatch as problem:
+            if self._state.horizon is None:
+                if self._misfits.get(logged) is relation:  # a copy has confirmed this definition
+                    raise CannotFollow(f"the table {listed([name])} cannot be followed: {problem}") from None
+                self._misfits.put(logged, relation)
+            raise
+        self._writers.put(logged, writer)
+        return writer
+
+    def _mark_stale(self, names: set[Name], reason: str) -> None:
+        before = self._state.stale
+        self._state.mark_stale(names, self._target.catalog)
+        if added := self._state.stale - before:
+            log.warning("%s will be copied again after the position '%s': %s", listed(added), self.read, reason)
+
+
+def fingerprint(group: Begin) -> str:
+    """Return a text that tells a transaction from one with the same GTID on an unrelated server."""
+    return f"{group.gtid} {group.time_s}"

@@ -1,0 +1,116 @@
+"""The source's table definitions: translated for FaunaDB, tried on a draft catalog, and compared with the ledger's."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Final, NamedTuple
+
+from fauna.catalog.literals import quote_name
+from fauna.catalog.schema import Catalog, Database, Relation, Sequence, Table
+from fauna.importing.definitions import from_mysql, make
+from fauna.ledger.errors import CannotFollow
+from fauna.ledger.source import Listing, Source
+from fauna.ledger.state import Name, State, listed
+from fauna.ledger.target import Target
+from fauna.link.exceptions import Error
+from fauna.sqltypes import INTEGERS
+
+ENGINES: Final = frozenset({"innodb", "myisam", "aria", "memory", "csv", "archive", "rocksdb"})
+"""The storage engines whose rows change only through their own table."""
+CHANGED_MEANWHILE: Final = frozenset({1049, 1054, 1146, 1305, 1347, 1360, 1412, 1539, 4089, 4091})
+"""The errors for an object that was dropped or altered after it was listed."""
+
+
+class Definition(NamedTuple):
+    """A table or a sequence: the statements that create it, their result, and how that differs from the source's."""
+
+    statements: list[str]
+    relation: Relation
+    notes: list[str]
+
+
+def qualified(name: Name) -> str:
+    return f"{quote_name(name[0])}.{quote_name(name[1])}"
+
+
+def sequences_first(tables: dict[Name, Listing]) -> list[Name]:
+    """Return the tables and sequences in an order in which they can be created."""
+    return sorted([name for name in tables if tables[name].kind != "VIEW"], key=lambda name: tables[name].kind != "SEQUENCE")
+
+
+class Translator:
+    """The reader of definitions. Its draft catalog holds only sequences, which the defaults of tables may use."""
+
+    def __init__(self, source: Source, target: Target, state: State) -> None:
+        self._source, self._target, self._state = source, target, state
+        self._catalog = Catalog(next_id=target.catalog.next_id)
+        for database in target.catalog.databases.values():
+            sequences = {name: each for name, each in database.relations.items() if isinstance(each, Sequence)}
+            self._catalog = self._catalog.with_database(Database(database.name, relations=sequences))
+
+    def read(self, name: Name, listing: Listing) -> Definition:
+        """Return a definition; raise CannotFollow if the ledger cannot hold the table."""
+        shown, notes = self._source.definitions(name[0]), list[str]()
+        text = shown.shown("SEQUENCE", name[1]) if listing.kind == "SEQUENCE" else shown.table_definition(name[1], notes)
+        if listing.kind == "SYSTEM VERSIONED":
+            raise _refusal(name, "it is system-versioned")
+        if listing.engine.lower() not in ENGINES:
+            raise _refusal(name, f"the binlog does not describe the rows of the engine {listing.engine}")
+        if "/* mariadb-5.3 */" in text:
+            raise _refusal(name, "it stores times in an old format, which ALTER TABLE … FORCE converts")
+        if not self._source.is_mariadb:
+            text, lost = from_mysql(text)
+            notes += lost
+        try:
+            definition = self._drafted(name, text, notes)
+        except Error as problem:
+            raise _refusal(name, problem.message) from None
+        for key in definition.relation.foreign_keys if isinstance(definition.relation, Table) else ():
+            if not self._state.follows((key.ref_schema, key.ref_table)):
+                raise _refusal(name, f"its foreign key {key.name} refers to a table that is not followed")
+        return definition
+
+    def _drafted(self, name: Name, text: str, notes: list[str]) -> Definition:
+        catalog, statements = self._catalog, []
+        if catalog.database(name[0]) is None:
+            catalog = catalog.with_database(Database(name[0]))
+        catalog = catalog.without_relation(*name)
+
+        def draft(sql: str) -> None:
+            nonlocal catalog
+            catalog = self._target.draft(sql, catalog)
+            statements.append(sql)
+
+        self._target.use(name[0])
+        notes += make(draft, text)
+        relation = catalog.relation(*name)
+        assert relation is not None
+        if isinstance(relation, Sequence):
+            self._catalog = catalog
+        return Definition(statements, relation, [f"{listed([name])}: left out or changed: {note}" for note in notes])
+
+
+def _refusal(name: Name, reason: str) -> CannotFollow:
+    return CannotFollow(f"the table {listed([name])} cannot be followed: {reason}; change it, or use --ignore '{listed([name])}'")
+
+
+def is_same(ours: Relation | None, theirs: Relation) -> bool:
+    """Return whether two definitions differ at most in what has no effect on rows, such as internal numbers."""
+    return ours is not None and _essentials(ours) == _essentials(theirs)
+
+
+def _essentials(relation: Relation) -> object:
+    if not isinstance(relation, Table):
+        return replace(relation, id=0) if isinstance(relation, Sequence) else relation
+    columns = [
+        (each.name, each.sql_type.with_(length=0) if each.sql_type.kind in INTEGERS else each.sql_type, each.declared,
+         each.nullable, each.default, each.default_expr, each.on_update_now, each.auto_increment, each.generated, each.invisible)
+        for each in relation.columns
+    ]  # fmt: skip
+    indexes = {(each.name, each.kind, each.parts) for each in relation.indexes}
+    keys = {
+        (each.name, each.columns, each.ref_schema, each.ref_table, each.ref_columns,
+         f"{each.on_delete}, {each.on_update}".replace("NO ACTION", "RESTRICT"))
+        for each in relation.foreign_keys
+    }  # fmt: skip
+    return columns, indexes, keys, {each.clause for each in relation.checks}, relation.collation, relation.partitioning

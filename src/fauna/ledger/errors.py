@@ -1,0 +1,17 @@
+"""The reasons for which a ledger does not apply a change."""
+
+from __future__ import annotations
+
+from fauna.errors import FaunaError
+
+
+class CannotFollow(FaunaError):
+    """A problem that stops the ledger until an operator has solved it."""
+
+
+class Mismatch(FaunaError):
+    """A difference between a table and the source's, which a new copy removes. The message holds no values of rows."""
+
+
+class Closing(Exception):
+    """The signal that the ledger is being closed."""

@@ -1,0 +1,249 @@
+"""The ledger's thread: it connects, applies the binlog, copies what is stale, reconnects, and promotes."""
+
+from __future__ import annotations
+
+import logging
+import re
+import threading
+import time
+from collections.abc import Callable, Iterator
+from contextlib import closing
+from dataclasses import dataclass
+from typing import Final
+
+from fauna.binlog.events import Begin, Event, Heartbeat
+from fauna.binlog.gtid import Position
+from fauna.errors import FaunaError, StartError
+from fauna.follow.source import shown
+from fauna.follow.status import CONNECTING, COPYING, FOLLOWING, STOPPED, ShardStatus, Status
+from fauna.ledger.applier import Applier, fingerprint
+from fauna.ledger.errors import CannotFollow, Closing
+from fauna.ledger.preflight import server_problems
+from fauna.ledger.refresh import Refresh
+from fauna.ledger.source import Source, is_transient
+from fauna.ledger.state import State, listed, load_state
+from fauna.ledger.target import Target
+from fauna.link.address import Address
+from fauna.link.exceptions import Error
+from fauna.session.instance.instance import Instance
+
+log = logging.getLogger(__name__)
+_RETRY_MIN_S, _RETRY_MAX_S = 0.1, 30.0
+_POLL_S: Final = 1.0
+_CATCH_UP_MAX_S: Final = 5.0  # of a round, after which the source's snapshot would have to wait too long
+_CATCH_UP_ROUNDS_MAX: Final = 5
+_CANNOT_SEND, _UNKNOWN_ERROR = 1236, 1105
+_PURGED: Final = re.compile(r"purged|too old")
+_ADVICE: Final = "after removing the cause, restart the ledger; --recopy continues from the source's current data"
+
+
+@dataclass(frozen=True, slots=True)
+class Options:
+    """The choices of one run.
+
+    ignored  see `State`; None keeps the stored patterns
+    recopy   copy everything again, and skip the binlog up to now
+    promote  become an independent database once the source is read-only and has been applied completely
+    """
+
+    ignored: tuple[str, ...] | None = None
+    recopy: bool = False
+    promote: bool = False
+
+
+class Ledger:
+    """A running ledger. `status` and `close` may be called from any thread."""
+
+    def __init__(self, instance: Instance, address: Address, options: Options) -> None:
+        self._address, self._options = address, options
+        self._target = target = Target(instance)
+        self._state = state = load_state(target.shard)
+        ignored = state.ignored if options.ignored is None else options.ignored
+        if options.recopy or ignored != state.ignored:
+            state.ignored = ignored
+            self._start_over()
+        target.enforce_checks(False)
+        self._source: Source | None = None
+        self._phase = CONNECTING
+        self._error = (0, "")
+        self._position = self._head = state.position  # the committed one, and the source's
+        self._time_s = self._polled_s = 0.0
+        self._retry_s = _RETRY_MIN_S
+        self._copies = 0
+        self._is_promoted = False
+        self._closing, self._readable = threading.Event(), threading.Event()
+        self._thread = threading.Thread(target=self._run, name="fauna-ledger", daemon=True)
+
+    def start(self) -> None:
+        """Start following, and return once all tables are filled. Raise StartError if they cannot be."""
+        if not self._state.is_incomplete:
+            self._readable.set()
+        self._thread.start()
+        while not self._readable.wait(_RETRY_MIN_S):
+            if not self._thread.is_alive() and not self._readable.is_set():
+                raise StartError(f"cannot follow {shown(self._address)}: {self._error[1]}")
+
+    def close(self) -> None:
+        self._closing.set()
+        while self._thread.is_alive():
+            if (source := self._source) is not None:
+                source.abandon()
+            self._thread.join(_RETRY_MIN_S)
+
+    def status(self) -> Status:
+        position, state, shard, source = self._position, self._state, self._target.shard, self._source
+        phase, height = self._phase, shard.height
+        now_s = time.time() + (source.clock_offset_s if source is not None else 0)
+        stale = "*" if state.copies_all else listed(state.stale)
+        errors = ((0, ""), self._error) if phase == STOPPED else (self._error, (0, ""))
+        return Status(
+            phase, self._address, (ShardStatus(0, height, shard.time_us, height + position.lacks(self._head)),),
+            int(self._time_s * 1e6) or shard.time_us, int(now_s * 1e6), *errors,
+            (("Follower_copies", str(self._copies)), ("Follower_position", str(position)), ("Follower_stale", stale)),
+        )  # fmt: skip
+
+    # ── connections ──
+
+    def _run(self) -> None:
+        with closing(self._target):
+            while not (self._closing.is_set() or self._is_promoted or self._phase == STOPPED):
+                try:
+                    with closing(Source(self._address)) as self._source:
+                        self._follow(self._source)
+                except Exception as problem:  # noqa: BLE001 (the history stays readable, whatever stops the ledger)
+                    self._target.rollback()
+                    if not self._closing.is_set():
+                        self._failed(problem)
+
+    def _failed(self, problem: Exception) -> None:
+        self._state = load_state(self._target.shard)
+        self._position, errno = self._state.position, getattr(problem, "errno", 0) or _UNKNOWN_ERROR
+        if errno == _CANNOT_SEND and _PURGED.search(str(problem)):
+            log.warning("the source has purged binlogs that were not read yet; everything will be copied again")
+            self._start_over()
+        elif is_transient(problem):
+            log.warning("following %s was interrupted; retrying: %s", shown(self._address), problem)
+            self._error, self._phase = (errno, str(problem)), CONNECTING
+        else:
+            self._error, self._phase = (errno, f"{problem} ({_ADVICE})"), STOPPED
+            is_bug = not isinstance(problem, FaunaError)
+            log.error("the ledger stopped after the position '%s': %s", self._position, self._error[1], exc_info=is_bug)
+            return
+        self._pause()
+
+    def _pause(self) -> None:
+        self._closing.wait(self._retry_s)
+        self._retry_s = min(self._retry_s * 2, _RETRY_MAX_S)
+
+    def _start_over(self) -> None:
+        self._state.copies_all = True
+        self._state.save(self._target.writer)
+        self._target.commit()
+
+    def _follow(self, source: Source) -> None:
+        state = self._state
+        if problems := list(server_problems(source)):
+            raise CannotFollow("; ".join(problems))
+        if state.copies_all:
+            self._phase = COPYING
+            state.position, state.resume, state.previous, state.last = self._begin_snapshot(source), None, None, ""
+            self._refresh(source)
+        _must_be_same_source(source, state)
+        self._polled_s = 0.0
+        with closing(Applier(source, self._target, state)) as applier, closing(source.events(applier.read)) as events:
+            while not self._is_promoted:
+                if state.stale:
+                    self._copy_stale(source, lambda: self._apply_group(source, applier, events))
+                elif not self._apply_group(source, applier, events) and self._options.promote:
+                    self._promote_if_finished(source)
+
+    # ── applying and copying ──
+
+    def _apply_group(self, source: Source, applier: Applier, events: Iterator[Event]) -> bool:
+        """Apply one group and return True, or return False if the source is idle."""
+        while True:
+            event = next(events)
+            if self._closing.is_set():
+                raise Closing
+            if isinstance(event, Begin):
+                self._time_s = event.time_s
+            if time.monotonic() - self._polled_s >= _POLL_S:
+                self._head, self._polled_s = source.position(), time.monotonic()
+                self._target.sync()
+            applier.apply(event)
+            if applier.group is None:
+                self._publish()
+                if isinstance(event, Heartbeat):
+                    self._time_s = time.time() + source.clock_offset_s
+                return not isinstance(event, Heartbeat)
+
+    def _publish(self) -> None:
+        """Update the status between two groups."""
+        state = self._state
+        self._phase = FOLLOWING if state.is_consistent else COPYING
+        self._position, self._error = state.position, (0, "")
+        if not state.stale:
+            self._retry_s = _RETRY_MIN_S
+        if not state.is_incomplete and not self._readable.is_set():
+            self._readable.set()
+
+    def _copy_stale(self, source: Source, apply_group: Callable[[], bool]) -> None:
+        """Bring the other tables to the position of a new snapshot, and copy the stale ones from it."""
+
+        def catch_up(position: Position) -> None:
+            while self._state.position.lacks(position):
+                apply_group()
+
+        self._phase = COPYING
+        for _ in range(_CATCH_UP_ROUNDS_MAX):
+            began_s = time.monotonic()
+            catch_up(source.position())
+            if time.monotonic() - began_s < _CATCH_UP_MAX_S:
+                break
+        position = self._begin_snapshot(source)
+        catch_up(position)
+        if position.lacks(self._state.position):  # a server sends a transaction shortly before it is visible
+            source.end_snapshot()
+        else:
+            self._refresh(source)
+        if self._state.stale:
+            self._pause()
+
+    def _begin_snapshot(self, source: Source) -> Position:
+        state = self._state
+        copied = [listing for name, listing in source.tables(state).items() if state.copies_all or name in state.stale]
+        return source.begin_snapshot(keep_lock=any(listing.needs_lock for listing in copied))
+
+    def _refresh(self, source: Source) -> None:
+        Refresh(source, self._target, self._state, has_readers=self._readable.is_set()).run()
+        self._copies += 1
+        self._publish()
+
+    def _promote_if_finished(self, source: Source) -> None:
+        state = self._state
+        if not state.is_consistent or source.value("SELECT @@global.read_only") in ("0", "OFF"):
+            return
+        if source.rows("XA RECOVER") or source.is_replicating() or state.position.lacks(source.position()):
+            return
+        self._target.enforce_checks(True)
+        self._target.instance.promote_ledger()
+        self._is_promoted = True
+        log.warning("promoted at the position '%s': this database accepts writes and no longer follows", state.position)
+
+
+def _must_be_same_source(source: Source, state: State) -> None:
+    """Refuse a server whose history is not the one that has been applied."""
+    head = source.position()
+    if head.lacks(state.position):
+        raise CannotFollow(f"the source, at the position '{head}', lacks transactions that the ledger has applied")
+    if state.previous is None or not source.is_mariadb:  # MySQL's GTIDs are unique by themselves
+        return
+    try:
+        with closing(source.events(state.previous)) as events:
+            first = next(event for event in events if isinstance(event, Begin))
+    except Error as problem:
+        if problem.errno != _CANNOT_SEND:
+            raise
+        return
+    if state.last.startswith(f"{first.gtid} ") and fingerprint(first) != state.last:
+        raise CannotFollow(f"the source's transaction {first.gtid} is not the one that the ledger has applied")

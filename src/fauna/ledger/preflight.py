@@ -1,0 +1,77 @@
+"""The preflight check: the settings, privileges and tables that prevent following a server."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from typing import Final, NamedTuple
+
+from fauna.exporting.visibility import hidden_objects
+from fauna.ledger.definitions import CHANGED_MEANWHILE, Translator, sequences_first
+from fauna.ledger.errors import CannotFollow
+from fauna.ledger.source import Source
+from fauna.ledger.state import State, listed
+from fauna.ledger.target import Target
+from fauna.link.exceptions import Error
+
+# A variable that the server lacks is no obstacle.
+_REQUIRED: Final = {
+    "log_bin": "ON", "binlog_format": "ROW", "binlog_row_image": "FULL", "binlog_row_metadata": "FULL", "gtid_mode": "ON",
+    "enforce_gtid_consistency": "ON", "binlog_row_value_options": "",
+}  # fmt: skip
+_GLOBAL_GRANT: Final = re.compile(r"GRANT (.+?) ON \*\.\* TO ")
+
+
+class Findings(NamedTuple):
+    """The problems, which prevent following, and the notes, which do not."""
+
+    problems: list[str]
+    notes: list[str]
+
+
+def server_problems(source: Source) -> Iterator[str]:
+    """Yield the settings and privileges to change."""
+    variables = source.pairs("SHOW GLOBAL VARIABLES")
+    if "binlog_row_metadata" not in variables:
+        yield f"the version {source.version} is too old; upgrade to MariaDB 10.5 or MySQL 8.0 at least"
+        return
+    for name, wanted in _REQUIRED.items():
+        if variables.get(name, wanted) != wanted:
+            yield f"{name} is {variables[name]}; " + ("restart with --log-bin" if name == "log_bin" else f"set it to '{wanted}'")
+    if variables["lower_case_table_names"] != "0":
+        yield "lower_case_table_names is not 0, but table names are case-sensitive in FaunaDB"
+    if missing := _missing_privileges(source):
+        yield f"the account lacks privileges; GRANT {', '.join(missing)} ON *.* TO it"
+        return
+    is_renamed = not source.is_mariadb and not source.version.startswith(("8.0.", "8.1."))
+    if any(row[2] or row[3] for row in source.rows("SHOW BINARY LOG STATUS" if is_renamed else "SHOW MASTER STATUS")):
+        yield "the binlog is filtered; remove binlog_do_db and binlog_ignore_db"
+    if variables.get("log_replica_updates", variables.get("log_slave_updates")) != "ON":
+        if source.is_replicating() or variables.get("wsrep_on") == "ON":
+            yield "the server is a replica that does not log what it applies; restart with --log-slave-updates"
+
+
+def _missing_privileges(source: Source) -> list[str]:
+    grants = [found[1] for (line,) in source.rows("SHOW GRANTS") if (found := _GLOBAL_GRANT.match(line))]
+    held = {each.strip() for grant in grants for each in grant.split(",")}
+    monitors = ["BINLOG MONITOR", "SLAVE MONITOR"] if source.is_mariadb else ["REPLICATION CLIENT"]
+    return [each for each in ("SELECT", "RELOAD", "REPLICATION SLAVE", *monitors) if held.isdisjoint((each, "ALL PRIVILEGES"))]
+
+
+def preflight(source: Source, target: Target, state: State) -> Findings:
+    """Check the server and every followed table, without changing either side."""
+    problems, notes = list(server_problems(source)), list[str]()
+    tables, translator = source.tables(state), Translator(source, target, state)
+    for name in sequences_first(tables):
+        try:
+            notes += translator.read(name, tables[name]).notes
+        except CannotFollow as refusal:
+            problems.append(str(refusal))
+        except Error as problem:
+            if problem.errno not in CHANGED_MEANWHILE:
+                problems.append(f"the table {listed([name])} cannot be read: {problem.message}")
+    for database in source.databases(state):
+        notes += [f"{database}: left out: {hidden}" for hidden in hidden_objects(source.definitions(database))]
+    if locked := [name for name, listing in tables.items() if listing.needs_lock]:
+        notes.append(f"all writes on the source wait while tables without transactions are copied: {listed(locked)}")
+    return Findings(problems, notes)

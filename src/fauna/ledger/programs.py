@@ -1,0 +1,51 @@
+"""The copy of a database's views, routines, triggers and events. They hold no rows, so one that fails is only reported."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+from fauna.catalog.schema import Database, Table, View
+from fauna.exporting.programs import Program, programs
+from fauna.importing.definitions import run_in_dependency_order
+from fauna.ledger.definitions import qualified
+from fauna.ledger.source import Source
+from fauna.ledger.target import Target
+from fauna.link.exceptions import Error
+
+
+def read_programs(source: Source, database: str, views: list[str], left_out: list[str]) -> list[Program]:
+    shown = source.definitions(database)
+    texts = shown.views(views, left_out)
+    found = [Program("the view", name, text, "", shown.shown("VIEW", name, 3), "") for name, text in texts.items()]
+    return [*programs(shown, left_out), *found]
+
+
+def replace_programs(target: Target, wanted: dict[str, list[Program]]) -> list[str]:
+    """Give each database exactly these programs; describe those that cannot be created."""
+    labelled = {f"{each.what} {database}.{each.name}": (database, each) for database, found in wanted.items() for each in found}
+
+    def create(label: str) -> str:
+        database, program = labelled[label]
+        try:
+            zone = program.time_zone or "+00:00"
+            target.use(database, sql_mode=program.sql_mode, collation_connection=program.collation, time_zone=zone)
+            target.run(program.text)
+        except Error as problem:
+            return problem.message
+        return ""
+
+    target.use("")
+    for database in wanted:
+        for kind, name in _programs_in(target.catalog.databases[database]):
+            target.run(f"DROP {kind} {qualified((database, name))}")
+    return [f"{label}: {why}" for label, why in run_in_dependency_order({each: each for each in labelled}, create).items()]
+
+
+def _programs_in(database: Database) -> Iterator[tuple[str, str]]:
+    for relation in database.relations.values():
+        if isinstance(relation, View):
+            yield "VIEW", relation.name
+        elif isinstance(relation, Table):
+            yield from [("TRIGGER", trigger.name) for trigger in relation.triggers]
+    yield from [(routine.kind, routine.name) for routine in (*database.procedures.values(), *database.functions.values())]
+    yield from [("EVENT", event.name) for event in database.events.values()]

@@ -1,0 +1,174 @@
+"""The copy of all stale objects from a snapshot of the source, at whose position the rest of the ledger stands.
+
+A snapshot does not cover definitions, and the ledger does not block DDL on the source. Instead it records the source's position
+after the copy as the *horizon*: DDL up to there is not repeated, but makes its objects stale again.
+"""
+
+from __future__ import annotations
+
+import logging
+from collections.abc import Iterator
+from contextlib import contextmanager
+
+from fauna.binlog.cursor import BinlogError
+from fauna.catalog.literals import quote_name, quote_plain
+from fauna.catalog.schema import Relation, Sequence, Table, View
+from fauna.exporting.programs import Program
+from fauna.importing.definitions import make
+from fauna.ledger.definitions import CHANGED_MEANWHILE, Definition, Translator, is_same, qualified, sequences_first
+from fauna.ledger.errors import CannotFollow
+from fauna.ledger.programs import read_programs, replace_programs
+from fauna.ledger.row_copy import copy_rows, source_batches
+from fauna.ledger.source import Source
+from fauna.ledger.state import Name, State, listed
+from fauna.ledger.table_writer import set_sequence
+from fauna.ledger.target import Target
+from fauna.link.exceptions import Error
+from fauna.progress import Progress
+from fauna.shard.engine_errors import EngineError
+from fauna.sqltypes import INT64_MAX
+
+log = logging.getLogger(__name__)
+
+
+class Refresh:
+    """One attempt. An object that the source changes meanwhile stays stale. Without `has_readers`, each batch is a commit."""
+
+    def __init__(self, source: Source, target: Target, state: State, *, has_readers: bool) -> None:
+        self._source, self._target, self._state, self._has_readers = source, target, state, has_readers
+        self._databases = source.databases(state)
+        self._tables = {name: each for name, each in source.tables(state).items() if name[0] in self._databases}
+        self._postponed: set[Name] = set()
+        self._progress = Progress("follow")
+
+    def run(self) -> None:
+        state, target = self._state, self._target
+        self._find_stale()
+        definitions = self._read_definitions()
+        self._define(definitions)
+        self._copy_programs()
+        names = sorted(definitions, key=lambda name: not self._tables[name].needs_lock)
+        for done, name in enumerate(names):
+            with self._unless_changed(name):
+                self._copy(name, done / len(names))
+        self._progress.end()
+        self._source.end_snapshot()
+        horizon, copied = self._source.position(), state.stale
+        state.horizon = horizon if state.position.lacks(horizon) else None
+        state.stale = frozenset()
+        state.mark_stale(self._postponed, target.catalog)
+        state.is_incomplete &= bool(state.stale)
+        self._commit()
+        if not state.is_incomplete:
+            target.admit_readers()
+        log.info("copied %s at the position '%s'", listed(copied - state.stale) or "nothing", state.position)
+
+    def _commit(self) -> None:
+        self._state.save(self._target.writer)
+        self._target.commit()
+
+    @contextmanager
+    def _unless_changed(self, name: Name) -> Iterator[None]:
+        try:
+            yield
+        except Error as problem:
+            if problem.errno not in CHANGED_MEANWHILE:
+                raise
+            log.info("%s changed during the copy: %s", listed([name]), problem.message)
+            self._postponed.add(name)
+        self._source.release_tables()
+
+    def _find_stale(self) -> None:
+        """Add the objects that only one side has, in the databases that are stale themselves."""
+        state, databases = self._state, self._target.catalog.databases
+        ours = {(each.schema, each.name) for database in databases.values() for each in database.relations.values()}
+        ours |= {(database, "") for database in databases}
+        theirs = {*self._tables, *[(database, "") for database in self._databases]}
+        state.stale |= {(name[0], "") for name in state.stale if (name[0], "") not in ours & theirs or self._is_view(name)}
+        state.stale |= ours | theirs if state.copies_all else {name for name in ours ^ theirs if (name[0], "") in state.stale}
+        state.copies_all = False
+
+    def _is_view(self, name: Name) -> bool:
+        return name in self._tables and self._tables[name].kind == "VIEW"
+
+    def _read_definitions(self) -> dict[Name, Definition]:
+        translator, found = Translator(self._source, self._target, self._state), {}
+        for name in sequences_first(self._tables):
+            if name in self._state.stale:
+                with self._unless_changed(name):
+                    found[name] = translator.read(name, self._tables[name])
+        return found
+
+    def _define(self, definitions: dict[Name, Definition]) -> None:
+        """Drop and create what differs. Readers of a new table wait until it is filled."""
+        state, target, catalog = self._state, self._target, self._target.catalog
+        created = {name: each for name, each in definitions.items() if not is_same(catalog.relation(*name), each.relation)}
+        if created:
+            target.block_readers(definitions if state.is_incomplete else created)
+            state.is_incomplete = True
+            state.stale |= {(database, "") for database, _ in created}  # triggers are dropped with their table
+        self._commit()
+        target.use("")
+        for name in sorted(state.stale - self._postponed, reverse=True):
+            relation = catalog.relation(*name)
+            if not name[1]:
+                self._define_database(name[0])
+            elif relation is not None and (name in created or name not in definitions):
+                target.run(f"DROP {_kind(relation)} {qualified(name)}")
+        for name, definition in created.items():
+            target.use(name[0])
+            for statement in definition.statements:
+                target.run(statement)
+            for note in definition.notes if self._has_readers else ():
+                log.warning("%s", note)
+
+    def _define_database(self, name: str) -> None:
+        ours, collation = self._target.catalog.database(name), self._databases.get(name)
+        if collation is None:
+            self._target.run(f"DROP DATABASE IF EXISTS {quote_name(name)}")
+        elif ours is None or ours.collation != collation:
+            verb = "CREATE" if ours is None else "ALTER"
+            make(self._target.run, f"{verb} DATABASE {quote_name(name)} COLLATE {quote_plain(collation)}")
+
+    def _copy_programs(self) -> None:
+        wanted: dict[str, list[Program]] = {}
+        left_out: list[str] = []
+        for database in self._databases:
+            if (database, "") in self._state.stale:
+                views = [name[1] for name in self._tables if name[0] == database and self._is_view(name)]
+                with self._unless_changed((database, "")):
+                    wanted[database] = read_programs(self._source, database, views, left_out)
+        for note in left_out + replace_programs(self._target, wanted):
+            log.warning("left out: %s", note)
+
+    def _copy(self, name: Name, done: float) -> None:
+        source, target, relation = self._source, self._target, self._target.catalog.relation(*name)
+        if not self._tables[name].needs_lock:
+            source.unlock()
+        elif not source.is_locked:
+            self._postponed.add(name)
+            return
+        if isinstance(relation, Sequence):
+            ((following, cycles),) = source.rows(f"SELECT next_not_cached_value, cycle_count FROM {qualified(name)}")
+            set_sequence(target.writer, relation, min(int(following), INT64_MAX), int(cycles))
+        elif isinstance(relation, Table):
+            self._copy_table(name, relation, done)
+
+    def _copy_table(self, name: Name, table: Table, done: float) -> None:
+        rows = 0
+
+        def inserted(count: int) -> None:
+            nonlocal rows
+            rows += count
+            self._progress(done, f"copying {listed([name])}: {rows:,} rows")
+            if not self._has_readers:
+                self._target.commit()
+
+        try:
+            copy_rows(self._target, table, source_batches(self._source, table), inserted)
+        except (BinlogError, EngineError) as problem:
+            raise CannotFollow(f"the rows of {listed([name])} cannot be stored: {problem}") from None
+
+
+def _kind(relation: Relation) -> str:
+    return "VIEW" if isinstance(relation, View) else "SEQUENCE" if isinstance(relation, Sequence) else "TABLE"

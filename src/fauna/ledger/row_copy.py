@@ -1,0 +1,87 @@
+"""The copy of a table's rows. Only rows that differ are written, so history and change streams show only real changes."""
+
+from __future__ import annotations
+
+import hashlib
+import marshal
+import secrets
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import closing
+from typing import Final
+
+import apsw
+
+from fauna.binlog.values import Convert, text_decoder
+from fauna.catalog.literals import quote_name
+from fauna.catalog.schema import Column, Table
+from fauna.ledger.definitions import qualified
+from fauna.ledger.source import Source
+from fauna.ledger.table_writer import Inserter, written_columns
+from fauna.ledger.target import Target
+from fauna.rowstore.values import Codec
+from fauna.shard.spool import Spool
+from fauna.sqltypes import CHARS, Row
+
+_BATCH_ROWS: Final = 2_000
+_BATCH_BYTES: Final = 4 << 20
+_TAKE: Final = "DELETE FROM ours WHERE digest = ?1 AND id = (SELECT min(id) FROM ours WHERE digest = ?1)"
+
+
+def _selection(column: Column) -> tuple[str, Convert]:
+    """Return a column's SELECT expression and decoder. Text is decoded as in the binlog, so that both give equal values."""
+    if column.sql_type.kind in CHARS:
+        return quote_name(column.name), text_decoder(column)
+    codec = Codec(column)
+    return codec.selected, codec.decode
+
+
+def source_batches(source: Source, table: Table) -> Iterator[list[Row]]:
+    """Yield the source's rows as stored values, in bounded batches."""
+    selected, decoders = zip(*[_selection(column) for column in written_columns(table)], strict=True)
+    batch: list[Row] = []
+    size = 0
+    for raw in source.link.raw_rows(f"SELECT {', '.join(selected)} FROM {qualified((table.schema, table.name))}", stored=True):
+        batch.append(tuple([None if value is None else decode(value) for decode, value in zip(decoders, raw, strict=True)]))
+        size += sum(map(len, filter(None, raw)))
+        if len(batch) >= _BATCH_ROWS or size >= _BATCH_BYTES:
+            yield batch
+            batch, size = [], 0
+    yield batch
+
+
+def is_empty(target: Target, table: Table) -> bool:
+    return not list(target.shard.autocommit_query(f"SELECT 1 FROM {table.physical} LIMIT 1", (), inline=False))
+
+
+def copy_rows(target: Target, table: Table, batches: Iterable[list[Row]], inserted: Callable[[int], None]) -> None:
+    """Make the table hold exactly these rows, in the target's transaction. `inserted` is told the size of each batch."""
+    inserter = Inserter(table)
+    target.context.foreign_key_checks = False
+    for batch in batches if is_empty(target, table) else _after_deleting_others(target, table, batches):
+        inserter.insert(target.writer, batch)
+        inserted(len(batch))
+
+
+def _after_deleting_others(target: Target, table: Table, batches: Iterable[list[Row]]) -> Iterator[list[Row]]:
+    """Delete the rows that are not among the given ones, then yield those that the table lacks.
+
+    The temporary database is not encrypted, so it holds only keyed hashes."""
+    key = secrets.token_bytes(16)
+
+    def digest(row: Row) -> bytes:
+        return hashlib.blake2b(repr(row).encode(), digest_size=16, key=key).digest()
+
+    def is_present(row: Row) -> bool:
+        scratch.execute(_TAKE, (digest(row),))
+        return bool(scratch.changes())
+
+    select = f"SELECT rowid, {', '.join([column.physical for column in written_columns(table)])} FROM {table.physical}"
+    with closing(apsw.Connection("")) as scratch, closing(Spool()) as missing:
+        scratch.execute("BEGIN; CREATE TABLE ours (digest BLOB, id INTEGER, PRIMARY KEY (digest, id)) WITHOUT ROWID")
+        with closing(target.shard.autocommit_query(select, (), inline=False)) as rows:
+            scratch.executemany("INSERT INTO ours VALUES (?, ?)", ((digest(row[1:]), row[0]) for row in rows))
+        for batch in batches:
+            missing.add(marshal.dumps([row for row in batch if not is_present(row)]))
+        extra = scratch.execute("SELECT id FROM ours ORDER BY id")
+        target.writer.write_many(f"DELETE FROM {table.physical} WHERE rowid = ?1", extra)
+        yield from map(marshal.loads, missing)

@@ -1,0 +1,172 @@
+"""The followed server: its position, its tables, its snapshots and its binlog."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Generator
+from contextlib import suppress
+from dataclasses import replace
+from typing import Final, NamedTuple
+
+from fauna.binlog import stream
+from fauna.binlog.events import Event
+from fauna.binlog.gtid import Position
+from fauna.catalog.literals import quote_name, quote_plain
+from fauna.exporting.snapshot import Snapshot
+from fauna.ledger.state import Name, State
+from fauna.link.address import Address
+from fauna.link.exceptions import Error
+from fauna.link.server_link import ServerLink
+
+_QUERY_TIMEOUT_S: Final = 600
+_SILENCE_MAX_S: Final = 60  # a server sends no heartbeats while it searches a binlog file for the position
+_LOCK_WAIT_S: Final = 2  # the source's writers wait behind a requested lock
+_PATIENT: Final = "SET net_write_timeout = 86400, wait_timeout = 86400"
+_TRANSIENT: Final = frozenset({1040, 1053, 1158, 1159, 1160, 1161, 1203, 1205, 1213, 1317, 1927, 2002, 2003, 2006, 2013, 4031})
+_TABLES: Final = (
+    "SELECT t.table_schema, t.table_name, t.table_type, t.engine, e.transactions FROM information_schema.tables t "
+    "LEFT JOIN information_schema.engines e ON e.engine = t.engine"
+)
+
+
+def is_transient(problem: BaseException) -> bool:
+    """Return whether a new connection may succeed where this one failed."""
+    return getattr(problem, "errno", 0) in _TRANSIENT
+
+
+class Listing(NamedTuple):
+    """A table, view or sequence of the source. `kind` is information_schema's TABLE_TYPE."""
+
+    kind: str
+    engine: str
+    has_transactions: bool
+
+    @property
+    def needs_lock(self) -> bool:
+        """Whether a snapshot does not cover its rows."""
+        return self.kind == "BASE TABLE" and not self.has_transactions
+
+
+class Definitions(Snapshot):
+    """The definitions of one database, read in the source's current transaction instead of a new one."""
+
+    def __init__(self, link: ServerLink, database: str, is_mariadb: bool) -> None:
+        self.link, self.database, self.is_mariadb, self.is_faunadb = link, database, is_mariadb, False
+        link.run(f"USE {quote_name(database)}")
+
+
+class Source:
+    """A connection for queries, and further ones for the binlog."""
+
+    def __init__(self, address: Address) -> None:
+        self._address = replace(address, database=None, read_timeout=address.read_timeout or _QUERY_TIMEOUT_S)
+        self.link = ServerLink(self._address)
+        self._links = [self.link]
+        self.is_locked = False
+        try:
+            self.version = self.value("SELECT VERSION()")
+            self.is_mariadb = "MariaDB" in self.version
+            self.link.run(
+                f"{_PATIENT}, sql_mode = '', time_zone = '+00:00', autocommit = 1, sql_quote_show_create = 1, "
+                f"sql_select_limit = {(1 << 64) - 1}, lock_wait_timeout = {_LOCK_WAIT_S}, "
+                f"{'max_statement_time' if self.is_mariadb else 'max_execution_time'} = 0"
+            )
+            self.link.run("SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ")
+            self.clock_offset_s = float(self.value("SELECT UNIX_TIMESTAMP(NOW(6))")) - time.time()
+            self.default_collations = {row[0]: row[2] for row in self.rows("SHOW CHARACTER SET")}
+        except BaseException:
+            self.close()
+            raise
+
+    def rows(self, sql: str) -> list[list[str]]:
+        """Return a result as texts, with '' for NULL."""
+        return [[(value or b"").decode(errors="replace") for value in row] for row in self.link.raw_rows(sql)]
+
+    def value(self, sql: str) -> str:
+        return self.rows(sql)[0][0]
+
+    def pairs(self, sql: str) -> dict[str, str]:
+        return {row[0]: row[1] for row in self.rows(sql)}
+
+    def position(self) -> Position:
+        return Position.parse(self.value(f"SELECT @@global.{'gtid_binlog_pos' if self.is_mariadb else 'gtid_executed'}"))
+
+    def is_replicating(self) -> bool:
+        """Return whether the source itself applies another server's changes."""
+        answer = self.link.run("SHOW ALL SLAVES STATUS" if self.is_mariadb else "SHOW REPLICA STATUS")
+        places = [i for i, each in enumerate(answer.shape.columns if answer.shape else ()) if each.name.endswith("_SQL_Running")]
+        return any(row[place] == "Yes" for row in answer.rows for place in places)
+
+    def databases(self, state: State) -> dict[str, str]:
+        """Return the collations of the followed databases."""
+        found = self.pairs("SELECT schema_name, default_collation_name FROM information_schema.schemata")
+        return {name: collation for name, collation in found.items() if state.follows((name, ""))}
+
+    def tables(self, state: State) -> dict[Name, Listing]:
+        """Return the followed tables, views and sequences."""
+        found = {(row[0], row[1]): Listing(row[2], row[3], row[4] == "YES") for row in self.rows(_TABLES)}
+        return {name: found[name] for name in sorted(found) if state.follows(name)}
+
+    def definitions(self, database: str) -> Definitions:
+        return Definitions(self.link, database, self.is_mariadb)
+
+    # ── snapshots ──
+
+    def begin_snapshot(self, *, keep_lock: bool) -> Position:
+        """Start a snapshot and return its position. With `keep_lock`, the source's writers wait until `unlock`.
+
+        Only MariaDB tells the position without a lock, and it may count an XA COMMIT that the snapshot does not show."""
+        if self.is_mariadb and not keep_lock:
+            self._start_transaction()
+            status = self.pairs("SHOW STATUS LIKE 'Binlog_snapshot_%'")
+            place = f"{quote_plain(status['Binlog_snapshot_file'])}, {int(status['Binlog_snapshot_position'])}"
+            ((text,),) = self.link.raw_rows(f"SELECT BINLOG_GTID_POS({place})")
+            if text is not None and self.pairs("SHOW GLOBAL STATUS LIKE 'Com_xa_commit'")["Com_xa_commit"] == "0":
+                return Position.parse(text.decode())
+            self.end_snapshot()
+        self.link.run("FLUSH TABLES WITH READ LOCK")
+        self.is_locked = True
+        self._start_transaction()
+        position = self.position()
+        if not keep_lock:
+            self.unlock()
+        return position
+
+    def _start_transaction(self) -> None:
+        self.link.run("START TRANSACTION WITH CONSISTENT SNAPSHOT")
+        self.link.run("SAVEPOINT no_tables")
+
+    def release_tables(self) -> None:
+        """Let others alter the tables that the snapshot has read."""
+        self.link.run("ROLLBACK TO SAVEPOINT no_tables")
+
+    def unlock(self) -> None:
+        if self.is_locked:
+            self.link.run("UNLOCK TABLES")
+            self.is_locked = False
+
+    def end_snapshot(self) -> None:
+        self.unlock()
+        self.link.run("ROLLBACK")
+
+    # ── the binlog ──
+
+    def events(self, position: Position) -> Generator[Event, None, None]:
+        link = ServerLink(replace(self._address, read_timeout=_SILENCE_MAX_S))
+        self._links.append(link)
+        try:
+            link.run(_PATIENT)
+            yield from stream.events(link, position, self.is_mariadb)
+        finally:
+            self._links.remove(link)
+            link.close()
+
+    def abandon(self) -> None:
+        """Break all connections from another thread."""
+        for link in list(self._links):
+            link.abandon()
+
+    def close(self) -> None:
+        for link in list(self._links):
+            with suppress(Error, OSError):
+                link.close()

@@ -1,0 +1,86 @@
+"""A ledger's directory: checking its source, opening it, and promoting it without the source."""
+
+from __future__ import annotations
+
+import logging
+import tempfile
+from contextlib import closing
+
+from fauna.directories.occupied import holds_database, must_be_free
+from fauna.errors import StartError
+from fauna.execute.engine import open_directory
+from fauna.follow.ledger_mark import is_ledger, mark_ledger
+from fauna.follow.source import shown
+from fauna.ledger.ledger import Ledger, Options
+from fauna.ledger.preflight import preflight
+from fauna.ledger.source import Source
+from fauna.ledger.state import State, listed, load_state
+from fauna.ledger.target import Target
+from fauna.link.address import Address
+from fauna.link.exceptions import Error
+from fauna.session.instance.instance import Instance
+from fauna.settings import Settings
+
+log = logging.getLogger(__name__)
+
+
+def check(address: Address, options: Options) -> list[str]:
+    """Run the preflight check and return its notes. Raise StartError with all problems if there are any."""
+    try:
+        with (
+            closing(Source(address)) as source,
+            tempfile.TemporaryDirectory(prefix="faunadb-preflight-") as empty,
+            closing(Instance.open(empty)) as instance,
+            closing(Target(instance)) as target,
+        ):
+            problems, notes = preflight(source, target, State(ignored=options.ignored or ()))
+    except Error as problem:
+        raise StartError(f"cannot follow {shown(address)}: {problem}") from None
+    if problems:
+        raise StartError("\n  - ".join([f"cannot follow {shown(address)}:", *problems]))
+    return notes
+
+
+def open_ledger(settings: Settings, address: Address, options: Options) -> Instance:
+    """Open or create a ledger, and return its instance once all tables are filled. It follows until the instance is closed."""
+    if not settings.chain or settings.shards > 1:
+        raise StartError("a ledger has one shard and requires the hash chain", "remove the settings shards and chain")
+    if not is_ledger(settings.data):
+        if holds_database(settings.data):
+            raise StartError(f"'{settings.data}' holds a database that is not a ledger", "use a new or empty directory")
+        must_be_free(settings.data)
+        for note in check(address, options):
+            log.warning("%s", note)
+    instance = _open(settings, shown(address))
+    try:
+        instance.ledger = ledger = Ledger(instance, address, options)
+        ledger.start()
+        if instance.chain is not None and settings.retention_interval:
+            instance.chain.prune(settings.retention_interval)
+        instance.start_background()
+    except BaseException:
+        instance.close()
+        raise
+    return instance
+
+
+def _open(settings: Settings, source: str = "") -> Instance:
+    directory = open_directory(settings.data, settings.key)
+    try:
+        if source:
+            mark_ledger(settings.data, source)
+        return Instance(directory, settings, is_ledger=True)
+    except BaseException:
+        directory.close()
+        raise
+
+
+def promote(settings: Settings) -> None:
+    """Permanently turn a ledger into an independent database. Raise StartError if its tables are not at one position."""
+    with closing(_open(settings)) as instance:
+        state = load_state(instance.storage.shards[0])
+        if not state.is_consistent:
+            raise StartError(
+                f"the copy of {listed(state.stale) or 'the source'} is not complete", "run faunadb follow to resume it"
+            )
+        instance.promote_ledger()

@@ -1,0 +1,101 @@
+"""A ledger's state. It is one sealed row that every commit rewrites, so each block names its place in the source's binlog."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable
+from dataclasses import dataclass, field
+from fnmatch import fnmatchcase
+from typing import Final
+
+from fauna.binlog.gtid import Position
+from fauna.catalog.schema import Catalog, Table, is_reserved
+from fauna.shard.shard import Shard, Statements, locked
+
+Name = tuple[str, str]
+"""A database and a table. An empty table name stands for the database's own definition, its views and its stored programs."""
+_CREATE: Final = "CREATE TABLE ledger_state (id INTEGER PRIMARY KEY, document TEXT NOT NULL) STRICT"
+_POSITIONS: Final = ("position", "resume", "horizon", "previous")
+
+
+@dataclass(slots=True)
+class State:
+    """The stored state.
+
+    position       the transactions that have been applied
+    resume         where reading resumes if that is earlier: before the oldest undecided XA transaction
+    horizon        the source's position after the last copy, until it is reached; that copy may already show DDL up to there
+    previous       the position before `last`, the GTID and time of the last transaction, which identify the source
+    copies_all     the binlog is of no use until everything has been copied
+    is_incomplete  some tables have been created and not filled yet
+    stale          the objects that must be copied again
+    ignored        patterns for the `database.table` names that are not followed
+    """
+
+    position: Position = field(default_factory=Position)
+    resume: Position | None = None
+    horizon: Position | None = None
+    previous: Position | None = None
+    last: str = ""
+    copies_all: bool = False
+    is_incomplete: bool = False
+    stale: frozenset[Name] = frozenset()
+    ignored: tuple[str, ...] = ()
+
+    @property
+    def needs_copy(self) -> bool:
+        return self.copies_all or bool(self.stale)
+
+    @property
+    def is_consistent(self) -> bool:
+        """Whether all tables are known to be those of the source at `position`."""
+        return not self.needs_copy and self.horizon is None
+
+    def follows(self, name: Name) -> bool:
+        return not is_reserved(name[0]) and not any(fnmatchcase(".".join(name), pattern) for pattern in self.ignored)
+
+    def mark_stale(self, names: Iterable[Name], catalog: Catalog) -> None:
+        """Mark these objects, and all tables that foreign keys connect with them, since actions on those keys are not logged."""
+        pending, found = list(names), set[Name]()
+        while pending:
+            name = pending.pop()
+            if name in found or not self.follows(name):
+                continue
+            found.add(name)
+            pending += [(child.schema, child.name) for child, _ in catalog.references_to(*name)]
+            if isinstance(table := catalog.relation(*name), Table):
+                pending += [(key.ref_schema, key.ref_table) for key in table.foreign_keys]
+        self.stale |= found
+
+    def save(self, writer: Statements) -> None:
+        writer.write("UPDATE ledger_state SET document = ?1 WHERE id = 1", (self.document(),))
+
+    def document(self) -> str:
+        positions = {name: str(value) for name in _POSITIONS if (value := getattr(self, name)) is not None}
+        others = {
+            "last": self.last, "copies_all": self.copies_all, "is_incomplete": self.is_incomplete, "stale": sorted(self.stale),
+            "ignored": self.ignored,
+        }  # fmt: skip
+        return json.dumps(positions | {name: value for name, value in others.items() if value})
+
+
+def load_state(shard: Shard) -> State:
+    """Read the committed state, after creating it in a new database."""
+    if not list(shard.autocommit_query("SELECT 1 FROM sqlite_schema WHERE name = 'ledger_state'", (), inline=False)):
+        branch, first = locked(shard), State(copies_all=True, is_incomplete=True)
+        try:
+            branch.statements.execute_ddl([(_CREATE, ()), ("INSERT INTO ledger_state VALUES (1, ?1)", (first.document(),))])
+            branch.commit().wait()
+        finally:
+            branch.rollback()
+    ((document,),) = shard.autocommit_query("SELECT document FROM ledger_state", (), inline=False)
+    stored = json.loads(str(document))
+    stored |= {name: Position.parse(stored[name]) for name in _POSITIONS if name in stored}
+    stored |= {"stale": frozenset(map(tuple, stored.get("stale", ()))), "ignored": tuple(stored.get("ignored", ()))}
+    return State(**stored)
+
+
+def listed(names: Iterable[Name], most: int = 10) -> str:
+    """Return names for a message."""
+    texts = sorted([".".join(filter(None, name)) for name in names])
+    return ", ".join(texts[:most]) + (f" and {len(texts) - most} more" if len(texts) > most else "")

@@ -1,0 +1,173 @@
+"""Logged statements other than transaction control. DDL is repeated, account statements are skipped, and the rest is refused."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable
+from dataclasses import replace
+from typing import Final, cast
+
+from fauna.binlog.query import Query
+from fauna.catalog import difference
+from fauna.catalog.charsets import COLLATIONS_BY_ID, find_charset, string_codec
+from fauna.catalog.schema import Catalog, Table
+from fauna.ddl.plan_ddl import DDL_STATEMENTS
+from fauna.exporting.sql_text import masked
+from fauna.importing.definitions import from_mysql
+from fauna.ledger.alterations import keeps_rows
+from fauna.ledger.definitions import ENGINES
+from fauna.ledger.errors import CannotFollow
+from fauna.ledger.row_copy import is_empty
+from fauna.ledger.source import Source
+from fauna.ledger.state import Name, State
+from fauna.ledger.target import Target
+from fauna.link.exceptions import Error
+from fauna.parser import ast
+from fauna.parser.raw_text import of_statement
+from fauna.parser.trees import rebuilt, walk
+from fauna.shard.shard import Statements
+
+_NOISE: Final = re.compile(r"/\*M?!\d*|\*/")
+_LEADING_COMMENTS: Final = re.compile(r"\A(?:\s*(?:#[^\n]*|--\s[^\n]*|/\*(?!M?!).*?\*/))+", re.DOTALL)
+_WITH_SETTINGS: Final = re.compile(r"\ASET STATEMENT .*? FOR ")
+_SKIPPED: Final = re.compile(
+    r"(?:GRANT|REVOKE|FLUSH|OPTIMIZE|ANALYZE TABLES?|SET PASSWORD|SET DEFAULT ROLE|(?:CREATE|CREATE OR REPLACE|ALTER|DROP|RENAME)"
+    r" (?:USER|ROLE|SERVER|INSTANCE|TEMPORARY|(?:UNDO )?TABLESPACE))\b"
+)
+_DDL: Final = re.compile(r"(?:CREATE|ALTER|DROP|RENAME|TRUNCATE|REPAIR)\b")
+_ROWS_FOLLOW: Final = " START TRANSACTION"  # ends MySQL's form of CREATE TABLE … SELECT
+_OF_DATABASES: Final = (ast.CreateDatabase, ast.AlterDatabase, ast.DropDatabase)
+_OF_TABLES: Final = (
+    ast.CreateTable, ast.AlterTable, ast.DropTable, ast.TruncateTable, ast.RenameTable, ast.CreateSequence, ast.DropSequence,
+)  # fmt: skip
+_WITH_CHARSET: Final = (ast.TypeName, ast.TableOptions, ast.ConvertCharset, ast.CreateDatabase, ast.AlterDatabase)
+
+
+class StatementApplier:
+    """The applier of statements. It passes the objects of DDL that it cannot repeat exactly to `mark_stale`, with a reason."""
+
+    def __init__(self, source: Source, target: Target, state: State, mark_stale: Callable[[set[Name], str], None]) -> None:
+        self._source, self._target, self._state, self._mark_stale = source, target, state, mark_stale
+
+    def apply(self, query: Query, record: Callable[[Statements], None]) -> None:
+        """Apply a statement. If it commits, `record` is called in its transaction."""
+        client = COLLATIONS_BY_ID.get(query.collation_ids[0])
+        text = of_statement(query.text, string_codec(client.name if client else "")).removesuffix(_ROWS_FOLLOW)
+        words = " ".join(_NOISE.sub(" ", masked(_LEADING_COMMENTS.sub("", text))).upper().split())
+        words = _WITH_SETTINGS.sub("", words)
+        if _SKIPPED.match(words):
+            return
+        if not _DDL.match(words):
+            raise _logged_as_statement(re.split(r"\W", words, maxsplit=1)[0])
+        text, lost = (text, []) if self._source.is_mariadb else from_mysql(text)
+        statement = self._parsed(query, text)
+        if statement is None:
+            self._mark_stale(self._mentioned(query, text), "FaunaDB cannot run a DDL statement of the source")
+            return
+        if isinstance(statement, ast.CreateTable) and statement.query is not None:
+            raise _logged_as_statement("CREATE TABLE … SELECT")
+        names = self._named(statement, query.database)
+        if not any(map(self._state.follows, names)):
+            return
+        reason = self._obstacle(query, names) or self._run(text, statement, names, record, bool(lost) or _depends(query, words))
+        if reason:
+            self._mark_stale(names, reason)
+
+    def _parsed(self, query: Query, text: str) -> ast.Statement | None:
+        """Take on the statement's settings and parse it; return None if either fails."""
+        _, connection, server = [COLLATIONS_BY_ID.get(each) for each in query.collation_ids]
+        if connection is None or server is None:
+            return None
+        try:
+            self._target.use(
+                query.database, sql_mode=query.sql_mode, time_zone=query.time_zone, collation_connection=connection.name,
+                collation_server=server.name,
+            )  # fmt: skip
+            statement = self._target.parse(text)
+        except Error:
+            return None
+        if not isinstance(statement, DDL_STATEMENTS):
+            return None
+        if getattr(statement, "definer", None) is not None:  # the source's accounts do not exist here
+            return replace(statement, definer=None)  # type: ignore[call-arg]
+        return cast(ast.Statement, rebuilt(statement, self._with_collation))
+
+    def _with_collation(self, node: object) -> object:
+        """Add the source's default collation to a character set that has another default here."""
+        if not isinstance(node, _WITH_CHARSET) or node.collation or getattr(node, "binary", False):
+            return node
+        charset = find_charset(node.charset or "")
+        theirs = self._source.default_collations.get(charset.name) if charset else None
+        return replace(node, collation=theirs) if charset and theirs != charset.default_collation else node
+
+    def _named(self, statement: ast.Statement, database: str) -> set[Name]:
+        """Return the objects that a statement changes or depends on."""
+        if isinstance(statement, _OF_DATABASES):
+            name = statement.name or database
+            found = None if isinstance(statement, ast.AlterDatabase) else self._target.catalog.database(name)
+            return {(name, table) for table in ("", *(found.relations if found else ()))}
+        nodes = walk(statement, without=(ast.ReferenceClause,))
+        names = [(each.schema or database, each.name) for each in nodes if isinstance(each, ast.TableName)]
+        return set(names) if isinstance(statement, _OF_TABLES) else {(name[0], "") for name in names}
+
+    def _mentioned(self, query: Query, text: str) -> set[Name]:
+        """Return every object that a statement may have changed, judged by the words in its text."""
+
+        def occurs(name: str) -> bool:
+            return "`" in name or '"' in name or name in text and bool(re.search(rf"(?<!\w){re.escape(name)}(?!\w)", text))
+
+        ours = self._target.catalog.databases
+        databases = {name for name in (*ours, *self._source.databases(self._state)) if name == query.database or occurs(name)}
+        tables = {(name, table) for name in databases & ours.keys() for table in ours[name].relations if occurs(table)}
+        return tables | {(name, "") for name in databases}
+
+    def _obstacle(self, query: Query, names: set[Name]) -> str:
+        if self._state.horizon is not None:
+            return "the source ran DDL during a copy"
+        if not all(map(self._state.follows, names)):
+            return "a DDL statement also names a table that is not followed"
+        return "" if query.is_repeatable and not self._target.in_transaction else "a DDL statement cannot be repeated exactly"
+
+    def _run(
+        self, text: str, statement: ast.Statement, names: set[Name], record: Callable[[Statements], None], is_inexact: bool
+    ) -> str:
+        """Run DDL; return why it failed, or ''."""
+        target, before = self._target, self._target.catalog
+        named = [before.relation(*name) for name in names] if isinstance(statement, ast.AlterTable) else []
+        filled = [table for table in named if isinstance(table, Table) and not is_empty(target, table)]
+
+        def before_commit(writer: Statements, after: Catalog) -> None:
+            made = [table for table in difference.made_tables(before, after) if (table.schema, table.name) in names]
+            if is_inexact or names & self._state.stale or any(self._may_differ(statement, table) for table in made):
+                self._mark_stale(names, "a definition must be compared with the source's")
+            elif isinstance(statement, ast.AlterTable) and filled and not keeps_rows(statement, filled[0], (made or filled)[0]):
+                self._mark_stale(names, "ALTER TABLE computed values, which the source does not log")
+            self._state.mark_stale(self._state.stale, after)
+            record(writer)
+
+        try:
+            target.define(text, statement, before_commit)
+        except Error as problem:
+            return f"a DDL statement failed here with error {problem.errno}"
+        return ""
+
+    def _may_differ(self, statement: ast.Statement, table: Table) -> bool:
+        """Return whether the source may have ignored a foreign key, or the table may be one that cannot be followed."""
+        nodes = list(walk(statement))
+        engines = {
+            (each.engine or table.engine).lower() for each in (table, *nodes) if isinstance(each, (Table, ast.TableOptions))
+        }
+        has_inline_key = not self._source.is_mariadb and any(
+            isinstance(each, ast.ColumnDef) and each.references for each in nodes
+        )
+        has_parents = all(self._state.follows((key.ref_schema, key.ref_table)) for key in table.foreign_keys)
+        return has_inline_key or not has_parents or not engines <= ({"innodb"} if table.foreign_keys else ENGINES)
+
+
+def _depends(query: Query, words: str) -> bool:
+    """Return whether a statement depends on behaviour that FaunaDB lacks: implicit TIMESTAMP defaults, or history rows."""
+    return "SYSTEM VERSIONING" in words or not query.explicit_defaults and "TIMESTAMP" in words
+
+
+def _logged_as_statement(what: str) -> CannotFollow:
+    return CannotFollow(f"the source logged {what} as a statement instead of rows; set binlog_format = ROW in all its sessions")

@@ -1,0 +1,123 @@
+"""Application of row events to one table, with a comparison of every before-image."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+from typing import Final
+
+from fauna.binlog.events import Rows
+from fauna.binlog.rows import RowDecoder
+from fauna.binlog.table_map import TableMap
+from fauna.catalog.schema import Column, Sequence, Table
+from fauna.catalog.sequence_columns import SEQUENCE_COLUMNS
+from fauna.ledger.errors import Mismatch
+from fauna.shard.engine_errors import NotNullViolation, RaisedByTrigger, UniqueViolation
+from fauna.shard.shard import Into, Statements
+from fauna.sqltypes import CHARS, INT64_MAX, Row, Stored
+
+_BULK_ROWS_MIN: Final = 16
+_VIOLATIONS: Final = {UniqueViolation: "a unique key", NotNullViolation: "NOT NULL", RaisedByTrigger: "a foreign key"}
+
+
+def written_columns(table: Table) -> list[Column]:
+    """Return the columns whose values come from the source. The ledger computes the generated ones."""
+    return [column for column in table.columns if not column.generated]
+
+
+class Inserter:
+    """The writer of new rows, which have the values of `written_columns`."""
+
+    def __init__(self, table: Table) -> None:
+        columns = written_columns(table)
+        self._table_id = table.id
+        self._into = Into(table.physical, tuple([column.physical for column in columns]))
+        markers = ", ".join([f"?{number + 1}" for number in range(len(columns))])
+        self._sql = f"INSERT INTO {table.physical} ({', '.join(self._into.columns)}) VALUES ({markers})"
+        self.auto_place = next((place for place, column in enumerate(columns) if column.auto_increment), None)
+
+    def insert(self, writer: Statements, rows: list[Row]) -> None:
+        if len(rows) >= _BULK_ROWS_MIN:
+            writer.write_many(self._sql, rows, self._into)
+        else:
+            for row in rows:
+                writer.write(self._sql, row)
+        self.advance_counter(writer, rows)
+
+    def advance_counter(self, writer: Statements, rows: Iterable[Row]) -> None:
+        """Keep AUTO_INCREMENT above these rows, so that a promoted ledger does not reuse the id of a deleted row."""
+        if self.auto_place is not None:
+            values = [row[self.auto_place] or 0 for row in rows]
+            highest = max([INT64_MAX if isinstance(value, bytes) else int(value) for value in values], default=0)
+            sql = "UPDATE auto_increment SET next = ?1 WHERE table_id = ?2 AND next < ?1"
+            writer.write(sql, (min(highest + 1, INT64_MAX), self._table_id))
+
+
+class TableWriter:
+    """The writer of one table's row events. Its statements match only a row that equals the before-image exactly."""
+
+    def __init__(self, table: Table, logged: TableMap) -> None:
+        self.relation = table
+        self._decoder = RowDecoder(logged, table.declared_columns)
+        self._places = [place for place, column in enumerate(table.declared_columns) if not column.generated]
+        self._is_all_written = len(self._places) == len(table.declared_columns)
+        self._inserter = Inserter(table)
+        self._names = [column.physical for column in written_columns(table)]
+        self._where = _exact_row(table)
+
+    def apply(self, writer: Statements, event: Rows) -> None:
+        """Apply an event, or raise Mismatch after applying a part of it."""
+        images = self._images(event)
+        try:
+            if event.operation == "INSERT":
+                self._inserter.insert(writer, list(images))
+            elif event.operation == "DELETE":
+                for before in images:
+                    self._change(writer, f"DELETE FROM {self.relation.physical}", before)
+            else:
+                for before, after in zip(images, images, strict=True):
+                    self._update(writer, before, after)
+        except (UniqueViolation, NotNullViolation, RaisedByTrigger) as problem:
+            raise Mismatch(f"a logged {event.operation} violates {_VIOLATIONS[type(problem)]}") from None
+
+    def _images(self, event: Rows) -> Iterator[Row]:
+        images = self._decoder.images(event)
+        return images if self._is_all_written else (tuple([image[place] for place in self._places]) for image in images)
+
+    def _update(self, writer: Statements, before: Row, after: Row) -> None:
+        changed = [place for place, value in enumerate(after) if value != before[place]] or [0]
+        assigned = ", ".join([f"{self._names[place]} = ?{number}" for number, place in enumerate(changed, len(before) + 1)])
+        self._change(writer, f"UPDATE {self.relation.physical} SET {assigned}", (*before, *[after[place] for place in changed]))
+        if self._inserter.auto_place in changed:
+            self._inserter.advance_counter(writer, [after])
+
+    def _change(self, writer: Statements, head: str, params: Row) -> None:
+        if writer.write(f"{head} WHERE {self._where}", params).changes != 1:
+            raise Mismatch("a row that the source changed is missing or has other values")
+
+
+def _exact_row(table: Table) -> str:
+    """Return the condition for one row with the values ?1, ?2 …. Only key columns are compared in a way that uses an index."""
+    columns = written_columns(table)
+    keys = [table.primary_key] if table.primary_key else table.indexes
+    indexed = {part.column.lower() for key in keys for part in key.parts}
+    terms = [f"{each.physical} IS ?{number}" for number, each in enumerate(columns, 1) if each.name.lower() in indexed]
+    held = ", ".join([f"+{each.physical}" + (" COLLATE BINARY" if each.sql_type.kind in CHARS else "") for each in columns])
+    terms.append(f"+(({held}) IS ({', '.join([f'?{number + 1}' for number in range(len(columns))])}))")
+    condition = " AND ".join(terms)
+    return condition if table.primary_key else f"rowid = (SELECT rowid FROM {table.physical} WHERE {condition} LIMIT 1)"
+
+
+class SequenceWriter:
+    """The writer of a sequence, which MariaDB logs as a table of one row whenever it reserves values."""
+
+    def __init__(self, sequence: Sequence, logged: TableMap) -> None:
+        self.relation = sequence
+        self._decoder = RowDecoder(logged, SEQUENCE_COLUMNS)
+
+    def apply(self, writer: Statements, event: Rows) -> None:
+        for row in self._decoder.images(event):
+            set_sequence(writer, self.relation, row[0], row[-1])
+
+
+def set_sequence(writer: Statements, sequence: Sequence, following: Stored, cycles: Stored) -> None:
+    writer.write(f"UPDATE {sequence.physical} SET next = ?1, cycles = ?2", (following, cycles))

@@ -1,0 +1,118 @@
+"""What a running ledger makes of the source's transactions and DDL, and what it offers its clients."""
+
+from __future__ import annotations
+
+import json
+from contextlib import closing
+from pathlib import Path
+
+import pymysql
+import pytest
+
+from fauna.cli import main
+from tests.harness import faunadb
+from tests.ledger.pair import Pair, ask, contents, run
+
+TABLE = "CREATE TABLE t (id INT PRIMARY KEY, v VARCHAR(20)); INSERT INTO t VALUES (1, 'a'), (2, 'b'), (3, NULL);"
+FAMILY = (
+    TABLE
+    + """CREATE TABLE c (id INT PRIMARY KEY, t INT, FOREIGN KEY (t) REFERENCES t (id) ON DELETE CASCADE ON UPDATE CASCADE);
+    CREATE TABLE g (c INT, FOREIGN KEY (c) REFERENCES c (id) ON DELETE SET NULL);
+    INSERT INTO c VALUES (1, 1), (2, 2), (3, 3); INSERT INTO g VALUES (1), (1), (2);"""
+)
+EXACT = {
+    "cascades": FAMILY + "DELETE FROM t WHERE id = 1; UPDATE t SET id = 9 WHERE id = 2; REPLACE INTO t VALUES (3, 'z')",
+    "foreign keys off": FAMILY + "SET foreign_key_checks = 0; DELETE FROM t; INSERT INTO c VALUES (7, 7)",
+    "triggers": TABLE + """CREATE TABLE l (n INT); CREATE TRIGGER x AFTER UPDATE ON t FOR EACH ROW INSERT INTO l VALUES (NEW.id);
+        UPDATE t SET v = 'x'""",
+    "no key": """CREATE TABLE k (v VARCHAR(9), n INT, KEY (v)); INSERT INTO k VALUES ('a', 1), ('A', 1), ('a ', 1), ('a', 1), (NULL, NULL);
+        DELETE FROM k WHERE HEX(v) = '41'; UPDATE k SET n = 2 WHERE HEX(v) = '61' LIMIT 1; UPDATE k SET n = 3 WHERE v IS NULL""",
+    "savepoints": TABLE + """CREATE TABLE m (n INT) ENGINE MyISAM; BEGIN; DELETE FROM t WHERE id = 1; SAVEPOINT `a b`;
+        UPDATE t SET v = 'undone'; INSERT INTO m VALUES (1); ROLLBACK TO `A b`; INSERT INTO t VALUES (4, 'kept'); COMMIT;
+        BEGIN; DELETE FROM t; INSERT INTO m VALUES (2); ROLLBACK""",
+    "xa": TABLE + """XA START 'a'; DELETE FROM t; XA END 'a'; XA PREPARE 'a'; XA ROLLBACK 'a';
+        XA START 'a', 'b', 3; UPDATE t SET v = 'x'; XA END 'a', 'b', 3; XA PREPARE 'a', 'b', 3; XA COMMIT 'a', 'b', 3;
+        XA START 'c'; DELETE FROM t WHERE id = 1; XA END 'c'; XA COMMIT 'c' ONE PHASE""",
+    "ddl": TABLE + """ALTER TABLE t ADD n INT NOT NULL DEFAULT 7 FIRST, MODIFY v VARCHAR(90); UPDATE t SET n = id; CREATE INDEX i ON t (n);
+        CREATE TABLE u SELECT * FROM t; CREATE TABLE w LIKE t; RENAME TABLE t TO x, w TO t; INSERT INTO t SELECT * FROM x; TRUNCATE x;
+        /* note */ ALTER TABLE u DROP v, RENAME COLUMN n TO m; UPDATE u SET m = 0; DROP TABLE x; OPTIMIZE TABLE t; ANALYZE TABLE t;
+        CREATE DATABASE e CHARSET utf8mb4; CREATE TABLE e.t (v TEXT); INSERT INTO e.t VALUES ('x');
+        CREATE TEMPORARY TABLE t (n INT); INSERT INTO t VALUES (1); DROP TABLE t""",
+    "settings": """SET sql_mode = 'ANSI_QUOTES'; CREATE TABLE "q" (n INT); INSERT INTO q VALUES (1); SET NAMES latin1;
+        ALTER TABLE q ADD v VARCHAR(9) DEFAULT 'é'; UPDATE q SET n = 2""",
+    "generated columns": """CREATE TABLE t (a INT, s INT AS (a + 1) STORED, v INT AS (a * 2), i INT INVISIBLE, KEY (v));
+        INSERT INTO t (a, i) VALUES (1, 2), (3, 4); UPDATE t SET a = a + 1; DELETE FROM t WHERE a = 2""",
+    "accounts": "CREATE USER u IDENTIFIED BY 'p'; GRANT SELECT ON d.* TO u; FLUSH PRIVILEGES; DROP USER u; FLUSH BINARY LOGS",
+    "long unique key": "CREATE TABLE t (v TEXT /*M! UNIQUE */); INSERT INTO t VALUES ('a'); UPDATE t SET v = 'b'",
+}  # fmt: skip
+COPIED = {
+    "default": TABLE + "ALTER TABLE t ADD at DATETIME(6) DEFAULT NOW(6); UPDATE t SET v = 'x' WHERE id = 1",
+    "conversion": TABLE + "SET sql_mode = ''; ALTER TABLE t MODIFY v INT NOT NULL; RENAME TABLE t TO u",
+    "hidden change": FAMILY + "SET sql_log_bin = 0; UPDATE t SET v = 'A'; SET sql_log_bin = 1; DELETE FROM t WHERE id = 1",
+    "hidden delete": TABLE + "SET sql_log_bin = 0; DELETE FROM t; SET sql_log_bin = 1; INSERT INTO t VALUES (1, 'z')",
+    "hidden ddl": FAMILY + "SET sql_log_bin = 0; ALTER TABLE t ADD n INT; SET sql_log_bin = 1; UPDATE t SET n = 1",
+    "hidden table": "SET sql_log_bin = 0; CREATE TABLE t (n INT) ENGINE MyISAM; SET sql_log_bin = 1; INSERT INTO t VALUES (1)",
+    "ignored foreign key": TABLE + """CREATE TABLE m (t INT, FOREIGN KEY (t) REFERENCES t (id) ON DELETE CASCADE) ENGINE MyISAM;
+        INSERT INTO m VALUES (1); DELETE FROM t""",
+    "partitions": """CREATE TABLE t (n INT) PARTITION BY HASH (n) PARTITIONS 2; INSERT INTO t VALUES (1), (2), (3);
+        ALTER TABLE t TRUNCATE PARTITION p0""",
+}  # fmt: skip
+
+
+@pytest.mark.parametrize("name", EXACT)
+def test_applied_exactly(pair: Pair, name: str) -> None:
+    pair.follow(EXACT[name])
+
+
+@pytest.mark.parametrize("name", COPIED)
+def test_copied_again(pair: Pair, name: str) -> None:
+    pair.follow(COPIED[name], copies=True)
+
+
+def test_a_copy_changes_only_differing_rows(pair: Pair) -> None:
+    pair.follow(TABLE)
+    pair.follow("SET sql_log_bin = 0; UPDATE t SET v = 'x' WHERE id = 1; SET sql_log_bin = 1; UPDATE t SET v = 'y' WHERE id = 1", copies=True)
+    history = pair.ledger.query("SELECT id, v FROM d.t FOR SYSTEM_TIME ALL ORDER BY id, v")
+    assert history == ((1, "a"), (1, "y"), (2, "b"), (3, None))
+
+
+def test_clients_write_only_accounts(pair: Pair) -> None:
+    pair.follow(TABLE + "CREATE VIEW w AS SELECT id FROM t; CREATE PROCEDURE p() DELETE FROM t")
+    for sql in (
+        "INSERT INTO t VALUES (9, '')", "UPDATE t SET v = '' WHERE id = 1", "DROP TABLE t", "CALL p()", "SET GLOBAL read_only = 0",
+        "SELECT * FROM t FOR UPDATE", "CREATE DATABASE x",
+    ):  # fmt: skip
+        with pytest.raises(pymysql.MySQLError, match="1290"):
+            run(pair.ledger, sql)
+    run(pair.ledger, "CREATE USER reader IDENTIFIED BY 'p'; GRANT SELECT ON d.w TO reader")
+    assert pair.ledger.query("SELECT COUNT(*) FROM d.w", user="reader", password="p") == ((3,),)
+
+
+@pytest.mark.parametrize("hold", ["LOCK TABLES t READ", "BEGIN", "SET TRANSACTION ISOLATION LEVEL SERIALIZABLE; BEGIN"])
+def test_readers_do_not_hold_it_up(pair: Pair, hold: str) -> None:
+    pair.follow(TABLE)
+    with closing(pair.ledger.connect(database="d")) as reader:
+        for sql in (*hold.split(";"), "SELECT * FROM t"):
+            ask(reader, sql)
+        pair.follow("DELETE FROM t WHERE id = 1; ALTER TABLE t ADD n INT")
+
+
+def test_history_streams_proofs_and_backups(pair: Pair, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    def command(*line: str) -> str:
+        status = main([*line, "--port", str(pair.ledger.port), f"--password={pair.ledger.password}"])
+        output = capsys.readouterr()
+        assert status == 0, output
+        return output.out
+
+    pair.follow(FAMILY + "CREATE TABLE k (n INT CHECK (n > 0))")
+    ((before,),) = pair.ledger.query("SELECT NOW(6)")
+    command("backup", str(tmp_path / "backup"))
+    pair.follow("DELETE FROM t WHERE id = 1")
+    if "mariadb" in pair.source.name:
+        pair.follow("SET check_constraint_checks = 0; INSERT INTO k VALUES (-1)")
+    assert pair.ledger.query("SELECT COUNT(*) FROM d.c FOR SYSTEM_TIME AS OF %s", (before,)) == ((3,),)
+    command("verify")
+    command("backup", str(tmp_path / "backup"))
+    assert main(["restore", str(tmp_path / "backup"), "--data", str(tmp_path / "restored")]) == 0
+    with faunadb.start(data=tmp_path / "restored") as restored:
+        assert contents(restored) == contents(pair.source)
