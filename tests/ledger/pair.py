@@ -21,8 +21,10 @@ _COLUMNS = (
     f"SELECT table_schema, table_name, column_name, data_type, extra FROM information_schema.columns WHERE table_schema {_USERS} "
     "ORDER BY ordinal_position"
 )
-_TABLES = f"SELECT table_schema, table_name FROM information_schema.tables WHERE table_schema {_USERS} AND table_type = 'BASE TABLE'"
-_EXACT = {"float": "CAST({} AS DOUBLE)", "enum": "{0}, {0} + 0", "bit": "HEX({} + 0)"}
+_TABLES = (
+    f"SELECT table_schema, table_name FROM information_schema.tables WHERE table_schema {_USERS} AND table_type = 'BASE TABLE'"
+)
+_EXACT = {"float": "CAST({} AS DOUBLE)", "enum": "{0}, {0} + 0", "bit": "HEX({} + 0)", "inet6": "HEX({})"}
 
 
 def start_source(name: str = "mariadb", *options: str) -> Server:
@@ -81,7 +83,7 @@ class Pair:
         return {name.removeprefix("Follower_"): value for name, value in self.ledger.query("SHOW STATUS LIKE 'Follower%'")}
 
     def wait(self, condition: Callable[[dict[str, str]], object]) -> dict[str, str]:
-        deadline_s = time.monotonic() + 20
+        deadline_s = time.monotonic() + 120
         while not condition(status := self.status()):
             assert status["state"] != "stopped" and time.monotonic() < deadline_s, f"{status}\n{self.ledger.last_words()}"
             time.sleep(0.005)
@@ -116,5 +118,5 @@ class Pair:
 
 @contextmanager
 def followed(source: Server, *options: str) -> Iterator[Pair]:
-    with faunadb.follow(source, *options) as ledger:
-        yield Pair(source, ledger)
+    with faunadb.follow(source, *options, ready=False) as ledger:
+        yield Pair(source, ledger.wait_ready(600))

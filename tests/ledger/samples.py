@@ -52,7 +52,7 @@ def types(is_mariadb: bool) -> Iterator[tuple[str, list[str]]]:
         yield name, [*_quoted("", " a  ", "a\\0", "é😀"), "REPEAT('ab', 150)"]
     for count in (2, 300):
         yield f"ENUM({','.join(_quoted(*[f'é{n}' for n in range(count)]))}) CHARSET latin1", ["0", "1", str(count)]
-    for count in (3, 9, 33, 64):
+    for count in (3, 9, 33, 63):  # FaunaDB cannot store a 64th member
         yield f"SET({','.join(_quoted(*[f'm{n}' for n in range(count)]))})", _quoted("", "m0,m2", f"m1,m{count - 1}")
     if is_mariadb:
         yield "UUID", _quoted("0" * 32, *[f"123e4567-e89b-{version}2d3-a456-426614174000" for version in "147"])

@@ -28,8 +28,9 @@ EXACT = {
     "no key": """CREATE TABLE k (v VARCHAR(9), n INT, KEY (v)); INSERT INTO k VALUES ('a', 1), ('A', 1), ('a ', 1), ('a', 1), (NULL, NULL);
         DELETE FROM k WHERE HEX(v) = '41'; UPDATE k SET n = 2 WHERE HEX(v) = '61' LIMIT 1; UPDATE k SET n = 3 WHERE v IS NULL""",
     "savepoints": TABLE + """CREATE TABLE m (n INT) ENGINE MyISAM; BEGIN; DELETE FROM t WHERE id = 1; SAVEPOINT `a b`;
-        UPDATE t SET v = 'undone'; INSERT INTO m VALUES (1); ROLLBACK TO `A b`; INSERT INTO t VALUES (4, 'kept'); COMMIT;
-        BEGIN; DELETE FROM t; INSERT INTO m VALUES (2); ROLLBACK""",
+        UPDATE t SET v = 'undone'; /*M! INSERT INTO m */ SELECT 1; ROLLBACK TO `A b`; INSERT INTO t VALUES (4, 'kept'); COMMIT;
+        BEGIN; SAVEPOINT s; DELETE FROM t; /*M! INSERT INTO m */ SELECT 2; ROLLBACK TO s; COMMIT;
+        BEGIN; DELETE FROM t; /*M! INSERT INTO m */ SELECT 3; ROLLBACK""",
     "xa": TABLE + """XA START 'a'; DELETE FROM t; XA END 'a'; XA PREPARE 'a'; XA ROLLBACK 'a';
         XA START 'a', 'b', 3; UPDATE t SET v = 'x'; XA END 'a', 'b', 3; XA PREPARE 'a', 'b', 3; XA COMMIT 'a', 'b', 3;
         XA START 'c'; DELETE FROM t WHERE id = 1; XA END 'c'; XA COMMIT 'c' ONE PHASE""",
@@ -42,6 +43,8 @@ EXACT = {
         ALTER TABLE q ADD v VARCHAR(9) DEFAULT 'é'; UPDATE q SET n = 2""",
     "generated columns": """CREATE TABLE t (a INT, s INT AS (a + 1) STORED, v INT AS (a * 2), i INT INVISIBLE, KEY (v));
         INSERT INTO t (a, i) VALUES (1, 2), (3, 4); UPDATE t SET a = a + 1; DELETE FROM t WHERE a = 2""",
+    "checks off": "CREATE TABLE k (n INT /*M! CHECK (n > 0) */); SET @x = 0 /*M! , check_constraint_checks = 0 */; INSERT INTO k VALUES (-1)",
+    "large event": "CREATE TABLE b (v LONGBLOB); INSERT INTO b VALUES (REPEAT('x', 9000000)); UPDATE b SET v = CONCAT(v, 'y'); DELETE FROM b",
     "accounts": "CREATE USER u IDENTIFIED BY 'p'; GRANT SELECT ON d.* TO u; FLUSH PRIVILEGES; DROP USER u; FLUSH BINARY LOGS",
     "long unique key": "CREATE TABLE t (v TEXT /*M! UNIQUE */); INSERT INTO t VALUES ('a'); UPDATE t SET v = 'b'",
 }  # fmt: skip
@@ -71,20 +74,27 @@ def test_copied_again(pair: Pair, name: str) -> None:
 
 def test_a_copy_changes_only_differing_rows(pair: Pair) -> None:
     pair.follow(TABLE)
-    pair.follow("SET sql_log_bin = 0; UPDATE t SET v = 'x' WHERE id = 1; SET sql_log_bin = 1; UPDATE t SET v = 'y' WHERE id = 1", copies=True)
+    pair.follow(
+        "SET sql_log_bin = 0; UPDATE t SET v = 'x' WHERE id = 1; SET sql_log_bin = 1; UPDATE t SET v = 'y' WHERE id = 1",
+        copies=True,
+    )
     history = pair.ledger.query("SELECT id, v FROM d.t FOR SYSTEM_TIME ALL ORDER BY id, v")
     assert history == ((1, "a"), (1, "y"), (2, "b"), (3, None))
 
 
-def test_clients_write_only_accounts(pair: Pair) -> None:
+def test_clients_write_only_accounts_and_retention(pair: Pair) -> None:
     pair.follow(TABLE + "CREATE VIEW w AS SELECT id FROM t; CREATE PROCEDURE p() DELETE FROM t")
     for sql in (
         "INSERT INTO t VALUES (9, '')", "UPDATE t SET v = '' WHERE id = 1", "DROP TABLE t", "CALL p()", "SET GLOBAL read_only = 0",
-        "SELECT * FROM t FOR UPDATE", "CREATE DATABASE x",
+        "SELECT * FROM t FOR UPDATE", "CREATE DATABASE x", "BEGIN; DELETE FROM t WHERE id = 1",
+        "ALTER TABLE t SYSTEM_VERSIONING_RETENTION = '1 day', DROP v",
     ):  # fmt: skip
         with pytest.raises(pymysql.MySQLError, match="1290"):
             run(pair.ledger, sql)
-    run(pair.ledger, "CREATE USER reader IDENTIFIED BY 'p'; GRANT SELECT ON d.w TO reader")
+    run(
+        pair.ledger,
+        "CREATE USER reader IDENTIFIED BY 'p'; GRANT SELECT ON d.w TO reader; ALTER TABLE t SYSTEM_VERSIONING_RETENTION = '1 day'",
+    )
     assert pair.ledger.query("SELECT COUNT(*) FROM d.w", user="reader", password="p") == ((3,),)
 
 
@@ -104,14 +114,23 @@ def test_history_streams_proofs_and_backups(pair: Pair, tmp_path: Path, capsys: 
         assert status == 0, output
         return output.out
 
-    pair.follow(FAMILY + "CREATE TABLE k (n INT CHECK (n > 0))")
+    pair.follow(FAMILY)
     ((before,),) = pair.ledger.query("SELECT NOW(6)")
     command("backup", str(tmp_path / "backup"))
     pair.follow("DELETE FROM t WHERE id = 1")
-    if "mariadb" in pair.source.name:
-        pair.follow("SET check_constraint_checks = 0; INSERT INTO k VALUES (-1)")
     assert pair.ledger.query("SELECT COUNT(*) FROM d.c FOR SYSTEM_TIME AS OF %s", (before,)) == ((3,),)
-    command("verify")
+    events = [json.loads(line) for line in command("changes", "--json", "--from", str(before)).splitlines()]
+    assert {event["source"].get("table") for event in events if "source" in event} >= {
+        "t",
+        "c",
+        "g",
+    } and "ledger_state" not in str(events)
+    ((height,),) = pair.ledger.query("SELECT height FROM fauna.follower")
+    checkpoint, proof = str(tmp_path / "checkpoint.json"), str(tmp_path / "proof.json")
+    command("checkpoint", "--out", checkpoint)
+    command("proof", str(height), "--change", "0", "--checkpoint", checkpoint, "--out", proof)
+    assert main(["proof", "verify", proof, checkpoint]) == 0
+    assert main(["verify", "--data", str(pair.ledger.directory), "--processes", "1"]) == 0, capsys.readouterr()
     command("backup", str(tmp_path / "backup"))
     assert main(["restore", str(tmp_path / "backup"), "--data", str(tmp_path / "restored")]) == 0
     with faunadb.start(data=tmp_path / "restored") as restored:

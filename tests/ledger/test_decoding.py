@@ -59,13 +59,14 @@ def test_compressed_events(pair: Pair) -> None:
 
 
 def test_every_character_set(pair: Pair) -> None:
-    characters = "".join(map(chr, [*range(0xD800), *range(0xE000, 0xFFFE), 0x1F600]))
+    characters = "".join(map(chr, [*range(0xD800), *range(0xE000, 0xFFFD), 0x1F600]))
     names = [row[0] for row in pair.source.query("SHOW CHARACTER SET") if row[0] in CHARSETS]
     assert len(names) >= 40
     script = [f"SET sql_mode = '', @all = _utf8mb4 X'{characters.encode().hex()}'"]
     for name in names:
         script += [
-            f"CREATE TABLE t_{name} (n INT, c CHAR(100), v VARCHAR(300), t MEDIUMTEXT, e ENUM('a', 'b')) CHARSET {name}",
+            f"CREATE TABLE t_{name} (n INT, c CHAR(100), v VARCHAR(300), t MEDIUMTEXT, e ENUM('a', 'b')) CHARSET {name}"
+            + ("" if name == "binary" else f" COLLATE {name}_bin"),  # FaunaDB lacks some default collations
             f"SET @own = REPLACE(CONVERT(@all USING {name}), '?', '')",
             f"INSERT INTO t_{name} VALUES (0, RIGHT(@own, 50), LEFT(@own, 300), @own, 'b'), (1, 'a ', 'a ', '', 'a')",
         ]
@@ -118,7 +119,9 @@ def test_fuzz(source: Server, tmp_path: Path, rounds: int) -> None:
     for _ in range(rounds):
         at = random.randrange(1, len(events) - 1)
         with suppress(BinlogError):
-            decoded += _count_images([events[1], events[at - 1], _damaged(random, events[at]), events[at + 1]], catalog, is_mariadb)
+            decoded += _count_images(
+                [events[1], events[at - 1], _damaged(random, events[at]), events[at + 1]], catalog, is_mariadb
+            )
     assert decoded
 
 

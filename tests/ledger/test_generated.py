@@ -53,7 +53,9 @@ def test_golden_script(pair: Pair, name: str) -> None:
     story, compared = script.load(name), None
     with closing(golden.execute(pair.source, story)) as steps:
         for _, following in zip(steps, [*story.statements[1:], None], strict=True):
-            is_due = following is None or len(story.sessions) == 1 and following.sql.upper().startswith(("DROP TABLE", "TRUNCATE"))
+            is_due = (
+                following is None or len(story.sessions) == 1 and following.sql.upper().startswith(("DROP TABLE", "TRUNCATE"))
+            )
             if is_due and compared != (compared := position_of(pair.source)):
                 if not pair.source.query("SHOW OPEN TABLES WHERE In_use > 0"):  # under LOCK TABLES nobody else can read
                     pair.must_be_equal()

@@ -429,9 +429,7 @@ def _tables_with(server: Server, name: str) -> list[str]:
     return found
 
 
-def test_who_cannot_be_followed(
-    source: Server, tmp_path: Path, capsys: pytest.CaptureFixture[str]
-) -> None:
+def test_who_cannot_be_followed(source: Server, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
     source.query("CREATE TABLE test.t (id INT PRIMARY KEY)")
     data = tmp_path / "copy"
 

@@ -113,9 +113,7 @@ class Decoder:
         if has_extra:
             cursor.take(cursor.number(2) - 2)
         count = cursor.packed()
-        present = cursor.number((count + 7) // 8)
-        if operation == "UPDATE":
-            present &= cursor.number((count + 7) // 8)
+        present = tuple([cursor.number((count + 7) // 8) for _ in range(2 if operation == "UPDATE" else 1)])
         if flags & _END_OF_STATEMENT:
             self._tables.clear()
         if table is None:
@@ -124,7 +122,7 @@ class Decoder:
             return None  # only marks the end of a statement
         images = inflate(cursor.rest()) if is_compressed else cursor.rest()
         cascades = not flags & (_NO_FOREIGN_KEY_CHECKS | (0 if self._is_mariadb else _CASCADES_LOGGED))
-        return Rows(table, operation, images, cascades, is_full=not ~present % (1 << count))
+        return Rows(table, operation, images, cascades, present)
 
     def _decompress(self, cursor: Cursor) -> Iterator[Event]:
         """Yield the events of one of MySQL's compressed transactions, which have no checksums of their own."""

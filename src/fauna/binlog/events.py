@@ -31,14 +31,14 @@ class Rows:
     """Row changes of one table. `rows.RowDecoder` reads `images`; an UPDATE has two images for each row.
 
     cascades  the server ran foreign key actions, whose changes are not logged
-    is_full   the images have all columns
+    present   a bit for each logged column, for each image of a row
     """
 
     table: TableMap
     operation: Operation
     images: bytes
     cascades: bool
-    is_full: bool
+    present: tuple[int, ...]
 
 
 @dataclass(slots=True)

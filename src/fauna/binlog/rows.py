@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterator, Sequence
+from itertools import zip_longest
 from typing import Final
 
 from fauna.binlog.cursor import DAMAGE, BinlogError
@@ -18,7 +19,8 @@ from fauna.binlog.table_map import (
     Type,
     read_columns,
 )
-from fauna.binlog.values import reader
+from fauna.binlog.values import Reader, reader
+from fauna.bounded_cache import BoundedCache
 from fauna.catalog.charsets import COLLATIONS_BY_ID, charset_of, string_codec
 from fauna.catalog.collation_revisions import public_name
 from fauna.catalog.schema import Column
@@ -27,6 +29,9 @@ from fauna.sqltypes import BYTES, BYTES_MAX, CHARS, Kind, Row, SqlType, Stored
 
 _INDEX_COLUMN: Final = re.compile(r"DB_ROW_HASH_\d+|!hidden!.*")  # behind a long unique key or a functional key
 _BINARY_ID: Final = 63
+_FORMS_MAX: Final = 4
+_Form = list[tuple[Reader, bool]]
+"""The reader of each column of an image, and whether its value is wanted."""
 
 
 class LayoutMismatch(BinlogError):
@@ -34,42 +39,50 @@ class LayoutMismatch(BinlogError):
 
 
 class RowDecoder:
-    """The decoder of one table's images. Its rows have the values of `columns`, which must match the logged columns."""
+    """The decoder of one table's images. `columns` must match the logged ones; the rows omit the generated columns."""
 
     def __init__(self, table: TableMap, columns: Sequence[Column]) -> None:
         self._name = f"{table.database}.{table.name}"
-        self._count = len(columns)
+        self._forms: BoundedCache[int, _Form] = BoundedCache(_FORMS_MAX)
         try:
             logged = read_columns(table)
             difference = _difference(logged, columns)
-            known = [] if difference else [*columns, *[None] * (len(logged) - len(columns))]
-            self._readers = [reader(each, column) for each, column in zip(logged, known, strict=False)]
+            wanted = [] if difference else [None if column.generated else column for column in columns]
+            self._readers = [(reader(each, column), column is not None) for each, column in zip_longest(logged, wanted)]
         except (BinlogError, *DAMAGE) as problem:
             raise BinlogError(f"the columns of {self._name} cannot be read: {problem}") from None
         if difference:
             raise LayoutMismatch(difference)
 
     def images(self, event: Rows) -> Iterator[Row]:
-        if not event.is_full:
-            raise BinlogError(f"a change of {self._name} was logged without all columns; set binlog_row_image = FULL")
-        data, at, readers, count = event.images, 0, self._readers, self._count
-        null_bytes = (len(readers) + 7) // 8
+        data, at = event.images, 0
+        forms = [self._forms.get(present) or self._form(present) for present in event.present]
         try:
             while at < len(data):
-                nulls = int.from_bytes(data[at : at + null_bytes], "little")
-                at += null_bytes
-                row: list[Stored] = []
-                for read in readers:
-                    value = None
-                    if not nulls & 1:
-                        value, at = read(data, at)
-                    row.append(value)
-                    nulls >>= 1
-                if at > len(data):
-                    raise ValueError("the data ends too early")
-                yield tuple(row[:count])
+                for readers in forms:
+                    end = at + (len(readers) + 7) // 8
+                    nulls, at = int.from_bytes(data[at:end], "little"), end
+                    row: list[Stored] = []
+                    for read, is_wanted in readers:
+                        value = None
+                        if not nulls & 1:
+                            value, at = read(data, at)
+                        if is_wanted:
+                            row.append(value)
+                        nulls >>= 1
+                    if at > len(data):
+                        raise ValueError("the data ends too early")
+                    yield tuple(row)
         except (BinlogError, *DAMAGE) as problem:
             raise BinlogError(f"a row of {self._name} cannot be read: {problem}") from None
+
+    def _form(self, present: int) -> _Form:
+        """Return the readers of an image with these columns. A server may omit generated columns from a full image."""
+        form = [each for place, each in enumerate(self._readers) if present >> place & 1]
+        if not form or any(is_wanted and not present >> place & 1 for place, (_, is_wanted) in enumerate(self._readers)):
+            raise BinlogError(f"a change of {self._name} was logged without all columns; set binlog_row_image = FULL")
+        self._forms.put(present, form)
+        return form
 
 
 def _difference(logged: Sequence[LoggedColumn], columns: Sequence[Column]) -> str:

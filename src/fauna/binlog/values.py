@@ -57,12 +57,15 @@ def text_decoder(column: Column) -> Convert:
     """Return the conversion from the bytes that the server stores in a text column."""
     charset = charset_of(column.sql_type.collation)
     decode, is_padded = codecs.getdecoder(charset.codec), column.sql_type.kind is Kind.CHAR
+    has_wide_backslash = charset.name in ("sjis", "ujis")  # SELECT returns it as the ASCII one; the codec keeps them apart
 
     def convert(raw: bytes) -> str:
         try:
             text = decode(raw)[0]
         except UnicodeDecodeError:
             raise BinlogError(f"the column {column.name} holds {charset.name} bytes that have no Unicode character") from None
+        if has_wide_backslash:
+            text = text.replace("\uff3c", "\\")
         return text.rstrip(" ") if is_padded else text
 
     return convert

@@ -21,6 +21,7 @@ from fauna.ledger.state import Name, State, listed
 from fauna.ledger.statements import StatementApplier
 from fauna.ledger.table_writer import SequenceWriter, TableWriter
 from fauna.ledger.target import Target
+from fauna.shard.engine_errors import EngineError
 from fauna.shard.shard import Statements
 from fauna.shard.spool import Spool
 
@@ -200,6 +201,8 @@ class Applier:
             self._writer_of(name, event.table).apply(target.writer, event)
         except (Mismatch, LayoutMismatch) as problem:
             self._mark_stale({name}, str(problem))
+        except EngineError as problem:
+            raise CannotFollow(f"a row of {listed([name])} cannot be stored: {problem}") from None
 
     def _writer_of(self, name: Name, logged: TableMap) -> TableWriter | SequenceWriter:
         relation, writer = self._target.catalog.relation(*name), self._writers.get(logged)

@@ -13,7 +13,8 @@ from fauna.ledger.source import Listing, Source
 from fauna.ledger.state import Name, State, listed
 from fauna.ledger.target import Target
 from fauna.link.exceptions import Error
-from fauna.sqltypes import INTEGERS
+from fauna.sql.runtime.collation import is_supported
+from fauna.sqltypes import CHARS, INTEGERS
 
 ENGINES: Final = frozenset({"innodb", "myisam", "aria", "memory", "csv", "archive", "rocksdb"})
 """The storage engines whose rows change only through their own table."""
@@ -65,10 +66,17 @@ class Translator:
             definition = self._drafted(name, text, notes)
         except Error as problem:
             raise _refusal(name, problem.message) from None
-        for key in definition.relation.foreign_keys if isinstance(definition.relation, Table) else ():
+        if isinstance(definition.relation, Table):
+            self._check(name, definition.relation)
+        return definition
+
+    def _check(self, name: Name, table: Table) -> None:
+        for held in [column.sql_type for column in table.columns]:
+            if held.kind in CHARS and not is_supported(held.collation):
+                raise _refusal(name, f"FaunaDB does not support the collation {held.collation}")
+        for key in table.foreign_keys:
             if not self._state.follows((key.ref_schema, key.ref_table)):
                 raise _refusal(name, f"its foreign key {key.name} refers to a table that is not followed")
-        return definition
 
     def _drafted(self, name: Name, text: str, notes: list[str]) -> Definition:
         catalog, statements = self._catalog, []

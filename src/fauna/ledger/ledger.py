@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+import math
 import re
 import threading
 import time
@@ -12,7 +13,7 @@ from dataclasses import dataclass
 from typing import Final
 
 from fauna.binlog.events import Begin, Event, Heartbeat
-from fauna.binlog.gtid import Position
+from fauna.binlog.gtid import Gtid, Position
 from fauna.errors import FaunaError, StartError
 from fauna.follow.source import shown
 from fauna.follow.status import CONNECTING, COPYING, FOLLOWING, STOPPED, ShardStatus, Status
@@ -30,6 +31,7 @@ from fauna.session.instance.instance import Instance
 log = logging.getLogger(__name__)
 _RETRY_MIN_S, _RETRY_MAX_S = 0.1, 30.0
 _POLL_S: Final = 1.0
+_SILENT_S: Final = 3.0  # without a heartbeat, after which the lag counts as unknown
 _CATCH_UP_MAX_S: Final = 5.0  # of a round, after which the source's snapshot would have to wait too long
 _CATCH_UP_ROUNDS_MAX: Final = 5
 _CANNOT_SEND, _UNKNOWN_ERROR = 1236, 1105
@@ -69,6 +71,8 @@ class Ledger:
         self._position = self._head = state.position  # the committed one, and the source's
         self._time_s = self._polled_s = 0.0
         self._retry_s = _RETRY_MIN_S
+        self._waiting_since_s = math.inf
+        self._gtid: Gtid | None = None  # of the latest group that has begun
         self._copies = 0
         self._is_promoted = False
         self._closing, self._readable = threading.Event(), threading.Event()
@@ -92,12 +96,15 @@ class Ledger:
 
     def status(self) -> Status:
         position, state, shard, source = self._position, self._state, self._target.shard, self._source
-        phase, height = self._phase, shard.height
+        phase, height, gtid = self._phase, shard.height, self._gtid
+        if phase == FOLLOWING and time.monotonic() - self._waiting_since_s > _SILENT_S:
+            phase = CONNECTING
+        behind = position.lacks(self._head) or int(gtid is not None and gtid not in position)
         now_s = time.time() + (source.clock_offset_s if source is not None else 0)
         stale = "*" if state.copies_all else listed(state.stale)
         errors = ((0, ""), self._error) if phase == STOPPED else (self._error, (0, ""))
         return Status(
-            phase, self._address, (ShardStatus(0, height, shard.time_us, height + position.lacks(self._head)),),
+            phase, self._address, (ShardStatus(0, height, shard.time_us, height + behind),),
             int(self._time_s * 1e6) or shard.time_us, int(now_s * 1e6), *errors,
             (("Follower_copies", str(self._copies)), ("Follower_position", str(position)), ("Follower_stale", stale)),
         )  # fmt: skip
@@ -162,11 +169,13 @@ class Ledger:
     def _apply_group(self, source: Source, applier: Applier, events: Iterator[Event]) -> bool:
         """Apply one group and return True, or return False if the source is idle."""
         while True:
+            self._waiting_since_s = time.monotonic()
             event = next(events)
+            self._waiting_since_s = math.inf
             if self._closing.is_set():
                 raise Closing
             if isinstance(event, Begin):
-                self._time_s = event.time_s
+                self._gtid, self._time_s = event.gtid, event.time_s
             if time.monotonic() - self._polled_s >= _POLL_S:
                 self._head, self._polled_s = source.position(), time.monotonic()
                 self._target.sync()
@@ -174,7 +183,7 @@ class Ledger:
             if applier.group is None:
                 self._publish()
                 if isinstance(event, Heartbeat):
-                    self._time_s = time.time() + source.clock_offset_s
+                    self._gtid, self._time_s = None, time.time() + source.clock_offset_s
                 return not isinstance(event, Heartbeat)
 
     def _publish(self) -> None:
@@ -236,7 +245,7 @@ def _must_be_same_source(source: Source, state: State) -> None:
     head = source.position()
     if head.lacks(state.position):
         raise CannotFollow(f"the source, at the position '{head}', lacks transactions that the ledger has applied")
-    if state.previous is None or not source.is_mariadb:  # MySQL's GTIDs are unique by themselves
+    if state.previous is None:
         return
     try:
         with closing(source.events(state.previous)) as events:

@@ -6,6 +6,7 @@ import re
 from collections.abc import Iterator
 from typing import Final, NamedTuple
 
+from fauna.catalog.schema import Table
 from fauna.exporting.visibility import hidden_objects
 from fauna.ledger.definitions import CHANGED_MEANWHILE, Translator, sequences_first
 from fauna.ledger.errors import CannotFollow
@@ -64,7 +65,10 @@ def preflight(source: Source, target: Target, state: State) -> Findings:
     tables, translator = source.tables(state), Translator(source, target, state)
     for name in sequences_first(tables):
         try:
-            notes += translator.read(name, tables[name]).notes
+            _, relation, changes = translator.read(name, tables[name])
+            notes += changes
+            if isinstance(relation, Table) and any(column.generated for column in relation.declared_columns):
+                notes.append(f"{listed([name])}: FaunaDB computes its generated columns, and does not compare them")
         except CannotFollow as refusal:
             problems.append(str(refusal))
         except Error as problem:

@@ -20,6 +20,7 @@ from fauna.ledger.table_writer import Inserter, written_columns
 from fauna.ledger.target import Target
 from fauna.rowstore.values import Codec
 from fauna.shard.spool import Spool
+from fauna.sql.runtime.declared import TEXTUAL, compared
 from fauna.sqltypes import CHARS, Row
 
 _BATCH_ROWS: Final = 2_000
@@ -29,6 +30,9 @@ _TAKE: Final = "DELETE FROM ours WHERE digest = ?1 AND id = (SELECT min(id) FROM
 
 def _selection(column: Column) -> tuple[str, Convert]:
     """Return a column's SELECT expression and decoder. Text is decoded as in the binlog, so that both give equal values."""
+    if column.declared in TEXTUAL:
+        spelled = compared(column.declared, quiet=True)
+        return quote_name(column.name), lambda raw: spelled(raw.decode())
     if column.sql_type.kind in CHARS:
         return quote_name(column.name), text_decoder(column)
     codec = Codec(column)

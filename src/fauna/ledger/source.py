@@ -73,6 +73,7 @@ class Source:
             )
             self.link.run("SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ")
             self.clock_offset_s = float(self.value("SELECT UNIX_TIMESTAMP(NOW(6))")) - time.time()
+            self.default_engine = self.value("SELECT @@global.default_storage_engine")
             self.default_collations = {row[0]: row[2] for row in self.rows("SHOW CHARACTER SET")}
         except BaseException:
             self.close()

@@ -81,7 +81,7 @@ class StatementApplier:
         try:
             self._target.use(
                 query.database, sql_mode=query.sql_mode, time_zone=query.time_zone, collation_connection=connection.name,
-                collation_server=server.name,
+                collation_server=server.name, default_storage_engine=self._source.default_engine,
             )  # fmt: skip
             statement = self._target.parse(text)
         except Error:

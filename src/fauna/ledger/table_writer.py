@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable
 from typing import Final
 
 from fauna.binlog.events import Rows
@@ -58,15 +58,13 @@ class TableWriter:
     def __init__(self, table: Table, logged: TableMap) -> None:
         self.relation = table
         self._decoder = RowDecoder(logged, table.declared_columns)
-        self._places = [place for place, column in enumerate(table.declared_columns) if not column.generated]
-        self._is_all_written = len(self._places) == len(table.declared_columns)
         self._inserter = Inserter(table)
         self._names = [column.physical for column in written_columns(table)]
         self._where = _exact_row(table)
 
     def apply(self, writer: Statements, event: Rows) -> None:
         """Apply an event, or raise Mismatch after applying a part of it."""
-        images = self._images(event)
+        images = self._decoder.images(event)
         try:
             if event.operation == "INSERT":
                 self._inserter.insert(writer, list(images))
@@ -78,10 +76,6 @@ class TableWriter:
                     self._update(writer, before, after)
         except (UniqueViolation, NotNullViolation, RaisedByTrigger) as problem:
             raise Mismatch(f"a logged {event.operation} violates {_VIOLATIONS[type(problem)]}") from None
-
-    def _images(self, event: Rows) -> Iterator[Row]:
-        images = self._decoder.images(event)
-        return images if self._is_all_written else (tuple([image[place] for place in self._places]) for image in images)
 
     def _update(self, writer: Statements, before: Row, after: Row) -> None:
         changed = [place for place, value in enumerate(after) if value != before[place]] or [0]

@@ -353,7 +353,7 @@ class State:
         return stamp.strftime("%Y-%m-%d %H:%M:%S.%f")
 
     def must_be_writable(self, *, local: bool = False) -> None:
-        """Raise error 1290 on a follower or a ledger. A ledger allows `local` writes: to its own accounts and checkpoints."""
+        """Raise error 1290 on a follower or a ledger. A ledger allows `local` writes: accounts, checkpoints and retention."""
         if self.storage.read_only or self.instance.is_ledger and not (local or self.client.applies_binlog):
             raise error("OPTION_PREVENTS_STATEMENT", "--read-only")
 

@@ -222,7 +222,7 @@ def _prune(session: State) -> Result:
     chain = session.instance.chain
     if chain is None:
         raise unsupported("fauna.prune() of a database without a chain")
-    session.must_be_writable()
+    session.must_be_writable(local=True)
     session.transactions.must_be_ordinary()
     found = chain.retention.prune(stop=lambda: session.watch.stop_reason() is not None, watch=session.watch)
     reason = session.watch.stop_reason()

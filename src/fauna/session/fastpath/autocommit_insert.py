@@ -124,7 +124,7 @@ def _is_alone(session: State) -> bool:
         return False
     if transactions.next.is_read_only:
         return False
-    if session.storage.read_only or session.hashes.used or session.sequences.moved or transactions.besides.lines:
+    if session.instance.is_read_only or session.hashes.used or session.sequences.moved or transactions.besides.lines:
         return False
     values = session.variables.values
     return bool(values["autocommit"]) and not (values["insert_id"] or statement.past_states or statement.note is not None)

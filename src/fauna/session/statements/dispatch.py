@@ -86,7 +86,7 @@ def run(session: State, statement: ast.Statement) -> Result | LocalInfile:
     if session.instance.audit.rules.on:
         hooks.stated(session, statement)
     if kind.writes:
-        session.must_be_writable(local=kind.local)
+        session.must_be_writable(local=kind.local or _sets_only_retention(statement))
     if kind.again:
         session.new_context(storing=False, keeps_warnings=isinstance(statement, _WITHOUT_TABLES))
     if session.security.granted_privileges is not None:
@@ -100,6 +100,14 @@ def run(session: State, statement: ast.Statement) -> Result | LocalInfile:
     if isinstance(result, Result) and result.columns:
         session.diagnostics.row_count = -1  # for any statement that returns rows
     return result
+
+
+def _sets_only_retention(statement: ast.Statement) -> bool:
+    if not isinstance(statement, ast.AlterTable) or statement.ignore or len(statement.actions) != 1:
+        return False
+    (action,) = statement.actions
+    retention = action.options.retention if isinstance(action, ast.SetTableOptions) else None
+    return retention is not None and action == ast.SetTableOptions(ast.TableOptions(retention=retention))
 
 
 # ── short handlers ──

@@ -1,0 +1,209 @@
+"""A ledger from the preflight check to its promotion, through crashes, outages and what it must refuse."""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing, contextmanager, suppress
+from pathlib import Path
+from random import Random
+
+import pymysql
+import pytest
+
+from fauna.cli import main
+from tests.harness import faunadb
+from tests.harness.server import Server
+from tests.ledger.pair import Pair, ask, contents, followed, run, uri
+
+TABLE = "CREATE TABLE t (id INT PRIMARY KEY AUTO_INCREMENT, n INT); INSERT INTO t (n) VALUES (0), (0), (0), (0);"
+
+
+@contextmanager
+def transfers(source: Server, *, with_ddl: bool = False) -> Iterator[None]:
+    """Run transfers that keep SUM(n) at zero. Each adds a row to a table without a key, where a repetition would show."""
+    stop, random = threading.Event(), Random(1)
+
+    def work() -> None:
+        while not stop.wait(0.003):
+            a, b = random.sample(range(1, 5), 2)
+            run(
+                source,
+                f"BEGIN; UPDATE t SET n = n + 1 WHERE id = {a}; UPDATE t SET n = n - 1 WHERE id = {b}; INSERT INTO l VALUES ({a}); COMMIT",
+            )
+            if with_ddl and a == 1:
+                run(source, "RENAME TABLE l TO x, m TO l, x TO m")
+
+    with ThreadPoolExecutor(1) as threads:
+        running = threads.submit(work)
+        try:
+            yield
+        finally:
+            stop.set()
+            running.result()
+
+
+def test_preflight(source: Server, tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    def refusal(*line: str) -> str:
+        assert main(["follow", *line, "--data", str(tmp_path / "data"), "--port", "0", "--http", "off"]) == 1
+        assert not (tmp_path / "data").exists()
+        return capsys.readouterr().err
+
+    run(
+        source,
+        "CREATE TABLE m (n INT) ENGINE MRG_MyISAM; CREATE TABLE c (v TEXT) CHARSET tis620; CREATE USER few IDENTIFIED BY 'p'",
+    )
+    source.query("SET GLOBAL binlog_format = MIXED, GLOBAL binlog_row_metadata = MINIMAL")
+    try:
+        told = refusal(uri(source))
+    finally:
+        source.query("SET GLOBAL binlog_format = ROW, GLOBAL binlog_row_metadata = FULL")
+    assert all(
+        each in told for each in ("binlog_format is MIXED", "binlog_row_metadata is", "--ignore 'd.m'", "tis620_thai_ci")
+    ), told
+    assert told.count("\n") == 5, told
+    few = f"mysql://few:p@127.0.0.1:{source.port}"
+    told = refusal(few)
+    run(source, TABLE + told[told.index("GRANT") : told.index(" TO ")] + " TO few")
+    with faunadb.follow(source, "--ignore", "d.m", "--ignore", "*.c", uri=few) as ledger:
+        run(source, "INSERT INTO c VALUES ('x'); ALTER TABLE c ADD n INT; DELETE FROM t WHERE id = 1")
+        Pair(source, ledger).catch_up()
+        assert contents(ledger) == {("d", "t"): contents(source)["d", "t"]}
+
+
+@pytest.mark.parametrize("kills", [1, pytest.param(8, marks=pytest.mark.long)])
+def test_copy_kills_and_broken_connections_under_load(source: Server, kills: int) -> None:
+    run(source, TABLE + "CREATE TABLE l (n INT); CREATE TABLE m (n INT)")
+    with transfers(source):
+        ledger = faunadb.follow(source)
+    with ledger:
+        pair = Pair(source, ledger)
+        assert pair.catch_up()["copies"] == "1"
+        with transfers(source, with_ddl=True):
+            for _ in range(kills):
+                ledger.kill()
+                ledger.restart()
+                pair.catch_up()
+                for (number,) in source.query("SELECT id FROM information_schema.processlist WHERE command LIKE 'Binlog Dump%'"):
+                    with suppress(pymysql.MySQLError):
+                        source.query(f"KILL {number}")
+                assert ledger.query("SELECT SUM(n) FROM d.t") == ((0,),)
+                assert pair.catch_up()["copies"] == "0"
+        pair.must_be_equal()
+
+
+@pytest.mark.long
+def test_ddl_during_copies(source: Server) -> None:
+    run(source, TABLE + "CREATE TABLE l (n INT); CREATE TABLE m (n INT)")
+    with transfers(source, with_ddl=True):
+        ledger = faunadb.follow(source)
+    with ledger:
+        Pair(source, ledger).must_be_equal()
+
+
+def test_xa_across_the_copy_and_restarts(source: Server) -> None:
+    run(source, TABLE + "XA START 'early'; DELETE FROM t WHERE id = 1; XA END 'early'; XA PREPARE 'early'")
+    with followed(source) as pair:
+        pair.follow("XA COMMIT 'early'", copies=True)
+        pair.follow("XA START 'late'; DELETE FROM t WHERE id = 2; XA END 'late'; XA PREPARE 'late'")
+        pair.follow("CREATE TABLE l (n INT); INSERT INTO l VALUES (1)")
+        pair.ledger.kill()
+        pair.ledger.restart()
+        pair.follow("XA COMMIT 'late'")
+        assert pair.status()["copies"] == "0"
+
+
+@pytest.mark.long
+def test_outage_of_the_source(pair: Pair) -> None:
+    with pair.following():
+        run(pair.source, TABLE + "FLUSH ENGINE LOGS")
+        pair.source.kill()
+        assert pair.wait(lambda status: status["state"] == "connecting")["seconds_behind"] == ""
+        run(pair.source.restart(), "UPDATE t SET n = 1")
+    pair.source.stop()
+    assert pair.ledger.restart().query("SELECT SUM(n) FROM d.t") == ((4,),)
+    pair.source.restart()
+    pair.follow("UPDATE t SET n = 2")
+
+
+def test_purged_binlogs(pair: Pair) -> None:
+    source = pair.source
+    pair.follow(TABLE + "CREATE TABLE gone (n INT); CREATE VIEW old AS SELECT 1")
+    pair.ledger.stop()
+    run(
+        source,
+        "UPDATE t SET n = 1 WHERE id = 1; DROP TABLE gone; DROP VIEW old; CREATE VIEW v AS SELECT n FROM t; FLUSH BINARY LOGS",
+    )
+    source.query("SET @x = 1 /*M!110400 , GLOBAL slave_connections_needed_for_purge = 0 */")
+    while len(files := source.query("SHOW BINARY LOGS")) > 1:
+        source.query(f"PURGE BINARY LOGS TO '{files[-1][0]}'")
+    pair.ledger.restart()
+    pair.must_be_equal()
+    assert pair.ledger.query("SHOW TABLES FROM d") == (("t",), ("v",))
+    assert pair.ledger.query("SELECT COUNT(*) FROM d.t FOR SYSTEM_TIME ALL") == ((5,),)
+
+
+@pytest.mark.parametrize(
+    ("script", "message"),
+    [
+        ("SET binlog_format = STATEMENT; UPDATE t SET n = 1", "logged UPDATE as a statement"),
+        pytest.param("SET binlog_row_image = MINIMAL; UPDATE t SET n = 1", "binlog_row_image", marks=pytest.mark.long),
+        pytest.param("CREATE TABLE m (n INT) ENGINE MRG_MyISAM", "d.m cannot be followed", marks=pytest.mark.long),
+    ],
+)
+def test_stop_and_recopy(pair: Pair, script: str, message: str) -> None:
+    pair.follow(TABLE)
+    run(pair.source, script)
+    assert message in pair.stopped()
+    assert pair.ledger.query("SELECT SUM(n) FROM d.t") == ((0,),)
+    pair.ledger.stop()
+    run(pair.source, "DROP TABLE IF EXISTS m")
+    with faunadb.follow(pair.source, "--recopy", data=pair.ledger.directory) as ledger:
+        Pair(pair.source, ledger).follow("UPDATE t SET n = n + 1")
+
+
+def test_promotion(source: Server) -> None:
+    run(
+        source, TABLE + "ALTER TABLE t ADD CHECK (n >= 0); CREATE TRIGGER x BEFORE INSERT ON t FOR EACH ROW SET NEW.n = NEW.n * 2"
+    )
+    with followed(source, "--promote") as pair:
+        pair.follow("INSERT INTO t VALUES (50, 1); DELETE FROM t WHERE id = 50")
+        if "mariadb" in source.name:
+            pair.follow("CREATE SEQUENCE s CACHE 10; DO NEXTVAL(s)")
+        run(source, "UPDATE t SET n = 3; SET GLOBAL read_only = ON")
+        try:
+            pair.wait(lambda status: not status)
+        finally:
+            source.query("SET GLOBAL read_only = OFF")
+        assert contents(pair.ledger) == contents(source)
+        assert pair.ledger.query("INSERT INTO d.t (n) VALUES (4) RETURNING id, n") == ((51, 8),)
+        assert "mysql" in source.name or pair.ledger.query("SELECT NEXTVAL(d.s)") == ((11,),)
+        with pytest.raises(pymysql.MySQLError, match="4025"):
+            pair.ledger.query("INSERT INTO d.t (n) VALUES (-1)")
+        pair.ledger.stop()
+        with faunadb.start(data=pair.ledger.directory) as server:
+            run(server, "DELETE FROM t")
+
+
+def test_promotion_without_the_source(pair: Pair, capsys: pytest.CaptureFixture[str]) -> None:
+    pair.follow(TABLE)
+    pair.ledger.stop()
+    assert main(["sql", "--data", str(pair.ledger.directory), "-e", "DELETE FROM d.t"]) == 1
+    assert "--promote" in capsys.readouterr().err
+    with faunadb.start("--promote", data=pair.ledger.directory) as server, closing(server.connect()) as connection:
+        assert ask(connection, "INSERT INTO d.t (n) VALUES (1) RETURNING id") == ((5,),)
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("reaches_position", [False, True])
+def test_another_history_is_refused(pair: Pair, reaches_position: bool) -> None:
+    is_mysql = "mysql" in pair.source.name
+    pair.follow(TABLE + "DELETE FROM t")
+    number = int(pair.status()["position"].rpartition("-")[2])
+    pair.ledger.stop()
+    pair.source.restart().query("RESET BINARY LOGS AND GTIDS" if is_mysql else "RESET MASTER")
+    if reaches_position:
+        run(pair.source, "SET timestamp = 1000;" + "INSERT INTO t (n) VALUES (1);" * number)
+    pair.ledger.restart()
+    assert "that the ledger has applied" in pair.stopped()
