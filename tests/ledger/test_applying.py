@@ -82,6 +82,12 @@ def test_a_copy_changes_only_differing_rows(pair: Pair) -> None:
     assert history == ((1, "a"), (1, "y"), (2, "b"), (3, None))
 
 
+def test_history_survives_a_migration(pair: Pair) -> None:
+    pair.follow(TABLE + "DELETE FROM t WHERE id = 1")
+    pair.follow(";".join(f"ALTER TABLE t ADD c{n} DATETIME(6) DEFAULT NOW(6)" for n in range(5)), copies=True)
+    assert pair.ledger.query("SELECT v FROM d.t FOR SYSTEM_TIME ALL WHERE id = 1") == (("a",),)
+
+
 def test_clients_write_only_accounts_and_retention(pair: Pair) -> None:
     pair.follow(TABLE + "CREATE VIEW w AS SELECT id FROM t; CREATE PROCEDURE p() DELETE FROM t")
     for sql in (

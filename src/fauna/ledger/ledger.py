@@ -34,6 +34,7 @@ _POLL_S: Final = 1.0
 _SILENT_S: Final = 3.0  # without a heartbeat, after which the lag counts as unknown
 _CATCH_UP_MAX_S: Final = 5.0  # of a round, after which the source's snapshot would have to wait too long
 _CATCH_UP_ROUNDS_MAX: Final = 5
+_DEFERRALS_MAX: Final = 5  # of a copy that would drop a table
 _CANNOT_SEND, _UNKNOWN_ERROR = 1236, 1105
 _PURGED: Final = re.compile(r"purged|too old")
 _ADVICE: Final = "after removing the cause, restart the ledger; --recopy continues from the source's current data"
@@ -73,7 +74,7 @@ class Ledger:
         self._retry_s = _RETRY_MIN_S
         self._waiting_since_s = math.inf
         self._gtid: Gtid | None = None  # of the latest group that has begun
-        self._copies = 0
+        self._copies = self._deferrals = 0
         self._is_promoted = False
         self._closing, self._readable = threading.Event(), threading.Event()
         self._thread = threading.Thread(target=self._run, name="fauna-ledger", daemon=True)
@@ -224,8 +225,11 @@ class Ledger:
         return source.begin_snapshot(keep_lock=any(listing.needs_lock for listing in copied))
 
     def _refresh(self, source: Source) -> None:
-        Refresh(source, self._target, self._state, has_readers=self._readable.is_set()).run()
-        self._copies += 1
+        refresh = Refresh(source, self._target, self._state, has_readers=self._readable.is_set())
+        if refresh.run(is_patient=not self._state.copies_all and self._deferrals < _DEFERRALS_MAX):
+            self._copies, self._deferrals = self._copies + 1, 0
+        else:
+            self._deferrals += 1
         self._publish()
 
     def _promote_if_finished(self, source: Source) -> None:

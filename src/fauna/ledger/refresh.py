@@ -1,7 +1,7 @@
 """The copy of all stale objects from a snapshot of the source, at whose position the rest of the ledger stands.
 
 A snapshot does not cover definitions, and the ledger does not block DDL on the source. Instead it records the source's position
-after the copy as the *horizon*: DDL up to there is not repeated, but makes its objects stale again.
+after the copy as the *horizon*: DDL up to there makes its objects stale again.
 """
 
 from __future__ import annotations
@@ -41,10 +41,14 @@ class Refresh:
         self._postponed: set[Name] = set()
         self._progress = Progress("follow")
 
-    def run(self) -> None:
+    def run(self, *, is_patient: bool) -> bool:
+        """Copy, and end the snapshot. If `is_patient`, return False instead of replacing a table that unread DDL may alter."""
         state, target = self._state, self._target
         self._find_stale()
         definitions = self._read_definitions()
+        if is_patient and self._drops_tables(definitions) and state.position.lacks(self._source.position()):
+            self._source.end_snapshot()
+            return False
         self._define(definitions)
         self._copy_programs()
         names = sorted(definitions, key=lambda name: not self._tables[name].needs_lock)
@@ -62,6 +66,12 @@ class Refresh:
         if not state.is_incomplete:
             target.admit_readers()
         log.info("copied %s at the position '%s'", listed(copied - state.stale) or "nothing", state.position)
+        return True
+
+    def _drops_tables(self, definitions: dict[Name, Definition]) -> bool:
+        ours = {name: self._target.catalog.relation(*name) for name in self._state.stale}
+        kept = {name for name, each in definitions.items() if is_same(ours[name], each.relation)}
+        return any(isinstance(relation, Table) and name not in kept for name, relation in ours.items())
 
     def _commit(self) -> None:
         self._state.save(self._target.writer)

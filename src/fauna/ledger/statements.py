@@ -54,7 +54,7 @@ class StatementApplier:
         client = COLLATIONS_BY_ID.get(query.collation_ids[0])
         text = of_statement(query.text, string_codec(client.name if client else "")).removesuffix(_ROWS_FOLLOW)
         words = " ".join(_NOISE.sub(" ", masked(_LEADING_COMMENTS.sub("", text))).upper().split())
-        words = _WITH_SETTINGS.sub("", words)
+        words, has_settings = _WITH_SETTINGS.subn("", words)
         if _SKIPPED.match(words):
             return
         if not _DDL.match(words):
@@ -69,7 +69,9 @@ class StatementApplier:
         names = self._named(statement, query.database)
         if not any(map(self._state.follows, names)):
             return
-        reason = self._obstacle(query, names) or self._run(text, statement, names, record, bool(lost) or _depends(query, words))
+        # Even inexact DDL is run: a table whose definition then matches keeps its identity, and with it its history.
+        is_inexact = bool(lost or has_settings or self._state.horizon or not query.is_repeatable) or _depends(query, words)
+        reason = self._obstacle(names) or self._run(text, statement, names, record, is_inexact)
         if reason:
             self._mark_stale(names, reason)
 
@@ -86,6 +88,8 @@ class StatementApplier:
             statement = self._target.parse(text)
         except Error:
             return None
+        if isinstance(statement, ast.SetForStatement):
+            statement = statement.statement
         if not isinstance(statement, DDL_STATEMENTS):
             return None
         if getattr(statement, "definer", None) is not None:  # the source's accounts do not exist here
@@ -121,12 +125,10 @@ class StatementApplier:
         tables = {(name, table) for name in databases & ours.keys() for table in ours[name].relations if occurs(table)}
         return tables | {(name, "") for name in databases}
 
-    def _obstacle(self, query: Query, names: set[Name]) -> str:
-        if self._state.horizon is not None:
-            return "the source ran DDL during a copy"
+    def _obstacle(self, names: set[Name]) -> str:
         if not all(map(self._state.follows, names)):
             return "a DDL statement also names a table that is not followed"
-        return "" if query.is_repeatable and not self._target.in_transaction else "a DDL statement cannot be repeated exactly"
+        return "a DDL statement follows row changes in one transaction" if self._target.in_transaction else ""
 
     def _run(
         self, text: str, statement: ast.Statement, names: set[Name], record: Callable[[Statements], None], is_inexact: bool
