@@ -13,6 +13,9 @@ import pymysql
 import pytest
 
 from fauna.cli import main
+from fauna.errors import StartError
+from fauna.ledger.start import promote
+from fauna.settings import Settings
 from tests.harness import faunadb
 from tests.harness.server import Server
 from tests.ledger.pair import Pair, ask, contents, followed, run, uri
@@ -207,3 +210,16 @@ def test_another_history_is_refused(pair: Pair, reaches_position: bool) -> None:
         run(pair.source, "SET timestamp = 1000;" + "INSERT INTO t (n) VALUES (1);" * number)
     pair.ledger.restart()
     assert "that the ledger has applied" in pair.stopped()
+
+
+@pytest.mark.long
+def test_a_stale_table_prevents_promotion_until_it_is_ignored(pair: Pair) -> None:
+    run(pair.source, TABLE + "CREATE TABLE m (n INT) ENGINE MRG_MyISAM")
+    pair.stopped()
+    pair.ledger.stop()
+    with pytest.raises(StartError, match="d.m is not complete"):
+        promote(Settings(data=pair.ledger.directory))
+    with faunadb.follow(pair.source, "--ignore", "d.m", data=pair.ledger.directory) as ledger:
+        Pair(pair.source, ledger).catch_up()
+        assert ledger.query("SHOW TABLES FROM d") == (("t",),)
+    promote(Settings(data=pair.ledger.directory))
