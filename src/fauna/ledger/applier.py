@@ -225,6 +225,7 @@ class Applier:
         before = self._state.stale
         self._state.mark_stale(names, self._target.catalog)
         if added := self._state.stale - before:
+            self._unsaved = _UNSAVED_MAX  # the chain must show from which group on they are stale
             log.warning("%s will be copied again after the position '%s': %s", listed(added), self.read, reason)
 
 
