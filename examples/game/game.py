@@ -4,6 +4,7 @@ import asyncio
 import json
 from pathlib import Path
 
+import fauna
 from fauna import aio
 
 TABLES = (
@@ -30,16 +31,27 @@ async def buy(db, player, item, price):
     return (await db.query("SELECT @@last_commit")).scalar()
 
 
+async def query_with_retries(db, statement, attempts=10):
+    """Repeat a statement that loses a deadlock. `db.run` does not fit, because FLASHBACK cannot run inside a transaction."""
+    for attempt in range(1, attempts + 1):
+        try:
+            return await db.query(statement)
+        except fauna.Error as problem:
+            if not problem.retryable or attempt == attempts:
+                raise
+            await asyncio.sleep(0.01 * attempt)
+
+
 async def undo(db, player, commit):
     """Take back a commit. The game needs no inverse for any move, because the database knows what the commit changed."""
     flashback = f"FLASHBACK TRANSACTION '{commit}'"
-    preview = await db.query(f"{flashback} DRY RUN")
+    preview = await query_with_retries(db, f"{flashback} DRY RUN")
     total = preview.first()
     if total.conflicts:
         conflict = next(row for row in preview if row.kind == "conflict")
         print(f"{player}: too late to undo, the {conflict.table} is now at level {json.loads(conflict.current)['level']}")
         return
-    await db.execute(f"{flashback} EXPECT '{total.digest}'")
+    await query_with_retries(db, f"{flashback} EXPECT '{total.digest}'")
     print(f"{player}: undone, {total.rows} rows put back")
 
 

@@ -11,7 +11,7 @@ TABLES = (
     """CREATE TABLE IF NOT EXISTS book (
         id INT PRIMARY KEY, title VARCHAR(200) NOT NULL, on_shelf INT NOT NULL CHECK (on_shelf >= 0))""",
     """CREATE TABLE IF NOT EXISTS loan (
-        book_id INT, reader VARCHAR(50), due DATE NOT NULL,
+        book_id INT, reader VARCHAR(50) COLLATE utf8mb4_bin, due DATE NOT NULL,
         PRIMARY KEY (book_id, reader), FOREIGN KEY (book_id) REFERENCES book (id))""",
 )
 BOOKS = [(1, "Dream of the Red Chamber", 2), (2, "Frankenstein", 1), (3, "The Tale of Genji", 3)]
@@ -28,6 +28,8 @@ def stock(db):
 
 
 def lend(db, book, reader):
+    if not reader.strip():
+        sys.exit("The reader needs a name.")
     with db.transaction() as tx:  # both changes or neither
         tx.execute("INSERT INTO loan VALUES (%s, %s, CURDATE() + INTERVAL 3 WEEK)", (book, reader))
         tx.execute("UPDATE book SET on_shelf = on_shelf - 1 WHERE id = %s", (book,))

@@ -5,7 +5,7 @@ const { createServer } = require('node:http');
 const { connect } = require('./database');
 
 const PORT = Number(process.env.PORT ?? 8000);
-const BODY_MAX = 1000;
+const BODY_MAX = 2000;
 const INVALID_VALUE = new Set([1048, 1264, 1265, 1366, 1406, 4025]);
 const changes = new EventEmitter().setMaxListeners(0);
 
@@ -16,13 +16,18 @@ async function follow(db, table, position) {
       position = row.position;
       const event = row.event && JSON.parse(row.event);
       if (event?.key) changes.emit('order', event.after ?? { ...event.key, status: 'cancelled' });
+      else if (event) changes.emit('order', null); // TRUNCATE or DDL: any order may have changed
     }
   }
 }
 
 // Sends the open orders and then every change. Changes that arrive during the query are sent after it, so none is lost.
+// A null ends the stream, and the browser reconnects for a fresh list.
 async function display(db, response) {
-  const send = (order) => response.write(`data: ${JSON.stringify(order)}\n\n`);
+  const send = (order) => {
+    if (!order) response.end();
+    else if (!response.writableEnded) response.write(`data: ${JSON.stringify(order)}\n\n`);
+  };
   let waiting = [];
   const listener = (order) => (waiting ? waiting.push(order) : send(order));
   changes.on('order', listener);
@@ -35,8 +40,8 @@ async function display(db, response) {
 
 async function formOf(request) {
   let body = '';
-  for await (const piece of request.setEncoding('utf8')) body = (body + piece).slice(0, BODY_MAX);
-  return new URLSearchParams(body);
+  for await (const piece of request.setEncoding('utf8')) body = (body + piece).slice(0, BODY_MAX + 1);
+  return body.length > BODY_MAX ? null : new URLSearchParams(body);
 }
 
 async function handle(db, request, response) {
@@ -48,6 +53,7 @@ async function handle(db, request, response) {
     await display(db, response);
   } else if (route === 'POST /orders') {
     const form = await formOf(request);
+    if (!form) return response.writeHead(413).end('The order is too long.\n');
     const { insertId } = await db.query('INSERT INTO orders (table_number, dish) VALUES (?, ?)', [form.get('table'), form.get('dish')]);
     response.writeHead(201).end(`${insertId}\n`);
   } else if (served) {

@@ -1,5 +1,6 @@
 """A shop's HTTP API. Placing an order is idempotent, so a client can repeat it after any failure."""
 
+import logging
 import os
 from contextlib import asynccontextmanager
 from decimal import Decimal
@@ -35,7 +36,8 @@ Session = sessionmaker(engine, expire_on_commit=False)
 async def lifespan(app: FastAPI):
     Base.metadata.create_all(engine)
     with Session.begin() as session:
-        session.execute(insert(Product).values(PRODUCTS).prefix_with("IGNORE"))
+        if session.scalar(select(Product).limit(1)) is None:
+            session.execute(insert(Product).values(PRODUCTS).prefix_with("IGNORE"))
     yield
     engine.dispose()
 
@@ -47,6 +49,7 @@ app = FastAPI(title="Shop", lifespan=lifespan)
 @app.exception_handler(IntegrityError)
 def try_again(request: Request, problem: Exception) -> JSONResponse:
     """Answer a failover, or a conflict with a concurrent request. The client sends the request again."""
+    logging.getLogger("shop").warning("%s: %s", request.url.path, problem.__cause__)
     return JSONResponse({"detail": "try again"}, 503, {"Retry-After": "1"})
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import shutil
 from pathlib import Path
+from textwrap import dedent
 
 import pytest
 
@@ -31,7 +32,7 @@ USE_IT = "export DATABASE_URL=mysql://root:secret@127.0.0.1:3306/shop\n"
 pytestmark = pytest.mark.timeout(PATIENCE_S)
 
 
-def run_readme(name: str, directory: Path, before: str = "") -> None:
+def run_page(name: str, page: Path, directory: Path, before: str = "") -> str:
     package = ROOT / "clients" / "node"
     if (
         not shutil.which("curl")
@@ -39,8 +40,11 @@ def run_readme(name: str, directory: Path, before: str = "") -> None:
         and not (shutil.which("npm") and (package / "node_modules" / "mysql2").is_dir())
     ):
         pytest.skip("curl, Node or mysql2 is not installed")
-    said = follow(EXAMPLES / name / "README.md", directory, "--before", before, node_module=package, files=EXAMPLES / name)
-    rest = said
+    return follow(page, directory, "--before", before, node_module=package, files=EXAMPLES / name)
+
+
+def run_readme(name: str, directory: Path, before: str = "") -> None:
+    rest = said = run_page(name, EXAMPLES / name / "README.md", directory, before)
     for text in EXPECTED[name]:
         assert text in rest, said
         rest = rest.partition(text)[2]
@@ -74,3 +78,83 @@ def test_an_example_on_a_cluster(name: str, shards: int, tmp_path: Path) -> None
         tmp_path,
         README_SERVER.replace("serve --data ./data", f"cluster up --shards {shards} --nodes 2 --port 3306") + USE_IT,
     )
+
+
+def run_script(name: str, directory: Path, script: str, before: str = "") -> None:
+    """Run a Python script in a copy of an example."""
+    (directory / "script.py").write_text(dedent(script) + "print('script', 'finished')")
+    (directory / "page.md").write_text("```sh\npython - < ../script.py\n```\n")
+    assert "script finished" in run_page(name, directory / "page.md", directory, before)
+
+
+@pytest.mark.long
+def test_the_auditor_rejects_rearranged_proofs(tmp_path: Path) -> None:
+    script = """
+        import json, subprocess, bank
+        file = bank.DELIVERY / "proofs.json"
+        a, b, c = json.loads(file.read_text())
+        for proofs in ([c, b, a], [a, b, c, b], [a, c], [], None):
+            file.write_text(json.dumps(proofs))
+            assert subprocess.run(["python", "auditor.py"], capture_output=True).stderr.startswith(b"REJECTED")
+            assert not bank.AUDITORS_CHECKPOINT.exists()
+    """
+    run_script("loans", tmp_path, script)
+
+
+@pytest.mark.long
+def test_the_library_tells_readers_apart(tmp_path: Path) -> None:
+    script = """
+        from subprocess import getoutput
+        assert "lent to 𠮷田" in getoutput("python library.py lend 1 𠮷田")
+        assert "does not have" in getoutput("python library.py return 1 𩸽田")
+        assert "needs a name" in getoutput("python library.py lend 1 ''")
+    """
+    run_script("library", tmp_path, script)
+
+
+@pytest.mark.long
+def test_a_deleted_product_stays_deleted(tmp_path: Path) -> None:
+    script = """
+        import shop
+        from fastapi.testclient import TestClient
+        with TestClient(shop.app), shop.Session.begin() as session:
+            session.delete(session.get(shop.Product, "lamp"))
+        with TestClient(shop.app) as client:
+            assert list(client.get("/products").json()) == ["notebook", "pencil"]
+    """
+    run_script("shop", tmp_path, script)
+
+
+@pytest.mark.long
+def test_many_players_undo_at_once(tmp_path: Path) -> None:
+    script = """
+        import asyncio, game
+        async def main():
+            await game.main()
+            async with game.aio.pool(path="data", database="game", size=4) as pool:
+                for _ in range(30):
+                    await asyncio.gather(*(game.play(pool, f"p{n}", hesitates=False) for n in range(8)))
+                async with pool.connection() as db:
+                    assert (await db.query("SELECT COUNT(*) FROM player WHERE gold = 30 * 110")).scalar() == 8
+        asyncio.run(main())
+    """
+    run_script("game", tmp_path, script)
+
+
+@pytest.mark.long
+def test_the_kitchen_sees_whole_orders_and_a_truncate(tmp_path: Path) -> None:
+    script = """
+        import httpx, os, subprocess
+        from fauna import database
+        app = subprocess.Popen(["node", "restaurant.js"], stdout=subprocess.PIPE, text=True)
+        try:
+            client = httpx.Client(base_url=app.stdout.readline().split()[-1], timeout=60, trust_env=False)
+            assert client.post("/orders", data={"table": 1, "dish": "🥟" * 100}).status_code == 201
+            assert client.post("/orders", data={"table": 1, "dish": "x" * 3000}).status_code == 413
+            with client.stream("GET", "/kitchen") as display, database.connect(uri=os.environ["DATABASE_URL"]) as db:
+                db.execute("TRUNCATE orders")
+                assert "🥟" * 100 in display.read().decode()  # returns when the stream has ended
+        finally:
+            app.terminate()
+    """
+    run_script("restaurant", tmp_path, script, README_SERVER + USE_IT)
