@@ -45,6 +45,7 @@ _PROBE: Final = "fauna_reservation"
 _PINNED_WAIT_S: Final = 1.5
 _OFFSET: Final = re.compile(r"[+-][0-9]{1,2}:[0-9]{1,2}")
 _OVERFLOW: Final = 1690
+_NOT_LOCKED: Final = 1100
 
 
 class _DdlIsRunning(Exception):
@@ -352,7 +353,7 @@ class RemoteStatements:
         except NotPushable:
             return None
         except SqlError as problem:
-            if problem.errno != _OVERFLOW:
+            if problem.errno not in (_OVERFLOW, _NOT_LOCKED):  # LOCK TABLES does not cover the query's aliases
                 raise
             return None
 

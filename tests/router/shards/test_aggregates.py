@@ -106,3 +106,4 @@ def test_only_the_groups_leave_the_shards(shards, client):
     assert run(client, joined) == [("0", 1000), ("1", 999.5)]
     assert run(client, "SELECT COUNT(*), AVG(price) FROM t") == [(3999, 0.25)]
     assert rows_sent() - before < 2000
+    assert run(client, "LOCK TABLES t READ", "SELECT COUNT(*) FROM t") == [(3999,)]
