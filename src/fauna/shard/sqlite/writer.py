@@ -300,9 +300,10 @@ class Writer:
         return self._rows.commit(changes, readers, {}, "", None, 0, 0, b"", 0, None, "", 0) is not None
 
     def replaying(self, begins: bool) -> None:
-        """Start or end a replay, during which changes are not captured and triggers do nothing."""
+        """Start or end a replay, during which changes are not captured, and triggers and CHECK constraints do nothing."""
         self.change_capture.pretending = self.handle.guard.replaying = begins
         self.handle.guard.start(None, inline=False)
+        self._connection.execute(f"PRAGMA ignore_check_constraints = {int(begins)}", can_cache=False)
         if begins:
             silence_triggers(self._connection)
         else:
