@@ -1,7 +1,7 @@
 """The native extension, which runs the hot paths in C. `library` returns the compiled module, or None.
 
-It encodes rows as packets, computes sort keys, writes rows, syncs the log and serves clients for a busy event loop. It makes
-no decisions.
+It encodes rows as packets, computes sort keys and common SQL functions, writes rows, syncs the log and serves clients for a busy
+event loop. It makes no decisions.
 
 `tools/compile.py --native` builds the module if there is a C compiler; a build older than its sources is not used. The
 setting `native` turns it off. Every caller has a Python fallback, and the same tests pass both ways.

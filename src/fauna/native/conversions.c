@@ -1,72 +1,110 @@
-/* cv(conversion, value): convert a value for a column. An integer in range is returned as it is; Python converts the rest.
-   The conversion is a text; see fauna.sql.convert.specs. */
-#include "callback.h"
+/* cv(conversion, value): conversions between numbers, texts and dates that give no warning. The conversion is a text; see
+   fauna.sql.convert.specs. */
+#include "dates.h"
+#include "decimals.h"
 
-enum { KINDS = 8 };
+/* The numbers of fauna.sqltypes.Kind, which are part of the file format. */
+enum { TINYINT = 1, BIGINT = 5, DECIMAL = 6, DOUBLE = 8, DATE = 11, DATETIME = 13, TIMESTAMP = 14, CHAR = 15, VARCHAR = 16, LONGTEXT = 20 };
+enum { IMPLICIT = 'i', COMPARED = 'm', CAST = 'c', STORE = 's' };
+enum { SCALE_NOT_FIXED = 31, DOUBLE_DIGITS = 15 };
 
 typedef struct {
-  PyObject *python;
-  int bits[KINDS]; /* the width of each integer kind; 0 for other kinds */
-} Conversions;
+  int64_t kind, length, scale;
+  int is_unsigned, is_wide, is_zerofill, is_utf8;
+} Type;
 
-/* Parse `kind,length,scale,flags,collation,members` and return the integer width, or 0 for another type. `at` moves to the
-   next type. */
-static int bits_of(const Conversions *self, const char **at, int *is_unsigned) {
-  int kind = **at - '0', commas = 0;
-  if (kind < 0 || kind >= KINDS || (*at)[1] != ',' || !self->bits[kind]) return 0;
-  *is_unsigned = 0;
-  for (; **at && **at != ';'; ++*at) {
-    if (**at == ',') commas++;
-    else if (commas == 3 && **at == 'u') *is_unsigned = 1;
-    else if (commas >= 3) return 0;
+typedef struct {
+  char mode;
+  Type source, target;
+} Conversion;
+
+static int parse_number(const char **at, int64_t *number) {
+  for (*number = 0; is_digit(**at) && *number <= UINT32_MAX; ++*at) *number = *number * 10 + (**at - '0');
+  return *(*at)++ == ',';
+}
+
+/* Parse `;kind,length,scale,flags,collation,members`. */
+static int parse_type(const char **at, Type *type) {
+  *type = (Type){0};
+  if (*(*at)++ != ';' || !parse_number(at, &type->kind) || !parse_number(at, &type->length) || !parse_number(at, &type->scale)) return 0;
+  for (; **at != ','; ++*at) {
+    if (**at == 'u') type->is_unsigned = 1;
+    else if (**at == 'w') type->is_wide = 1;
+    else if (**at == 'z') type->is_zerofill = 1;
+    else return 0;
   }
-  if (**at == ';') ++*at;
-  return self->bits[kind];
+  type->is_utf8 = strncmp(*at, ",utf8", 5) == 0;
+  while (**at && **at != ';') ++*at;
+  return type->scale <= SCALE_MAX;
 }
 
-/* Return whether the number fits the conversion's target column. */
-static int holds(const Conversions *self, const char *conversion, int64_t number) {
-  int is_unsigned;
-  if (conversion == NULL || conversion[0] != 's' || conversion[1] != ';') return 0;
-  conversion += 2;
-  if (!bits_of(self, &conversion, &is_unsigned) || is_unsigned) return 0;
-  int bits = bits_of(self, &conversion, &is_unsigned);
-  if (bits == 64) return !is_unsigned;
-  if (!bits) return 0;
-  return is_unsigned ? number >= 0 && number >> bits == 0 : number >= -((int64_t)1 << (bits - 1)) && number < (int64_t)1 << (bits - 1);
+static int parse_conversion(const char *at, Conversion *conversion) {
+  char mode = conversion->mode = *at++;
+  if (mode != IMPLICIT && mode != COMPARED && mode != CAST && mode != STORE) return 0;
+  return parse_type(&at, &conversion->source) && parse_type(&at, &conversion->target);
 }
 
-static void convert(sqlite3_context *context, int count, sqlite3_value **arguments) {
-  const Conversions *self = sqlite3_user_data(context);
-  if (sqlite3_value_type(arguments[1]) == SQLITE_NULL) return;
-  if (sqlite3_value_type(arguments[1]) == SQLITE_INTEGER &&
-      holds(self, (const char *)sqlite3_value_text(arguments[0]), sqlite3_value_int64(arguments[1])))
-    sqlite3_result_value(context, arguments[1]);
-  else answer_in_python(context, self->python, count, arguments);
+static int is_integer(const Type *type) { return within(type->kind, TINYINT, BIGINT); }
+static int is_text(const Type *type) { return within(type->kind, CHAR, LONGTEXT); }
+
+static int read_number(const Type *source, const Value *value, Exact *number, int *scale) {
+  if (is_text(source))
+    return value->type == SQLITE_TEXT && parse_exact(value->text, value->size, number, scale) && (*number != 0 || value->text[0] != '-');
+  if (!is_integer(source) && source->kind != DECIMAL) return 0;
+  *scale = source->kind == DECIMAL ? (int)source->scale : 0;
+  return value->type == (source->is_wide ? SQLITE_BLOB : SQLITE_INTEGER) && read_exact(value, number) && !(source->is_unsigned && *number < 0);
 }
 
-/* register_conversions(connection, python, bits): `bits` has the integer width of each kind, from kind 0. */
-static PyObject *register_conversions(PyObject *module, PyObject *given) {
-  (void)module;
-  PyObject *connection, *python;
-  const char *bits;
-  Py_ssize_t size;
-  if (!PyArg_ParseTuple(given, "OOy#", &connection, &python, &bits, &size)) return NULL;
-  if (size > KINDS) return PyErr_Format(PyExc_ValueError, "there are at most %d kinds", KINDS);
-  sqlite3 *database = database_of(connection);
-  if (database == NULL) return NULL;
-  Conversions *self = calloc(1, sizeof *self);
-  if (self == NULL) return PyErr_NoMemory();
-  self->python = Py_NewRef(python); /* never released, like all SQLite callbacks */
-  for (Py_ssize_t i = 0; i < size; i++) self->bits[i] = (unsigned char)bits[i];
-  int flags = SQLITE_UTF8 | SQLITE_DETERMINISTIC;
-  if (sqlite3_create_function_v2(database, "cv", 2, flags, self, convert, NULL, NULL, free) == SQLITE_OK) Py_RETURN_NONE;
-  return PyErr_Format(PyExc_RuntimeError, "SQLite: %s", sqlite3_errmsg(database));
+static int fits_integer(const Type *type, Exact number) {
+  if (type->kind == BIGINT) return 1; /* `give_exact` checks 64 bits */
+  int64_t limit = INT64_C(1) << (8 * type->kind - !type->is_unsigned); /* the number of a smaller kind is its size in bytes */
+  return number < limit && number >= -limit;
 }
 
-static PyMethodDef functions[] = {
-    {"register_conversions", register_conversions, METH_VARARGS, "The function cv(conversion, value)."},
-    {NULL, NULL, 0, NULL},
-};
+static int to_number(const Call *call, const Conversion *conversion, const Value *value) {
+  const Type *target = &conversion->target;
+  Exact number;
+  int scale;
+  if (!read_number(&conversion->source, value, &number, &scale) || (target->is_unsigned && number < 0)) return 0;
+  if (is_integer(target)) return scale == 0 && fits_integer(target, number) && give_exact(call, number, 0);
+  if (target->kind == DOUBLE) /* the quotient of two exact doubles is correctly rounded */
+    return target->scale >= SCALE_NOT_FIXED && scale <= DOUBLE_DIGITS && has_digits(number, DOUBLE_DIGITS) &&
+           give_real(call, (double)(int64_t)number / (double)(int64_t)power_of_ten(scale));
+  if (conversion->mode == STORE && scale > target->scale) return 0;
+  return shift_digits(&number, target->scale - scale, 0) && has_digits(number, target->length) && give_exact(call, number, target->is_wide);
+}
 
-int add_conversions(PyObject *module) { return PyModule_AddFunctions(module, functions); }
+static int to_varchar(const Call *call, const Conversion *conversion, const Value *value) {
+  const Type *source = &conversion->source, *target = &conversion->target;
+  int is_unlimited = conversion->mode == IMPLICIT || (conversion->mode != STORE && target->length == 0), scale;
+  int64_t limit = is_unlimited ? INT64_MAX : target->length;
+  Exact number;
+  OUTPUT(out, 2 * SCALE_MAX);
+  if (!target->is_utf8) return 0;
+  if (is_text(source)) return value->type == SQLITE_TEXT && is_ascii(value) && (int64_t)value->size <= limit && give_text(call, value->text, value->size);
+  if (source->is_zerofill || !read_number(source, value, &number, &scale)) return 0;
+  put_exact(&out, number, scale);
+  return (int64_t)out.size <= limit && give_output(call, &out);
+}
+
+static int to_date(const Call *call, const Conversion *conversion, const Value *value) {
+  const Type *source = &conversion->source, *target = &conversion->target;
+  Moment moment;
+  if (!read_moment(value, &moment) || target->scale > FRACTION_MAX) return 0;
+  int given = value->size == DATE_BYTES ? DATE_ONLY : value->size == DATETIME_BYTES ? 0 : (int)value->size - DATETIME_BYTES - 1;
+  int wanted = target->kind == DATE ? DATE_ONLY : (int)target->scale;
+  int is_as_declared = source->kind == DATE ? given == DATE_ONLY : within(source->kind, DATETIME, TIMESTAMP) && given == source->scale;
+  return (is_as_declared || is_text(source)) && (conversion->mode != STORE || given <= wanted) && give_moment(call, &moment, wanted);
+}
+
+static int convert(const Call *call) {
+  const Value *value = &call->values[1];
+  Conversion conversion;
+  if (!parse_conversion(call->values->text, &conversion)) return 0;
+  int64_t kind = conversion.target.kind;
+  if (within(kind, TINYINT, DECIMAL) || kind == DOUBLE) return to_number(call, &conversion, value);
+  if (kind == VARCHAR) return to_varchar(call, &conversion, value);
+  return (kind == DATE || kind == DATETIME) && to_date(call, &conversion, value);
+}
+
+const Scalar conversion_scalars[] = {{"cv", "Tv", convert, 0}, {0}};

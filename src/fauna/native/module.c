@@ -45,10 +45,10 @@ void *library_of(const char *module_name) {
 }
 
 static int (*const parts[])(PyObject *) = {
+    add_aggregates,
     add_blocks,
     add_changes,
     add_collations,
-    add_conversions,
     add_database_sync,
     add_digests,
     add_statement_stats,
@@ -65,6 +65,7 @@ static int (*const parts[])(PyObject *) = {
     add_read_transactions,
     add_reader_threads,
     add_relay_threads,
+    add_scalars,
     add_senders,
     add_sorts,
     add_stores,

@@ -36,10 +36,10 @@ int add_type(PyObject *module, const char *name, PyType_Spec *spec);
 void *library_of(const char *module_name);
 
 /* Each part registers its members with the module, and returns -1 with an exception set on failure. */
+int add_aggregates(PyObject *module);
 int add_blocks(PyObject *module);
 int add_changes(PyObject *module);
 int add_collations(PyObject *module);
-int add_conversions(PyObject *module);
 int add_database_sync(PyObject *module);
 int add_digests(PyObject *module);
 int add_statement_stats(PyObject *module);
@@ -62,6 +62,7 @@ int add_plain_replies(PyObject *module);
 int add_proxy_threads(PyObject *module);
 int add_relay_threads(PyObject *module);
 int add_tls_records(PyObject *module);
+int add_scalars(PyObject *module);
 int add_senders(PyObject *module);
 int add_sorts(PyObject *module);
 

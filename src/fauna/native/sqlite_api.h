@@ -26,6 +26,7 @@ enum { SQLITE_UTF8 = 1, SQLITE_DETERMINISTIC = 0x800, SQLITE_INNOCUOUS = 0x20000
 
 #define AT(place, result, ...) ((result (*)(__VA_ARGS__))sqlite_api[place])
 
+#define sqlite3_aggregate_context AT(0, void *, sqlite3_context *, int)
 #define sqlite3_bind_blob64 AT(193, int, sqlite3_stmt *, int, const void *, uint64_t, sqlite_destructor)
 #define sqlite3_bind_double AT(3, int, sqlite3_stmt *, int, double)
 #define sqlite3_bind_int64 AT(5, int, sqlite3_stmt *, int, int64_t)
@@ -48,6 +49,9 @@ enum { SQLITE_UTF8 = 1, SQLITE_DETERMINISTIC = 0x800, SQLITE_INNOCUOUS = 0x20000
 #define sqlite3_create_function_v2 \
   AT(162, int, sqlite3 *, const char *, int, int, void *, void (*)(sqlite3_context *, int, sqlite3_value **), \
      void (*)(sqlite3_context *, int, sqlite3_value **), void (*)(sqlite3_context *), sqlite_destructor)
+#define sqlite3_create_window_function \
+  AT(239, int, sqlite3 *, const char *, int, int, void *, void (*)(sqlite3_context *, int, sqlite3_value **), \
+     void (*)(sqlite3_context *), void (*)(sqlite3_context *), void (*)(sqlite3_context *, int, sqlite3_value **), sqlite_destructor)
 #define sqlite3_db_handle AT(49, sqlite3 *, sqlite3_stmt *)
 #define sqlite3_db_mutex AT(164, sqlite3_mutex *, sqlite3 *)
 #define sqlite3_errmsg AT(53, const char *, sqlite3 *)

@@ -102,8 +102,7 @@ PyObject *store_number(const Store *store, const char *text, size_t size, int ma
 
 /* --- strings ------------------------------------------------------------------------------------------------------- */
 
-/* Count the characters. Return -1 if one is invalid or outside the column's character set. */
-static int64_t characters(const char *text, size_t size, int reach) {
+int64_t count_characters(const char *text, size_t size, int reach) {
   const unsigned char *at = (const unsigned char *)text, *end = at + size;
   int64_t count = 0;
   uint64_t eight;
@@ -193,12 +192,12 @@ PyObject *store_string(const Store *store, const char *text, size_t size, int ma
       /* fall through */
     case STORES_CHARACTERS:
     case STORES_TEXT:
-      count = characters(text, size, store->reach);
+      count = count_characters(text, size, store->reach);
       if (count < 0 || (store->kind == STORES_TEXT ? (int64_t)size : count) > store->high) return NULL;
       return made ? PyUnicode_DecodeUTF8(text, (Py_ssize_t)size, NULL) : Py_NewRef(Py_None);
     case STORES_BYTES:
       if ((int64_t)size < store->low || (int64_t)size > store->high) return NULL;
-      if (characters(text, size, store->reach) < 0) return NULL;
+      if (count_characters(text, size, store->reach) < 0) return NULL;
       return made ? PyBytes_FromStringAndSize(text, (Py_ssize_t)size) : Py_NewRef(Py_None);
     case STORES_DATE:
       if (size != 10 || !is_date(text)) return NULL;

@@ -24,6 +24,9 @@ typedef enum {
 /* The characters that a text may contain. */
 enum { ASCII_ALONE = 0, THREE_BYTES = 1, ALL_CHARACTERS = 2 };
 
+/* Count the characters of UTF-8. Return -1 if one is invalid or beyond `reach`. */
+int64_t count_characters(const char *text, size_t size, int reach);
+
 typedef struct {
   StoreKind kind;
   int scale, nullable, reach;

@@ -17,14 +17,14 @@ from urllib.parse import quote, unquote
 
 import apsw
 
-from fauna import native
 from fauna.bounded_cache import BoundedCache
 from fauna.plan.context import current
 from fauna.sql.convert.modes import NO_LABEL, Mode, StoreLabel
 from fauna.sql.convert.operand import Converter, operand_conversion
 from fauna.sql.convert.rounding import ROUNDED_KINDS, rounding
 from fauna.sql.convert.store import store_converter
-from fauna.sqltypes import INT_BYTES, TEMPORAL, Kind, SqlType, Stored
+from fauna.sql.runtime.functions_in_c import register_scalar
+from fauna.sqltypes import TEMPORAL, Kind, SqlType, Stored
 
 SPECS_MAX: Final = 10_000
 PLAN_ROUNDS_FRACTIONS: Final[ContextVar[bool]] = ContextVar("plan_rounds_fractions")
@@ -135,13 +135,4 @@ def _cv(text: Any, value: Any) -> Any:
 
 def register_conversions(connection: apsw.Connection) -> None:
     """Make `cv(spec, value)` known to the connection."""
-    function: Callable[..., Any] = _cv
-    library = native.library(connection)
-    if library is None:
-        connection.create_scalar_function("cv", function, 2, deterministic=True)
-    else:
-        library.register_conversions(connection, function, _BITS)
-
-
-_BITS: Final = bytes([8 * INT_BYTES.get(Kind(kind), 0) for kind in range(Kind.BIGINT + 1)])
-"""The width in bits of each integer kind."""
+    register_scalar(connection, "cv", _cv, 2)

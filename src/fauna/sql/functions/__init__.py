@@ -6,7 +6,8 @@ reading dates and times (`temporal_parse`), time zones (`time_zone`), JSON as te
 
 Not for: operators, CAST, COUNT/SUM/AVG/MIN/MAX, control flow and comparison functions: the binder has those.
 
-A new function is a `register(Function(…))` in the module of its subject, which are those of MySQL's manual.
+A new function is a `register(Function(…))` in the module of its subject, which are those of MySQL's manual.  The common case
+of many functions also exists in C (native/scalars.h); tests/unit/sql/test_functions_in_c.py keeps the two equal.
 
 Invariants: a function sees plain values, never scaled integers; whatever it needs of the session comes as an argument
 or from `context.current()`; bad values give NULL and a warning, as in MariaDB; results are bounded by

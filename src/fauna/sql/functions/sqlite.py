@@ -20,11 +20,15 @@ from typing import Any, Final
 
 import apsw
 
+from fauna import native
 from fauna.catalog.values import format_scaled
 from fauna.shard.supervisor import supervised
 from fauna.shard.work_meter import SLICE_BYTES, SMALL_BYTES, WorkMeter, work_meter_of
+from fauna.sql.functions.aggregates import Variance
 from fauna.sql.functions.limits import Deferred
 from fauna.sql.functions.registry import AGGREGATES, FUNCTIONS, Aggregate, Arg, Function
+from fauna.sql.functions.time_zone import steady_offset_s, zone_of
+from fauna.sql.runtime.functions_in_c import register_scalar
 from fauna.sqltypes import INT64_MAX, scaled_of
 
 Call = Callable[..., Any]
@@ -221,12 +225,12 @@ def _window_factory(aggregate: Aggregate, pace: WorkMeter) -> Callable[[], _Wind
 
 
 @cache
-def _scalars() -> tuple[tuple[str, Call, bool], ...]:
+def _scalars() -> tuple[tuple[str, str, Call, bool], ...]:
     from fauna.sql.functions import load
 
     load()
     return tuple(
-        (f"f_{name.lower()}", _wrapped(function), function.deterministic)
+        (f"f_{name.lower()}", f"f_{function.name.lower()}", _wrapped(function), function.deterministic)
         for name, function in FUNCTIONS.items()
         if function.call is not None
     )
@@ -254,13 +258,31 @@ def _unsigned_argument(*values: Any) -> Any:
     return values[0]
 
 
+def _automaton(pattern: str, collation: str) -> bytes | None:
+    from fauna.sql.functions.regex_automaton import automaton  # on first use, which keeps it out of an idle server's memory
+
+    return automaton(pattern, collation)
+
+
+_LOOKUPS: Final[dict[str, Call]] = {
+    **dict.fromkeys(("f_convert_tz", "f_unix_timestamp", "f_from_unixtime"), partial(steady_offset_s, zone_of)),
+    "f_regexp_like": _automaton,
+}
+
+
 def register_all(connection: apsw.Connection) -> None:
     """Register the whole library with a connection: a few milliseconds."""
     pace = work_meter_of(connection)
-    for name, call, deterministic in _scalars():
-        connection.create_scalar_function(name, MethodType(call, pace), deterministic=deterministic)
+    library = native.library(connection)
+    for name, main, call, deterministic in _scalars():
+        bound, lookup = MethodType(call, pace), _LOOKUPS.get(main)
+        register_scalar(connection, name, bound, deterministic=deterministic, synonym_of=main, meter=pace, lookup=lookup)
     for name, aggregate in AGGREGATES.items():
-        connection.create_window_function(f"a_{name.lower()}", _window_factory(aggregate, pace))
+        kind = aggregate.factory
+        if library is not None and isinstance(kind, type) and issubclass(kind, Variance):
+            library.register_variance(connection, f"a_{name.lower()}", kind.sample, kind.root)
+        else:
+            connection.create_window_function(f"a_{name.lower()}", _window_factory(aggregate, pace))
     connection.create_scalar_function("with_setting", MethodType(_with_setting, pace), deterministic=True)
     connection.create_scalar_function("d_arg", _decimal_argument, 2, deterministic=True)
     connection.create_scalar_function("u_arg", _unsigned_argument, 1, deterministic=True)

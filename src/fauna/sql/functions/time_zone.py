@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 import time
+from collections.abc import Callable
 from datetime import UTC, datetime, timedelta, timezone, tzinfo
 from functools import cache, lru_cache
 from typing import Final
@@ -114,6 +115,20 @@ def _offset_at(seconds: int, zone: tzinfo) -> int:
     return _seconds(when.replace(tzinfo=None)) - seconds
 
 
+def steady_offset_s(find_zone: Callable[[str], tzinfo | None], name: str, day: int) -> int | None:
+    """Return a zone's UTC offset if it is the same from the day before `day` (counted from 1970) to the day after, else None.
+
+    A negative day asks for an offset that always holds.  Functions in C convert times with these offsets.
+    """
+    zone = find_zone(name)
+    if isinstance(zone, timezone):
+        return _offset_at(0, zone)
+    if zone is None or day < 0:
+        return None
+    offsets = {_offset_at(each * 86_400, zone) for each in range(day - 1, day + 3)}
+    return offsets.pop() if len(offsets) == 1 else None
+
+
 def _change_before(seconds: int, zone: tzinfo) -> int:
     """Return the first second of the offset that holds at `seconds`, which began less than a day before."""
     low, high, offset = seconds - 86_400, seconds, _offset_at(seconds, zone)
@@ -143,19 +158,7 @@ def utc_now_fields() -> Fields:
 
 
 def to_time_zone(text: str, source: str, target: str) -> str | None:
-    """Return a stored DATETIME moved between zones; None when a zone is unknown.  For TIMESTAMP columns.
-
-    `FileText` converts between a file's bytes and text, `Layout` holds the FIELDS and LINES clauses, and `records` yields the
-    fields of each line.  Column types are handled in `session.statements.loaded_values`, and insertion in
-    `session.statements.load_data`.  The caller supplies the bytes.
-
-    Invariants
-      - Bytes that are invalid in the file's character set are preserved, for BLOB columns and for messages.
-      - Memory holds one record and one chunk of the file.  The cost of a record does not depend on the number of records.
-
-    Known limits: a record is at most 64 MB long (error 1153).  Character sets without single-byte characters (ucs2, utf16,
-    utf32), and those without a Python codec, are refused.
-    """
+    """Return a stored DATETIME moved between zones; None when a zone is unknown.  For TIMESTAMP columns."""
     from fauna.sql.functions.temporal_parse import fields_of
 
     source_zone, target_zone = zone_of(source), zone_of(target)

@@ -36,9 +36,11 @@ from typing import Any, Final
 
 import apsw
 
+from fauna import native
 from fauna.errors import SqlError, error
 from fauna.plan.context import current
 from fauna.sql.convert.numbers import rescale, round_away
+from fauna.sql.runtime.functions_in_c import register_scalar
 from fauna.sqltypes import (
     INT64_MAX,
     INT64_MIN,
@@ -251,6 +253,10 @@ def i_abs(a: Any, text: str = THE_EXPRESSION) -> Any:
     return abs(a) if isinstance(a, int) else a
 
 
+def _refuse_sum() -> None:
+    raise _out_of_range("DECIMAL")
+
+
 class DecSum:
     """The state of dec_sum: NULL until a value came."""
 
@@ -400,5 +406,9 @@ FUNCTIONS: Final[tuple[tuple[str, int, Callable[..., Any]], ...]] = (
 def register_arithmetic(connection: apsw.Connection) -> None:
     """Make the functions of this module known to the connection."""
     for name, arguments, function in FUNCTIONS:
-        connection.create_scalar_function(name, function, arguments, deterministic=True)
-    connection.create_window_function("dec_sum", DecSum, 1)
+        register_scalar(connection, name, function, arguments)
+    library = native.library(connection)
+    if library is None:
+        connection.create_window_function("dec_sum", DecSum, 1)
+    else:
+        library.register_decimal_sum(connection, _refuse_sum)

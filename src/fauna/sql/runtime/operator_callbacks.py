@@ -26,6 +26,7 @@ from fauna.plan.context import current
 from fauna.plan.parameters import pick
 from fauna.sql.bind.coerce import round_scaled
 from fauna.sql.runtime.arithmetic import THE_EXPRESSION, division_by_zero, quotient, remainder
+from fauna.sql.runtime.functions_in_c import register_scalar
 from fauna.sql.runtime.narrow import NarrowOverflow, narrow
 from fauna.sql.runtime.value_callbacks import register_value_callbacks
 from fauna.sqltypes import INT64_MAX, INT64_MIN, from_unsigned
@@ -155,5 +156,5 @@ _FUNCTIONS: Final[tuple[tuple[str, Callable[..., Any], int], ...]] = (
 def register_operator_callbacks(connection: apsw.Connection) -> None:
     """Make the functions above known to `connection`."""
     for name, function, arguments in _FUNCTIONS:
-        connection.create_scalar_function(name, function, arguments, deterministic=True)
+        register_scalar(connection, name, function, arguments)
     register_value_callbacks(connection)

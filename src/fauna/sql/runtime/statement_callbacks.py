@@ -29,6 +29,7 @@ import itertools
 import math
 from collections.abc import Callable
 from decimal import ROUND_HALF_EVEN, Decimal
+from functools import partial
 from typing import Any, Final
 
 import apsw
@@ -43,13 +44,16 @@ from fauna.sql.convert.modes import report
 from fauna.sql.convert.numbers import double_prefix, text_of_bytes
 from fauna.sql.convert.operand import decoded
 from fauna.sql.convert.timestamp import store_timestamp
+from fauna.sql.convert.timestamp import zone as session_zone
 from fauna.sql.convert.whole_numbers import leading_integer
 from fauna.sql.functions.geometry import bound
 from fauna.sql.functions.json_scalars import integer_of, number_text, real_of
 from fauna.sql.functions.json_text import is_json
+from fauna.sql.functions.time_zone import steady_offset_s
 from fauna.sql.runtime import index_bounds
 from fauna.sql.runtime.arithmetic import rounded
 from fauna.sql.runtime.declared import bytes_of, checked, compared
+from fauna.sql.runtime.functions_in_c import register_scalar
 from fauna.sql.runtime.group_concat import register_group_concat
 from fauna.sql.runtime.group_rows import GroupRows
 from fauna.sql.user_variables import kept
@@ -402,6 +406,7 @@ _FUNCTIONS: tuple[tuple[str, Callable[..., Any], int, bool], ...] = (
 )
 
 
+_LOOKUPS: Final = {"tsl": partial(steady_offset_s, session_zone)}
 _OF_LONG_TEXTS: Final = frozenset({"json_", "recode_"})
 
 
@@ -409,7 +414,7 @@ def register_statement_callbacks(connection: apsw.Connection) -> None:
     """Make the functions above known to `connection`."""
     for name, function, arguments, deterministic in _FUNCTIONS:
         call = paced(connection, function) if name in _OF_LONG_TEXTS else function
-        connection.create_scalar_function(name, call, arguments, deterministic=deterministic)
+        register_scalar(connection, name, call, arguments, deterministic=deterministic, lookup=_LOOKUPS.get(name))
     for name, function in index_bounds.FUNCTIONS.items():
         connection.create_scalar_function(name, function, deterministic=True)
     countdown: Callable[..., int] = itertools.count(0, -1).__next__
