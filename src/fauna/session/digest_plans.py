@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING, Any, Final
 
 from fauna.errors import SqlError, error
 from fauna.parser import Parsed, ast
-from fauna.parser.normalize import Normalized, spelling_of
+from fauna.parser.normalize import Normalized, normalize, spelling_of
 from fauna.plan.plan import CachedPlan, Plan, width_of
 from fauna.plan.writing import InsertPlan
 from fauna.session import system_time
@@ -103,8 +103,13 @@ def insert_plans(session: State, normalized: Normalized) -> list[tuple[InsertPla
         rows = _rows(segment)
         kept = not (statement.wide or statement.constants_by_row)
         plan = plans.find(segment.digest, key, segment._replace(literals=rows[0])) if kept else None
+        unchecked = rows[1:]
         try:
-            plan = plan or _bound(session, segment)
+            if plan is None:
+                sample = _sample(session, segment) if found else segment
+                plan = _bound(session, sample)
+                if found and sample.literals != rows[0]:
+                    unchecked = rows
         except SqlError as problem:
             if problem.errno == WRONG_VALUE_COUNT and len(segments) > 1 or problem.in_row and found:
                 raise MustPlanRowsTogether from None  # the error needs the right row number
@@ -113,10 +118,18 @@ def insert_plans(session: State, normalized: Normalized) -> list[tuple[InsertPla
             raise error("UNKNOWN_ERROR", "expected an INSERT statement")
         if statement.times or plan.locks:
             raise MustPlanRowsTogether  # times and row locks apply to the whole statement
-        if not plans.serves(segment, key, plan, rows[1:]):
+        if not plans.serves(segment, key, plan, unchecked):
             raise MustPlanRowsTogether
         found.append((plan, rows))
     return found
+
+
+def _sample(session: State, segment: Normalized) -> Normalized:
+    """Return a segment's text with its own literals.  Its row may come from an earlier segment with the same digest."""
+    sample = normalize(segment.text, session.scope.flags)
+    if sample is None or sample.digest != segment.digest:
+        raise MustPlanRowsTogether
+    return sample
 
 
 def _rows(normalized: Normalized) -> list[tuple[Any, ...]]:
