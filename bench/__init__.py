@@ -9,6 +9,7 @@ Parts:
   chain      commits with and without the chain
   many_rows  multi-row INSERT, LOAD DATA, restoring a dump and adding an index, at each table size
   scans      a full scan sent to a client, and a sort, at each table size
+  applications  workloads in the shape of TPC-C, TPC-H and an ORM; see `python -m bench.applications --help`
 
 A full run takes most of an hour, three quarters of it for ten million rows: --rows 100000,1000000 skips that size.
 

@@ -17,6 +17,7 @@ sys.path[:0] = [str(ROOT), str(ROOT / "src")]
 
 import bench  # noqa: E402
 from bench import embedded, many_rows, page, sysbench  # noqa: E402
+from bench.applications import __main__ as applications  # noqa: E402
 from bench.figures import CHAIN, SYSBENCH, Figure, growth, table  # noqa: E402
 from tests.harness import NotAvailable, Server, faunadb, mariadb  # noqa: E402
 
@@ -32,12 +33,18 @@ class Plan:
     sizes: tuple[int, ...]
     rounds: int
     seconds: int
+    is_quick: bool = False
+
+
+def _mariadb(rows: int) -> Server:
+    """Start MariaDB with a buffer pool that holds a table of this size."""
+    return mariadb.start(f"--innodb-buffer-pool-size={max(512, rows * 400 >> 20)}M")
 
 
 def _sysbench(plan: Plan) -> list[Figure]:
     figures = []
     for rows in plan.sizes:
-        with mariadb.start() as theirs, faunadb.start() as ours:
+        with _mariadb(rows) as theirs, faunadb.start() as ours:
             work = sysbench.Workload(size=rows, time_s=plan.seconds)
             for server in (theirs, ours):
                 sysbench.prepare(server, work)
@@ -63,12 +70,18 @@ def _chain(plan: Plan) -> list[Figure]:
 
 def _many_rows(measure: Callable[[dict[int, tuple[Server, Server]], int], Iterator[Figure]], plan: Plan) -> list[Figure]:
     with contextlib.ExitStack() as open_:
-        servers = {rows: (open_.enter_context(mariadb.start()), open_.enter_context(faunadb.start())) for rows in plan.sizes}
+        servers = {rows: (open_.enter_context(_mariadb(rows)), open_.enter_context(faunadb.start())) for rows in plan.sizes}
         return list(map(_told, measure(servers, plan.rounds)))
 
 
+def _applications(plan: Plan) -> list[Figure]:
+    """Run the application workloads, which report their own results."""
+    applications.run(["orm"] if plan.is_quick else [*applications.WORKLOADS], plan.rounds, writes_page=not plan.is_quick)
+    return []
+
+
 PARTS: dict[str, Callable[[Plan], list[Figure]]] = {
-    "sysbench": _sysbench, "embedded": _embedded, "chain": _chain,
+    "sysbench": _sysbench, "embedded": _embedded, "chain": _chain, "applications": _applications,
     "many_rows": partial(_many_rows, many_rows.writing), "scans": partial(_many_rows, many_rows.reading),
 }  # fmt: skip
 
@@ -80,7 +93,7 @@ def _told(figure: Figure) -> Figure:
 
 def main() -> int:
     args = _arguments()
-    plan = Plan((20_000,), 1, 2) if args.quick else Plan(tuple(args.rows), args.rounds, args.time)
+    plan = Plan((20_000,), 1, 2, is_quick=True) if args.quick else Plan(tuple(args.rows), args.rounds, args.time)
     begun = time.monotonic()
     figures: list[Figure] = []
     try:

@@ -14,6 +14,7 @@ from bench.figures import Figure, growth, table
 ROOT: Final = Path(__file__).resolve().parents[1]
 PAGE: Final = ROOT / "docs" / "benchmarks.md"
 KEPT: Final = ROOT / "bench" / "results" / "figures.json"
+_APPLICATIONS: Final = "\n## Applications\n"  # the last section; it ends with its table, which alone is generated
 
 _TEXT: Final = """# Benchmarks
 
@@ -42,9 +43,8 @@ Measured {days} on {machine}.
   rows.
 - **Two shards**: one transaction runs two UPDATEs by key. The rows are on two shards, and for the baseline on one.
 - **The chain**: sysbench's `write_only` runs on two FaunaDB servers. The baseline server has `--chain off`.
-- MariaDB has a buffer pool of 128 MiB, and both servers otherwise use their defaults. From a million rows on, sysbench's table is
-  larger than that pool, whereas FaunaDB also benefits from the operating system's cache. A larger pool would bring MariaDB closer
-  to its figures for 100,000 rows.
+- MariaDB has a buffer pool that holds the data: 512 MiB, or 400 bytes for each row if that is more. Both servers otherwise use
+  their defaults.
 """
 
 
@@ -65,6 +65,7 @@ def remember(figures: list[Figure]) -> list[Figure]:
 def write(figures: list[Figure]) -> None:
     days = " and ".join(sorted({each.day for each in figures}))
     machine = f"{os.cpu_count()} processors, {platform.system()} {platform.release()}, Python {platform.python_version()}"
+    _, heading, applications = PAGE.read_text().partition(_APPLICATIONS)
     PAGE.write_text(
         _TEXT.format(
             table=table(figures),
@@ -72,4 +73,16 @@ def write(figures: list[Figure]) -> None:
             days=days,
             machine=machine,
         )
+        + heading
+        + applications
     )
+
+
+def write_applications(lines: list[str]) -> None:
+    """Add rows to the table of application workloads, in place of older ones of the same workload and build."""
+    before, rule, old = PAGE.read_text().rpartition("---|\n")
+    workloads: dict[str, dict[str, str]] = {}
+    for line in [*old.splitlines(), *lines]:
+        workload, build, *_ = line.split(" | ")
+        workloads.setdefault(workload.partition(" (")[0], {})[build] = line
+    PAGE.write_text(before + rule + "".join(f"{line}\n" for builds in workloads.values() for line in builds.values()))
