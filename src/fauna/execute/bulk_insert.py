@@ -1,57 +1,53 @@
-"""The bulk INSERT fast path: `fauna.native` parses plain rows of `VALUES (…), (…), …` while they are written."""
+"""The bulk INSERT fast path: `fauna.native` parses the rows of `VALUES (…), (…), …` while they are written."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
-from types import ModuleType
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import dataclass
 from typing import Any, Final
 
-from fauna.plan.parameters import BuildOne, Supply
+from fauna.execute.run import Args, Run
+from fauna.plan.parameters import BuildOne
 from fauna.sqltypes import Stored
 
 PIECE_ROWS: Final = 256
 
+Leftovers = tuple[tuple[int, str], ...]
+"""The fields of a row that are not plain, each with its position and its text."""
+Piece = tuple[list[Any], list[Leftovers]]
+"""Consecutive rows, and the leftovers of each.  A complete row is a tuple, and one with gaps is a list."""
 
+
+@dataclass(frozen=True, slots=True)
 class BulkRows:
-    """The rows of a bulk INSERT, parsed directly into stored values without a plan.
+    """The rows of a bulk INSERT, as stored values.
 
-    stores      `library.Stores`: how each value of a row is stored
-    constants   values for the columns that are not named, computed with `supply`
-    text        the statement; its rows begin at `start`
+    pieces      parses the rows, given the constants
+    constants   the values of the columns that are not named
+    fill        computes the gaps of a row
+    tail        the arguments of the clauses after the rows
     """
 
-    __slots__ = ("_constants", "_count", "_flags", "_library", "_start", "_stores", "_supply", "_text")
-
-    def __init__(
-        self, library: ModuleType, stores: Any, constants: Sequence[BuildOne], supply: Supply, text: str | bytes, start: int,
-        flags: int,
-    ) -> None:  # fmt: skip
-        self._library = library
-        self._supply = supply
-        self._stores = stores
-        self._constants = constants
-        self._text = text
-        self._start = start
-        self._flags = flags
-        self._count = 0
-
-    def are_plain(self) -> bool:
-        """Return whether all rows up to the end of the text are plain; otherwise none can be read."""
-        at = self._start
-        while at >= 0:
-            found = self._library.read_values(self._stores, None, self._text, at, self._flags, 16 * PIECE_ROWS)
-            if found is None:
-                return False
-            _, count, at = found
-            self._count += count
-        return True
+    count: int
+    pieces: Callable[[tuple[Stored, ...]], Iterator[Piece]]
+    constants: Sequence[BuildOne]
+    fill: Callable[[Run, list[Stored], Leftovers], None]
+    tail: Args
 
     def __len__(self) -> int:
-        return self._count
+        return self.count
 
-    def __iter__(self) -> Iterator[Sequence[Stored]]:
-        constants = tuple([make((), self._supply) for make in self._constants])
-        at = self._start
-        while at >= 0:
-            rows, _, at = self._library.read_values(self._stores, constants, self._text, at, self._flags, PIECE_ROWS)
-            yield from rows
+    def __iter__(self) -> Iterator[Args]:
+        """Yield the plan's arguments for each row; the values of the row are not among them."""
+        return (self.tail for _ in range(self.count))
+
+    def stored(self, run: Run) -> Iterator[Sequence[Stored]]:
+        """Yield the rows, and count them in `context.row`.  A row is completed only after the one before it has been taken."""
+        context, fill = run.context, self.fill
+        context.row = 1
+        for rows, leftovers in self.pieces(tuple([make((), run.supply) for make in self.constants])):
+            for row, left in zip(rows, leftovers, strict=True):
+                if type(row) is list:
+                    fill(run, row, left)
+                yield row
+                context.row += 1

@@ -12,7 +12,7 @@ from fauna.access.secrets.hashes import Hashes
 from fauna.catalog.placement import SINGLE_SHARD
 from fauna.errors import SqlError
 from fauna.execute.bulk_insert import BulkRows
-from fauna.execute.engine import COMPILER
+from fauna.execute.engine import COMPILER, insert_while_new
 from fauna.execute.references import hold_parents
 from fauna.execute.row_buffer import RowBuffer
 from fauna.execute.row_numbering import RowNumbering
@@ -24,6 +24,7 @@ from fauna.execute.unique_keys import Taken, as_stored, claim, first_conflicting
 from fauna.execute.writing import delete_row, is_ignorable, rowid_after, update_row
 from fauna.ir.row_statements import DeleteRow
 from fauna.plan.context import IGNORING
+from fauna.plan.parameters import ConstantRefused
 from fauna.plan.placement import CrossShardKey
 from fauna.plan.writing import InsertPlan, Replacement, RowProgram, RowQuery, TargetDelete, Upsert, UpsertByRow
 from fauna.shard.engine_errors import (
@@ -31,10 +32,12 @@ from fauna.shard.engine_errors import (
     EngineError,
     UniqueViolation,
 )
-from fauna.shard.shard import MatchCheck, Statements, TableAccess, Written
+from fauna.shard.shard import Into, MatchCheck, Statements, TableAccess, Written
+from fauna.sql.runtime.narrow import NarrowOverflow
 from fauna.sqltypes import UINT64_MAX, MustMove, Row, Stored, from_unsigned
 
 BATCH_ROWS: Final = 256
+_NEW_ROWS_MIN: Final = 8  # consecutive rows without a duplicate, after which the next ones are expected to have none
 _FIRST: Final = (SINGLE_SHARD,)
 
 
@@ -43,13 +46,6 @@ def _rows(run: Run, plans: Sequence[tuple[InsertPlan, Iterable[Args]]]) -> Itera
     context, supply = run.context, run.supply
     context.row = 1
     for plan, arg_rows in plans:
-        if isinstance(arg_rows, BulkRows):
-            for row in arg_rows:
-                yield row
-                context.row += 1
-                if not context.row % BATCH_ROWS:
-                    _must_go_on(run)
-            continue
         programs = [(p.values.build if p.values is not None else None, p) for p in plan.rows]
         for args in arg_rows:
             for build, program in programs:
@@ -89,6 +85,7 @@ class Inserter:
 
     names      the row's column names, where they are needed
     in_turn    a row may read earlier ones, so rows are not batched
+    is_bulk    the rows are `BulkRows`, which read no table
     tail       the arguments of the rest of the statement
     only_row   VALUES has a single row: as in MariaDB, IGNORE does not exempt it from a CHECK
     row_id     the hidden row id of the current row
@@ -104,6 +101,7 @@ class Inserter:
         self.only_row = rows_known == 1
         self.tail = tail
         self.in_turn = False
+        self.is_bulk = False
         self.last_writer: Statements | None = None
         self.numbering = RowNumbering(run, plan, counts, rows_known)
         self.row_id = 0
@@ -117,8 +115,14 @@ class Inserter:
         plan, numbering = self.plan, self.numbering
         home = self.run.transaction.writer(SINGLE_SHARD) if plan.place is None else None
         changing = plan.replacement is not None or plan.upsert is not None
-        each = self.parents or self.children or plan.late_keys or changing or plan.returning is not None
-        each = each or plan.view_check is not None
+        each = self.parents or self.children or plan.late_keys or plan.returning is not None or plan.view_check is not None
+        # A CHECK would repeat its warnings for a row that is tried twice.
+        if self.is_bulk and (changing or plan.ignore) and not (each or plan.triggered or plan.table.checks):
+            into = plan.into
+            if home is not None and into is not None:
+                self._mostly_new(home, rows, into)
+                return
+        each = each or changing
         placed = plan.place is not None and not plan.place.everywhere
         if placed and not (each or plan.ignore or plan.spread_keys or self.in_turn):
             self._by_shard(rows)
@@ -143,6 +147,31 @@ class Inserter:
         self.counts.affected += written.changes
         if written.changes:
             self.counts.insert_id = numbering.own_id
+
+    def _mostly_new(self, home: Statements, rows: Iterator[Sequence[Stored]], into: Into) -> None:
+        """Write rows that may have duplicates one by one, but insert each run of new rows in bulk."""
+        counts, streak = self.counts, 0
+        for row in rows:
+            duplicates, affected = counts.duplicates, counts.affected
+            self._one(self.numbering.numbered(row))
+            streak = streak + 1 if counts.duplicates == duplicates and counts.affected > affected else 0
+            if streak == _NEW_ROWS_MIN:
+                refused = insert_while_new(home, self.plan.insert, self._counted(rows), into, counts.records - duplicates)
+                if refused is not None:
+                    self._one(refused)
+                streak = 0
+
+    def _counted(self, rows: Iterator[Sequence[Stored]]) -> Iterator[Sequence[Stored]]:
+        """Yield numbered rows, and count each as inserted when the next one is requested."""
+        counts, numbering, upsert = self.counts, self.numbering, self.plan.upsert
+        params = upsert.params if upsert is not None and upsert.by_row is None and upsert.params.sources else None
+        for row in rows:
+            yield numbering.numbered(row)
+            if params is not None:
+                assignments(params, self.tail, self.run.supply)  # their conversion may warn
+            counts.records += 1
+            counts.affected += 1
+            numbering.inserted()
 
     def hashed(self, rows: Iterator[Sequence[Stored]], hashes: Hashes) -> Iterator[Sequence[Stored]]:
         """Compute the hashes of all rows, and of their ON DUPLICATE KEY UPDATE values, before the first write."""
@@ -327,6 +356,7 @@ class Inserter:
         plan, counts = self.plan, self.counts
         counts.records += 1
         self.run.context.matched = 0
+        number = self.run.context.row
         try:
             if plan.replacement is not None:
                 gone = self._delete(plan.replacement, row)
@@ -363,6 +393,7 @@ class Inserter:
                 counts.duplicates += 1
             self.run.context.warn_error(found)
             self.numbering.left()
+        self.run.context.row = number  # an update sets it to its own count of rows
 
     def _insert(self, row: Sequence[Stored], shards: Sequence[int]) -> None:
         plan, transaction = self.plan, self.run.transaction
@@ -572,7 +603,9 @@ def insert(run: Run, plans: Sequence[tuple[InsertPlan, Iterable[Args]]], tail: A
     """Insert the rows of `plans`, which differ only in the form of their rows; `tail` are the arguments of the rest of the
     statement (ON DUPLICATE KEY UPDATE, a SELECT).  make: the inserter class for such a plan.
     """
-    plan = plans[0][0]
+    plan, first = plans[0]
+    if isinstance(first, BulkRows):
+        tail = first.tail
     counts, rows_known = Counts(), _count(plans)
     inserter = make(run, plan, counts, rows_known, tail)
     hashes = run.context.session.hashes if plan.requirements.hashes else None
@@ -587,13 +620,16 @@ def insert(run: Run, plans: Sequence[tuple[InsertPlan, Iterable[Args]]], tail: A
     run.transaction.begin_statement()
     kept = False
     try:
-        rows = _queried(run, plan, tail) if plan.selected is not None else _rows(run, plans)
+        if isinstance(first, BulkRows):
+            rows, inserter.is_bulk = first.stored(run), True
+        else:
+            rows = _queried(run, plan, tail) if plan.selected is not None else _rows(run, plans)
         if hashes is not None and not hashes.alone:
             rows = inserter.hashed(rows, hashes)
         inserter.insert_all(rows)
         inserter.finish()
         kept = True
-    except MustMove:
+    except (MustMove, ConstantRefused, NarrowOverflow):  # the statement starts again
         inserter.numbering.take_back()
         raise
     finally:

@@ -122,7 +122,7 @@ class RowNumbering:
             self._numbers.go_back(mark)
 
     def take_back(self) -> None:
-        """Release all numbers, because the statement will start again on another thread."""
+        """Release all numbers, because the statement will start again."""
         self.go_back(self._begun)
 
     @property

@@ -201,7 +201,8 @@ class StoredArguments:
 
 def read_values(
     stores: Stores, constants: tuple[Any, ...] | None, text: str | bytes, position: int, flags: int, rows_max: int
-) -> tuple[list[tuple[Any, ...]] | None, int, int] | None: ...
+) -> tuple[list[Any], list[tuple[tuple[int, str], ...]], int] | None: ...
+def measure_values(text: str | bytes, position: int, flags: int) -> tuple[int, int, int]: ...
 
 class Insert:
     def __init__(

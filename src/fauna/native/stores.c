@@ -2,7 +2,10 @@
 
 #include <math.h>
 
-enum { DIGITS_MAX = 18, NUMBER_CHARACTERS_MAX = 60 };
+#include "dates.h"
+#include "decimals.h"
+
+enum { NUMBER_CHARACTERS_MAX = 60 };
 
 typedef struct {
   PyObject_HEAD
@@ -17,40 +20,25 @@ const Stores *stores_of(PyObject *object) {
 
 /* --- numbers ------------------------------------------------------------------------------------------------------- */
 
-/* Parse `[-]digits[.digits]` into an integer and its scale. Return 0 for another format or too many digits. */
-static int exact(const char *text, size_t size, int64_t *number, int *scale) {
-  const char *end = text + size;
-  int negative = text < end && *text == '-', digits = 0, point = -1;
-  int64_t found = 0;
-  for (text += negative; text < end; text++) {
-    if (*text == '.') {
-      if (point >= 0 || !digits) return 0;
-      point = digits;
-      continue;
-    }
-    if (*text < '0' || *text > '9' || ++digits > DIGITS_MAX) return 0;
-    found = found * 10 + (*text - '0');
-  }
-  if (!digits || point == digits) return 0;
-  *number = negative ? -found : found;
-  *scale = point < 0 ? 0 : digits - point;
-  return 1;
-}
+static int is_exact(const Store *store) { return store->kind == STORES_INTEGER || store->kind == STORES_DECIMAL || store->kind == STORES_WIDE; }
 
 /* A number that is written with `scale` digits after its point. */
-static PyObject *scaled(const Store *store, int64_t number, int scale, int made) {
-  for (; scale < store->scale; scale++) {
-    if (number > INT64_MAX / 10 || number < INT64_MIN / 10) return NULL;
-    number *= 10;
+static PyObject *scaled(const Store *store, Exact number, int scale, int made) {
+  unsigned char wide[WIDE_BYTES];
+  if (!shift_digits(&number, store->scale - scale, 0)) return NULL;
+  if (store->kind != STORES_WIDE) {
+    if (number < store->low || number > store->high) return NULL;
+    return made ? PyLong_FromLongLong((int64_t)number) : Py_NewRef(Py_None);
   }
-  if (number < store->low || number > store->high) return NULL;
-  return made ? PyLong_FromLongLong(number) : Py_NewRef(Py_None);
+  if (store->high < 0 || !has_digits(number, store->high) || (number < 0 && store->low == 0)) return NULL;
+  write_wide(number, wide);
+  return made ? PyBytes_FromStringAndSize((char *)wide, WIDE_BYTES) : Py_NewRef(Py_None);
 }
 
 static PyObject *integer(const Store *store, const char *text, size_t size, int made) {
-  int64_t number;
+  Exact number;
   int scale;
-  return exact(text, size, &number, &scale) && scale <= store->scale ? scaled(store, number, scale, made) : NULL;
+  return parse_exact(text, size, &number, &scale) && scale <= store->scale ? scaled(store, number, scale, made) : NULL;
 }
 
 static PyObject *real_of(const Store *store, double value, int made) {
@@ -87,7 +75,7 @@ PyObject *store_argument(const Store *store, const Argument *argument) {
   switch (argument->kind) {
     case IS_NULL: return store_null(store);
     case IS_INTEGER:
-      return store->kind == STORES_INTEGER || store->kind == STORES_DECIMAL ? scaled(store, argument->integer, 0, 1) : NULL;
+      return is_exact(store) ? scaled(store, argument->integer, 0, 1) : NULL;
     case IS_REAL: return store->kind == STORES_DOUBLE || store->kind == STORES_FLOAT ? real_of(store, argument->real, 1) : NULL;
     case IS_TEXT: return store_string(store, argument->text, argument->size, 1);
   }
@@ -95,7 +83,7 @@ PyObject *store_argument(const Store *store, const Argument *argument) {
 }
 
 PyObject *store_number(const Store *store, const char *text, size_t size, int made) {
-  if (store->kind == STORES_INTEGER || store->kind == STORES_DECIMAL) return integer(store, text, size, made);
+  if (is_exact(store)) return integer(store, text, size, made);
   if (store->kind == STORES_DOUBLE || store->kind == STORES_FLOAT) return real(store, text, size, made);
   return NULL;
 }
@@ -127,40 +115,18 @@ int64_t count_characters(const char *text, size_t size, int reach) {
   return count;
 }
 
-static int number_at(const char *text, int count) {
-  int number = 0;
-  for (; count; count--, text++) {
-    if (*text < '0' || *text > '9') return -1;
-    number = number * 10 + (*text - '0');
-  }
-  return number;
-}
-
-static int is_date(const char *text) {
-  static const unsigned char days[] = {31, 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31};
-  int year = number_at(text, 4), month = number_at(text + 5, 2), day = number_at(text + 8, 2);
-  if (text[4] != '-' || text[7] != '-' || year < 1 || month < 1 || month > 12 || day < 1) return 0;
-  int leap = month == 2 && year % 4 == 0 && (year % 100 != 0 || year % 400 == 0);
-  return day <= days[month - 1] + leap;
-}
-
 /* "YYYY-MM-DD HH:MM:SS" with as many digits of a second as the column has. */
 static PyObject *moment(const Store *store, const char *text, size_t size, int made) {
-  char whole[27];
+  char whole[] = "0000-00-00 00:00:00.000000";
   size_t wanted = store->scale ? 20 + (size_t)store->scale : 19;
-  if (size < 19 || size == 20 || size > wanted || !is_date(text)) return NULL;
-  int hour = number_at(text + 11, 2), minute = number_at(text + 14, 2), second = number_at(text + 17, 2);
-  if (text[10] != ' ' || text[13] != ':' || text[16] != ':') return NULL;
-  if (hour < 0 || hour > 23 || minute < 0 || minute > 59 || second < 0 || second > 59) return NULL;
-  if (size > 20 && (text[19] != '.' || number_at(text + 20, (int)size - 20) < 0)) return NULL;
+  Moment parts;
+  if (size > wanted || !parse_moment(text, size, &parts)) return NULL;
+  memcpy(whole, text, size);
   int converts = store->kind == STORES_TIMESTAMP && store->members != Py_None;
   if (store->kind == STORES_TIMESTAMP && !converts) {
-    if (memcmp(text, "1970-01-01 00:00:01", 19) < 0 || memcmp(text, "2038-01-19 03:14:07", 19) > 0) return NULL;
+    if (memcmp(whole, "1970-01-01 00:00:01", 19) < 0 || memcmp(whole, "2038-01-19 03:14:07", 19) > 0) return NULL;
   }
   if (!made && !converts) return Py_NewRef(Py_None);
-  memcpy(whole, text, size);
-  if (wanted > 19) whole[19] = '.';
-  for (size_t i = size < 20 ? 20 : size; i < wanted; i++) whole[i] = '0';
   PyObject *value = PyUnicode_FromStringAndSize(whole, (Py_ssize_t)wanted);
   if (!converts || value == NULL) return value;
   PyObject *found = PyObject_CallFunctionObjArgs(store->members, value, NULL);
@@ -181,9 +147,11 @@ static PyObject *member(const Store *store, const char *text, size_t size) {
 
 PyObject *store_string(const Store *store, const char *text, size_t size, int made) {
   int64_t count;
+  Moment parts;
   switch (store->kind) {
     case STORES_INTEGER:
     case STORES_DECIMAL:
+    case STORES_WIDE:
     case STORES_DOUBLE:
     case STORES_FLOAT:
       return store_number(store, text, size, made);
@@ -200,13 +168,17 @@ PyObject *store_string(const Store *store, const char *text, size_t size, int ma
       if (count_characters(text, size, store->reach) < 0) return NULL;
       return made ? PyBytes_FromStringAndSize(text, (Py_ssize_t)size) : Py_NewRef(Py_None);
     case STORES_DATE:
-      if (size != 10 || !is_date(text)) return NULL;
+      if (size != DATE_BYTES || !parse_moment(text, size, &parts)) return NULL;
       return made ? PyUnicode_FromStringAndSize(text, 10) : Py_NewRef(Py_None);
     case STORES_DATETIME:
     case STORES_TIMESTAMP:
       return moment(store, text, size, made);
     case STORES_MEMBER:
       return member(store, text, size);
+    case STORES_TIME:
+      return size <= 9 + (size_t)store->scale && parse_time_of_day(text, size, &parts) ? PyLong_FromLongLong(time_us(&parts)) : NULL;
+    case STORES_NULL_ONLY:
+      break;
   }
   return NULL;
 }
@@ -231,8 +203,8 @@ static int read_store(Store *store, PyObject *given) {
   PyObject *members;
   long long low, high;
   if (!PyArg_ParseTuple(given, "iiiiLLO", &kind, &store->scale, &store->nullable, &store->reach, &low, &high, &members)) return -1;
-  if (kind < STORES_INTEGER || kind > STORES_MEMBER || store->scale < 0 || store->scale > DIGITS_MAX ||
-      ((kind == STORES_DATETIME || kind == STORES_TIMESTAMP) && store->scale > 6) ||
+  if (kind < STORES_INTEGER || kind > STORES_NULL_ONLY || store->scale < 0 || store->scale > SCALE_MAX ||
+      ((kind == STORES_DATETIME || kind == STORES_TIMESTAMP || kind == STORES_TIME) && store->scale > FRACTION_MAX) ||
       (kind == STORES_MEMBER && !PyDict_Check(members))) {
     PyErr_SetString(PyExc_ValueError, "unknown kind of store");
     return -1;

@@ -18,7 +18,10 @@ typedef enum {
   STORES_DATE,
   STORES_DATETIME,  /* with `scale` digits of a second */
   STORES_TIMESTAMP, /* the same, in UTC; or the result of the callable `members`, where None means not plain */
-  STORES_MEMBER     /* ENUM or SET: the value's entry in `members` */
+  STORES_MEMBER,    /* ENUM or SET: the value's entry in `members` */
+  STORES_WIDE,      /* a wide DECIMAL of `high` digits, unsigned if `low` is 0 */
+  STORES_TIME,      /* a time of day with at most `scale` digits of a second */
+  STORES_NULL_ONLY  /* no other value is plain */
 } StoreKind;
 
 /* The characters that a text may contain. */

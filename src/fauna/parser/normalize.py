@@ -480,29 +480,43 @@ def _normalize_rows(text: str, flags: int) -> Normalized | None:
         position = comma.end()
 
 
-class FirstRow(NamedTuple):
-    """The first row of a multi-row INSERT.
+@dataclass(frozen=True)
+class InsertFrame:
+    """A multi-row INSERT without its rows: the text before and after them, and the number of fields in a row."""
 
-    normalized  the statement as if it had only that row
-    head        the text before the rows, which begin at `start`, in UTF-8 bytes
-    """
-
-    normalized: Normalized
     head: str
-    start: int
+    tail: str
+    width: int
+    flags: int
+
+    def with_row(self, fields: dict[int, str]) -> Normalized | None:
+        """Normalize the statement with one row, which has these texts at their positions and NULL elsewhere."""
+        row = ", ".join([fields.get(place, "NULL") for place in range(self.width)])
+        return self.around(f"({row})")
+
+    def around(self, row: str) -> Normalized | None:
+        """Normalize the statement with this row alone; return None if its tail does not apply to each row separately."""
+        return normalize(f"{self.head}{row} {self.tail}", self.flags) if _TAIL.match(self.tail) else None
 
 
-def first_row(text: str, flags: int = 0) -> FirstRow | None:
-    """Return the first row of a multi-row INSERT; None if the text does not begin like one."""
-    flags &= _SCAN_FLAGS
-    grammar = _grammar(flags)
-    begin = len(text) - len(text.lstrip())
-    head = grammar.head.match(text, begin)
+def normalize_values(text: str, flags: int) -> tuple[str, tuple[LiteralValue, ...]] | None:
+    """Return the digest and the literals of one or more fields of a row; None if they have to be parsed."""
+    body = text[1:-1]
+    if body and text[0] == "'" == text[-1] and "'" not in body and "\\" not in body:
+        return STRING, (body,)
+    found = _normalize_plain(text, flags & _SCAN_FLAGS) or _normalize_with_bytes(text, flags & _SCAN_FLAGS)
+    return (found.digest, found.literals) if found is not None else None
+
+
+def first_row(text: str, flags: int = 0) -> tuple[str, str] | None:
+    """Return the text before the rows of a multi-row INSERT, and its first row; None if the text does not begin like one."""
+    grammar = _grammar(flags & _SCAN_FLAGS)
+    comments = _LEADING_COMMENTS.match(text)
+    head = grammar.head.match(text, comments.end() if comments is not None else 0)
     row = grammar.row.match(text, head.end()) if head is not None else None
-    if head is None or row is None or _COMMA.match(text, row.end()) is None or "/*!" in row[0]:
+    if head is None or row is None or _COMMA.match(text, row.end()) is None:
         return None
-    normalized = normalize(head[0] + row[0], flags)
-    return FirstRow(normalized, head[0], len(text[: head.end()].encode())) if normalized is not None else None
+    return text[: head.end()], row[0]
 
 
 def _segment(segments: list[_Segment], row_digest: _RowDigest) -> _Segment:

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from fauna.catalog.schema import Column, Table
 from fauna.catalog.sqlite.columns import ROWID
-from fauna.ir.expressions import ParamSource, Slot
+from fauna.ir.expressions import ParamSource, Slot, Typed
 from fauna.plan.distribution import Distribution, Route
 from fauna.plan.parameters import BuildOne, Parameters, ShardStatement, Supply
 from fauna.plan.placement import CrossShardKey, RowMove, RowPlace, Spread
@@ -29,6 +29,7 @@ class RowProgram:
     distribution: Distribution | None = None
     reads_target: bool = False  # it has to see the rows before it
     assigns: bool = False  # it may set user variables
+    nodes: tuple[Typed, ...] = ()  # the values, unless a default or a check reads the whole row
 
 
 @dataclass(frozen=True, slots=True)

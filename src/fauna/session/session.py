@@ -11,7 +11,6 @@ from typing import TYPE_CHECKING, Any, cast
 from fauna.access.privileges import RequiredPrivilege
 from fauna.access.secrets.hashes import HashesPending
 from fauna.errors import SqlError, error
-from fauna.execute.bulk_insert import BulkRows
 from fauna.execute.executor import RowsMoved
 from fauna.execute.run import Counts
 from fauna.metrics.engine_counters import StatementStats
@@ -23,7 +22,6 @@ from fauna.parser.privilege_words import DECRYPT
 from fauna.plan.parameters import ConstantRefused
 from fauna.plan.plan import CachedPlan, Plan
 from fauna.plan.query import QueryPlan
-from fauna.plan.writing import InsertPlan
 from fauna.result import LocalInfile, Result
 from fauna.result.offload import OffloadedCounts, OffloadedRead, OffloadedSocket, ReadOffload
 from fauna.result.packets import PacketForms, PacketQuery, Packets
@@ -39,7 +37,7 @@ from fauna.session.ddl import lost_temporary_tables, run_ddl
 from fauna.session.digest_plans import MustPlanRowsTogether, insert_plans, literals_at, plan_key, plan_of
 from fauna.session.embedded_shards import EmbeddedShards
 from fauna.session.failures import failed, without_secrets_in_error
-from fauna.session.fastpath.bulk_insert import CHARACTERS_MIN, plain_rows
+from fauna.session.fastpath.bulk_insert import CHARACTERS_MIN, BulkInsert, bulk_insert
 from fauna.session.fastpath.offload import count_offloaded, offload_socket, text_read
 from fauna.session.fastpath.point_write import fastpath_write, write
 from fauna.session.fastpath.select import ArgumentsOf, FastPathSelect, answer, fastpath_select
@@ -130,11 +128,11 @@ class Session(State):
                     return dispatch.run(self, words)
             if not inline and type(text) is LongText:
                 text = self.statement.text = text.for_definitions(scope.flags)
-            if len(text) >= CHARACTERS_MIN and text.lstrip()[:1] in "iIrR" and type(text) is str:
-                listed = plain_rows(self, text)
+            if len(text) >= CHARACTERS_MIN and text.lstrip()[:1] in "iIrR/-#" and type(text) is str:
+                listed = bulk_insert(self, text)
                 if listed is not None:
-                    running.digest = listed[0].digest
-                    return self._run_listed(*listed)
+                    running.digest, normalized = listed.digest, listed.template
+                    return self._run_listed(listed)
             normalized = (
                 normalize(text, scope.flags) if len(text) <= LONG_CHARACTERS else scanned(self, normalize, text, scope.flags)
             )
@@ -232,17 +230,22 @@ class Session(State):
         except MustPlanRowsTogether:
             return self._run_unlifted()
 
-    def _run_listed(self, first: Normalized, rows: BulkRows) -> Result:
-        """Run a multi-row INSERT … VALUES whose values are all plain."""
-        if self.statement.inline and len(rows) > INLINE_ROWS_MAX:
+    def _run_listed(self, listed: BulkInsert) -> Result:
+        """Run a multi-row INSERT … VALUES whose rows C parses."""
+        if self.statement.inline and len(listed.rows) > INLINE_ROWS_MAX:
             raise MustMove
+        known = [listed]  # for the first attempt; the table may have changed before another
 
         def insert() -> Result:
-            plan = plan_of(self, first, None)
-            assert isinstance(plan, InsertPlan)
-            return run_plans.insert(self, [(plan, rows)])
+            chosen = known.pop() if known else bulk_insert(self, self.statement.text)
+            if chosen is None:
+                raise MustPlanRowsTogether
+            return run_plans.insert(self, [(chosen.plan, chosen.rows)])
 
-        return self.guarded(insert)
+        try:
+            return self.guarded(insert)
+        except MustPlanRowsTogether:
+            return self._run_unlifted()
 
     def _run_unlifted(self) -> Result:
         """Run the statement without normalizing it or caching its plan."""

@@ -1,24 +1,27 @@
-"""The fast path for a multi-row INSERT of plain values: all rows share one plan, and Python inspects none."""
+"""The fast path for a multi-row INSERT: one plan serves all rows, and Python sees only the values that are not plain."""
 
 from __future__ import annotations
 
-import re
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Final
+from types import ModuleType
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from fauna import native
 from fauna.catalog.charsets import charset_of
 from fauna.catalog.schema import Column
 from fauna.errors import SqlError
-from fauna.execute.bulk_insert import BulkRows
+from fauna.execute.bulk_insert import PIECE_ROWS, BulkRows, Piece
 from fauna.ir.expressions import Const, SessionValue
+from fauna.parser import ast
 from fauna.parser.lexer import ANSI_QUOTES, NO_BACKSLASH_ESCAPES
-from fauna.parser.normalize import Normalized, first_row
+from fauna.parser.normalize import InsertFrame, Normalized, first_row
 from fauna.plan.parameters import BuildOne, value_of
 from fauna.plan.writing import InsertPlan
 from fauna.session.digest_plans import plan_of
-from fauna.sql.convert.plain import UTF8_SETS, PlainStore, plain_store
+from fauna.session.fastpath.bulk_leftovers import LeftoverValues, NotSeparable
+from fauna.sql.bind.context import ListOutOfPlace
+from fauna.sql.convert.plain import UTF8_SETS, PlainStore, null_store, plain_store
 from fauna.sqltypes import MustMove
 
 if TYPE_CHECKING:
@@ -29,44 +32,75 @@ CHARACTERS_MIN: Final = 1_000
 INLINE_CHARACTERS_MAX: Final = 4_096
 _LASTING: Final = frozenset({"now", "utc_now", "timestamp"})
 """The session values that are constant for all rows of a statement."""
-_NAMED: Final = re.compile(r"\(([^()]*)\)\s*VALUES?\s*\Z", re.I)
+_FRAME_CHARACTERS_MAX: Final = 65_536
 
 
-def plain_rows(session: State, text: str) -> tuple[Normalized, BulkRows] | None:
-    """Return the digest for the plan lookup, and the rows; None if this path does not apply."""
-    try:
-        return _plain_rows(session, text)
-    except UnicodeEncodeError:  # invalid bytes in a name or a value
-        return None
+class BulkInsert(NamedTuple):
+    """A multi-row INSERT that is ready to run.
+
+    digest    that of the statement with its first row alone, for statistics
+    template  the statement with one row of NULLs, from which `plan` is made
+    """
+
+    digest: str
+    template: Normalized
+    plan: InsertPlan
+    rows: BulkRows
 
 
-def _plain_rows(session: State, text: str) -> tuple[Normalized, BulkRows] | None:
-    library = native.compiled()
+def bulk_insert(session: State, text: str) -> BulkInsert | None:
+    """Plan a multi-row INSERT; return None if this path does not apply."""
+    library, statement = native.compiled(), session.statement
     first = first_row(text, session.scope.flags) if library is not None else None
-    if first is None:
+    if library is None or first is None or statement.wide or statement.constants_by_row:
         return None
-    assert library is not None
-    if session.statement.inline and len(text) > INLINE_CHARACTERS_MAX:
+    if statement.inline and len(text) > INLINE_CHARACTERS_MAX:
         raise MustMove
     try:
-        plan = plan_of(session, first.normalized, None)
-    except SqlError:
-        return None  # the general path reports it for the whole statement
-    if not isinstance(plan, InsertPlan) or session.statement.times:
+        return _planned(session, library, text, *first)
+    except (SqlError, ListOutOfPlace, NotSeparable, UnicodeEncodeError):
+        if (reason := session.watch.stop_reason()) is not None:
+            raise reason from None
+        return None  # the general path reports an error for the whole statement
+
+
+def _planned(session: State, library: ModuleType, text: str, head: str, row: str) -> BulkInsert | None:
+    flags = session.scope.flags
+    quoting = (1 if flags & NO_BACKSLASH_ESCAPES else 0) | (2 if flags & ANSI_QUOTES else 0)
+    data, start = text if text.isascii() else text.encode(), len(head.encode())
+    count, width, end = library.measure_values(data, start, quoting)
+    if count < 2 or start + width + len(data) - end > _FRAME_CHARACTERS_MAX:
         return None
-    named = _named_columns(plan, first.head)
+    tail = data[end:]
+    frame = InsertFrame(head, (tail if isinstance(tail, str) else tail.decode()).rstrip(" \t\r\n;"), width, flags)
+    template = frame.with_row({})
+    plan = plan_of(session, template, None) if template is not None else None
+    if template is None or not isinstance(plan, InsertPlan) or session.statement.times or plan.locks:
+        return None
+    named = _named_columns(session, plan, template, width)
     utf8 = charset_of(str(session.variables.values["collation_connection"])).name in UTF8_SETS
-    stored = stored_fields(session, plan, named, utf8=utf8) if named is not None else None
+    stored = stored_fields(session, plan, named, utf8=utf8, leftovers=True) if named is not None else None
     if stored is None:
         return None
-    flags = session.scope.flags
-    rows = BulkRows(
-        library, library.Stores(stored.stores, stored.places), stored.constants, session.supply,
-        text if text.isascii() else text.encode(),
-        first.start,
-        (1 if flags & NO_BACKSLASH_ESCAPES else 0) | (2 if flags & ANSI_QUOTES else 0),
-    )  # fmt: skip
-    return (first.normalized, rows) if rows.are_plain() else None
+    stores = library.Stores(stored.stores, stored.places)
+
+    def pieces(constants: tuple[object, ...] | None) -> Iterator[Piece]:
+        at = start
+        while at >= 0:
+            if (reason := session.watch.stop_reason()) is not None:
+                raise reason
+            found = library.read_values(stores, constants, data, at, quoting, PIECE_ROWS)
+            if found is None:
+                raise NotSeparable
+            rows, leftovers, at = found
+            yield list(map(list, rows)) if stored.computed and constants is not None else rows, leftovers
+
+    values = LeftoverValues(session, frame, plan, template.literals, stored.computed)
+    for _, leftovers in pieces(None):
+        for left in dict.fromkeys(leftovers):
+            values.prepare(left)
+    rows = BulkRows(count, pieces, stored.constants, values.fill, template.literals)
+    return BulkInsert((frame.around(row) or template).digest, template, plan, rows)
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,43 +109,54 @@ class Stored:
 
     stores     the conversion of each field
     places     the field index of each stored value; -1 if it comes from `constants`
+    computed   the places of the defaults that are not constants
     """
 
     stores: tuple[PlainStore, ...]
     places: tuple[int, ...]
     constants: tuple[BuildOne, ...]
+    computed: tuple[int, ...]
 
 
-def stored_fields(session: State, plan: InsertPlan, named: Sequence[Column], *, utf8: bool) -> Stored | None:
+def stored_fields(
+    session: State, plan: InsertPlan, named: Sequence[Column], *, utf8: bool, leftovers: bool = False
+) -> Stored | None:
     """Return the mapping for fields of the columns `named`; None if the plan does more or a column has no plain values.
 
-    `utf8` says whether the text is in UTF-8.
+    `utf8` says whether the text is in UTF-8.  With `leftovers`, the caller converts the values that are not plain.
     """
-    values = plan.rows[0].values if len(plan.rows) == 1 else None
-    if values is None or plan.requirements.hashes or len(values.sources) != len(plan.columns):
+    row = plan.rows[0] if len(plan.rows) == 1 else None
+    if row is None or not row.nodes or plan.requirements.hashes or row.values is None and not leftovers:
         return None
     time_zone = str(session.variables.values["time_zone"])
     stores: list[PlainStore] = []
     for column in named:
-        store = plain_store(column, time_zone)
+        store = plain_store(column, time_zone) or (null_store(column) if leftovers and not column.secret else None)
         if store is None:
             return None
         stores.append(store if utf8 else (*store[:3], 0, *store[4:]))
     places: list[int] = []
     constants: list[BuildOne] = []
     at = {column.name: place for place, column in enumerate(named)}
-    for column, source in zip(plan.columns, values.sources, strict=True):
+    computed: list[int] = []
+    for column, source in zip(plan.columns, row.nodes, strict=True):
         place = at.pop(column.name, -1)
-        if place < 0 and not (type(source) is Const or type(source) is SessionValue and source.name in _LASTING):
-            return None
+        constant = source if type(source) is Const or type(source) is SessionValue and source.name in _LASTING else None
+        if place < 0 and constant is None:
+            if not leftovers or row.assigns or plan.requirements.calls:
+                return None
+            computed.append(len(places))
         places.append(place)
-        constants.append(value_of(source) if place < 0 else value_of(Const(source.type, True, None)))
-    return Stored(tuple(stores), tuple(places), tuple(constants)) if not at else None
+        constants.append(value_of(constant if place < 0 and constant is not None else Const(source.type, True, None)))
+    return Stored(tuple(stores), tuple(places), tuple(constants), tuple(computed)) if not at else None
 
 
-def _named_columns(plan: InsertPlan, head: str) -> list[Column] | None:
-    found = _NAMED.search(head)
-    if found is None:
-        return [column for column in plan.table.columns if not column.invisible]
-    columns = [plan.table.column(name.strip().strip("`")) for name in found[1].split(",")]
-    return [column for column in columns if column is not None] if None not in columns else None
+def _named_columns(session: State, plan: InsertPlan, template: Normalized, width: int) -> Sequence[Column] | None:
+    """Return the column of each field, or None if one may be generated: the plan lists the named columns first, but not those."""
+    named = plan.columns[:width]
+    if not any(column.generated for column in plan.table.columns):
+        return named
+    statement = session.instance.plans.texts.parse(template.text, session.scope.flags).statement
+    assert isinstance(statement, ast.Insert)
+    columns = tuple([plan.table.column(name) for name in statement.columns or ()])
+    return named if columns == named and statement.table.name == plan.table.name else None

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import replace
+from functools import partial
 from typing import Any
 
 from fauna.catalog.schema import Column, Index, Table
@@ -25,7 +27,7 @@ from fauna.ir.expressions import (
     has_query,
     is_volatile_call,
 )
-from fauna.ir.operations import CallbackFunction
+from fauna.ir.operations import CallbackFunction, Converted
 from fauna.ir.row_statements import DeleteDuplicates, Insert, ReadIdentical, ReadKey, ReadReturned, UpdateRow
 from fauna.parser import ast
 from fauna.parser.ast.triggers import RowEvent
@@ -58,6 +60,9 @@ from fauna.sql.bind.secret_values import check_written
 from fauna.sql.bind.target_rows import rowid_of
 from fauna.sql.bind.triggers import as_given, meets_triggers, with_assigned
 from fauna.sql.bind.volatile import AssignedValues, any_volatile
+from fauna.sql.convert import StoreLabel, conversion_of
+from fauna.sql.convert.temporal import with_digits
+from fauna.sql.convert.timestamp import store_timestamp
 from fauna.sql.distribute.other_shards import set_keys, set_references, sets_shard_key
 from fauna.sql.distribute.place import keys_in_order, row_move, row_place, spread_keys
 from fauna.sql.distribute.query import distribute
@@ -279,13 +284,15 @@ class InsertBinder:
     def _program(self, values: list[Typed], written: list[Column]) -> RowProgram:
         row = BoundSelect(tuple([OutputColumn("", f"k{i + 1}", value) for i, value in enumerate(values)]))
         checked = self._checked(written, row, 0)
-        if checked is row and all(isinstance(v, Constant) for v in values):
-            return RowProgram(parameters(values), None)  # type: ignore[arg-type]
+        nodes = tuple([_current_time(value) or value for value in values]) if checked is row else ()
+        if checked is row and all(isinstance(node, Constant) for node in nodes):
+            return RowProgram(parameters(nodes), None, nodes=nodes)  # type: ignore[arg-type]
         check_written(self.context, row, self.table, written)
         row = checked
         reads_target = any(rule.table == self.table.physical for rule in access_rules(row))
         assigns = self.context.users.assignments > 0
-        return RowProgram(None, self.context.compiler.statement(row), distribute(self.context, row), reads_target, assigns)
+        evaluate = self.context.compiler.statement(row)
+        return RowProgram(None, evaluate, distribute(self.context, row), reads_target, assigns, nodes)
 
     def _checked(self, written: list[Column], row: BoundSelect, first: int) -> BoundSelect:
         """Add the defaults that name other columns, and the row policy checks of the values from number `first` on."""
@@ -426,6 +433,8 @@ class InsertBinder:
             seen = shared.references(table, sets)
             value = self._assigned(scope, assignment.value, column, inserted, with_new_values(source, seen))
             value = self.target.of_row(value, "a0", seen)
+            if isinstance(value, Slot) and not (column.is_hashed or self.context.again.constants_by_row):
+                value = replace(value, conditional=True)  # it may warn only for a row that has a duplicate
             sets.append((column, value))
             self._check_updated(column, value)
             name = self.target.name_of(column)
@@ -574,6 +583,24 @@ def _not_yet_encrypted(node: object) -> Typed | None:
     if isinstance(node, ColumnRef) and node.source == "excluded" and node.column is not None and node.column.is_encrypted:
         return replace(node, column=replace(node.column, secret=""))
     return None
+
+
+def _current_time(node: Typed) -> SessionValue | None:
+    """Return NOW() for a DATETIME or TIMESTAMP column as a parameter, which spares the row a query; None for any other value."""
+    if not isinstance(node, Op) or node.type.kind not in (Kind.DATETIME, Kind.TIMESTAMP):
+        return None
+    step: Callable[[Any], Any]
+    match node.operation:
+        case CallbackFunction("f_now" | "f_utc_timestamp", (int(digits),)) if not any(arg.nullable for arg in node.args[:-1]):
+            time: Typed | None = node.args[-1]
+            step = partial(with_digits, digits=digits)
+        case Converted(rule) if node.name == "STORE":
+            time, step = _current_time(node.args[0]), conversion_of(rule)
+        case CallbackFunction("ts_utc", (str(zone), *names)):
+            time, step = _current_time(node.args[0]), partial(store_timestamp, tz_name=zone, label=StoreLabel(*map(str, names)))
+        case _:
+            return None
+    return SessionValue(node.type, False, time.name, (*time.convert, step)) if isinstance(time, SessionValue) else None
 
 
 def _is_itself(column: Column, value: Typed) -> bool:

@@ -15,16 +15,17 @@ from fauna.sqltypes import Kind, SqlType, decimal_type
 
 _STRING_LENGTH_MAX: Final = 1 << 30  # the largest max_allowed_packet
 _INT32_MAX: Final = (1 << 31) - 1
+_LEAVES: Final = (str, int, type(None), ast.Name, ast.TableName)  # most of a tree; they contain no literal
 # Their types do not depend on their operands' types; the select list of a subquery is visited on its own.
-_OPAQUE: Final = (ast.Query, ast.InList, ast.InQuery, ast.Like, ast.Between, ast.IsTest, ast.Match)
+_OPAQUE: Final = (*_LEAVES, ast.Query, ast.InList, ast.InQuery, ast.Like, ast.Between, ast.IsTest, ast.Match)
 _COMPARISONS: Final = frozenset({"=", "<=>", "<>", "<", "<=", ">", ">="})
 
 
 def exposed_literals(statement: ast.Statement) -> frozenset[int]:
     """Find the literals of select lists and table value constructors, other than operands of predicates."""
     found: set[int] = set()
-    for node in walk(statement):
-        if isinstance(node, ast.SelectItem):
+    for node in walk(statement, without=(*_LEAVES, ast.Literal)):
+        if isinstance(node, ast.SelectItem) and not isinstance(node.expr, ast.Name):
             found |= _value_literals(node.expr)
         elif isinstance(node, ast.ValuesQuery):
             found |= _value_literals(node.rows)

@@ -13,6 +13,7 @@ from typing import Final
 from fauna.catalog.charsets import charset_of
 from fauna.catalog.schema import Column
 from fauna.sql.convert.operand import SCALE_NOT_FIXED
+from fauna.sql.convert.store_numbers import YEAR_MAX, YEAR_MIN
 from fauna.sql.convert.timestamp import is_utc, plain_utc
 from fauna.sqltypes import BLOBS, BYTES_MAX, INT64_MAX, INTEGERS, TEXTS, Kind, SqlType, integer_range, to_unsigned
 
@@ -32,6 +33,9 @@ _DATE: Final = 9
 _DATETIME: Final = 10
 _TIMESTAMP: Final = 11
 _MEMBER: Final = 12
+_WIDE: Final = 13
+_TIME: Final = 14
+_NULL_ONLY: Final = 15
 _NARROW_DIGITS: Final = 18
 UTF8_SETS: Final = frozenset({"utf8mb4", "utf8mb3"})
 _MEMBERS_MAX: Final = 64
@@ -48,6 +52,11 @@ def plain_store(column: Column, time_zone: str) -> PlainStore | None:
     return kind, scale, int(column.nullable or column.auto_increment), reach, low, high, members
 
 
+def null_store(column: Column) -> PlainStore:
+    """Return the descriptor for a column in which at most NULL is plain."""
+    return _NULL_ONLY, 0, int(column.nullable), 0, 0, 0, None
+
+
 _Found = tuple[int, int, int, int, int, Members]
 
 
@@ -59,6 +68,12 @@ def _store(sql_type: SqlType, time_zone: str) -> _Found | None:
     if kind is Kind.DECIMAL and not sql_type.wide and sql_type.length <= _NARROW_DIGITS:
         high = 10**sql_type.length - 1
         return _DECIMAL, sql_type.scale, 0, 0 if sql_type.unsigned else -high, high, None
+    if kind is Kind.DECIMAL and sql_type.wide:
+        return _WIDE, sql_type.scale, 0, 0 if sql_type.unsigned else -1, sql_type.length, None
+    if kind is Kind.YEAR:
+        return _INTEGER, 0, 0, YEAR_MIN, YEAR_MAX, None
+    if kind is Kind.TIME:
+        return _TIME, sql_type.scale, 0, 0, 0, None
     if kind in (Kind.DOUBLE, Kind.FLOAT) and sql_type.scale >= SCALE_NOT_FIXED and not sql_type.unsigned:
         return _DOUBLE if kind is Kind.DOUBLE else _FLOAT, 0, 0, 0, 0, None
     if kind is Kind.DATE:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import random
-from collections.abc import Callable
 from functools import partial
 from typing import Any, Final
 
@@ -36,33 +35,50 @@ COLUMNS: Final = {
     "r": ("JSON", ("'{\"a\": 1}'", "'x'", "'[]'")),
     "s": ("BIT(9)", ("5", "b'101'")),
     "t": ("TIME", ("'12:30:00'", "'8:00'")),
-    "u": ("YEAR", ("2020", "'2020'", "70")),
+    "u": ("YEAR", ("2020", "'2020'", "70", "1901", "2156", "0")),
+    "v": ("DECIMAL(19,4)", ("1.5", "-0.0001", "999999999999999.9999", "1000000000000000", "1.23456", "'7'", "1e3")),
+    "w": ("DECIMAL(65,30) UNSIGNED", ("1.5", "-1", "99999999", "9" * 35, "9" * 36)),
+    "x": ("UUID", ("'123E4567-e89b-12d3-a456-426614174000'", "'x'")),
+    "y": ("TIME(2) NOT NULL DEFAULT 0", ("'23:59:59.99'", "'01:02:03.456'", "'24:00:00'", "'-01:00:00'", "10203")),
+    "z": ("BLOB", ("0xff00", "X'aB'", "0xf", "x''", "_binary'a'", "0x41 + 1")),
 }  # fmt: skip
+
+FOR_ANY_COLUMN: Final = (
+    "NULL", "DEFAULT", "TRUE", "false", "NOW()", "CURRENT_TIMESTAMP", "NOW(3) + INTERVAL 1 DAY", "CONCAT('1', ',)')", "1 + 2",
+    "(NULL)", "NULLIF(1, 1)", "CAST(NULL AS CHAR)", "1 / 0", "ROUND(1.25, 1)", "ROUND(1.25, 0)", "'1' '2'", "+1", "- 1",
+    "1.25e0", "-0.0e0", "7e0", "012", "1234567", "'1970-01-01'", "'2024-05-06'",
+)  # fmt: skip
+UNUSUAL: Final = (
+    "q", "id + 1", "DEFAULT(q)", "(SELECT 1)", "@unset", "1 /* , */", "9223372036854775807 + 2", "nothing(1)", "", "1, 2", "?",
+    "IF(1, 2, 'x' + 0)", "99999999999.999 * 99999999999.999", "x'4'", "0x", "1)", "'",
+)  # fmt: skip
+FRAMES: Final = (
+    "INSERT INTO t {}", "/* note */ INSERT IGNORE INTO t {};", "REPLACE INTO t {}",
+    "INSERT INTO t {} ON DUPLICATE KEY UPDATE q = q + 7, a = VALUES(a)", "INSERT IGNORE INTO t {} ON DUPLICATE KEY UPDATE a = 300",
+)  # fmt: skip
 
 
 @pytest.fixture
 def plain(monkeypatch: pytest.MonkeyPatch) -> list[int]:
     """Record the number of rows that C parsed for each statement."""
     found: list[int] = []
-    are_plain: Callable[[BulkRows], bool] = BulkRows.are_plain
+    stored = BulkRows.stored
 
-    def noted(listed: BulkRows) -> bool:
-        if are_plain(listed):
-            found.append(len(listed))
-            return True
-        return False
+    def noted(listed: BulkRows, run: Any) -> Any:
+        found.append(len(listed))
+        return stored(listed, run)
 
-    monkeypatch.setattr(BulkRows, "are_plain", noted)
+    monkeypatch.setattr(BulkRows, "stored", noted)
     return found
 
 
 def outcome(session: Session, table: str, text: str) -> Any:
     try:
-        session.execute(text.replace("INTO t", f"INTO {table}"), inline=False)
+        result = session.execute(text.replace("INTO t", f"INTO {table}"), inline=False)
     except SqlError as problem:
-        return problem.errno, problem.message.replace(f"`{table}", "`t")
+        return problem.errno, problem.message.replace("`u", "`t")
     said = session.diagnostics.context.warnings
-    return [str(warning).replace(f"`{table}", "`t") for warning in said]
+    return result.affected_rows, result.insert_id, result.info, [str(warning).replace("`u", "`t") for warning in said]
 
 
 def statement(chosen: random.Random) -> str:
@@ -90,7 +106,9 @@ def test_same_as_in_python(session: Session, plain: list[int], mode: str) -> Non
         session.execute(f"CREATE TABLE {table} (id INT AUTO_INCREMENT PRIMARY KEY, {columns})", inline=False)
     texts = [statement(chosen) for _ in range(20)]
     for name, (_, values) in COLUMNS.items():
-        texts += [f"INSERT INTO t ({name}) VALUES {', '.join([f'({value})'] * 3)}".ljust(1200) for value in values]
+        texts += [
+            f"INSERT INTO t ({name}) VALUES {', '.join([f'({value})'] * 3)}".ljust(1200) for value in values + FOR_ANY_COLUMN[-7:]
+        ]
     for text in texts:
         in_c = outcome(session, "t", text)
         native.turn(False)
@@ -103,6 +121,87 @@ def test_same_as_in_python(session: Session, plain: list[int], mode: str) -> Non
         assert rows(session, query.format("t")) == rows(session, query.format("u")), text
     assert len(plain) > 60
     is_as_the_chain_says(session)
+
+
+def unordered(found: Any) -> Any:
+    """Sort the warnings: their order among the expressions of one row depends on whether the text was normalized."""
+    return [sorted(part) if isinstance(part, list) else part for part in found]
+
+
+def varied_statement(dice: random.Random) -> str:
+    names = dice.sample(sorted(COLUMNS), dice.randint(1, 4))
+    odd, repeated = dice.choice((0, 0.02, 0.3)), dice.choice((0, 0.03, 0.5))
+    lines = []
+    for _ in range(dice.randint(2, 90)):
+        values = [dice.choice(COLUMNS[n][1] + FOR_ANY_COLUMN) if dice.random() < odd else COLUMNS[n][1][0] for n in names]
+        lines.append([str(dice.randint(1, 90)) if dice.random() < repeated else "NULL", *values])
+    if dice.random() < 0.2:
+        dice.choice(lines)[-1] = dice.choice(UNUSUAL)
+    listed = ", ".join(f"({','.join(line)})" for line in lines)
+    return dice.choice(FRAMES).format(f"(id, {', '.join(names)}) VALUES {listed}").ljust(1200)
+
+
+@pytest.mark.skipif(native.compiled() is None, reason="the C of fauna.native is not compiled")
+@pytest.mark.parametrize("rounds", [40, pytest.param(600, marks=pytest.mark.long)])
+@pytest.mark.parametrize("mode", ["", "STRICT_TRANS_TABLES,ERROR_FOR_DIVISION_BY_ZERO"])
+def test_varied_rows_and_duplicates(session: Session, plain: list[int], mode: str, rounds: int) -> None:
+    dice, run = random.Random(mode), partial(session.execute, inline=False)
+    columns = ", ".join(f"{name} {declared}" for name, (declared, _) in COLUMNS.items())
+    run(f"SET sql_mode = '{mode}', timestamp = 1700000000.25, max_error_count = 1000")
+    for table in ("t", "u"):
+        run(f"CREATE TABLE {table} (id INT AUTO_INCREMENT PRIMARY KEY, {columns}, at DATETIME DEFAULT NOW())")
+    for _ in range(rounds):
+        text = varied_statement(dice)
+        run(dice.choice(("BEGIN", "COMMIT")))
+        in_c = unordered(outcome(session, "t", text))
+        native.turn(False)
+        try:
+            assert in_c == unordered(outcome(session, "u", text)), text
+        finally:
+            native.turn(True)
+        assert rows(session, "SELECT * FROM t") == rows(session, "SELECT * FROM u"), text
+        for table in ("t", "u"):
+            run(f"DELETE FROM {table} WHERE id > 60")
+    run("COMMIT")
+    assert len(plain) > rounds // 2
+    is_as_the_chain_says(session)
+
+
+def test_a_plan_is_not_reused_for_another_pinned_literal(session: Session) -> None:
+    session.execute("CREATE TABLE t (a VARCHAR(9))", inline=False)
+    session.execute("INSERT INTO t VALUES (ROUND(1.25, 0)), ('x'), (ROUND(1.25, 1))", inline=False)
+    session.execute("INSERT INTO t VALUES (ROUND(1.25, 1))", inline=False)
+    assert rows(session, "SELECT a FROM t") == [("1",), ("x",), ("1.3",), ("1.3",)]
+
+
+@pytest.mark.parametrize("length", [0, 1200])
+def test_messages_of_an_upsert(session: Session, length: int) -> None:
+    session.execute("CREATE TABLE t (id INT PRIMARY KEY, a TINYINT)", inline=False)
+
+    def upsert(values: str, value: str) -> Any:
+        return outcome(session, "t", f"INSERT IGNORE INTO t VALUES {values} ON DUPLICATE KEY UPDATE a = {value}".ljust(length))
+
+    assert upsert("(1, 1), (2, 2)", "300")[-1] == []
+    assert "at row 4" in upsert("(3, 3), (4, 4), (1, 1), (5, 500)", "7")[-1][0]
+    assert "`a` + 9223372036854775807" in upsert("(1, 1), (2, 2)", "a + 9223372036854775807")[-1]
+
+
+def test_each_row_has_its_own_uuid(session: Session) -> None:
+    session.execute(
+        "CREATE TABLE t (a CHAR(36) NOT NULL, b INT NOT NULL, c DATETIME(6) NOT NULL, d UUID DEFAULT UUID())", inline=False
+    )
+    session.execute("INSERT INTO t VALUES " + ",".join(["(UUID(), 1, NOW(6), DEFAULT)"] * 100), inline=False)
+    session.execute("INSERT INTO t (a, b, c) VALUES " + ",".join(["('', 0, '2024-01-01 00:00:00')"] * 100), inline=False)
+    assert rows(session, "SELECT COUNT(DISTINCT a), SUM(b), COUNT(DISTINCT c), COUNT(DISTINCT d) FROM t") == [(101, 100, 2, 200)]
+
+
+@pytest.mark.parametrize("generated", ["", ", g INT AS (a + b)"])
+@pytest.mark.parametrize("columns", ["", "(a, b)"])
+def test_a_view_with_exchanged_columns(session: Session, columns: str, generated: str) -> None:
+    session.execute(f"CREATE TABLE t (a INT, b INT{generated})", inline=False)
+    session.execute("CREATE VIEW v AS SELECT b AS a, a AS b FROM t", inline=False)
+    session.execute(f"INSERT INTO v {columns} VALUES " + ",".join(["(1, 2)"] * 200), inline=False)
+    assert rows(session, "SELECT DISTINCT a, b FROM t") == [(2, 1)]
 
 
 def is_as_the_chain_says(session: Session) -> None:
