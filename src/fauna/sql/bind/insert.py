@@ -462,6 +462,7 @@ class InsertBinder:
         self._triggered = self._triggered or calls_have_effects(self.context)
         by_row = by_row or self.target.written.is_checked or self._triggered or self._reads_shards(sets)
         by_row = by_row or self.context.remote or bool(self.context.deferred_checks) or assigns_twice(sets)
+        by_row = by_row or self.context.again.constants_by_row  # such a constant would warn twice
         # The engine tries its newest index first; MariaDB tries the keys in the order of the definition.
         by_row = by_row or sum(index.unique and bool(index.physical) for index in table.indexes) > 1
         # Error 1062 of the engine's upsert would name the value of the new row, not the one that is set.
