@@ -242,6 +242,8 @@ def test_function(twins: Twins, name: str, rounds: int) -> None:
     for _ in range(rounds):
         makers = dice.choice(ARGUMENTS[name])
         values = [made(ODD if callable(each) and dice.random() < 0.03 else each, dice) for each in makers]
+        if name in ("dn_div", "dn_rt"):  # they take only integers: Python would repeat a string by a power of ten
+            values = [7 if isinstance(each, bytes) else each for each in values]
         twins.compare(f"SELECT {name}({', '.join('?' * len(values))})", values)
     assert 0 < twins.declined[name] < rounds * 0.9
 
