@@ -462,7 +462,8 @@ class InsertBinder:
         self._triggered = self._triggered or calls_have_effects(self.context)
         by_row = by_row or self.target.written.is_checked or self._triggered or self._reads_shards(sets)
         by_row = by_row or self.context.remote or bool(self.context.deferred_checks) or assigns_twice(sets)
-        by_row = by_row or self.context.again.constants_by_row  # such a constant would warn twice
+        # A constant that does not fit its column is converted for each row (see `assigned`), and would warn twice.
+        by_row = by_row or self.context.again.constants_by_row or any(_converts_constant(value) for _, value in sets)
         # The engine tries its newest index first; MariaDB tries the keys in the order of the definition.
         by_row = by_row or sum(index.unique and bool(index.physical) for index in table.indexes) > 1
         # Error 1062 of the engine's upsert would name the value of the new row, not the one that is set.
@@ -602,6 +603,10 @@ def _current_time(node: Typed) -> SessionValue | None:
         case _:
             return None
     return SessionValue(node.type, False, time.name, (*time.convert, step)) if isinstance(time, SessionValue) else None
+
+
+def _converts_constant(value: Typed) -> bool:
+    return any(isinstance(part, Op) and part.name == "STORE" and isinstance(part.args[0], Const) for part in everything(value))
 
 
 def _is_itself(column: Column, value: Typed) -> bool:

@@ -128,12 +128,14 @@ def unordered(found: Any) -> Any:
     return [sorted(part) if isinstance(part, list) else part for part in found]
 
 
-def varied_statement(dice: random.Random) -> str:
+def varied_statement(dice: random.Random, *, strict: bool) -> str:
+    """Return an INSERT.  If `strict`, a row has at most one value that may fail, for the reason that `unordered` gives."""
     names = dice.sample(sorted(COLUMNS), dice.randint(1, 4))
     odd, repeated = dice.choice((0, 0.02, 0.3)), dice.choice((0, 0.03, 0.5))
     lines = []
     for _ in range(dice.randint(2, 90)):
-        values = [dice.choice(COLUMNS[n][1] + FOR_ANY_COLUMN) if dice.random() < odd else COLUMNS[n][1][0] for n in names]
+        chosen = [name for name in dice.sample(names, 1 if strict else len(names)) if dice.random() < odd]
+        values = [dice.choice(COLUMNS[n][1] + FOR_ANY_COLUMN) if n in chosen else COLUMNS[n][1][0] for n in names]
         lines.append([str(dice.randint(1, 90)) if dice.random() < repeated else "NULL", *values])
     if dice.random() < 0.2:
         dice.choice(lines)[-1] = dice.choice(UNUSUAL)
@@ -151,7 +153,7 @@ def test_varied_rows_and_duplicates(session: Session, plain: list[int], mode: st
     for table in ("t", "u"):
         run(f"CREATE TABLE {table} (id INT AUTO_INCREMENT PRIMARY KEY, {columns}, at DATETIME DEFAULT NOW())")
     for _ in range(rounds):
-        text = varied_statement(dice)
+        text = varied_statement(dice, strict=bool(mode))
         run(dice.choice(("BEGIN", "COMMIT")))
         in_c = unordered(outcome(session, "t", text))
         native.turn(False)
