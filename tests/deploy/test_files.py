@@ -31,6 +31,7 @@ UNITS = sorted((DEPLOY / "systemd").glob("*.service"))
 EVERYTHING = (
     "shards=3,antiAffinity=preferred,networkPolicy=false,masterKey.secret=m,initSql.configMap=i,certificates.secret=c,"
     "image.pullSecrets={p},query.tlsSecret=t,query.settings.max_allowed_packet=134217728,query.nodeSelector.disk=ssd,"
+    "query.settings.event_scheduler=true,query.settings.slow_query_log=false,"
     "data.storageClass=fast,data.tolerations[0].operator=Exists,coordinator.address=zookeeper://zk:2181/shop"
 )
 
@@ -57,6 +58,12 @@ def must_be_accepted(arguments: list[str]) -> None:
 
 def rendered(*options: str, release: str = "shop") -> list[dict[str, Any]]:
     return [each for each in yaml.safe_load_all(run("helm", "template", release, CHART, *options)) if each]
+
+
+@pytest.mark.parametrize("values", ["query.tlsNames={db},query.tlsSecret=t", "query.settings.port=3307"])
+def test_the_chart_refuses_values_that_cannot_take_effect(values: str) -> None:
+    with pytest.raises(AssertionError, match=values.partition("=")[0]):
+        rendered("--set", values)
 
 
 def test_the_chart_has_the_version_of_the_package() -> None:

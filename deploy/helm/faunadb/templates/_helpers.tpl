@@ -39,9 +39,9 @@ faunadb/shard: {{ .shard | quote }}
 {{ .Values.certificates.secret | default (printf "%s-certificates" (include "faunadb.name" .)) }}
 {{- end }}
 
-{{/* A value as text. Helm reads numbers as floats, and would write a large one with an exponent. */}}
+{{/* A value as text. Helm reads numbers as floats, and would write a large one with an exponent. It reads ON as true. */}}
 {{- define "faunadb.text" -}}
-{{- if kindIs "string" . }}{{ . }}{{ else }}{{ toJson . }}{{ end -}}
+{{- if kindIs "string" . }}{{ . }}{{ else if kindIs "bool" . }}{{ ternary "ON" "OFF" . }}{{ else }}{{ toJson . }}{{ end -}}
 {{- end }}
 
 {{/* The start of a part's StatefulSet, up to its containers. The part also has name, replicas and values. */}}

@@ -3,6 +3,9 @@
 {{- $part = merge $part (dict "replicas" .Values.query.replicas "image" .Values.image.server) }}
 {{- $service := printf "%s.%s" $name .Release.Namespace }}
 {{- $names := list $name $service (printf "%s.svc" $service) (printf "%s.svc.%s" $service .Values.clusterDomain) }}
+{{- if and .Values.query.tlsSecret .Values.query.tlsNames }}
+{{- fail "query.tlsNames applies only to self-signed certificates: remove it or query.tlsSecret" }}
+{{- end }}
 {{ include "faunadb.statefulSet" $part }}
       containers:
         - {{ include "faunadb.container" $part | indent 10 | trim }}
@@ -24,6 +27,9 @@
             - {{ concat $names .Values.query.tlsNames | join "," | printf "--tls-names=%s" | quote }}
             {{- end }}
             {{- range $setting, $value := .Values.query.settings }}
+            {{- if has (replace "-" "_" $setting) (list "host" "port" "http" "http_port") }}
+            {{- fail (printf "query.settings.%s cannot be set, because the Service and the probes depend on it" $setting) }}
+            {{- end }}
             - {{ printf "--%s=%s" (replace "_" "-" $setting) (include "faunadb.text" $value) | quote }}
             {{- end }}
           env: {{- include "faunadb.podName" . | nindent 12 }}
