@@ -2,7 +2,8 @@
 
 A mark is set before root's account exists and removed after the last script. If a script fails or the process is told to stop,
 the databases and accounts that the scripts made are dropped, and the next start runs them all again. After a crash the mark is
-found together with databases; the start is then refused, because somebody may have used them since.
+found together with databases; the start is then refused, because somebody may have used them since. For the same
+reason, a query node drops nothing if another one serves clients or has taken over the scripts.
 """
 
 from __future__ import annotations
@@ -46,6 +47,12 @@ class Mark(Protocol):
     def is_set(self) -> bool: ...
     def clear(self) -> None: ...
 
+    def confirm(self) -> None:
+        """Raise a FaunaError unless this process still has the sole right to run the scripts."""
+
+    def serving_nodes(self) -> list[str]:
+        """Return the other processes through which clients can write."""
+
 
 class FileMark:
     """The mark of a standalone server: a file in its data directory."""
@@ -62,6 +69,12 @@ class FileMark:
     def clear(self) -> None:
         self._file.unlink()
         sync_directory(self._file.parent)
+
+    def confirm(self) -> None:
+        """Do nothing, because the data directory is locked for the life of the process."""
+
+    def serving_nodes(self) -> list[str]:
+        return []
 
 
 def scripts_in(directory: str) -> list[Path]:
@@ -86,7 +99,7 @@ class InitialSql:
         self._mark = mark
         self._stopped = threading.Event()
         self._running: Session | None = None
-        if scripts and not instance.accounts.names and not self._databases():
+        if scripts and not instance.accounts.names and not set(instance.storage.catalog.databases) - SYSTEM_SCHEMAS:
             mark.set()
 
     def run(self, open_session: Callable[[ClientInfo], Session], connection_id: int) -> None:
@@ -96,12 +109,16 @@ class InitialSql:
         """
         if not (self._scripts and self._mark.is_set()):
             return
-        if self._databases():
+        client = ClientInfo(connection_id, "root", "localhost", None, multi_statements=True)
+        self._instance.accounts.change(lambda acl: acl)  # loads what another query node has changed while this one waited
+        with closing(open_session(client)) as session:
+            databases = _databases(session)
+        if databases:
             raise StartError(
-                f"the initial SQL has not completed, but there are databases: {', '.join(self._databases()[:5])}",
+                f"the initial SQL has not completed, but there are databases: {', '.join(databases[:5])}",
                 "start without init_sql, then keep them or drop them; with no database left, init_sql runs again",
             )
-        client, acl = ClientInfo(connection_id, "root", "localhost", None, multi_statements=True), self._instance.accounts.acl
+        acl = self._instance.accounts.acl
         background.STOP_HOOKS.append(self._stop)
         try:
             for script in self._scripts:
@@ -111,12 +128,21 @@ class InitialSql:
                     self._run_script(session, script)
             self._exit_if_stopped()  # an interrupted statement can end without an error, as SLEEP and a handler do
             self._mark.clear()
-        except BaseException:
+        except BaseException as problem:
             self._running = None
+            self._mark.confirm()
+            if serving := self._mark.serving_nodes():
+                log.error("%s", "the initial SQL was stopped" if self._stopped.is_set() else problem)
+                raise StartError(
+                    f"the incomplete initial SQL was not undone, because query node {serving[0]} serves clients",
+                    "drop the databases and accounts that the scripts have made",
+                ) from None
             self._instance.accounts.change(lambda _: acl)
             with closing(open_session(client)) as session:
-                for statement in ("SET foreign_key_checks = 0", *(f"DROP DATABASE {quote_name(n)}" for n in self._databases())):
-                    _execute(session, statement)
+                _execute(session, "SET foreign_key_checks = 0")
+                for name in _databases(session):
+                    self._mark.confirm()
+                    _execute(session, f"DROP DATABASE {quote_name(name)}")
             if not self._stopped.is_set():
                 raise
         finally:
@@ -149,9 +175,6 @@ class InitialSql:
         if self._stopped.is_set():
             raise SystemExit(0)
 
-    def _databases(self) -> list[str]:
-        return sorted(set(self._instance.storage.catalog.databases) - SYSTEM_SCHEMAS)
-
     def _run_script(self, session: Session, script: Path) -> None:
         from fauna.client.statements import Splitter  # loaded on demand, to keep a server small
 
@@ -160,16 +183,26 @@ class InitialSql:
             for piece in _pieces(script, splitter):
                 where = f"'{script}', line {piece.line}"
                 self._exit_if_stopped()
+                self._mark.confirm()
                 _execute(session, (charset_named(splitter.charset) or UTF8MB4).decode(piece.sql))
                 if len(piece.sql) < _SET_BYTES_MAX and _CHANGES_PARSING.search(piece.sql):
                     charset, mode = _execute(session, "SELECT @@character_set_client, @@sql_mode")
                     splitter.charset, splitter.backslash_escapes = str(charset), "NO_BACKSLASH_ESCAPES" not in str(mode)
+            if int(_execute(session, "SELECT @@in_transaction LIMIT 1")[0]):
+                log.warning("init_sql: '%s' ends without COMMIT, so its open transaction is rolled back", script)
         except (FaunaError, OSError) as problem:
             said = f"ERROR {problem.errno}: {problem.message}" if isinstance(problem, SqlError) else str(problem)
             raise StartError(
                 f"the initial SQL failed in {where}: {' '.join(said.split())}",
                 "correct it; the next start runs all scripts again",
             ) from None
+
+
+def _databases(session: Session) -> list[str]:
+    """Return the users' databases. A statement reads them, because a query node's cached catalog can be stale."""
+    result = session.execute("SHOW DATABASES", inline=False)
+    assert not isinstance(result, LocalInfile)
+    return sorted({str(row[0]) for row in result.rows} - SYSTEM_SCHEMAS)
 
 
 def _pieces(script: Path, splitter: Splitter) -> Iterator[Piece]:

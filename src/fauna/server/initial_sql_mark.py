@@ -1,4 +1,7 @@
-"""The mark of a cluster's initial SQL: a value in the coordinator, and a lease that lets one query node at a time use it."""
+"""The mark of a cluster's initial SQL: a value in the coordinator, and a lease that lets one query node at a time use it.
+
+Each holder of the lease rewrites the value, so its version tells a node whose lease has expired whether another has taken over.
+"""
 
 from __future__ import annotations
 
@@ -7,7 +10,8 @@ import threading
 import time
 from typing import Final
 
-from fauna.coordinator.protocol import Coordinator, Lease
+from fauna.cluster.topology import query_lease
+from fauna.coordinator.protocol import Coordinator, CoordinatorUnreachable, Lease, OutcomeUnknown, Versioned
 from fauna.errors import FaunaError, StartError
 
 log = logging.getLogger("fauna")
@@ -16,6 +20,7 @@ _PENDING: Final = b"pending"
 _DONE: Final = b"done"
 _LEASE_S: Final = 15.0
 _LOOK_S: Final = 0.25
+_OUTAGE_S_MAX: Final = 60.0
 
 
 class ClusterMark:
@@ -25,6 +30,7 @@ class ClusterMark:
         self._coordinator = coordinator
         self._node = node
         self._lease: Lease | None = None
+        self._claim: Versioned | None = None
         self._released = threading.Event()
 
     def set(self) -> None:
@@ -37,17 +43,39 @@ class ClusterMark:
         while self._is_pending() and self._lease is None:
             self._lease = self._coordinator.acquire_lease(NAME, self._node, _LEASE_S)
             if self._lease is not None:
-                threading.Thread(target=self._renew, args=(self._lease,), name="initial SQL lease", daemon=True).start()
+                threading.Thread(target=self._renew, name="initial SQL lease", daemon=True).start()
                 continue
             if not told:
                 log.info("waiting for another query node, which is running the initial SQL")
             told = True
             time.sleep(_LOOK_S)
-        return self._is_pending()
+        stored = self._coordinator.read(NAME)
+        if stored is None or stored.value != _PENDING:
+            return False
+        self._claim = self._coordinator.compare_and_set(NAME, stored, _PENDING)
+        self.confirm()
+        return True
+
+    def confirm(self) -> None:
+        """Renew the lease, waiting for the coordinator if necessary. Raise StartError if another node has taken over."""
+        deadline_s = time.monotonic() + _OUTAGE_S_MAX
+        while True:
+            try:
+                if not self._holds_claim():
+                    raise _taken_over()
+                return
+            except (CoordinatorUnreachable, OutcomeUnknown):
+                if time.monotonic() > deadline_s:
+                    raise
+                time.sleep(_LOOK_S)
+
+    def serving_nodes(self) -> list[str]:
+        return [lease.holder for lease in self._coordinator.leases(query_lease("")) if lease.holder != self._node]
 
     def clear(self) -> None:
-        if self._coordinator.compare_and_set(NAME, self._coordinator.read(NAME), _DONE) is None:
-            raise StartError("another query node has run the initial SQL at the same time", "check the coordinator's health")
+        self.confirm()
+        if self._coordinator.compare_and_set(NAME, self._claim, _DONE) is None:
+            raise _taken_over()
 
     def close(self) -> None:
         """Let the next query node proceed."""
@@ -59,9 +87,18 @@ class ClusterMark:
         stored = self._coordinator.read(NAME)
         return stored is not None and stored.value == _PENDING
 
-    def _renew(self, lease: Lease) -> None:
-        while not self._released.wait(_LEASE_S / 5):
+    def _holds_claim(self) -> bool:
+        if self._lease is not None and not self._coordinator.renew_lease(self._lease, _LEASE_S):
+            self._lease = self._coordinator.acquire_lease(NAME, self._node, _LEASE_S)
+        return self._lease is not None and self._claim is not None and self._coordinator.read(NAME) == self._claim
+
+    def _renew(self) -> None:
+        while not self._released.wait(_LEASE_S / 5) and (lease := self._lease) is not None:
             try:
                 self._coordinator.renew_lease(lease, _LEASE_S)
             except FaunaError as problem:
                 log.warning("cannot renew the lease of the initial SQL: %s", problem)
+
+
+def _taken_over() -> StartError:
+    return StartError("another query node has taken over the initial SQL", "start this node again")
