@@ -38,15 +38,16 @@ class _State(Enum):
 class RowTicket(OneShot):
     """A place in a key's queue. It is done when the key is granted (`check` passes) or the wait fails (1205, 1317)."""
 
-    __slots__ = ("_locks", "_state", "deadline_s", "key", "owner", "shared", "since_s")
+    __slots__ = ("_locks", "_state", "deadline_s", "key", "owner", "shared", "since_s", "takes")
 
-    def __init__(self, locks: RowLocks, owner: Owner, key: Key, *, shared: bool, deadline_s: float) -> None:
+    def __init__(self, locks: RowLocks, owner: Owner, key: Key, *, shared: bool, deadline_s: float, takes: bool) -> None:
         super().__init__()
         self._locks = locks
         self._state = _State.WAITING
         self.owner = owner
         self.key = key
         self.shared = shared
+        self.takes = takes
         self.since_s = time.monotonic()
         self.deadline_s = deadline_s
 
@@ -259,9 +260,11 @@ class RowLocks:
                         return next(iter(self._owned[other].tables[table]))
         return None
 
-    def wait_for(self, owner: Owner, key: Key, timeout_s: float, *, shared: bool = False) -> RowTicket:
-        """Queue for a key that others hold. The ticket may already be done on return. A deadlock is error 1213."""
-        ticket = RowTicket(self, owner, key, shared=shared, deadline_s=self._clock.monotonic_s() + timeout_s)
+    def wait_for(self, owner: Owner, key: Key, timeout_s: float, *, shared: bool = False, takes: bool = True) -> RowTicket:
+        """Queue for a key that others hold. The ticket may already be done on return. A deadlock is error 1213.
+
+        Unless it `takes` the key, the ticket is done when the key is free."""
+        ticket = RowTicket(self, owner, key, shared=shared, deadline_s=self._clock.monotonic_s() + timeout_s, takes=takes)
         with self._mutex:
             lock = self._locks.get(key)
             if lock is None or lock.admits(owner, shared=shared):
@@ -346,6 +349,8 @@ class RowLocks:
     def _grant(self, ticket: RowTicket) -> None:
         ticket._state = _State.GRANTED
         self._graph.stop(ticket.owner, ticket)
+        if not ticket.takes:
+            return
         lock = self._locks.get(ticket.key)
         if lock is None:
             self._locks[ticket.key] = _Lock(frozenset((ticket.owner,)), exclusive=not ticket.shared)

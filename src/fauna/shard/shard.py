@@ -353,7 +353,7 @@ class Statements(Protocol):
         ...
 
     def release_rows(self) -> None:
-        """Release the row locks of a transaction that has neither written nor read under them."""
+        """Release the row locks of a transaction that has neither written nor read under them; its later waits take none."""
         ...
 
     def await_rows(self, script: Sequence[tuple[str, Params]], tables: Collection[str]) -> None:

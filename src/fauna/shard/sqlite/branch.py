@@ -62,12 +62,13 @@ class SqliteBranch:
     reads_lock          it is pausable at SERIALIZABLE: it reads under the write lock, which it then keeps
     placed              the row ownership version that routed its rows, or an older one
     may_wait_for_rows   the rows found under the write lock are in its read set
+    takes_awaited       it gets the lock of a row that it has waited for. Two DDL statements would pass that lock back and forth
     """
 
     __slots__ = (
         "_is_prepared", "_shard", "_statements", "is_open", "lock_wait_timeout_s", "may_wait_for_rows", "pausable",
         "_made", "placed", "published", "reads_latest", "reads_lock", "results", "rows", "siblings", "snapshot", "terms",
-        "waiting", "work",
+        "waiting", "work", "takes_awaited",
     )  # fmt: skip
 
     spans_shards = False
@@ -90,6 +91,7 @@ class SqliteBranch:
         self._is_prepared = False
         self._made: Statements | None = None
         self.may_wait_for_rows = True
+        self.takes_awaited = True
         self.placed = shard.homes.version if shard.homes is not None else 0
         self.published: Callable[[], None] | None = None
         self.results = OpenResults(shard.settings, terms.watch)
@@ -311,7 +313,7 @@ class SqliteBranch:
         # Release the lock first, so that others do not queue behind a transaction that is itself waiting.
         self._shard.queue.release()
         try:
-            ticket = rows.locks.wait_for(rows.owner, key, self.lock_wait_timeout_s, shared=shared)
+            ticket = rows.locks.wait_for(rows.owner, key, self.lock_wait_timeout_s, shared=shared, takes=self.takes_awaited)
         except SqlError:
             self.rollback()
             raise

@@ -484,6 +484,7 @@ class SqliteStatements:
     def release_rows(self) -> None:
         rows = self.branch.rows
         rows.locks.release_all(rows.owner)
+        self.branch.takes_awaited = False
 
     def await_rows(self, script: Sequence[tuple[str, Params]], tables: Collection[str]) -> None:
         branch = self.branch
