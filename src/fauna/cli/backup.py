@@ -30,13 +30,13 @@ from typing import Any, Final
 from fauna.backup.errors import BackupError, Damaged
 from fauna.backup.manifest import shown_utc
 from fauna.backup.progress import Step, Watcher
-from fauna.backup.runner import DONE, RUNNING, secret_of
-from fauna.cli.backup_options import PASSPHRASE, add_secret, given_secret, progress_watcher
+from fauna.backup.runner import DONE, RUNNING
+from fauna.cli.backup_options import add_secret, given_secret, named_secret, progress_watcher
 from fauna.cli.sql import add_connection, connector
 from fauna.errors import FaunaError, SqlError
 from fauna.link.interface import Link
 from fauna.progress import Progress, shown_bytes
-from fauna.settings import Settings, password_from, with_key
+from fauna.settings import Settings, with_key
 
 _POLL_S: Final = 0.1
 _NOT_SUPPORTED: Final = 1235  # returned by a cluster's query node, which stores no data
@@ -95,7 +95,7 @@ def _of_directory(args: argparse.Namespace, target: Path) -> int:
 
     if not (args.data / "shard-0.db").exists():
         raise BackupError(f"'{args.data}' is not a data directory: it has no shard-0.db")
-    secret = secret_of(args.passphrase_file or "", args.key_file or "", password_from(PASSPHRASE))
+    secret = named_secret(args)
     progress = Progress("backup", quiet=args.json)
     instance = Instance.open(args.data, with_key(args.data, vars(args)))
     try:

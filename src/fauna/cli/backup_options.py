@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+import os
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Final
@@ -27,9 +28,15 @@ def add_secret(parser: argparse.ArgumentParser) -> None:
     add_key(parser)
 
 
+def named_secret(args: argparse.Namespace) -> Secret | None:
+    """Return the backup's secret from the flags or the environment."""
+    key_file = os.environ.get("FAUNADB_BACKUP_KEY_FILE", "")
+    return secret_of(args.passphrase_file or "", args.key_file or "", password_from(PASSPHRASE), key_file)
+
+
 def given_secret(args: argparse.Namespace) -> Secret | None:
     """Return the backup's secret, which defaults to the key of the data directory."""
-    found = secret_of(args.passphrase_file or "", args.key_file or "", password_from(PASSPHRASE))
+    found = named_secret(args)
     key = with_key(Path(), vars(args)).key
     return found or (Secret(key.read()) if key else None)
 

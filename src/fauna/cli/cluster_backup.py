@@ -5,11 +5,13 @@ from __future__ import annotations
 import argparse
 import contextlib
 import json
+import sys
 import time
 from dataclasses import asdict, replace
 from pathlib import Path
 
 from fauna.backup.cluster.manifest import CHANGES, GroupBackup, Taken
+from fauna.backup.errors import BackupError, Damaged
 from fauna.backup.manifest import shown_utc
 from fauna.cli.backup_options import given_secret, progress_watcher
 from fauna.cluster.peer_client import Peers
@@ -66,6 +68,12 @@ def verify(args: argparse.Namespace, source: Path) -> int:
     progress = Progress("backup", quiet=args.json)
     try:
         found = problems(source, given_secret(args), args.scratch if args.restore else None, progress_watcher(progress))
+    except Damaged as problem:
+        found = [str(problem)]
+    except BackupError as problem:
+        progress.end()
+        print(f"faunadb: {problem}", file=sys.stderr)
+        return 2
     finally:
         progress.end()
     if args.json:

@@ -16,6 +16,7 @@ from __future__ import annotations
 
 import argparse
 import contextlib
+import sys
 import tempfile
 from dataclasses import replace
 from pathlib import Path
@@ -25,6 +26,11 @@ from fauna.directories.occupied import must_be_free, must_be_writable
 from fauna.errors import StartError
 from fauna.operating_system import require_linux
 from fauna.settings import BY_NAME, KEYS, SETTINGS, Setting, Settings, load
+
+_OF_LOCAL_DATA = {
+    "archive_target": "schedule `faunadb backup --cluster` instead",
+    "checkpoint_target": "remove the setting, because a cluster has no hash chain",
+}
 
 
 def configure(parser: argparse.ArgumentParser) -> None:
@@ -101,6 +107,11 @@ def _query_node(args: argparse.Namespace, settings: Settings) -> int:
         )
     if args.promote:
         raise StartError("--promote cannot be used with a query node, which stores no data", "omit --promote")
+    for name, instead in _OF_LOCAL_DATA.items():
+        if getattr(settings, name):
+            raise StartError(f"{name} cannot be used with a query node, which stores no data", instead)
+    if settings.shards != BY_NAME["shards"].default:
+        print("faunadb serve: a query node ignores --shards; give it to the data nodes", file=sys.stderr)
     from fauna.cluster.certificates import node_in
     from fauna.cluster.tls import client_context
     from fauna.coordinator.addresses import reach_coordinator

@@ -1,0 +1,30 @@
+"""Backup settings either take effect or are refused."""
+
+import json
+import os
+import subprocess
+
+import pytest
+
+import fauna
+from fauna.cli import main
+from tests.harness import faunadb
+
+
+def test_the_key_file_of_the_environment_encrypts_a_backup(tmp_path, monkeypatch):
+    fauna.connect(path=tmp_path / "data").close()
+    (tmp_path / "key").write_bytes(os.urandom(32))
+    monkeypatch.setenv("FAUNADB_BACKUP_KEY_FILE", str(tmp_path / "key"))
+    assert main(["backup", str(tmp_path / "backup"), "--data", str(tmp_path / "data")]) == 0
+    assert json.loads((tmp_path / "backup" / "manifest.json").read_text())["encryption"]
+    assert main(["backup", "verify", str(tmp_path / "backup")]) == 0
+
+
+@pytest.mark.parametrize("flag", ["--archive-target", "--checkpoint-target"])
+def test_a_query_node_refuses_to_archive_its_own_empty_database(tmp_path, silent_port, flag):
+    cluster = ["--cluster", f"etcd://127.0.0.1:{silent_port}/c", "--certificates", str(tmp_path)]
+    command = faunadb.command(
+        tmp_path / "data", silent_port, *cluster, "--checkpoint-interval", "60", flag, str(tmp_path / "target")
+    )
+    done = subprocess.run(command, capture_output=True, text=True, env=faunadb.environment(), timeout=120)
+    assert done.returncode and "cannot be used with a query node" in done.stderr
