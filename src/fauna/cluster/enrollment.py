@@ -74,6 +74,8 @@ def _must_fit_backup(coordinator: Coordinator, restored: Restored, shard: int, s
         )
     if shards > 1:
         point = f"{restored.cluster} {restored.at_us}".encode()
+        if groups_of(coordinator) and coordinator.read(_RESTORE_POINT) is None:
+            raise StartError("another shard has started without the backup", "restore every shard, into a new cluster")
         coordinator.compare_and_set(_RESTORE_POINT, None, point)
         stored = coordinator.read(_RESTORE_POINT)
         if stored is None or stored.value != point:
@@ -99,6 +101,8 @@ def enroll(
     wanted = max(placement.shards or 1, identity.shards)
     if restored is not None:
         _must_fit_backup(coordinator, restored, shard, max(wanted, shard_count(coordinator)))
+    elif own is None and not identity.cluster and not placement.spare and coordinator.read(_RESTORE_POINT) is not None:
+        raise StartError(f"the cluster comes from a backup, but shard {shard} is empty", "start that shard's restored node first")
     count = _declared(coordinator, wanted if placement.shards or identity.cluster or not shard else None)
     if wanted > count and not (identity.cluster and own is not None):  # a member's options may predate a removal
         raise StartError(

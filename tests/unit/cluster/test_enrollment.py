@@ -185,4 +185,6 @@ def test_restored_shards_keep_their_places_and_share_one_point(cluster: Cluster)
     cluster.start("a", 0, 2, restored=first)
     with pytest.raises(StartError, match="restored to a different point"):
         cluster.start("b", 1, 2, restored=second._replace(at_us=2000))
+    with pytest.raises(StartError, match="shard 1 is empty"):
+        cluster.start("b", 1, 2)
     cluster.start("b", 1, 2, restored=second)
