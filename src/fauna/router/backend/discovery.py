@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import logging
 from typing import Final
 
@@ -61,7 +62,8 @@ class Primary:
         self._told.set()
 
     def _tell(self) -> None:
-        self._loop.call_soon_threadsafe(self._told.set)
+        with contextlib.suppress(RuntimeError):  # the coordinator's watch outlives the event loop of a node that failed to start
+            self._loop.call_soon_threadsafe(self._told.set)
 
     async def _watch(self) -> None:
         while True:
