@@ -128,7 +128,7 @@ def test_fuzz(source: Server, tmp_path: Path, rounds: int) -> None:
 @pytest.mark.parametrize(("code", "message"), [(99, "event type 99 is not supported"), (26, "incident"), (34, "gtid_mode")])
 def test_unknown_events_are_refused(code: int, message: str) -> None:
     with pytest.raises(BinlogError, match=message):
-        list(Decoder(True).decode(HEADER.pack(0, code, 1, HEADER.size)))
+        list(Decoder(True).decode(HEADER.pack(0, code, 1, HEADER.size, 0)))
 
 
 def test_unknown_types_are_refused() -> None:

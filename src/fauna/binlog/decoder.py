@@ -16,7 +16,8 @@ from fauna.binlog.gtid import Gtid
 from fauna.binlog.query import read_query
 from fauna.binlog.table_map import TableMap, read_table_map
 
-HEADER: Final = struct.Struct("<IBII6x")  # time, type, server id, size
+HEADER: Final = struct.Struct("<IBII4xH")  # time, type, server id, size, flags
+_THREAD_SPECIFIC: Final = 4
 _QUERY, _ROTATE, _FORMAT, _XID, _TABLE_MAP, _MYSQL_GTID, _XA_PREPARE, _PAYLOAD = 2, 4, 15, 16, 19, 33, 38, 40
 _MARIADB_GTID, _COMPRESSED_QUERY = 162, 165
 _HEARTBEATS: Final = (27, 41)
@@ -55,7 +56,7 @@ class Decoder:
     def decode(self, data: bytes) -> Iterator[Event]:
         """Yield what one event holds: nothing, one event, or the events of a compressed transaction."""
         try:
-            time_s, code, server_id, size = HEADER.unpack_from(data)
+            time_s, code, server_id, size, flags = HEADER.unpack_from(data)
             if size != len(data):
                 raise ValueError("its size is wrong")
             if code == _FORMAT:
@@ -64,7 +65,7 @@ class Decoder:
                 yield Heartbeat()
             elif code == _PAYLOAD:
                 yield from self._decompress(Cursor(self._body(data)))
-            elif code != _ROTATE and (event := self._event(time_s, code, server_id, self._body(data))) is not None:
+            elif code != _ROTATE and (event := self._event(time_s, code, server_id, flags, self._body(data))) is not None:
                 yield event
         except (*DAMAGE, zstandard.ZstdError) as problem:
             raise BinlogError(f"a binlog event is damaged: {problem}") from None
@@ -82,7 +83,7 @@ class Decoder:
             raise ValueError("its checksum is wrong")
         return data[HEADER.size : -4]
 
-    def _event(self, time_s: int, code: int, server_id: int, body: bytes) -> Event | None:
+    def _event(self, time_s: int, code: int, server_id: int, header_flags: int, body: bytes) -> Event | None:
         if code in _ROWS:
             return self._rows(body, *_ROWS[code])
         if code == _TABLE_MAP:
@@ -98,6 +99,7 @@ class Decoder:
             return Begin(Gtid(str(UUID(bytes=origin)), number), time_s, standalone=True)
         if code in (_QUERY, _COMPRESSED_QUERY):
             query = read_query(body, self._is_mariadb)
+            query.is_session_specific = bool(header_flags & _THREAD_SPECIFIC)
             if code == _COMPRESSED_QUERY:
                 query.text = inflate(query.text)
             return query
@@ -131,9 +133,9 @@ class Decoder:
                 raise BinlogError("a transaction is compressed with an unknown algorithm")
         with zstandard.ZstdDecompressor().stream_reader(cursor.rest(), read_across_frames=True) as stream:
             while header := stream.read(HEADER.size):
-                time_s, code, server_id, size = HEADER.unpack(header)
+                time_s, code, server_id, size, flags = HEADER.unpack(header)
                 size -= HEADER.size
                 if not 0 <= size <= EVENT_BYTES_MAX or len(body := stream.read(size)) != size:
                     raise ValueError("the size of a compressed event is wrong")
-                if (event := self._event(time_s, code, server_id, body)) is not None:
+                if (event := self._event(time_s, code, server_id, flags, body)) is not None:
                     yield event

@@ -17,9 +17,10 @@ _MODES: Final = """
 """.split()
 _MARIADB_MODES: Final = [*_MODES, "EMPTY_STRING_IS_NULL", "SIMULTANEOUS_ASSIGNMENT", "TIME_ROUND_FRACTIONAL"]
 _FLAGS, _SQL_MODE, _COLLATIONS, _TIME_ZONE, _CATALOG, _INVOKER, _DATABASES = 0, 1, 4, 5, 6, 11, 12
-_EXPLICIT_DEFAULTS, _DEFAULT_COLLATIONS = 16, 131
-_SKIPPED_BYTES: Final = {3: 4, 7: 2, 8: 2, 9: 8, 10: 4, 13: 3, 17: 8, 18: 2, 19: 1, 20: 1, 128: 3, 129: 8}
+_EXPLICIT_DEFAULTS, _UTF8MB4_COLLATION, _DEFAULT_COLLATIONS = 16, 18, 131
+_SKIPPED_BYTES: Final = {3: 4, 7: 2, 8: 2, 9: 8, 10: 4, 13: 3, 17: 8, 19: 1, 20: 1, 128: 3, 129: 8}
 _EXPLICIT_DEFAULTS_FLAG: Final = 1 << 24
+_TIME_TRUNCATE_FRACTIONAL: Final = 1 << 32  # without this mode, MySQL rounds
 _TOO_MANY_DATABASES: Final = 254
 
 
@@ -40,6 +41,8 @@ class Query:
     collation_ids: tuple[int, int, int] = (45, 45, 45)
     time_zone: str = "+00:00"
     explicit_defaults: bool = True
+    utf8mb4_collation_id: int = 0  # MySQL's default_collation_for_utf8mb4
+    is_session_specific: bool = False  # it may have used a temporary table
 
 
 def read_query(body: bytes, is_mariadb: bool) -> Query:
@@ -62,7 +65,10 @@ def _read_setting(cursor: Cursor, query: Query, is_mariadb: bool) -> None:
         query.explicit_defaults = bool(cursor.number(1))
     elif code == _SQL_MODE:
         bits = cursor.number(8)
-        query.sql_mode = ",".join([name for bit, name in enumerate(_MARIADB_MODES if is_mariadb else _MODES) if bits >> bit & 1])
+        modes = [name for bit, name in enumerate(_MARIADB_MODES if is_mariadb else _MODES) if bits >> bit & 1]
+        query.sql_mode = ",".join(modes if is_mariadb or bits & _TIME_TRUNCATE_FRACTIONAL else [*modes, "TIME_ROUND_FRACTIONAL"])
+    elif code == _UTF8MB4_COLLATION:
+        query.utf8mb4_collation_id = cursor.number(2)
     elif code == _COLLATIONS:
         query.collation_ids = cursor.number(2), cursor.number(2), cursor.number(2)
     elif code == _TIME_ZONE:

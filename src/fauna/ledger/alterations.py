@@ -25,12 +25,37 @@ def keeps_rows(statement: ast.AlterTable, old: Table, new: Table) -> bool:
     origins: dict[str, Column | None] = dict(old.by_name)
     for action in statement.actions:
         if isinstance(action, ast.AddColumn):
+            if _fills_json(action.column):
+                return False
             origins[action.column.name.lower()] = None
         elif isinstance(action, ast.ChangeColumn):
             origins[action.column.name.lower()] = old.column(action.old_name)
         elif isinstance(action, ast.RenameColumn):
             origins[action.new_name.lower()] = old.column(action.old_name)
     return all(column.generated or _is_predictable(origins.get(column.name.lower()), column) for column in new.columns)
+
+
+def has_interacting_actions(statement: ast.AlterTable) -> bool:
+    """Return whether several actions name one column. Servers differ in the order in which they resolve such actions."""
+    names = [name for action in statement.actions for name in {each.lower() for each in _columns_of(action)}]
+    return len(names) != len(set(names))
+
+
+def _columns_of(action: object) -> tuple[str, ...]:
+    if isinstance(action, ast.AddColumn):
+        return (action.column.name,)
+    if isinstance(action, ast.ChangeColumn):
+        return action.old_name, action.column.name
+    if isinstance(action, ast.RenameColumn):
+        return action.old_name, action.new_name
+    if isinstance(action, ast.AlterColumnDefault):
+        return (action.column,)
+    return (action.column,) if isinstance(action, ast.DropColumn) else ()
+
+
+def _fills_json(column: ast.ColumnDef) -> bool:
+    """Return whether a new column gets JSON values, which each server spells differently."""
+    return column.type.name.upper() == "JSON" and (column.nullable is False or column.default_text.upper() not in ("", "NULL"))
 
 
 def _is_predictable(old: Column | None, new: Column) -> bool:

@@ -20,7 +20,8 @@ from fauna.follow.status import CONNECTING, COPYING, FOLLOWING, STOPPED, ShardSt
 from fauna.ledger.applier import Applier, fingerprint
 from fauna.ledger.errors import CannotFollow, Closing
 from fauna.ledger.preflight import server_problems
-from fauna.ledger.refresh import Refresh
+from fauna.ledger.programs import disable_finished_events
+from fauna.ledger.refresh import Refresh, copy_counter
 from fauna.ledger.source import Source, is_transient
 from fauna.ledger.state import State, listed, load_state
 from fauna.ledger.target import Target
@@ -232,11 +233,23 @@ class Ledger:
             self._deferrals += 1
         self._publish()
 
+    def _copy_unlogged(self, source: Source) -> None:
+        """Copy the state that only a writable database needs, and that the binlog lacks."""
+        target = self._target
+        disable_finished_events(source, target)
+        for table in target.catalog.tables():
+            copy_counter(source, target, table)
+        self._state.save(target.writer)
+        target.commit()
+
     def _promote_if_finished(self, source: Source) -> None:
         state = self._state
         if not state.is_consistent or source.value("SELECT @@global.read_only") in ("0", "OFF"):
             return
         if source.rows("XA RECOVER") or source.is_replicating() or state.position.lacks(source.position()):
+            return
+        self._copy_unlogged(source)
+        if state.position.lacks(source.position()):
             return
         self._target.enforce_checks(True)
         self._target.instance.promote_ledger()

@@ -17,7 +17,16 @@ def read_programs(source: Source, database: str, views: list[str], left_out: lis
     shown = source.definitions(database)
     texts = shown.views(views, left_out)
     found = [Program("the view", name, text, "", shown.shown("VIEW", name, 3), "") for name, text in texts.items()]
-    return [*programs(shown, left_out), *found]
+    return [each._replace(text=source.as_executed(each.text)) for each in (*programs(shown, left_out), *found)]
+
+
+def disable_finished_events(source: Source, target: Target) -> None:
+    """Disable the events that the source's scheduler has disabled, which it does not log."""
+    target.use("")
+    for schema, name in source.rows("SELECT event_schema, event_name FROM information_schema.events WHERE status = 'DISABLED'"):
+        database = target.catalog.database(schema)
+        if database is not None and any(event.name == name for event in database.events.values()):
+            target.run(f"ALTER EVENT {qualified((schema, name))} DISABLE")
 
 
 def replace_programs(target: Target, wanted: dict[str, list[Program]]) -> list[str]:

@@ -21,7 +21,7 @@ from fauna.ledger.programs import read_programs, replace_programs
 from fauna.ledger.row_copy import copy_rows, source_batches
 from fauna.ledger.source import Source
 from fauna.ledger.state import Name, State, listed
-from fauna.ledger.table_writer import set_sequence
+from fauna.ledger.table_writer import raise_counter, set_sequence
 from fauna.ledger.target import Target
 from fauna.link.exceptions import Error
 from fauna.progress import Progress
@@ -163,6 +163,7 @@ class Refresh:
             set_sequence(target.writer, relation, min(int(following), INT64_MAX), int(cycles))
         elif isinstance(relation, Table):
             self._copy_table(name, relation, done)
+            copy_counter(source, target, relation)
 
     def _copy_table(self, name: Name, table: Table, done: float) -> None:
         rows = 0
@@ -178,6 +179,12 @@ class Refresh:
             copy_rows(self._target, table, source_batches(self._source, table), inserted)
         except (BinlogError, EngineError) as problem:
             raise CannotFollow(f"the rows of {listed([name])} cannot be stored: {problem}") from None
+
+
+def copy_counter(source: Source, target: Target, table: Table) -> None:
+    """Raise AUTO_INCREMENT to the source's value, which also counts rows that the ledger has never seen."""
+    if any(column.auto_increment for column in table.columns):
+        raise_counter(target.writer, table.id, source.next_id((table.schema, table.name)))
 
 
 def _kind(relation: Relation) -> str:

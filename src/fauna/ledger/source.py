@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import time
 from collections.abc import Generator
 from contextlib import suppress
@@ -13,6 +14,7 @@ from fauna.binlog.events import Event
 from fauna.binlog.gtid import Position
 from fauna.catalog.literals import quote_name, quote_plain
 from fauna.exporting.snapshot import Snapshot
+from fauna.exporting.sql_text import replaced
 from fauna.ledger.state import Name, State
 from fauna.link.address import Address
 from fauna.link.exceptions import Error
@@ -23,6 +25,7 @@ _SILENCE_MAX_S: Final = 60  # a server sends no heartbeats while it searches a b
 _LOCK_WAIT_S: Final = 2  # the source's writers wait behind a requested lock
 _PATIENT: Final = "SET net_write_timeout = 86400, wait_timeout = 86400"
 _TRANSIENT: Final = frozenset({1040, 1053, 1158, 1159, 1160, 1161, 1203, 1205, 1213, 1317, 1927, 2002, 2003, 2006, 2013, 4031})
+_MARIADB_COMMENT: Final = re.compile(r"/\*M!.*?\*/", re.DOTALL)
 _TABLES: Final = (
     "SELECT t.table_schema, t.table_name, t.table_type, t.engine, e.transactions FROM information_schema.tables t "
     "LEFT JOIN information_schema.engines e ON e.engine = t.engine"
@@ -72,6 +75,8 @@ class Source:
                 f"{'max_statement_time' if self.is_mariadb else 'max_execution_time'} = 0"
             )
             self.link.run("SET SESSION TRANSACTION ISOLATION LEVEL REPEATABLE READ")
+            if not self.is_mariadb:
+                self.link.run("SET information_schema_stats_expiry = 0")
             self.clock_offset_s = float(self.value("SELECT UNIX_TIMESTAMP(NOW(6))")) - time.time()
             self.default_engine = self.value("SELECT @@global.default_storage_engine")
             self.default_collations = {row[0]: row[2] for row in self.rows("SHOW CHARACTER SET")}
@@ -107,6 +112,23 @@ class Source:
         """Return the followed tables, views and sequences."""
         found = {(row[0], row[1]): Listing(row[2], row[3], row[4] == "YES") for row in self.rows(_TABLES)}
         return {name: found[name] for name in sorted(found) if state.follows(name)}
+
+    def engine(self, name: Name) -> str:
+        """Return a table's current engine, or '' if the table is gone."""
+        return self._attribute(name, "engine")
+
+    def next_id(self, name: Name) -> int:
+        """Return a table's current AUTO_INCREMENT value, or 0."""
+        return int(self._attribute(name, "auto_increment") or 0)
+
+    def _attribute(self, name: Name, column: str) -> str:
+        where = f"table_schema = {quote_plain(name[0])} AND table_name = {quote_plain(name[1])}"
+        found = self.rows(f"SELECT {column} FROM information_schema.tables WHERE {where}")
+        return found[0][0] if found else ""
+
+    def as_executed(self, text: str) -> str:
+        """Remove the comments that FaunaDB would execute and the source does not."""
+        return text if self.is_mariadb else replaced(text, _MARIADB_COMMENT, lambda _: " ")
 
     def definitions(self, database: str) -> Definitions:
         return Definitions(self.link, database, self.is_mariadb)

@@ -14,7 +14,7 @@ from fauna.catalog.schema import Catalog, Table
 from fauna.ddl.plan_ddl import DDL_STATEMENTS
 from fauna.exporting.sql_text import masked
 from fauna.importing.definitions import from_mysql
-from fauna.ledger.alterations import keeps_rows
+from fauna.ledger.alterations import has_interacting_actions, keeps_rows
 from fauna.ledger.definitions import ENGINES
 from fauna.ledger.errors import CannotFollow
 from fauna.ledger.row_copy import is_empty
@@ -23,6 +23,7 @@ from fauna.ledger.state import Name, State
 from fauna.ledger.target import Target
 from fauna.link.exceptions import Error
 from fauna.parser import ast
+from fauna.parser.ast.events import AlterEvent, CreateEvent
 from fauna.parser.raw_text import of_statement
 from fauna.parser.trees import rebuilt, walk
 from fauna.shard.shard import Statements
@@ -40,6 +41,7 @@ _OF_DATABASES: Final = (ast.CreateDatabase, ast.AlterDatabase, ast.DropDatabase)
 _OF_TABLES: Final = (
     ast.CreateTable, ast.AlterTable, ast.DropTable, ast.TruncateTable, ast.RenameTable, ast.CreateSequence, ast.DropSequence,
 )  # fmt: skip
+_MAY_USE_TEMPORARY: Final = (ast.CreateTable, ast.AlterTable, ast.TruncateTable, ast.RenameTable)  # DROP is logged with TEMPORARY
 _WITH_CHARSET: Final = (ast.TypeName, ast.TableOptions, ast.ConvertCharset, ast.CreateDatabase, ast.AlterDatabase)
 
 
@@ -53,6 +55,7 @@ class StatementApplier:
         """Apply a statement. If it commits, `record` is called in its transaction."""
         client = COLLATIONS_BY_ID.get(query.collation_ids[0])
         text = of_statement(query.text, string_codec(client.name if client else "")).removesuffix(_ROWS_FOLLOW)
+        text = self._source.as_executed(text)
         words = " ".join(_NOISE.sub(" ", masked(_LEADING_COMMENTS.sub("", text))).upper().split())
         words, has_settings = _WITH_SETTINGS.subn("", words)
         if _SKIPPED.match(words):
@@ -71,7 +74,8 @@ class StatementApplier:
             return
         # Even inexact DDL is run: a table whose definition then matches keeps its identity, and with it its history.
         is_inexact = bool(lost or has_settings or self._state.horizon or not query.is_repeatable) or _depends(query, words)
-        reason = self._obstacle(names) or self._run(text, statement, names, record, is_inexact)
+        is_inexact = is_inexact or self._is_ambiguous(statement, query.database, words)
+        reason = self._obstacle(query, statement, names) or self._run(text, statement, names, record, is_inexact)
         if reason:
             self._mark_stale(names, reason)
 
@@ -94,14 +98,16 @@ class StatementApplier:
             return None
         if getattr(statement, "definer", None) is not None:  # the source's accounts do not exist here
             return replace(statement, definer=None)  # type: ignore[call-arg]
-        return cast(ast.Statement, rebuilt(statement, self._with_collation))
+        return cast(ast.Statement, rebuilt(statement, lambda node: self._with_collation(node, query)))
 
-    def _with_collation(self, node: object) -> object:
+    def _with_collation(self, node: object, query: Query) -> object:
         """Add the source's default collation to a character set that has another default here."""
         if not isinstance(node, _WITH_CHARSET) or node.collation or getattr(node, "binary", False):
             return node
         charset = find_charset(node.charset or "")
         theirs = self._source.default_collations.get(charset.name) if charset else None
+        if charset and charset.name == "utf8mb4" and query.utf8mb4_collation_id in COLLATIONS_BY_ID:
+            theirs = COLLATIONS_BY_ID[query.utf8mb4_collation_id].name
         return replace(node, collation=theirs) if charset and theirs != charset.default_collation else node
 
     def _named(self, statement: ast.Statement, database: str) -> set[Name]:
@@ -125,7 +131,29 @@ class StatementApplier:
         tables = {(name, table) for name in databases & ours.keys() for table in ours[name].relations if occurs(table)}
         return tables | {(name, "") for name in databases}
 
-    def _obstacle(self, names: set[Name]) -> str:
+    def _is_ambiguous(self, statement: ast.Statement, database: str, words: str) -> bool:
+        """Return whether the logged text may have had another effect on the source than it has here."""
+        if isinstance(statement, ast.RenameTable) and self._source.is_mariadb:  # it logs a temporary table's without a flag
+            names, catalog = self._named(statement, database), self._target.catalog
+            return len(names) == 2 and all(bool(self._source.engine(each)) == bool(catalog.relation(*each)) for each in names)
+        if not isinstance(statement, (ast.CreateTable, ast.AlterTable)):
+            return isinstance(statement, (CreateEvent, AlterEvent))  # a schedule depends on the clock
+        name, nodes = (statement.table.schema or database, statement.table.name), list(walk(statement))
+        # MySQL does not name a foreign key after its index, and reads X'31' as a number in a numeric column.
+        has_index_name = any(isinstance(each, ast.ForeignKeyDef) and each.index_name and not each.name for each in nodes)
+        if not self._source.is_mariadb and (has_index_name or "DEFAULT X'" in words):
+            return True
+        if isinstance(statement, ast.AlterTable):
+            renames = any(isinstance(each, ast.RenameTableTo) for each in nodes)  # children may keep the old name
+            return has_interacting_actions(statement) or renames and any(self._target.catalog.references_to(*name))
+        if statement.options.engine:
+            return False
+        engine = self._source.engine(name).lower()  # the session's default engine is not logged
+        return engine not in ({"innodb"} if any(isinstance(each, ast.ReferenceClause) for each in nodes) else {"", *ENGINES})
+
+    def _obstacle(self, query: Query, statement: ast.Statement, names: set[Name]) -> str:
+        if query.is_session_specific and isinstance(statement, _MAY_USE_TEMPORARY):
+            return "a DDL statement may refer to a temporary table"
         if not all(map(self._state.follows, names)):
             return "a DDL statement also names a table that is not followed"
         return "a DDL statement follows row changes in one transaction" if self._target.in_transaction else ""

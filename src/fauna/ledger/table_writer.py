@@ -48,8 +48,11 @@ class Inserter:
         if self.auto_place is not None:
             values = [row[self.auto_place] or 0 for row in rows]
             highest = max([INT64_MAX if isinstance(value, bytes) else int(value) for value in values], default=0)
-            sql = "UPDATE auto_increment SET next = ?1 WHERE table_id = ?2 AND next < ?1"
-            writer.write(sql, (min(highest + 1, INT64_MAX), self._table_id))
+            raise_counter(writer, self._table_id, highest + 1)
+
+
+def raise_counter(writer: Statements, table_id: int, next_id: int) -> None:
+    writer.write("UPDATE auto_increment SET next = ?1 WHERE table_id = ?2 AND next < ?1", (min(next_id, INT64_MAX), table_id))
 
 
 class TableWriter:
