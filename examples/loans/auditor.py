@@ -11,14 +11,17 @@ OWN = Path(__file__).parent / "auditor"
 
 
 def audit():
-    is_first = not OWN.exists()
-    key = ((DELIVERY if is_first else OWN) / "key.pem").read_text()  # later deliveries must be signed with the first one's key
+    key = (DELIVERY / "key.pem").read_text()
+    if (OWN / "key.pem").exists() and key.strip() != (OWN / "key.pem").read_text().strip():
+        raise fauna.ProofError("the bank's key has changed")
     checkpoint = (DELIVERY / "checkpoint.json").read_text()
-    if not is_first and checkpoint != (OWN / "checkpoint.json").read_text():
-        checkpoint = fauna.verify_consistency(DELIVERY / "consistency.json", OWN / "checkpoint.json", public_key=key).to_text()
+    if (OWN / "checkpoint.json").exists() and checkpoint != (OWN / "checkpoint.json").read_text():
+        later = fauna.verify_consistency(DELIVERY / "consistency.json", OWN / "checkpoint.json", public_key=key)
+        if json.loads(later.to_text()) != json.loads(checkpoint):
+            raise fauna.ProofError("the consistency proof leads to another checkpoint")
         print("Nothing was rewritten since the last audit.")
 
-    balances = {}
+    balances, changed_at = {}, {}
     for document in json.loads((DELIVERY / "proofs.json").read_text()):
         proof = fauna.verify_proof(document, checkpoint, public_key=key)
         change = proof.change
@@ -26,9 +29,9 @@ def audit():
             raise fauna.ProofError("this is no proof of a change to a loan")
         before, after = change.values_before or {}, change.values_after or {}
         loan = (after or before)["id"]
-        if before.get("balance") != balances.get(loan):
+        if before.get("balance") != balances.get(loan) or proof.header.time_us <= changed_at.get(loan, 0):
             raise fauna.ProofError(f"a change to loan {loan} is missing, repeated or out of order")
-        balances[loan] = after.get("balance")
+        balances[loan], changed_at[loan] = after.get("balance"), proof.header.time_us
         print(f"Proved: loan {loan}, balance {before.get('balance', '-')} -> {after.get('balance', '-')}")
     if not balances:
         raise fauna.ProofError("the delivery contains no proofs")

@@ -3,12 +3,13 @@
 from decimal import Decimal
 from uuid import UUID
 
-from sqlalchemy import BigInteger, ForeignKey, ForeignKeyConstraint, Numeric, String
+from sqlalchemy import BigInteger, ForeignKey, ForeignKeyConstraint, Numeric, String, Uuid
 from sqlalchemy.orm import DeclarativeBase, Mapped, mapped_column, relationship
 
 
 class Base(DeclarativeBase):
-    type_annotation_map = {int: BigInteger, Decimal: Numeric(12, 2), str: String(100)}
+    # UUIDs are stored as CHAR(32), because on a cluster MariaDB's UUID type refuses some valid ones.
+    type_annotation_map = {int: BigInteger, Decimal: Numeric(12, 2), str: String(100), UUID: Uuid(native_uuid=False)}
 
 
 class Product(Base):

@@ -69,7 +69,7 @@ class OrderOut(BaseModel):
     lines: list[LineOut]
 
 
-Quantities = Annotated[dict[str, Annotated[int, Field(ge=1, le=1000)]], Body(min_length=1, max_length=100)]
+Quantities = Annotated[dict[str, Annotated[int, Field(strict=True, ge=1, le=1000)]], Body(min_length=1, max_length=100)]
 
 
 @app.get("/products", response_model=dict[str, Decimal])

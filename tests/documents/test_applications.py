@@ -151,6 +151,8 @@ def test_the_kitchen_sees_whole_orders_and_a_truncate(tmp_path: Path) -> None:
             client = httpx.Client(base_url=app.stdout.readline().split()[-1], timeout=60, trust_env=False)
             assert client.post("/orders", data={"table": 1, "dish": "🥟" * 100}).status_code == 201
             assert client.post("/orders", data={"table": 1, "dish": "x" * 3000}).status_code == 413
+            for body in ("table=4.5&dish=a", "table=1&dish=caf%E9", "table=1&dish=a&dish=b"):
+                assert client.post("/orders", content=body).status_code == 400
             with client.stream("GET", "/kitchen") as display, database.connect(uri=os.environ["DATABASE_URL"]) as db:
                 db.execute("TRUNCATE orders")
                 assert "🥟" * 100 in display.read().decode()  # returns when the stream has ended
@@ -158,3 +160,62 @@ def test_the_kitchen_sees_whole_orders_and_a_truncate(tmp_path: Path) -> None:
             app.terminate()
     """
     run_script("restaurant", tmp_path, script, README_SERVER + USE_IT)
+
+
+@pytest.mark.long
+def test_the_auditor_rejects_a_replayed_change_and_replaced_files(tmp_path: Path) -> None:
+    script = """
+        import json, shutil, bank
+        from subprocess import getstatusoutput
+        bank.AUDITORS_CHECKPOINT.parent.mkdir()
+        shutil.copy("delivery/key.pem", "auditor")
+        assert getstatusoutput("python auditor.py")[0] == 0
+        with bank.database.connect(path="data", database="bank") as db:
+            for balance in (9000, 3000):
+                db.execute("UPDATE loan SET balance = %s", (balance,))
+            bank.deliver(db)
+        proofs = json.loads((bank.DELIVERY / "proofs.json").read_text())
+        for name, altered in (("proofs.json", json.dumps([*proofs, proofs[3]])), ("checkpoint.json", "{}"), ("key.pem", "junk")):
+            file = bank.DELIVERY / name
+            original = file.read_text()
+            file.write_text(altered)
+            assert "REJECTED" in getstatusoutput("python auditor.py")[1], name
+            file.write_text(original)
+        for _ in range(2):
+            assert getstatusoutput("python auditor.py")[0] == 0
+    """
+    run_script("loans", tmp_path, script)
+
+
+@pytest.mark.long
+def test_the_shop_takes_any_uuid_and_only_integers(tmp_path: Path) -> None:
+    script = """
+        import shop
+        from fastapi.testclient import TestClient
+        assert shop.Order.id.type.native_uuid is False  # MariaDB's UUID type refuses the id below
+        with TestClient(shop.app) as client:
+            customer = client.post("/customers", json={"name": "ann"}).json()["id"]
+            order = f"/customers/{customer}/orders/12345678-1234-8000-8000-123456789012"
+            assert [client.put(order, json={"lamp": n}).status_code for n in (True, "1_0", 2)] == [422, 422, 200]
+    """
+    run_script("shop", tmp_path, script)
+
+
+@pytest.mark.long
+def test_the_blog_tells_authors_apart_and_explains_refusals(tmp_path: Path) -> None:
+    script = """
+        import django, os
+        from concurrent.futures import ThreadPoolExecutor
+        from django.core.management import call_command
+        from django.test import Client
+        os.environ["DJANGO_SETTINGS_MODULE"] = "project.settings"
+        django.setup()
+        call_command("migrate")
+        def submit(name, password="correct-horse", path="/sign-up"):
+            return Client(SERVER_NAME="localhost").post(path, {"name": name, "password": password})
+        with ThreadPoolExecutor(4) as pool:
+            assert sorted(answer.status_code for answer in pool.map(submit, ["𠮷田"] * 4)) == [200, 200, 200, 302]
+        assert b"is wrong" in submit("𩸽田", path="/log-in").content
+        assert b"another password" in submit("ann", "<secret>").content
+    """
+    run_script("blog", tmp_path, script)

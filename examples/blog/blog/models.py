@@ -15,7 +15,7 @@ class AuthorManager(models.Manager):
 
 
 class Author(models.Model):
-    name = models.CharField(max_length=40, unique=True)
+    name = models.CharField(max_length=40, unique=True, db_collation="utf8mb4_bin")
     password = HashedField(max_length=128)
 
     objects = AuthorManager()

@@ -1,3 +1,4 @@
+from django.db import DataError, IntegrityError
 from django.shortcuts import redirect, render
 from django.views.decorators.http import require_POST
 
@@ -13,7 +14,12 @@ def index(request):
 def sign_up(request):
     form = SignUpForm(request.POST or None)
     if form.is_valid():
-        return begin_session(request, form.save())
+        try:
+            return begin_session(request, form.save())
+        except IntegrityError:
+            form.add_error("name", "This name has just been taken.")
+        except DataError:  # a HASHED column refuses a hash, and the mask "<secret>"
+            form.add_error("password", "Choose another password.")
     return render(request, "blog/form.html", {"form": form, "action": "Sign up"})
 
 

@@ -14,7 +14,7 @@ class Migration(migrations.Migration):
             name="Author",
             fields=[
                 ("id", models.BigAutoField(auto_created=True, primary_key=True, serialize=False, verbose_name="ID")),
-                ("name", models.CharField(max_length=40, unique=True)),
+                ("name", models.CharField(max_length=40, unique=True, db_collation="utf8mb4_bin")),
                 ("password", blog.models.HashedField(max_length=128)),
             ],
             options={
