@@ -221,7 +221,8 @@ def _divide_whole(b: BindContext, left: Typed, right: Typed) -> Typed:
         whole = 9 if all(isinstance(n, Const) or isinstance(n, Slot) and n.literal for n in (left, right)) else 20
     result = integer_of(min(whole, 20), unsigned)
     if left.type.kind in FLOATS or right.type.kind in FLOATS:
-        return Op(result, True, "DIV", (to_real(left), to_real(right)), Arithmetic("DIV", "REAL"))
+        left, right = [n if n.type.kind in INTEGERS and not n.type.is_big_unsigned else to_real(n) for n in (left, right)]
+        return Op(result, True, "DIV", (left, right), Arithmetic("DIV", "REAL"))
     # A negative quotient of an unsigned operand is an error, which the unsigned operations raise.
     big = left.type.is_big_unsigned or right.type.is_big_unsigned or unsigned and not all(map(is_never_negative, (left, right)))
     if left.type.kind is Kind.DECIMAL or right.type.kind is Kind.DECIMAL:

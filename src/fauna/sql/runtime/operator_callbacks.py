@@ -17,6 +17,7 @@ from __future__ import annotations
 
 import math
 from collections.abc import Callable
+from decimal import Decimal
 from typing import Any, Final
 
 import apsw
@@ -123,7 +124,9 @@ def _rintdiv(a: Any, b: Any, text: str = THE_EXPRESSION) -> Any:
         return None
     if b == 0:
         return division_by_zero()
-    result = int(a / b)
+    # DIV reads a DOUBLE as the decimal number that it shows, so 0.3e0 DIV 0.1 is 3.
+    (a_top, a_bottom), (b_top, b_bottom) = Decimal(repr(a)).as_integer_ratio(), Decimal(repr(b)).as_integer_ratio()
+    result = quotient(a_top * b_bottom, a_bottom * b_top)
     if not INT64_MIN <= result <= INT64_MAX:
         raise error("DATA_OUT_OF_RANGE", "BIGINT", text)
     return result
