@@ -791,6 +791,8 @@ def _extract(unit: str, value: Any, now: str, letters: str, week_format: int = 0
     if looks_like_date and unit not in _CALENDAR_UNITS and datetime_fields(text) is None:
         warn_incorrect("interval", value)
         return None
+    if letter == "t" and unit in _CALENDAR_UNITS and unit != "WEEK":
+        return 0  # unlike YEAR() and MONTH(), EXTRACT does not add a TIME to the current date
     if unit in _CALENDAR_UNITS or letter in "DT" or looks_like_date or _is_datetime_number(value, letter):
         fields = as_datetime(value, letter, now, zero_ok=unit != "WEEK")
     else:
