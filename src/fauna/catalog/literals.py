@@ -73,6 +73,8 @@ def sqlite_literal(value: Stored) -> str:
     if isinstance(value, bytes):
         return f"x'{value.hex()}'"
     if isinstance(value, str):
+        if "\0" in value:  # it would end the statement's text
+            return f"(CAST(x'{value.encode().hex()}' AS TEXT))"
         return quote_plain(value)
     return repr(value)
 
