@@ -15,6 +15,7 @@ import threading
 import time
 from collections.abc import Callable, Iterator
 from contextlib import closing
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, Protocol
 
@@ -35,8 +36,11 @@ if TYPE_CHECKING:
 log = logging.getLogger("fauna")
 _SUFFIXES: Final = (".sql", ".sql.gz", ".sql.bz2", ".sql.xz", ".sql.zst")
 _MARK: Final = "INITIAL-SQL"
-_CHANGES_PARSING: Final = re.compile(rb"(?is)\bSET\b.*(?:NAMES|CHAR|SQL_MODE)")
-_SET_BYTES_MAX: Final = 4096
+# The query that follows a match resets ROW_COUNT() and FOUND_ROWS(), so the SET clause of a write must not match.
+_CHANGES_PARSING: Final = re.compile(
+    rb"(?is)(?:\s|(?:--|#)[^\n]*|/\*M?!\d*|/\*.*?\*/|\*/)*+(?>SET|EXECUTE\b.*?\bSET)\b"
+    rb".*(?<![^@]@)\b(?:NAMES|CHAR(?:ACTER)?\s*SET|CHARACTER_SET_CLIENT|SQL_MODE)\b"
+)
 _INTERRUPT_INTERVAL_S: Final = 0.05
 
 
@@ -140,6 +144,7 @@ class InitialSql:
             self._instance.accounts.change(lambda _: acl)
             with closing(open_session(client)) as session:
                 _execute(session, "SET foreign_key_checks = 0")
+                _execute(session, "SET SESSION TRANSACTION READ WRITE")
                 for name in _databases(session):
                     self._mark.confirm()
                     _execute(session, f"DROP DATABASE {quote_name(name)}")
@@ -185,8 +190,8 @@ class InitialSql:
                 self._exit_if_stopped()
                 self._mark.confirm()
                 _execute(session, (charset_named(splitter.charset) or UTF8MB4).decode(piece.sql))
-                if len(piece.sql) < _SET_BYTES_MAX and _CHANGES_PARSING.search(piece.sql):
-                    charset, mode = _execute(session, "SELECT @@character_set_client, @@sql_mode")
+                if _CHANGES_PARSING.match(piece.sql):
+                    charset, mode = _execute(session, "SELECT @@character_set_client, @@sql_mode LIMIT 1")
                     splitter.charset, splitter.backslash_escapes = str(charset), "NO_BACKSLASH_ESCAPES" not in str(mode)
             if int(_execute(session, "SELECT @@in_transaction LIMIT 1")[0]):
                 log.warning("init_sql: '%s' ends without COMMIT, so its open transaction is rolled back", script)
@@ -216,8 +221,11 @@ def _pieces(script: Path, splitter: Splitter) -> Iterator[Piece]:
 
 
 def _execute(session: Session, text: str) -> Any:
-    """Run a statement to the end of its last result, and return the last row."""
-    result, last = session.execute(text, inline=False), None
+    """Run a statement to the end of its last result, wait until its commit is durable, and return the last row."""
+    from fauna.serving.blocking_calls import BlockingCalls  # loaded on demand, to keep a server small
+
+    calls = BlockingCalls()
+    result, last = calls.result(partial(session.execute, text, inline=False)), None
     while True:
         if isinstance(result, LocalInfile):
             raise unsupported("LOAD DATA LOCAL in initial SQL")
@@ -225,4 +233,4 @@ def _execute(session: Session, text: str) -> Any:
             last = row
         if result.then is None:
             return last
-        result = result.then(inline=False)
+        result = calls.result(partial(result.then, inline=False))

@@ -1,0 +1,66 @@
+"""A statement in initial SQL has the same effect as one that a client sends."""
+
+from __future__ import annotations
+
+from contextlib import closing
+from pathlib import Path
+from types import SimpleNamespace
+from unittest.mock import Mock
+
+import pytest
+
+from fauna.errors import StartError, error
+from fauna.server.initial_sql import FileMark, InitialSql
+from fauna.server.standalone import Backend
+from fauna.session.client_info import ClientInfo
+from fauna.session.instance.instance import Instance
+from fauna.settings import load
+
+
+def stored_by(directory: Path, sql: str) -> list[str]:
+    """Run the script and return the values in its table. The commit of the statement DO 0 fails."""
+    (script := directory / "a.sql").write_bytes(f"CREATE DATABASE d; USE d; CREATE TABLE t (v TEXT);\n{sql}".encode())
+
+    def open_session(client):
+        session = Backend(instance).open_session(client)
+
+        def execute(text, inline):
+            result = session.execute(text, inline=inline)
+            if text == "DO 0":
+                result.durable = Mock(wait=Mock(side_effect=error("WRONG_ARGUMENTS", "fsync")))
+            return result
+
+        return SimpleNamespace(execute=execute, interrupt=session.interrupt, close=session.close)
+
+    with closing(Instance.open(directory / "data", load(environment={}))) as instance:
+        initial = InitialSql(instance, [script], FileMark(directory / "data"))
+        instance.accounts.set_password("root", "%", "secret")
+        initial.run(open_session, 1)
+        with closing(open_session(ClientInfo(2, "root", "localhost", None))) as session:
+            return [row[0] for row in session.execute("SELECT v FROM d.t", inline=False).rows]
+
+
+CASES = {
+    "long comment": ("-- licence\n" * 500 + "/* a */ /*!40101 SET NAMES latin1 */; INSERT INTO t VALUES ('é')", ["Ã©"]),
+    "row count": ("INSERT INTO t SET v = 'Charles'; INSERT INTO t VALUES (ROW_COUNT())", ["Charles", "1"]),
+    "found rows": ("SELECT 1 UNION SELECT 2; SET @names = 'Charles'; INSERT INTO t VALUES (FOUND_ROWS())", ["2"]),
+    "select limit": ("SET sql_select_limit = 0; SET character_set_client = latin1; INSERT INTO t VALUES ('é')", ["Ã©"]),
+    "wait": ("XA START 'a'; INSERT INTO t VALUES ('x'); XA END 'a'; XA PREPARE 'a'; XA COMMIT 'a'", ["x"]),
+}
+
+
+@pytest.mark.parametrize("case", CASES)
+def test_stored_values(tmp_path: Path, case: str) -> None:
+    sql, expected = CASES[case]
+    assert stored_by(tmp_path, sql) == expected
+
+
+def test_a_commit_that_does_not_become_durable_fails_the_script(tmp_path: Path) -> None:
+    with pytest.raises(StartError, match=r"line 2.*fsync"):
+        stored_by(tmp_path, "DO 0")
+
+
+def test_a_script_that_makes_sessions_read_only_is_undone(tmp_path: Path) -> None:
+    with pytest.raises(StartError, match="ERROR 1054"):
+        stored_by(tmp_path, "SET GLOBAL tx_read_only = 1; DO unknown")
+    assert stored_by(tmp_path, "") == []
