@@ -10,6 +10,7 @@ import os
 import tracemalloc
 import zipfile
 from collections.abc import Callable
+from random import Random
 
 import pytest
 import zstandard
@@ -46,7 +47,7 @@ def test_packed(pack: Callable[[bytes], bytes]) -> None:
 
 @pytest.mark.parametrize("name", PACKERS)
 def test_cut_off(name: str) -> None:
-    packed = PACKERS[name](os.urandom(300_000) + BYTES)
+    packed = PACKERS[name](Random(1).randbytes(300_000) + BYTES)
     with pytest.raises(InterfaceError, match=r"^f: "):
         lines(packed[:-100])
 
