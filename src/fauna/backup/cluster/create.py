@@ -112,6 +112,8 @@ class Backup:
             return replace(grown, taken=grown.taken[len(backup.taken) :], points=grown.points[len(backup.points) :])
 
     def _add_only_shard(self, backup: GroupBackup, key: Key | None, full: bool) -> GroupBackup:
+        if backup.points:  # a restore would choose the last point instead of this run
+            raise BackupError(f"'{self._target}' is a backup of several shards, but the cluster has one: use a new directory")
         since = backup.taken[-1].gtid if backup.taken else ""
         if full or not since:
             backup = self._saved(self._run(backup, key, "", ""), backup, key)
