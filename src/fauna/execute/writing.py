@@ -76,7 +76,10 @@ def update(run: Run, plan: UpdatePlan, args: Args, step: WriteOnShards) -> Count
         writer.branch.lock()
         try:
             writer.write(
-                statement.sql, params, match=_awaited(run, writer, plan.match, args, plan.table.physical), inline=run.inline
+                statement.sql,
+                params,
+                match=_match_after_wait(run, writer, plan.match, args, plan.table.physical),
+                inline=run.inline,
             )
         except UniqueViolation as problem:
             raise _duplicate(run, writer, plan, args, problem) from None
@@ -91,7 +94,7 @@ def update(run: Run, plan: UpdatePlan, args: Args, step: WriteOnShards) -> Count
     return Counts(context.matched if run.found_rows else context.changed, context.matched, context.changed)
 
 
-def _awaited(run: Run, writer: Statements, match: ShardStatement, args: Args, table: str) -> MatchCheck:
+def _match_after_wait(run: Run, writer: Statements, match: ShardStatement, args: Args, table: str) -> MatchCheck:
     """Return the check for a write's rows, once no other transaction has an uncommitted row with the key that it names."""
     found = check(run, match, args, table)
     if match.fixed:
@@ -206,7 +209,7 @@ def _lock_found(run: Run, plan: RowwisePlan, args: Args, rows: RowBuffer) -> Non
                 keys.setdefault(shard, []).append((table, row[at]))
     if not keys:
         for shard in range(run.shards) if plan.select.fixed else ():
-            _awaited(run, run.transaction.writer(shard), plan.select, args, table)
+            _match_after_wait(run, run.transaction.writer(shard), plan.select, args, table)
         named = _named_rows(run, plan, table, args)
         keys = dict.fromkeys(range(run.shards), named) if named else {}
     for shard in sorted(keys):
@@ -346,7 +349,7 @@ def delete(run: Run, plan: DeletePlan, args: Args, step: WriteOnShards) -> Count
     def write(writer: Statements) -> None:
         writer.branch.lock()
         try:
-            match = _awaited(run, writer, plan.match, args, plan.table.physical)
+            match = _match_after_wait(run, writer, plan.match, args, plan.table.physical)
             written = writer.write(statement.sql, params, match=match, inline=run.inline)
         except EngineError as problem:
             raise run.explain(problem, plan.table, None, ()) from None

@@ -148,7 +148,7 @@ class Sequences:
             return [(_WRITE.format(self.must_get(number).physical), (self._after(number, pool.uncached, 0), pool.cycles))]
 
     def close(self) -> None:
-        """Release all reservations.  If the shard cannot be written at once, they remain as gaps."""
+        """Release all reservations.  If the shard cannot be written within `_CLOSE_WAIT_S`, they remain as gaps."""
         numbers = [each.id for each in self._all() if each.id in self._pools]
         if not numbers:
             return

@@ -1,6 +1,6 @@
 """SELECT @n := @n + 1, … ORDER BY …: the variable counts the rows in the order of the result.
 
-SQLite computes what is selected before it sorts. Where that sets a user variable or calls a stored function with side effects,
+SQLite computes what is selected before it sorts. Where that has side effects (`:=`, NEXTVAL or a stored function),
 the sorted rows become a derived table and the select list is computed over it, as MySQL computes it when it sends the rows.
 """
 

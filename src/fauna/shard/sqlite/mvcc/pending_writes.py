@@ -34,7 +34,7 @@ class PendingWrites:
     offered     it has offered the write lock, and has not yet learned that the offer was taken
     changes     the frozen write set, while the changes are not in the engine
     base        the number of changes when the statement began
-    rows_max    the most changes with which others can still write between its statements
+    rows_max    the most changes with which others can still write between its statements; small statements may exceed it
     savepoints  its rollback points
 
     `before_unlock` frees what the running statement holds on the writer's connection.
