@@ -197,9 +197,10 @@ class RescaledUnsigned(Operation):
 
 @dataclass(frozen=True, slots=True)
 class Real(Operation):
-    """The conversion of a narrow DECIMAL of this scale to binary64."""
+    """The conversion of a narrow DECIMAL of this scale to binary64.  is_long: it may have more digits than a double holds."""
 
     scale: int
+    is_long: bool = False
 
 
 @dataclass(frozen=True, slots=True)

@@ -90,6 +90,12 @@ static int rounded_real(const Call *call) {
   return give_real(call, (double)(int64_t)(call->variant ? scaled : rint(scaled)) / unit); /* an integer has no negative zero */
 }
 
+/* (a, scale). The quotient of two exact doubles is correctly rounded. */
+static int nearest_real(const Call *call) {
+  int64_t number = call->values[0].integer, scale = call->values[1].integer, exact_max = INT64_C(1) << 53;
+  return within(number, -exact_max, exact_max) && within(scale, 0, EXACT_POWER_MAX) && give_real(call, (double)number / (double)power_of_ten(scale));
+}
+
 static int decimal_text(const Call *call) {
   Exact number;
   OUTPUT(out, 2 * SCALE_MAX);
@@ -122,6 +128,7 @@ const Scalar number_scalars[] = {
     {"dec_abs", "v", absolute, WIDE},
     {"dn_div", "iiI", narrow_quotient, 0},
     {"dec_div", "vIvII", wide_quotient, WIDE},
+    {"dn_real", "iI", nearest_real, 0},
     {"dn_round", "iI", rescaled, 0},
     {"dec_rescale", "vII", rescaled, WIDE},
     {"dn_rt", "iIiII", rounded, 0},

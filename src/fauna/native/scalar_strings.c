@@ -72,7 +72,7 @@ static int trim(const Call *call) {
 static int change_case(const Call *call) {
   const Value *text = call->values;
   char changed[ARGUMENT_BYTES_MAX];
-  if (!is_ascii(text)) return 0;
+  if (!is_ascii(text) || (call->count == 2 && strstr(call->values[1].text, "turkish"))) return 0;
   for (size_t i = 0; i < text->size; i++) changed[i] = call->variant ? upper(text->text[i]) : lower(text->text[i]);
   return give_text(call, text->size ? changed : "", text->size);
 }
@@ -201,8 +201,8 @@ const Scalar string_scalars[] = {
     {"f_rtrim", "t|tt", trim, TRAILING},
     {"f_trim_leading", "t|tt", trim, LEADING},
     {"f_trim_trailing", "t|tt", trim, TRAILING},
-    {"f_lower", "t", change_case, 0},
-    {"f_upper", "t", change_case, 1},
+    {"f_lower", "tT|t", change_case, 0},
+    {"f_upper", "tT|t", change_case, 1},
     {"f_reverse", "t", reverse, 0},
     {"f_replace", "ttt", replace, 0},
     {"f_repeat", "ti", repeat, 0},

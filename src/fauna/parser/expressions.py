@@ -422,15 +422,16 @@ def literal(p: Stream) -> Literal:
     """Parse a number, a string (with those that follow it), a hex or bit literal."""
     token = p.advance()
     charset = "utf8" if token.kind == NSTRING else None
+    as_sent = charset is not None and bool(p.flags & AS_SENT)
     if token.kind == FLOAT:
         read_float(p.text[token.start : token.end])
     if p.token.kind == STRING and token.kind in (STRING, NSTRING):
-        return Literal(LiteralKind.STRING, _joined(p, str(token.value)), None, charset)
+        return Literal(LiteralKind.STRING, _joined(p, str(token.value)), None, charset, as_sent)
     index = token.literal_index
     assert index is not None
     p.used_literals.add(index)
     kind = LiteralKind.BYTES if token.kind == HEX and p.text[token.start] != "0" else LITERAL_KINDS[token.kind]
-    return Literal(kind, token.value, index, charset)
+    return Literal(kind, token.value, index, charset, as_sent)
 
 
 def _joined(p: Stream, first: str) -> str:

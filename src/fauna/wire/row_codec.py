@@ -87,7 +87,7 @@ def _fixed(value: float, scale: int) -> str:
             return f"{decimal.Decimal(shortest):.{scale}f}"
         if len(fraction) < scale:
             return f"{whole}.{fraction:0<{scale}}"
-    return f"{value:.{scale}f}"
+    return f"{value or 0:.{scale}f}"  # MariaDB prints no negative zero
 
 
 def double_text(value: float, scale: int = _NOT_FIXED) -> str:

@@ -7,7 +7,7 @@ from decimal import Decimal
 from typing import Any
 
 from fauna.errors import error
-from fauna.ir.expressions import Const, Op, Typed, runtime_scale
+from fauna.ir.expressions import Const, Op, SessionValue, Typed, runtime_scale
 from fauna.ir.operations import CallbackFunction
 from fauna.parser import ast
 from fauna.sql.bind.binder import Binder
@@ -32,7 +32,7 @@ from fauna.sql.bind.merge import NOT_FIXED, value_type
 from fauna.sql.functions.registry import Arg, ArgInfo
 from fauna.sql.functions.results import DateText
 from fauna.sql.functions.temporal_format import GET_FORMATS
-from fauna.sqltypes import BYTES, FLOATS, INTEGERS, Kind, from_unsigned, scaled_of, varchar
+from fauna.sqltypes import BYTES, CHARS, FLOATS, INTEGERS, Kind, from_unsigned, scaled_of, varchar
 
 
 def info_of(node: Typed, syntax: ast.Expr | None = None, binder: Binder | None = None, *, keeps_type: bool = False) -> ArgInfo:
@@ -44,6 +44,9 @@ def info_of(node: Typed, syntax: ast.Expr | None = None, binder: Binder | None =
         if syntax is not None and binder is not None and isinstance(syntax, (ast.Literal, ast.Unary)):
             value = binder.constant(syntax)
             return Decimal(str(value)) if isinstance(syntax, ast.Literal) and syntax.kind is ast.LiteralKind.DECIMAL else value
+        if binder is not None and isinstance(syntax, ast.UserVariable) and isinstance(node, SessionValue):
+            evaluate = binder.context.evaluate  # a plan that reads a user variable is not reused
+            return evaluate(syntax) if evaluate is not None and node.type.kind in CHARS else None
         if binder is not None and isinstance(syntax, ast.Call) and syntax.name == "GET_FORMAT":
             kind, region = syntax.args
             return GET_FORMATS.get((kind.name, str(binder.constant(region)).upper())) if isinstance(kind, ast.UnitArg) else None

@@ -67,6 +67,7 @@ from fauna.sqltypes import (
 )
 
 Constant = (Slot, Const, SessionValue)
+_DOUBLE_DIGITS: Final = 15  # a double holds every integer of this many digits
 
 
 def retyped(node: Typed, sql_type: SqlType) -> Typed:
@@ -179,7 +180,7 @@ def _native(source: SqlType, target: SqlType, mode: Mode) -> Operation | None:
         if target.kind is Kind.DECIMAL and not target.wide and digits <= (target.length if mode is Mode.CAST else NARROW_DIGITS):
             return Rescaled(0, target.scale, "FITTING") if target.scale else SAME
     if source.kind is Kind.DECIMAL and not source.wide and target.kind is Kind.DOUBLE and mode is Mode.IMPLICIT:
-        return Real(source.scale)
+        return Real(source.scale, is_long=source.length > _DOUBLE_DIGITS)
     if mode is Mode.IMPLICIT and target.kind is Kind.DATETIME:
         if source.kind is Kind.DATE:
             return Followed(" 00:00:00" + ("." + "0" * target.scale if target.scale else ""))
@@ -270,7 +271,7 @@ def to_real(node: Typed) -> Typed:
     if node.type.kind in FLOATS:
         return node
     if node.type.kind is Kind.DECIMAL and extra_scale(node) and not node.type.wide:
-        return Op(DOUBLE_TYPE, node.nullable, "REAL", (node,), Real(runtime_scale(node)))
+        return Op(DOUBLE_TYPE, node.nullable, "REAL", (node,), Real(runtime_scale(node), is_long=True))
     if _is_temporal_text(node) and isinstance(node, Op) and node.name in DATE_SUMS:
         return converted(node, DOUBLE_TYPE.with_(scale=node.type.scale))
     return converted(node, DOUBLE_TYPE)

@@ -658,7 +658,7 @@ def _last_insert_id(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
     if not args:
         binder.context.volatile = True
         before = SessionValue(UBIGINT_TYPE, False, "last_insert_id")
-        if binder.context.sets_insert_id and binder.scope.clause in ("SET", "VALUES"):  # assignments run from left to right
+        if binder.context.sets_insert_id and binder.scope.clause in ("SET", "VALUES", "SELECT"):  # these run from left to right
             return Op(UBIGINT_TYPE, False, "INSERT ID", (before,), CallbackFunction("get_insert_id"), deterministic=False)
         return before
     value = to_integer(args[0])

@@ -13,15 +13,16 @@ from fauna.ir.expressions import (
     ColumnRef,
     Const,
     DerivedSource,
+    JoinSource,
     Op,
     OutputColumn,
-    SessionValue,
-    Slot,
+    Source,
     Typed,
+    has_window_call,
     is_volatile_call,
 )
 from fauna.ir.operations import Among, Comparison
-from fauna.sql.bind.bound_trees import contains
+from fauna.sql.bind.bound_trees import contains, everything, rewritten
 from fauna.sql.bind.call_effects import has_call_with_effects
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.instants import ordered_by_instants
@@ -29,18 +30,19 @@ from fauna.sqltypes import BOOL_TYPE
 
 
 def sorted_first(context: BindContext, select: BoundSelect, *, always: bool = False) -> BoundSelect:
-    """Return `select` in two steps if it sorts and its list has side effects, or `always`.  A list with subqueries stays."""
+    """Return `select` in two steps if it sorts and its list has side effects, or `always`."""
     if not select.order_by or select.aggregate or select.distinct or select.source is None:
         return select
     if not always and not _outputs_have_effects(context, select):
         return select
     if any(k.expr is None or _has_effect(context, k.expr) for k in select.order_by):
         return select
-    if not all(_is_plain(o.expr) for o in select.outputs):
+    if any(has_window_call(o.expr) for o in select.outputs):
         return select
     carried: dict[Typed, OutputColumn] = {}
     alias = context.new_alias()
-    outputs = tuple(replace(o, expr=_over(o.expr, alias, carried)) for o in select.outputs)
+    own = set(_aliases(select.source))
+    outputs = rewritten(select.outputs, lambda node: _carry(node, own, alias, carried))
     columns = tuple(carried.values()) or (OutputColumn("", "k1", Const(BOOL_TYPE, False, 1)),)
     order_by = tuple(replace(key, position=0) for key in select.order_by)
     inner = ordered_by_instants(context, replace(select, outputs=columns, order_by=order_by))
@@ -69,22 +71,21 @@ def _assigns(node: Typed) -> bool:
     return isinstance(node, Op) and (node.name in (":=", "NEXTVAL") or any(_assigns(a) for a in node.args))
 
 
-def _is_plain(node: Typed) -> bool:
-    if isinstance(node, Op):
-        return all(_is_plain(a) for a in node.args)
-    return isinstance(node, (ColumnRef, Const, Slot, SessionValue))
+def _aliases(source: Source) -> list[str]:
+    return [*_aliases(source.left), *_aliases(source.right)] if isinstance(source, JoinSource) else [source.alias]
 
 
-def _over(node: Typed, alias: str, carried: dict[Typed, OutputColumn]) -> Typed:
-    """Rewrite `node` to read its columns from the derived table, and add them to `carried`."""
-    if isinstance(node, Op) and not compares_ciphertext(node):
-        return replace(node, args=tuple(_over(a, alias, carried) for a in node.args))
-    if not isinstance(node, (Op, ColumnRef)) or isinstance(node, ColumnRef) and node.outer:
-        return node
-    output = carried.setdefault(node, OutputColumn(node.name, f"k{len(carried) + 1}", node))
-    if isinstance(node, Op):
-        return ColumnRef(node.type, node.nullable, alias, output.alias, node.name)
-    return replace(already_decrypted(node), source=alias, physical=output.alias)
+def _carry(node: object, own: set[str], alias: str, carried: dict[Typed, OutputColumn]) -> Typed | None:
+    """Add a column of the sources `own` to `carried`, and return what reads it from the derived table.  None: another node."""
+    if isinstance(node, ColumnRef) and node.source in own:
+        column = replace(node, outer=False)
+        output = carried.setdefault(column, OutputColumn(node.name, f"k{len(carried) + 1}", column))
+        return replace(already_decrypted(node), source=alias, physical=output.alias)
+    if isinstance(node, Op) and compares_ciphertext(node):
+        if all(part.source in own and not part.outer for part in everything(node) if isinstance(part, ColumnRef)):
+            output = carried.setdefault(node, OutputColumn(node.name, f"k{len(carried) + 1}", node))
+            return ColumnRef(node.type, node.nullable, alias, output.alias, node.name)
+    return None
 
 
 def already_decrypted(node: ColumnRef) -> ColumnRef:

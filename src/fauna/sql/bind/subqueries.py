@@ -24,6 +24,7 @@ from fauna.ir.expressions import (
 )
 from fauna.ir.operations import Among, AnyRow, Case, Comparison, Exists, Extreme, InSubquery, OneValue, OnlyValue
 from fauna.parser import ast
+from fauna.parser.trees import walk
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.bound_trees import contains, everything
 from fauna.sql.bind.call_effects import has_call_with_effects
@@ -45,14 +46,26 @@ _SWAPPED = {"=": "<>", "<>": "=", "<": ">=", ">=": "<", ">": "<=", "<=": ">"}
 
 
 def subquery(binder: Binder, node: ast.Subquery) -> Typed:
-    return only_value(_for_each_row(binder, binder.bind_query(node.query, binder.scope)))
+    query = _bound(binder, node.query)
+    is_volatile = any(is_random_call(part) or _has_effect(binder, part) for part in everything(query))
+    return only_value(_for_each_row(binder, query) if is_volatile else query)
+
+
+def _bound(binder: Binder, node: ast.Query) -> BoundQuery:
+    """Bind a subquery.  It runs for each row if it reads a user variable that the enclosing statement sets."""
+    query = binder.bind_query(node, binder.scope)
+    if not binder.context.volatile:
+        return query
+    changing = binder.context.users.are_set_by(binder.context.statement).keys()
+    parts = list(walk(node)) if changing else []
+    read = {part.name.lower() for part in parts if isinstance(part, ast.UserVariable)}
+    own = {part.name.lower() for part in parts if isinstance(part, ast.AssignVariable)}
+    return _for_each_row(binder, query) if changing & (read - own) else query
 
 
 def _for_each_row(binder: Binder, query: BoundQuery) -> BoundQuery:
     """Correlate a subquery such as `(SELECT UUID())` with the enclosing row.  The engine would evaluate it once for all rows."""
     if binder.scope.clause not in ("SET", "SELECT", "WHERE") or not isinstance(query, BoundSelect):
-        return query
-    if not any(is_random_call(part) or _has_effect(binder, part) for part in everything(query)):
         return query
     columns = [node for source in binder.scope.sources for _, node in source.columns if isinstance(node, ColumnRef)]
     column = next((each for each in columns if each.column is None or not each.column.secret), None)
@@ -116,13 +129,13 @@ def row_of(binder: Binder, query: BoundQuery) -> list[Typed]:
 def _operands(binder: Binder, node: ast.Expr) -> list[Typed]:
     """Bind the left side of IN, which may be a row."""
     if isinstance(node, ast.Subquery):
-        return row_of(binder, binder.bind_query(node.query, binder.scope))
+        return row_of(binder, _bound(binder, node.query))
     items = node.items if isinstance(node, ast.RowExpr) else (node,)
     return [as_subquery_operand(binder.context, binder.scope, binder.scalar(item)) for item in items]
 
 
 def exists(binder: Binder, node: ast.Exists) -> Typed:
-    query = binder.bind_query(_without_star(node.query), binder.scope)
+    query = _bound(binder, _without_star(node.query))
     return QueryOp(BOOL_TYPE, False, "EXISTS", (), Exists(), query)
 
 
@@ -137,7 +150,7 @@ def _without_star(query: ast.Query) -> ast.Query:
 
 def in_query(binder: Binder, node: ast.InQuery) -> Typed:
     operands = _operands(binder, node.operand)
-    query = with_instants(binder.context, binder.bind_query(node.query, binder.scope))
+    query = with_instants(binder.context, _bound(binder, node.query))
     if len(query.outputs) != len(operands):
         raise error("OPERAND_COLUMNS", len(operands))
     alias = binder.context.new_alias()
@@ -167,7 +180,7 @@ def quantified(binder: Binder, node: ast.Quantified) -> Typed:
         return in_query(binder, ast.InQuery(node.left, node.query, True))
     if node.quantifier == "ALL":
         return not_(quantified(binder, ast.Quantified(_SWAPPED[node.op], node.left, "ANY", node.query)))
-    query = with_instants(binder.context, binder.bind_query(node.query, binder.scope))
+    query = with_instants(binder.context, _bound(binder, node.query))
     if len(query.outputs) != 1:
         raise error("OPERAND_COLUMNS", 1)
     alias = binder.context.new_alias()

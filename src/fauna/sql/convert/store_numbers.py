@@ -59,16 +59,14 @@ def store_integer(source: SqlType, target: SqlType, reporter: Reporter) -> Conve
         if low <= source_low and source_high <= high:
             return None
     put = _integer_putter(target, reporter)
-    if source.kind is Kind.DECIMAL and source.wide:
-        return _wide_to_integer(source, target, put, reporter)
+    if source.kind is Kind.DECIMAL and (source.wide or source.scale):
+        return _decimal_to_integer(source, target, put, reporter)
     if is_exact(source):
         exact, scale = exact_reader(source)
         if not scale:
             if not source.is_big_unsigned and not target.is_big_unsigned and source.kind in INTEGERS:
                 return lambda value: value if low <= value <= high else put(value)
             return lambda value: put(exact(value))
-        if source.kind is Kind.DECIMAL:
-            return lambda value: put(round_away(exact(value), scale))
         return lambda value: put(cut(exact(value), scale))
     if is_float(source):
         return _double_to_integer(target, put, reporter)
@@ -92,14 +90,15 @@ def _double_to_integer(target: SqlType, put: Callable[[int], Any], reporter: Rep
     return convert
 
 
-def _wide_to_integer(source: SqlType, target: SqlType, put: Callable[[int], Any], reporter: Reporter) -> Converter:
+def _decimal_to_integer(source: SqlType, target: SqlType, put: Callable[[int], Any], reporter: Reporter) -> Converter:
     """A DECIMAL goes through a BIGINT, whose range is reported on its own."""
     exact, scale = exact_reader(source)
     twice = target.kind is not Kind.BIGINT
 
     def convert(value: Any) -> Any:
-        number = round_away(exact(value), scale)
-        if twice and not INT64_MIN <= number <= INT64_MAX:
+        scaled = exact(value)
+        number = round_away(scaled, scale)
+        if target.unsigned and scaled < 0 and not number or twice and not INT64_MIN <= number <= INT64_MAX:
             reporter.out_of_range()
         return put(number)
 

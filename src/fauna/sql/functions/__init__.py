@@ -28,6 +28,7 @@ from fauna.sql.functions.registry import FUNCTIONS, Function
 
 _MODULES = (
     "string",
+    "letter_case",
     "numeric",
     "temporal",
     "json",

@@ -17,7 +17,7 @@ from typing import Any, Final
 from fauna.catalog.charsets import CHARSETS, Charset, find_charset
 from fauna.catalog.values import format_time
 from fauna.ir.operations import Joined, Native
-from fauna.long_strings import PIECE, by_pieces, replaced
+from fauna.long_strings import PIECE, replaced
 from fauna.plan.context import current
 from fauna.sql.convert.modes import report
 from fauna.sql.functions.collate import compare_key, fold
@@ -410,30 +410,6 @@ for _name, _start, _end in (
 # --- changing ---------------------------------------------------------------------------------------------------
 
 
-def _lower_char(char: str) -> str:
-    return char.lower()[0]
-
-
-def _upper_char(char: str) -> str:
-    upper = char.upper()
-    return upper if len(upper) == 1 else char
-
-
-def _cased(simple: Callable[[str], str], one: Callable[[str], str]) -> Callable[[Text], Text]:
-    """UPPER or LOWER: one character for one, as MySQL's tables do, so 'ß' stays."""
-
-    def of_piece(text: str) -> str:
-        changed = simple(text)
-        return changed if len(changed) == len(text) and "\u03c2" not in changed else "".join(map(one, text))
-
-    def call(text: Text) -> Text:
-        if isinstance(text, bytes):
-            return text
-        return simple(text) if text.isascii() else by_pieces(of_piece, text)
-
-    return call
-
-
 def _replace(text: Text, old: Text, new: Text) -> Text | None:
     text, old, new = _same(text, old, new)
     if not old:
@@ -549,8 +525,6 @@ def _soundex_code(char: str) -> str:
     return _SOUNDEX[ord(upper) - 65] if "A" <= upper <= "Z" else "0"
 
 
-register(Function("LOWER", _S, 1, 1, same_width(), _cased(str.lower, _lower_char), bytes_too=True), "LCASE")
-register(Function("UPPER", _S, 1, 1, same_width(), _cased(str.upper, _upper_char), bytes_too=True), "UCASE")
 register(Function("REVERSE", _S, 1, 1, same_width(), lambda s: s[::-1], bytes_too=True))
 register(Function("REPLACE", _S, 3, 3, _replace_rule, _replace, bytes_too=True))
 register(Function("REPEAT", (Arg.STRING, Arg.INTEGER), 2, 2, _count_rule("REPEAT"), _repeat, bytes_too=True))

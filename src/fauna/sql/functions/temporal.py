@@ -885,7 +885,8 @@ def _date_format(value: Any, pattern: str | None, *rest: Any, locale: str = ENGL
     if value is None or pattern is None:
         return None
     fields = _time_as_fields(value) if letters[0] == "t" else as_datetime(value, letters[0], zero_ok=True)
-    return None if fields is None else format_fields(fields, pattern, locale_or_english(given[0] if given else locale))
+    text = None if fields is None else format_fields(fields, pattern, locale_or_english(given[0] if given else locale))
+    return "-" + text if text is not None and letters[0] == "t" and value < 0 else text
 
 
 def _time_as_fields(time_us: int) -> Fields:

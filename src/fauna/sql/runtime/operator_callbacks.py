@@ -6,6 +6,7 @@ Those that may raise 1690 take the expression's text as one more argument (`bind
     ckd(x)         narrow DECIMAL result: an overflow raises NarrowOverflow, and the statement runs again in wide decimals
     ckr(x)         DOUBLE result: infinity is error 1690
     dn_div(a,b,k)  a * 10**k / b, truncated; NULL with a warning when b is 0
+    dn_real(a,k)   a / 10^k as the nearest double
     dn_round(a,k)  a without its last k digits, rounded half away from zero
     dn_scale(a,k)  a * 10**k, checked
     idiv, imod     DIV and % of integers; rdiv, rmod, rintdiv: of doubles
@@ -59,6 +60,10 @@ def _dn_div(a: Any, b: Any, digits: int) -> Any:
     if digits >= 0:
         return narrow(quotient(a * 10**digits, b))
     return narrow(quotient(a, b * 10**-digits))
+
+
+def _dn_real(value: Any, scale: int) -> Any:
+    return None if value is None else value / 10**scale
 
 
 def _dn_round(value: Any, digits: int) -> Any:
@@ -140,6 +145,7 @@ _FUNCTIONS: Final[tuple[tuple[str, Callable[..., Any], int], ...]] = (
     ("ckr", _ckr, 1),
     ("ckr", _ckr, 2),
     ("dn_div", _dn_div, 3),
+    ("dn_real", _dn_real, 2),
     ("dn_round", _dn_round, 2),
     ("dn_scale", _dn_scale, 2),
     ("idiv", _idiv, 2),

@@ -50,6 +50,8 @@ def rescaled_unsigned(operation: RescaledUnsigned, operands: Sequence[str]) -> s
 
 
 def real(operation: Real, operands: Sequence[str]) -> str:
+    if operation.is_long and operation.scale:  # SQLite would round the integer first, and then the quotient
+        return f"dn_real({operands[0]}, {operation.scale})"
     return f"({operands[0]} / {10**operation.scale}.0)"
 
 
