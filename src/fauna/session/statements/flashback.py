@@ -85,6 +85,8 @@ def _begin(session: State, mode: ast.FlashbackMode) -> Transaction:
             ended.wait()
     transaction = session.transactions.for_writing()
     transaction.lock()
+    for shard in range(len(session.storage.shards)):  # keeping a row that it has waited for would deadlock with another FLASHBACK
+        transaction.writer(shard).release_rows()
     return transaction
 
 
