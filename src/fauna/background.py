@@ -51,6 +51,18 @@ def begin_shutdown() -> None:
     _supervised.clear()
 
 
+def exit_after(seconds: float, reason: str) -> None:
+    """Bound a shutdown: exit with status 0 if the process still runs after that time."""
+
+    def give_up() -> None:
+        log.warning("shutdown has not finished after %g s, and the process exits: %s", seconds, reason)
+        os._exit(0)
+
+    timer = threading.Timer(seconds, give_up)
+    timer.daemon = True
+    timer.start()
+
+
 def start_task(work: Coroutine[Any, Any, None], name: str) -> asyncio.Task[None]:
     """Start a task that must run until it is cancelled. Returning counts as a failure."""
     task = asyncio.create_task(work, name=name)

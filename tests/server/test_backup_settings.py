@@ -28,3 +28,14 @@ def test_a_query_node_refuses_to_archive_its_own_empty_database(tmp_path, silent
     )
     done = subprocess.run(command, capture_output=True, text=True, env=faunadb.environment(), timeout=120)
     assert done.returncode and "cannot be used with a query node" in done.stderr
+
+
+def test_a_clean_shutdown_archives_the_last_commits(tmp_path):
+    with faunadb.start("--archive-target", str(tmp_path / "backup"), "--archive-interval", "3600") as server:
+        server.query("CREATE DATABASE d")
+        server.query("CREATE TABLE d.t SELECT 7 AS n")
+        server.process.terminate()
+        assert server.process.wait(120) == 0
+    assert main(["restore", str(tmp_path / "backup"), "--data", str(tmp_path / "restored")]) == 0
+    with faunadb.start(data=tmp_path / "restored") as restored:
+        assert list(restored.query("SELECT n FROM d.t")) == [(7,)]

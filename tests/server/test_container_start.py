@@ -17,7 +17,7 @@ from types import SimpleNamespace
 import pytest
 
 from fauna import background
-from fauna.access.server_keys import CERTIFICATE_FILE, load_keys
+from fauna.access.server_keys import CERTIFICATE_FILE, KEY_FILE, load_keys
 from fauna.cluster.certificates import make_authority, make_certificate
 from fauna.server.initial_sql import FileMark, InitialSql, scripts_in
 from fauna.server.standalone import Backend
@@ -77,11 +77,32 @@ def test_passwords_come_from_files(tmp_path: Path) -> None:
             load(environment={"FAUNADB_ROOT_PASSWORD_FILE": str(file)})
 
 
-@pytest.mark.parametrize("name", ["root_password", "master_key", "encrypt_key"])
+@pytest.mark.parametrize("name", ["root_password", "master_key", "encrypt_key", "backup_key"])
 def test_a_missing_secret_is_one_line(tmp_path: Path, name: str) -> None:
     missing = {"FAUNADB_ROOT_PASSWORD": "", f"FAUNADB_{name.upper()}_FILE": str(tmp_path / "missing")}
     [line] = failure(faunadb.command(tmp_path / "data", free_port()), **missing)
     assert f"'{tmp_path / 'missing'}': No such file" in line
+
+
+@pytest.mark.parametrize("broken", ["--tls-cert", "--tls-key", "--tls-ca"])
+def test_an_unusable_tls_file_is_named_before_the_database_is_created(tmp_path: Path, broken: str) -> None:
+    load_keys(tmp_path)
+    (tmp_path / "bad").write_text("not PEM")
+    files = {"--tls-cert": CERTIFICATE_FILE, "--tls-key": KEY_FILE, "--tls-ca": CERTIFICATE_FILE, broken: "bad"}
+    flags = [f"{flag}={tmp_path / name}" for flag, name in files.items()]
+    [line] = failure(faunadb.command(tmp_path / "data", free_port(), *flags))
+    assert str(tmp_path / "bad") in line and not list(tmp_path.glob("data/*"))
+
+
+def test_one_port_for_both_protocols_is_refused(tmp_path: Path, silent_port: int) -> None:
+    [line] = failure(faunadb.command(tmp_path / "data", silent_port, "--http", "on", "--http-port", str(silent_port)))
+    assert "port and http_port are both" in line
+
+
+def test_a_shutdown_that_hangs_is_cut_short() -> None:
+    program = "import threading; from fauna import background; background.exit_after(0, 'no answer'); threading.Event().wait()"
+    done = subprocess.run([sys.executable, "-c", program], capture_output=True, text=True, timeout=120)
+    assert done.returncode == 0 and "no answer" in done.stderr
 
 
 @pytest.mark.parametrize(

@@ -21,6 +21,7 @@ from fauna.backup.secrets import Secret, passphrase, read_key, read_passphrase
 from fauna.errors import FaunaError
 
 _LOG = logging.getLogger(__name__)
+_LAST_RUN_S_MAX: Final = 20.0  # how long archiving may delay a shutdown
 RUNNING: Final = "running"
 DONE: Final = "done"
 FAILED: Final = "failed"
@@ -105,6 +106,7 @@ class Backups:
         self._closing = threading.Event()
         self._asked: threading.Thread | None = None
         self._archiver: threading.Thread | None = None
+        self._archive_deadline = float("inf")
 
     def start(self, target: Path, secret: Secret | None, *, full: bool) -> None:
         """Start a backup; raise BackupError if a requested one is running or the path is invalid."""
@@ -142,7 +144,8 @@ class Backups:
         self._archiver.start()
 
     def close(self) -> None:
-        """Stop all backups and wait for their threads. Idempotent."""
+        """Stop the requested backup, let the archiver add the last commits, and wait for both threads. Idempotent."""
+        self._archive_deadline = time.monotonic() + _LAST_RUN_S_MAX
         self._closing.set()
         for thread in (self._asked, self._archiver):
             if thread is not None:
@@ -174,18 +177,22 @@ class Backups:
         saved: tuple[int, ...] = ()
         told = self._archive_told
         while True:
+            is_last = self._closing.is_set()
             with self._turn:
                 heights = self._heights()
                 if heights != saved:
                     told.begin(target)
-                    self._take(told, target, secret, full=False, stopped=self._closing.is_set)
+                    self._take(told, target, secret, full=False, stopped=lambda: time.monotonic() > self._archive_deadline)
                     found = told.now()
                     if found.state == DONE:
                         saved = heights
+                    elif is_last:
+                        _LOG.error("the latest commits are not archived until the next start: %s", found.problem)
                     elif found.state == FAILED:
                         _LOG.error("archiving failed and will be retried in %g s: %s", interval_s, found.problem)
-            if self._closing.wait(interval_s):
+            if is_last:
                 return
+            self._closing.wait(interval_s)
 
     def _heights(self) -> tuple[int, ...]:
         return tuple([shard.height for shard in self.source.shards()])

@@ -70,6 +70,7 @@ _TAKEN_ON = (
     CLIENT_FOUND_ROWS | CLIENT_IGNORE_SPACE | CLIENT_LOCAL_FILES | CLIENT_MULTI_RESULTS | CLIENT_PS_MULTI_RESULTS
     | CLIENT_SESSION_TRACK | CLIENT_DEPRECATE_EOF | MARIADB_CLIENT_STMT_BULK_OPERATIONS | MARIADB_CLIENT_EXTENDED_METADATA
 )  # fmt: skip
+_SHUTDOWN_S_MAX = 20.0  # a query node stores nothing, and the data nodes resolve its open transactions
 _CONFIRM_S_MAX = 1.0
 _CATCH_UP_S_MAX = 5.0  # longer, because the primary has answered and loading accounts syncs the disk
 
@@ -174,6 +175,7 @@ async def _serve(
     print(f"faunadb {SERVER_VERSION}: ready for connections on {where}, query node {name}", flush=True)
     await stopping.wait()
     background.begin_shutdown()
+    background.exit_after(_SHUTDOWN_S_MAX, "the data nodes or the coordinator do not answer")
     await asyncio.gather(server.shutdown(), *([web.shutdown()] if web is not None else []))
     for task in going_on:
         task.cancel()

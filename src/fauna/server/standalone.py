@@ -33,6 +33,7 @@ from fauna.printable import start_logging
 from fauna.server.dataclass_memory import release_replaced_classes
 from fauna.server.initial_sql import FileMark, InitialSql, scripts_in
 from fauna.server.monitors import ServerMonitor
+from fauna.server.secret_files import check_secret_files
 from fauna.serving.memory import allow_deep_calls, pin_mmap_threshold
 from fauna.serving.ports import Ports
 from fauna.session.client_info import ClientInfo
@@ -207,7 +208,11 @@ def follow_binlog(settings: Settings, address: Address, options: Options) -> int
 
 
 def prepare_process(settings: Settings) -> None:
-    """Set up logging, supervision, statement statistics, memory and resource limits for a server process."""
+    """Set up logging, supervision, statement statistics, memory and resource limits for a server process.
+
+    Raise StartError if a configured secret is unusable.
+    """
+    check_secret_files(settings)
     start_logging(settings.log_level.upper(), "%(asctime)s %(levelname)s %(name)s: %(message)s", settings.log_format)
     release_replaced_classes()
     background.supervise()

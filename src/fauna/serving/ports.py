@@ -65,6 +65,8 @@ class Ports:
 
     @classmethod
     def take(cls, settings: Settings) -> Ports:
+        if settings.http and settings.port == settings.http_port != 0:  # both binds would succeed, because neither listens yet
+            raise StartError(f"port and http_port are both {settings.port}", HTTPS_HINT)
         mysql = Port(settings.host, settings.port)
         try:
             return cls(mysql, Port(settings.host, settings.http_port, " for HTTPS", HTTPS_HINT) if settings.http else None)
