@@ -39,10 +39,10 @@ LAYERS = """
     shard
     ir
     link
-    chain native
+    chain
     catalog
     parser
-    parser.ast
+    parser.ast native
     result sqltypes metrics encryption errors settings clock printable progress directories ticket operating_system long_strings
     bounded_cache background
 """

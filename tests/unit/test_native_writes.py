@@ -33,6 +33,14 @@ def writer_of(connection: apsw.Connection) -> Any:
     return library.RowWriter(connection)
 
 
+def test_rows_of_the_hook_are_encoded_as_in_python(connection: apsw.Connection) -> None:
+    in_c, same = native.compiled().encode_row, apsw.no_change
+    row = (None, 0, -1, 2**63 - 1, -(2**63), -0.0, 1e300, "", "é\0" * 200, b"", b"\xff" * 20_000)
+    assert in_c(row, None, same) == in_c((same,) * len(row), row, same) == encode_row(row)
+    assert in_c((same, None), (1, 2), same) == encode_row((1, None))
+    assert [in_c(each, None, same) for each in ([1], ("\ud800",), (2**64,), (same,))] == [None] * 4
+
+
 def test_images(connection: apsw.Connection) -> None:
     writer = writer_of(connection)
     changes = [

@@ -17,10 +17,10 @@ from pathlib import Path
 from types import ModuleType
 from typing import TYPE_CHECKING, Any, Final, Protocol
 
-import apsw
-
 if TYPE_CHECKING:
     import ssl
+
+    import apsw
 
 
 def _is_current(made: Path) -> bool:

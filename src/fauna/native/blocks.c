@@ -120,7 +120,19 @@ static PyObject *encoded_header(PyObject *module, PyObject *const *given, Py_ssi
   return bytes;
 }
 
+/* encode_row(values, before or None, unchanged): return the encoded row, or None if Python must encode it. */
+static PyObject *encode_row(PyObject *module, PyObject *const *given, Py_ssize_t number) {
+  (void)module;
+  Buffer out = {0};
+  int done = number == 3 && put_tuple(&out, given[0], given[1] == Py_None ? NULL : given[1], given[2]) && !out.failed;
+  PyErr_Clear(); /* the Python fallback reports the error */
+  PyObject *row = done ? PyBytes_FromStringAndSize((char *)out.data, (Py_ssize_t)out.size) : Py_NewRef(Py_None);
+  buffer_free(&out);
+  return row;
+}
+
 static PyMethodDef functions[] = {
+    {"encode_row", (PyCFunction)(void (*)(void))encode_row, METH_FASTCALL, "Encode the values of a row."},
     {"changes_of", (PyCFunction)(void (*)(void))changes_of, METH_FASTCALL, "Return the changes of a block, given its images."},
     {"header", (PyCFunction)(void (*)(void))encoded_header, METH_FASTCALL, "Encode the header of a block."},
     {NULL, NULL, 0, NULL},

@@ -42,17 +42,6 @@ static int hand_on(ChangeCapture *self) {
   return 0;
 }
 
-static int put_row(Buffer *out, PyObject *values, PyObject *before, PyObject *unchanged) {
-  Py_ssize_t count = PyTuple_Size(values);
-  if (count < 0 || (before != NULL && PyTuple_Size(before) != count)) return 0;
-  put_varint(out, (uint64_t)count);
-  for (Py_ssize_t i = 0; i < count; i++) {
-    PyObject *value = PyTuple_GetItem(values, i);
-    if (!put_value(out, before != NULL && value == unchanged ? PyTuple_GetItem(before, i) : value)) return 0;
-  }
-  return 1;
-}
-
 static int64_t number_of(PyObject *update, PyObject *name) {
   PyObject *value = PyObject_GetAttr(update, name);
   int64_t number = value == NULL ? -1 : PyLong_AsLongLong(value);
@@ -73,9 +62,9 @@ static int put_change(ChangeCapture *self, PyObject *update, PyObject *op, int64
   size_t begin = change->size, middle;
   PyObject *old = kind == INSERT ? NULL : PyObject_GetAttr(update, self->name_of_old);
   PyObject *new = kind == DELETE ? NULL : PyObject_GetAttr(update, kind == UPDATE ? self->name_of_update : self->name_of_new);
-  int put = !PyErr_Occurred() && (old == NULL || put_row(change, old, NULL, NULL));
+  int put = !PyErr_Occurred() && (old == NULL || put_tuple(change, old, NULL, NULL));
   middle = change->size;
-  put = put && (new == NULL || put_row(change, new, old, self->unchanged)) && !change->failed;
+  put = put && (new == NULL || put_tuple(change, new, old, self->unchanged)) && !change->failed;
   Py_XDECREF(old);
   Py_XDECREF(new);
   if (!put) return 0;

@@ -68,6 +68,13 @@ int read_exact(const Value *value, Exact *number) {
   return has_digits(found, EXACT_DIGITS);
 }
 
+int narrow_wide_decimal(sqlite3_value *blob, int64_t *scaled) {
+  Value value = {.type = SQLITE_BLOB, .text = sqlite3_value_blob(blob)};
+  Exact number;
+  value.size = (size_t)sqlite3_value_bytes(blob);
+  return read_exact(&value, &number) && (*scaled = (int64_t)number) == number;
+}
+
 void write_wide(Exact number, unsigned char *bytes) {
   memset(bytes, number < 0 ? 0xff : 0, WIDE_BYTES);
   for (int i = WIDE_BYTES - 1; number != 0 && number != -1; i--, number >>= 8) bytes[i] = (unsigned char)number;

@@ -22,6 +22,17 @@ int put_value(Buffer *out, PyObject *value) {
   return 1;
 }
 
+int put_tuple(Buffer *out, PyObject *values, PyObject *before, PyObject *unchanged) {
+  Py_ssize_t count = PyTuple_Size(values);
+  if (count < 0 || (before != NULL && PyTuple_Size(before) != count)) return 0;
+  put_varint(out, (uint64_t)count);
+  for (Py_ssize_t i = 0; i < count; i++) {
+    PyObject *value = PyTuple_GetItem(values, i);
+    if (!put_value(out, before != NULL && value == unchanged ? PyTuple_GetItem(before, i) : value)) return 0;
+  }
+  return 1;
+}
+
 void put_block_header(Buffer *out, const BlockHeader *header) {
   enum { HASH_BYTES = 32 };
   buffer_put(out, "\1", 1); /* version */

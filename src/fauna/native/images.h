@@ -57,4 +57,7 @@ void put_block_header(Buffer *out, const BlockHeader *header);
 /* Encode a stored value. Return 0 for any other object; an exception may be set. */
 int put_value(Buffer *out, PyObject *value);
 
+/* Encode a tuple of stored values, like `put_value`. Unless `before` is NULL, it supplies those that are `unchanged`. */
+int put_tuple(Buffer *out, PyObject *values, PyObject *before, PyObject *unchanged);
+
 #endif

@@ -56,6 +56,7 @@ static int (*const parts[])(PyObject *) = {
     add_generations,
     add_inserts,
     add_lines,
+    add_normalize,
     add_log_writes,
     add_change_capture,
     add_plain_replies,

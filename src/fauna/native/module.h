@@ -46,6 +46,7 @@ int add_statement_stats(PyObject *module);
 int add_first_rows(PyObject *module);
 int add_generations(PyObject *module);
 int add_inserts(PyObject *module);
+int add_normalize(PyObject *module);
 int add_lines(PyObject *module);
 int add_log_writes(PyObject *module);
 int add_change_capture(PyObject *module);

@@ -141,6 +141,7 @@ static int put_known(Buffer *out, const Format *format, int column, sqlite3_valu
   int argument = format->kinds[2 * column + 1];
   const unsigned char *text;
   size_t size;
+  int64_t scaled;
   switch (format->kinds[2 * column]) {
     case 'i': /* a whole number; argument: its bytes in the binary protocol */
       if (type != SQLITE_INTEGER) return 0;
@@ -148,8 +149,9 @@ static int put_known(Buffer *out, const Format *format, int column, sqlite3_valu
       else put_number(out, sqlite3_value_int64(value), 0, 1);
       return 1;
     case 'd': /* a DECIMAL; argument: the digits after its point */
-      if (type != SQLITE_INTEGER) return 0;
-      put_number(out, sqlite3_value_int64(value), argument, 1);
+      if (type == SQLITE_INTEGER) scaled = sqlite3_value_int64(value);
+      else if (type != SQLITE_BLOB || !narrow_wide_decimal(value, &scaled)) return 0;
+      put_number(out, scaled, argument, 1);
       return 1;
     case 'f': /* a DOUBLE of the binary protocol */
       if (type != SQLITE_FLOAT) return 0;

@@ -20,6 +20,9 @@ typedef enum { WRITTEN, UNKNOWN, FAILED } Outcome;
 
 int is_ascii(const unsigned char *text, size_t size);
 
+/* Read a wide DECIMAL as a scaled integer. Return 0 if it exceeds 64 bits. Defined in decimals.c. */
+int narrow_wide_decimal(sqlite3_value *blob, int64_t *scaled);
+
 /* Write the statement's current row as one packet, or several if it is very long, and advance `sequence`. The GIL is
    optional. UNKNOWN: there is no memory or no encoder. FAILED: an exception is set. */
 Outcome write_row(Buffer *out, const Format *format, sqlite3_stmt *statement, unsigned *sequence);

@@ -23,6 +23,7 @@ from functools import partial
 from itertools import chain
 from typing import Final, NamedTuple
 
+from fauna import native
 from fauna.errors import SqlError
 from fauna.long_strings import PIECE, split_in_steps
 from fauna.parser.lexer import (
@@ -202,6 +203,10 @@ _SKIPS_CACHE: Final = re.compile(r"\A(SELECT) /\*!40001 (SQL_NO_CACHE) \*/", re.
 
 
 def _normalize_plain(text: str, flags: int, split: _Splitter | None = None) -> Normalized | None:
+    library = native.compiled()
+    plain = library.split_literals(text) if library is not None else None
+    if plain is not None:
+        return Normalized(plain[0], plain[1], text)
     quiet, full = _SPLITTERS.get(flags) or _splitters(flags)
     if len(text) > PIECE:
         quiet = full = _long_splitter(flags)
@@ -451,6 +456,10 @@ class _Segment:
         self.rows += rows
 
 
+# Rows with these calls cannot share a plan: each has its own ROWNUM(), and its own series for RAND(seed).
+_OF_ONE_ROW: Final = re.compile(r"ROWNUM|\bRAND\s*\((?!\s*\))", re.I)
+
+
 def _normalize_rows(text: str, flags: int) -> Normalized | None:
     """Normalize a multi-row INSERT; return None if it cannot be split into rows."""
     grammar = _grammar(flags)
@@ -469,7 +478,7 @@ def _normalize_rows(text: str, flags: int) -> Normalized | None:
             return None
         row_digest = known.get(normalized.digest)
         if row_digest is None:
-            if len(known) == ROW_DIGESTS_MAX or "ROWNUM" in normalized.digest.upper():  # differs from row to row
+            if len(known) == ROW_DIGESTS_MAX or _OF_ONE_ROW.search(normalized.digest):
                 return None
             row_digest = known[normalized.digest] = _RowDigest(normalized.digest, row[0], flags)
         _segment(segments, row_digest).add(normalized.literals, 1)

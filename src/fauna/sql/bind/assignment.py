@@ -12,7 +12,7 @@ from fauna.errors import SqlError, error
 from fauna.ir.expressions import Const, Op, QueryOp, SessionValue, Slot, Typed, Unchanged
 from fauna.ir.operations import SAME, CallbackFunction, Converted, Native, NeverNull
 from fauna.plan.context import current
-from fauna.sql.bind.coerce import hex_to_store, is_hex, mapped, retyped, to_text, unrounded
+from fauna.sql.bind.coerce import hex_to_store, is_hex, is_utf8, mapped, retyped, to_text, unrounded
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.declared import in_bytes
 from fauna.sql.bind.forms import is_column
@@ -22,7 +22,20 @@ from fauna.sql.bind.long_decimals import with_all_decimals
 from fauna.sql.convert import Mode, StoreLabel, spec, store_conversion
 from fauna.sql.convert.timestamp import instant_of_shown, store_timestamp
 from fauna.sql.runtime.declared import TEXTUAL, checked
-from fauna.sqltypes import BLOBS, BYTES, FLOATS, INTEGERS, NUMERIC, TEXTS, Kind, SqlType, Stored, integer_range
+from fauna.sqltypes import (
+    BLOBS,
+    BYTES,
+    BYTES_MAX,
+    FLOATS,
+    INT64_MAX,
+    INTEGERS,
+    NUMERIC,
+    TEXTS,
+    Kind,
+    SqlType,
+    Stored,
+    integer_range,
+)
 
 
 def stored(context: BindContext, node: Typed, table: Table, column: Column, *, insert: bool = False) -> Typed:
@@ -87,11 +100,13 @@ def _unchanged(given: SqlType, column: Column, steps: int) -> Unchanged | None:
     target = column.sql_type
     if column.declared or not steps:
         return None
-    if given.kind in INTEGERS and target.kind in INTEGERS and not (given.is_big_unsigned or target.is_big_unsigned):
+    if given.kind in INTEGERS and target.kind in INTEGERS and not given.is_big_unsigned:
         low, high = integer_range(target)
-        return Unchanged(steps, low, high)
+        return Unchanged(steps, low, min(high, INT64_MAX))
     if given.kind is Kind.VARCHAR and target.kind is Kind.VARCHAR:
         return Unchanged(steps, characters=target.length)
+    if given.kind is Kind.VARCHAR and target.kind in TEXTS and target.kind is not Kind.JSON and is_utf8(target):
+        return Unchanged(steps, characters=BYTES_MAX[target.kind])
     return None
 
 

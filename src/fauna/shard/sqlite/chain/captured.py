@@ -14,6 +14,7 @@ from typing import Any, Final
 import apsw
 from apsw import no_change
 
+from fauna import native
 from fauna.chain.encoding import DELETE, INSERT, RESET, REWRITE, SCHEMA, UPDATE, encode_change, encode_row, encode_rows
 from fauna.shard.spool import Spool
 from fauna.shard.sqlite.chain.netting import CATALOG, CHANGED, INSERTED, UNSEEN, Image, encode_ddl, encode_row_change
@@ -27,6 +28,15 @@ NOT_FETCHED: Final = object()
 DDL: Final = re.compile(
     r"\s*(CREATE|DROP|ALTER) (?:UNIQUE |VIRTUAL )?(TABLE|INDEX|TRIGGER|VIEW)(?: IF (?:NOT )?EXISTS)? \"?(\w+)", re.ASCII
 )
+
+
+def _encoded(values: Any, before: Any = None) -> bytes:
+    """Encode a row from the hook. For the new row of an UPDATE, `before` supplies the values that are `no_change`."""
+    library = native.compiled()
+    row: bytes | None = library.encode_row(values, before, no_change) if library is not None else None
+    if row is not None:
+        return row
+    return encode_row(values) if before is None else encode_rows(before, values, no_change)[1]
 
 
 class Captured:
@@ -82,14 +92,15 @@ class Captured:
             if op == "UPDATE":
                 kind = UPDATE
                 new = update.update
-                before, after = encode_rows(self._tables.true_old(table, update.old), new, no_change)
+                old = self._tables.true_old(table, update.old)
+                before, after = _encoded(old), _encoded(new, old)
             elif op == "INSERT":
                 kind = REWRITE if self.defining and table[0] == "t" else INSERT
                 new = update.new
-                after = encode_row(new)
+                after = _encoded(new)
             else:
                 kind = DELETE
-                before = encode_row(self._tables.true_old(table, update.old))
+                before = _encoded(self._tables.true_old(table, update.old))
         except apsw.RangeError:  # SQLite miscounts the columns of a table that has VIRTUAL ones
             kind = UNSEEN
             new = NOT_FETCHED

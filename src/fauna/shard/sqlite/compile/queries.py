@@ -418,7 +418,9 @@ class Emitter:
                 terms[0] = self.key(query.order_by[0])
             text += " ORDER BY " + ", ".join(terms)
         if query.limit is not None:
-            text += f" LIMIT {self.expr(query.limit)}"
+            # SQLite plans with the value of a bare parameter, and so prepares the statement again for each run.
+            sign = "+" if query is self.whole and not isinstance(query.limit, Const) else ""
+            text += f" LIMIT {sign}{self.expr(query.limit)}"
             if query.offset is not None:
                 text += f" OFFSET {self.expr(query.offset)}"
         return text
