@@ -21,6 +21,7 @@ from fauna.ir.operations import (
     SAME,
     Arithmetic,
     CallbackFunction,
+    Cast,
     Collated,
     GreatestOrLeast,
     Is,
@@ -287,8 +288,19 @@ def call(context: BindContext, name: str, args: list[Typed], nodes: list[ast.Exp
         argument(context, a, form, collation, entry.bytes_too) for a, form in zip(args, _forms(entry, len(args)), strict=True)
     ]
     call = _library_op(context, entry, bound, result, collation, letters)
+    if result.kind in BYTES and Arg.STRING in entry.args and entry.native is None and not entry.name.startswith("ST_"):
+        return _as_byte_string(call, entry)
     is_varying = name == "FROM_UNIXTIME" and result.kind is Kind.DATETIME and decimals_of(args[0].type) >= NOT_FIXED
     return with_varying_fraction(call) if is_varying else call
+
+
+def _as_byte_string(call: Typed, entry: Function) -> Typed:
+    """Make a string function of bytes return bytes, also if it returns a text argument or '': the engine never equates the two.
+
+    A function that takes only text has received each byte as a Latin-1 character.
+    """
+    operation = Cast("BLOB") if entry.bytes_too else CallbackFunction("encode_", ("latin-1",))
+    return Op(call.type, call.nullable, "BYTES", (call,), operation)
 
 
 _STRING_FORMS = (Arg.STRING, Arg.ANY)
@@ -819,7 +831,7 @@ def cast(context: BindContext, operand: Typed, to: ast.TypeName) -> Typed:
         result = Op(target, True, "NVL2", (text, empty, Const(target, True, None)), Native("NVL2"))
     else:
         result = without_zero_dates(context, converted(operand, target, Mode.CAST), [operand])
-    if to.charset and operand.type.kind in CHARS and target.kind in CHARS and not is_utf8(target):
+    if to.charset and operand.type.kind in CHARS and target.kind in CHARS and _may_lose_characters(operand.type, target):
         result = _recoded(retyped(result, target.with_(collation=operand.type.collation)), target)
     if target.kind in BYTES:
         return as_binary(result)
@@ -850,9 +862,13 @@ def _in_charset(context: BindContext, operand: Typed, charset: str) -> Typed:
         return Op(result, True, "CONVERT", (text,), CallbackFunction("decode_", (target.name,)))
     kind = text.type.kind if text.type.kind in TEXTS else Kind.VARCHAR
     result = SqlType(kind, text.type.length, collation=target.default_collation)
-    if target.codec == "utf-8":
+    if not _may_lose_characters(text.type, result):
         return Op(result, True, "CONVERT", (text,), SAME)
     return _recoded(text, result)
+
+
+def _may_lose_characters(source: SqlType, target: SqlType) -> bool:
+    return not is_utf8(target) or charset_of(source.collation).holds_all and not charset_of(target.collation).holds_all
 
 
 def _recoded(text: Typed, result: SqlType) -> Typed:

@@ -32,6 +32,9 @@ _NUMBER = SqlType(Kind.BIGINT, 21)
 
 def with_ties(context: BindContext, query: BoundQuery) -> BoundQuery:
     """Rewrite a query with a limit WITH TIES as one without."""
+    if isinstance(query, BoundSelect) and isinstance(query.source, DerivedSource) and query.limit is None:
+        # `sorted_first` has moved the order and the limit into a derived table.
+        return replace(query, source=replace(query.source, query=with_ties(context, query.source.query)))
     if not query.order_by:
         raise error("WITH_TIES_NEEDS_ORDER")
     assert query.limit is not None

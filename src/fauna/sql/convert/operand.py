@@ -323,7 +323,7 @@ def to_double(source: SqlType) -> Converter | None:
     def of_text(value: Any) -> float:
         try:
             number = float(value)  # the common case: nothing but a number
-            if math.isfinite(number) and value[-1:].isdigit() and "_" not in value:
+            if math.isfinite(number) and value[-1:].isdigit() and "_" not in value and value.isascii() and value >= " ":
                 return number
         except (ValueError, TypeError):
             pass

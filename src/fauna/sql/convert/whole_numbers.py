@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from string import whitespace
 from typing import Final
 
 from fauna.errors import error
@@ -19,7 +20,7 @@ def leading_integer(value: Stored) -> Stored:
     text = value if isinstance(value, str) else value.decode("latin-1")
     found = _INTEGER.match(text)
     assert found is not None
-    if found[1] is None or text[found.end() :].strip():
+    if found[1] is None or text[found.end() :].strip(whitespace):
         context = current()
         if context.strict:
             raise error("TRUNCATED_WRONG_VALUE", "INTEGER", text)

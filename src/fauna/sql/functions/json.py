@@ -631,7 +631,7 @@ _register("JSON_MERGE_PATCH", _J, 2, None, _values_rule, _merge_patch, null_awar
 
 
 def _detailed(text: str, *indent: int) -> str | None:
-    return json_text.dump_detailed(_document(text, 1, "json_detailed"), min(max(indent[0], 0), 16) if indent else 4)
+    return json_text.dump_detailed(_document(text, 1, "json_detailed"), min(max(indent[0], 0), 8) if indent else 4)
 
 
 _register(

@@ -128,11 +128,11 @@ def _in_base(number: int, base: int) -> str:
 
 def _from_base(text: str, base: int) -> int:
     """Return the number that `text` starts with.  Huge values are clamped."""
-    text = text.lstrip()
+    text = text.lstrip(" \t\n\v\f\r")
     negative = text.startswith("-")
     number = 0
     for char in text[1:] if text[:1] in ("-", "+") else text:
-        digit = _DIGITS.find(char.upper())
+        digit = _DIGITS.find(char.upper()) if char.isascii() else -1
         if not 0 <= digit < base:
             break
         number = min(number * base + digit, 1 << 65)

@@ -806,7 +806,7 @@ def _natural_sort_key(text: str) -> str:
         size = len(digits) - 1
         return (str(size) if size < 9 else "9" + str(size)) + digits
 
-    return re.sub(r"\d+" if len(text) <= PIECE else r"\d+|(?P<pause>\D{1,65536})", key, text)
+    return re.sub(r"\d+" if len(text) <= PIECE else r"\d+|(?P<pause>\D{1,65536})", key, text, flags=re.ASCII)
 
 
 def _natural_sort_key_rule(args: Sequence[ArgInfo]) -> SqlType:

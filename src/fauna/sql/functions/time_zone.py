@@ -16,7 +16,7 @@ from fauna.sql.functions.temporal_parse import Fields
 UNIX_EPOCH_DAY: Final = 719528  # TO_DAYS('1970-01-01')
 UNIX_SECONDS_MAX: Final = 2_147_483_647  # MariaDB 10.11's TIMESTAMP ends in 2038
 EPOCH_US: Final = UNIX_EPOCH_DAY * US_PER_DAY
-_OFFSET = re.compile(r"([+-])(\d{1,2}):(\d{1,2})")
+_OFFSET = re.compile(r"([+-])(\d{1,2}):(\d{1,2})", re.ASCII)
 _NAME_MAX = 255  # a longer name must not stay in the cache
 _NAME = re.compile(r"[A-Za-z0-9_+\-]+(?:/[A-Za-z0-9_+\-]+)*")
 

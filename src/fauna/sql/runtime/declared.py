@@ -7,6 +7,7 @@ refuses it.  `compared` does so with what such a column is compared with.  `orde
 from __future__ import annotations
 
 import ipaddress
+import re
 import uuid
 from collections.abc import Callable
 from dataclasses import replace
@@ -117,10 +118,20 @@ def _text(value: Stored, word: str, label: StoreLabel) -> Stored:
         return None
 
 
+_SYNTAX: Final = {
+    "uuid": re.compile("[-0-9a-fA-F]+"),
+    "inet4": re.compile(r"(?:[0-9]{1,3}\.){3}[0-9]{1,3}"),
+    "inet6": re.compile("[.:0-9a-fA-F]+"),
+}
+
+
 def _form(text: str, word: str) -> str:
+    """Return the canonical text, or raise ValueError.  Python's own parsers also accept `0x`, `_` and an IPv6 zone."""
+    if not _SYNTAX[word].fullmatch(text):
+        raise ValueError(text)
     if word == "uuid":
         return str(uuid.UUID(hex=text))
-    return str(ipaddress.IPv4Address(text)) if word == "inet4" else _inet6(text)
+    return str(ipaddress.IPv4Address(bytes(map(int, text.split("."))))) if word == "inet4" else _inet6(text)
 
 
 def _of_bytes(value: bytes, word: str) -> str:

@@ -27,6 +27,7 @@ from __future__ import annotations
 
 import itertools
 import math
+import re
 from collections.abc import Callable
 from decimal import ROUND_HALF_EVEN, Decimal
 from functools import partial
@@ -36,6 +37,7 @@ import apsw
 
 from fauna.catalog.charsets import find_charset, must_charset
 from fauna.errors import CONDITIONS, error, unsupported
+from fauna.long_strings import by_pieces
 from fauna.parser.raw_text import raw
 from fauna.plan.context import IGNORING, LEFT, READ, SequenceValues, current
 from fauna.shard.supervisor import paced
@@ -265,12 +267,18 @@ def _encode(value: Any, codec: str) -> Any:
     return raw(value, codec) if isinstance(value, str) else value
 
 
+_SUPPLEMENTARY: Final = re.compile("[\U00010000-\U0010ffff]")
+
+
 def _recode_from(value: Any, source: str, target: str) -> Any:
     """Text converted from one character set to another, with a warning for the first character that is lost."""
     if type(value) is not str or value.isascii():
         return value
     wanted = must_charset(target)
-    recoded = value.encode(wanted.codec, "replace").decode(wanted.codec, "replace")
+    if wanted.name in ("utf8mb3", "ucs2"):
+        recoded = by_pieces(partial(_SUPPLEMENTARY.sub, "?"), value)
+    else:
+        recoded = _recode(value, wanted.codec)
     if recoded != value:
         lost = next((old for old, new in zip(value, recoded, strict=False) if old != new), value[:1])
         report("CANNOT_CONVERT_CHARACTER", source, raw(lost, must_charset(source).codec).hex().upper(), target)
