@@ -537,6 +537,8 @@ ScriptLine = tuple[str, tuple[Stored, ...]]
 
 # Temporary tables have ids from here up: none of them is known to the catalog, and after a crash all are garbage.
 TEMPORARY_IDS = 1 << 40
+# The shadow tables of online DDL are temporary tables with ids from here up.
+SHADOW_IDS: Final = 1 << 50
 RESERVED_DATABASES: Final = frozenset({"information_schema", "mysql", "performance_schema", "sys", "fauna"})
 
 

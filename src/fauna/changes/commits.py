@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Generator, Sequence
 from dataclasses import dataclass
+from functools import partial
 from typing import Final
 
 from fauna.bounded_cache import BoundedCache
@@ -17,6 +18,7 @@ from fauna.catalog.schema import Table
 from fauna.chain.encoding import RESET, SCHEMA, Header, decode_header, read_text
 from fauna.changes import table_definitions
 from fauna.changes.reader import ChangeSource
+from fauna.changes.recopied_rows import without_recopied
 from fauna.changes.table_definitions import TableDefinitions
 from fauna.changes.transaction_events import resets_of, table_changes
 from fauna.shard.reading_blocks import Blocks
@@ -111,7 +113,9 @@ def _tables(
 def _counts(chain: Blocks, header: Header) -> Counter[str]:
     counts = _COUNTS.get(header.root) if header.changes >= _LARGE else None
     if counts is None:
-        counts = Counter(read_text(each, 1)[0] for each in chain.changes_at(header.height) if each[0] not in (RESET, SCHEMA))
+        read = partial(chain.changes_at, header.height)
+        changes = without_recopied(read) if header.schema == header.height else read()
+        counts = Counter(read_text(each, 1)[0] for each in changes if each[0] not in (RESET, SCHEMA))
         if header.changes >= _LARGE:
             _COUNTS.put(header.root, counts)
     return counts

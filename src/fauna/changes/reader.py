@@ -25,6 +25,7 @@ from fauna.changes import table_definitions, transaction_events
 from fauna.changes.added_columns import with_rows
 from fauna.changes.event import ChangeEvent
 from fauna.changes.position import BlockName, Position
+from fauna.changes.recopied_rows import without_recopied
 from fauna.changes.table_definitions import StoredColumns, TableDefinitions
 from fauna.changes.transaction_events import GONE, Part, Told, TransactionEvents
 from fauna.clock import HybridClock, shown
@@ -156,8 +157,10 @@ class _Chain:
         return Part(header, partial(self._changes, header))
 
     def _changes(self, header: Header) -> Iterator[bytes]:
-        changes = self.blocks.changes_at(header.height)
-        return with_rows(self.shard.past, header.time_us, changes) if header.schema == header.height else changes
+        changes = partial(self.blocks.changes_at, header.height)
+        if header.schema != header.height:
+            return changes()
+        return with_rows(self.shard.past, header.time_us, without_recopied(changes))
 
 
 class ChangeReader:

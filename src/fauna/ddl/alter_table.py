@@ -43,7 +43,7 @@ class Alteration:
         self.renames: dict[str, str] = {}  # lower-case old name -> new name
         self.redefined: set[int] = set()  # numbers of columns whose expressions are in new names already
         self.auto_increment: int | None = None
-        self.added_names: set[str] = set()  # lower-case, of the columns that the statement adds
+        self.added_names: set[str] = set()  # lower-case, of the columns that the statement adds unconditionally
         self.dropped_keys: list[str] = []
         self.dropped_columns: list[Column] = []
         self.new_name: tuple[str, str] | None = None
@@ -191,9 +191,9 @@ def _rename_column(alteration: Alteration, action: ast.RenameColumn) -> None:
 
 
 def _add_column(alteration: Alteration, action: ast.AddColumn) -> None:
-    draft = alteration.draft
-    if action.if_not_exists and draft.find(action.column.name) is not None:
-        alteration.work.notes.add("DUP_FIELDNAME", action.column.name)
+    draft, name = alteration.draft, action.column.name
+    if action.if_not_exists and (alteration.old.column(name) is not None or draft.find(name) is not None):
+        alteration.work.notes.add("DUP_FIELDNAME", name)
         return
     column = add_column(alteration.work, draft, action.column, alteration.place(first=action.first, after=action.after))
     alteration.redefined.add(column.number)
@@ -380,7 +380,8 @@ def alter_table(work: DdlWork, statement: ast.AlterTable) -> None:
     if old.row_security.enabled:
         work.context.definer_privileges.must_govern(old)  # ALTER reads all rows, and its errors can quote their values
     alteration = Alteration(work, old)
-    alteration.added_names = {each.column.name.lower() for each in statement.actions if isinstance(each, ast.AddColumn)}
+    additions = [each for each in statement.actions if isinstance(each, ast.AddColumn)]
+    alteration.added_names = {each.column.name.lower() for each in additions if not each.if_not_exists}
     for action in sorted(statement.actions, key=lambda each: _ORDER_SHARED.get(type(each), _ORDER[type(each)])):
         _ACTIONS[type(action)](alteration, action)
     if not alteration.draft.columns:
@@ -432,6 +433,8 @@ def _install(work: DdlWork, alteration: Alteration, new: Table, *, ignore: bool)
         work, old, new, renames=alteration.renames, auto_increment=alteration.auto_increment, ignore=ignore,
         force=alteration.rebuilds,
     )  # fmt: skip
+    if alteration.partitions or alteration.placement is not None:
+        work.online = None
     new = _partitioned(work, alteration, new)
     work.put(new)
     if alteration.renames:

@@ -8,7 +8,7 @@ from fauna.catalog import foreign_keys
 from fauna.catalog.literals import NAME_MAX
 from fauna.catalog.number_table import number_table_error, numbers_of
 from fauna.catalog.schema import Catalog, Database, Relation, ScriptLine, Sequence, Table, is_reserved
-from fauna.ddl.planned import DdlContext, DdlPlan, Notes, OrderedCopy
+from fauna.ddl.planned import DdlContext, DdlPlan, Notes, OnlineCopy, OrderedCopy
 from fauna.ddl.sqlite import partitions, tables
 from fauna.errors import SqlError, error
 from fauna.parser import ast
@@ -35,6 +35,7 @@ class DdlWork:
         self.outdated_collations: dict[str, set[str]] = {}  # by database; a cache of `column_revisions`
         self.first_number = 1  # the least AUTO_INCREMENT value that a copy gives an old row
         self.ordered_copy: OrderedCopy | None = None
+        self.online: OnlineCopy | None = None
 
     # names
 
@@ -143,4 +144,5 @@ class DdlWork:
             self.count_rows,
             self.hashes,
             self.ordered_copy,
+            self.online,
         )

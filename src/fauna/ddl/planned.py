@@ -12,6 +12,7 @@ from fauna.errors import CONDITIONS
 from fauna.parser import ast
 from fauna.parser.ast.accounts import AccountName
 from fauna.plan.context import Warning_
+from fauna.shard.shadow import ShadowPlan
 from fauna.sql.fulltext.words import Rules
 from fauna.sqltypes import DEFAULT_COLLATION, SqlType, Stored
 
@@ -85,6 +86,7 @@ class DdlContext:
     must_be_setting     raises error 1193 for an unknown system variable
     words               the tokenizer rules for new full-text indexes; ngram: for those WITH PARSER ngram
     row_ids             allocates row ids for tables that span several shards
+    copy_id             the id that online DDL has reserved for the rebuilt table, or 0
     of_server           the server itself issues the statement, and may change system databases
     """
 
@@ -118,6 +120,7 @@ class DdlContext:
     words: Callable[[], Rules] = lambda: Rules("", ngram=2)
     evaluate: Callable[[ast.Expr], tuple[SqlType, Stored]] = _no_value
     row_ids: HiddenRowIds | None = None
+    copy_id: int = 0
 
     @property
     def strict(self) -> bool:
@@ -131,6 +134,13 @@ class OrderedCopy:
     old: Table
     copy: int
     condition: str
+
+
+class OnlineCopy(NamedTuple):
+    """The part of a script that reads all rows of `source`.  `shadow` plans a shadow table for it, given that table's id."""
+
+    source: Table
+    shadow: Callable[[int], ShadowPlan]
 
 
 @dataclass(frozen=True, slots=True)
@@ -147,6 +157,7 @@ class DdlPlan:
     affected_rows  the count for the client; if count_rows is set, that query supplies it after the script
     hashes         the script hashes a column's values
     ordered_copy   the script copies a table with a result that depends on the order of its rows
+    online         the work that can be done before the script, while clients write
     """
 
     catalog: Catalog
@@ -160,6 +171,7 @@ class DdlPlan:
     count_rows: str = ""
     hashes: bool = False
     ordered_copy: OrderedCopy | None = None
+    online: OnlineCopy | None = None
 
 
 class Notes:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Protocol
 
@@ -11,7 +11,8 @@ from fauna.metrics.engine_counters import Paging
 from fauna.result.offload import OffloadedCounts, OffloadedRead, OffloadedSocket, ReadOffload
 from fauna.shard.reading_blocks import Chain
 from fauna.shard.row_versions import Past, Pruning
-from fauna.shard.shard import RowOwnership, Shard
+from fauna.shard.shadow import Shadow, ShadowPlan
+from fauna.shard.shard import RowOwnership, Shard, TransactionOptions
 from fauna.shard.start_gate import StartGate
 from fauna.shard.statistics import Statistics
 from fauna.shard.write_lock import WriteQueue
@@ -71,6 +72,10 @@ class ChainedShard(Shard, Protocol):
     def statistics(self) -> Statistics: ...
     def sync(self) -> None:
         """Put everything committed so far on disk."""
+        ...
+
+    def shadow(self, plan: ShadowPlan, terms: TransactionOptions, has_warned: Callable[[], bool]) -> Shadow:
+        """Begin a shadow table. `terms` are those of its batches; `has_warned` tells whether a conversion has warned."""
         ...
 
     def noted(self, key: str, value: str) -> str:

@@ -22,7 +22,6 @@ from fauna.catalog import difference, events, partitioning, policies, triggers
 from fauna.catalog.events import Event
 from fauna.catalog.expressions import expression_default_text, with_bare_columns
 from fauna.catalog.schema import (
-    TEMPORARY_IDS,
     Catalog,
     Check,
     Column,
@@ -68,10 +67,10 @@ SYSTEM_TABLES: Final[tuple[ScriptLine, ...]] = (
 LOAD_META: Final = "SELECT version, next_id FROM catalog_meta"
 LOAD_ENTRIES: Final = "SELECT kind, schema, name, definition FROM catalog_entries"
 
-# Temporary tables that a crash left behind: to be dropped when a file is opened.
-FIND_LEFT_TEMPORARIES: Final = (
-    "SELECT name FROM sqlite_schema WHERE type = 'table' AND name GLOB 't[0-9]*' "
-    f"AND CAST(substr(name, 2) AS INTEGER) >= {TEMPORARY_IDS}"
+# The tables whose ids are in a range, with their full-text and spatial indexes, which must be dropped separately.
+FIND_TABLES_BETWEEN: Final = (
+    "SELECT name FROM sqlite_schema WHERE type = 'table' AND name GLOB '[ti][0-9]*' AND name NOT GLOB 'i*_*_*' "
+    "AND CAST(substr(name, 2) AS INTEGER) BETWEEN ?1 AND ?2"
 )
 
 _SAVE: Final = "INSERT OR REPLACE INTO catalog_entries(kind, schema, name, definition) VALUES (?, ?, ?, ?)"

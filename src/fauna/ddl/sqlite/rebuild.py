@@ -10,6 +10,7 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 from dataclasses import replace
+from functools import partial
 from typing import Final
 
 from fauna.access.secrets.hashed_text import Cost, hash_of
@@ -22,8 +23,8 @@ from fauna.catalog.sqlite.encrypted_columns import decrypted, encrypted, json_ch
 from fauna.catalog.values import has_own_text, implicit_default, keeps_values
 from fauna.ddl.ddl_work import DdlWork
 from fauna.ddl.drop import with_new_id
-from fauna.ddl.planned import OrderedCopy
-from fauna.ddl.sqlite import tables
+from fauna.ddl.planned import OnlineCopy, OrderedCopy
+from fauna.ddl.sqlite import shadows, tables
 from fauna.ddl.sqlite.stored_expressions import stored_expression, stored_value
 from fauna.sql.runtime.declared import BYTES_IN, TEXTUAL
 from fauna.sqltypes import BLOBS, BYTES, CHARS, FLOATS, INTEGERS, TEXTS, UBIGINT_TYPE, Kind, SqlType, Stored, varbinary
@@ -54,7 +55,8 @@ def apply(
             work.count_rows = f"SELECT count(*) FROM {new.physical}"
         return new
     counted = _retyped(old, new) if in_place else ignore or not _keeps_types(old, new)
-    new = replace(with_new_id(new, work.new_id(temporary=new.temporary)), origin=old.origin or old.id)
+    number = work.context.copy_id or work.new_id(temporary=new.temporary)
+    new = replace(with_new_id(new, number), origin=old.origin or old.id)
     if counted:
         work.count_rows = f"SELECT count(*) FROM {new.physical}"
     work.first_number = auto_increment or 1
@@ -237,14 +239,18 @@ def _change_in_place(work: DdlWork, old: Table, new: Table) -> None:
         if after.get(index.physical) != lines:
             work.script += tables.drop_index(index)
     numbers = {column.number for column in old.columns}
+    added: dict[str, str] = {}
     for column in sorted(new.columns, key=lambda each: each.number):
         if column.number not in numbers:
             value = None if column.generated else _value_for_old_rows(work, column)
             work.script.append(tables.add_column(new, column, value, work.context))
+            added[column.physical] = sqlite_literal(value)
     had = {index.physical: lines for index, lines in before.items()}
-    for name, lines in reversed(after.items()):
-        if had.get(name) != lines:
-            work.script += lines
+    built = [index for index in new.indexes if index.physical and had.get(index.physical) != after[index.physical]]
+    for index in reversed(built):
+        work.script += after[index.physical]
+    if built and shadows.copies_row_by_row(old, new):
+        work.online = OnlineCopy(old, partial(shadows.of_indexes, work.context, old, new, built, added))
 
 
 def _value_for_old_rows(work: DdlWork, column: Column) -> int | float | str | bytes | None:
@@ -275,23 +281,16 @@ def _hashed(column: Column, value: Stored) -> Stored:
 
 def _copy(work: DdlWork, old: Table, new: Table, *, ignore: bool) -> None:
     before = {column.number: column for column in old.columns}
-    targets: list[str] = []
-    values: list[str] = []
-    if new.rowid_column is None:
-        targets.append(sqlite_schema.ROWID)
-        values.append("rowid")
-    for column in new.columns:
-        if not column.generated:
-            targets.append(column.physical)
-            values.append(_encrypted_value(work, old, new, column, before))
-    verb = "INSERT OR IGNORE" if ignore else "INSERT"
-    work.script += _null_guard(work, old, new, before)
+    values = {each.physical: _encrypted_value(work, old, new, each, before) for each in new.columns if not each.generated}
+    guard = _null_guard(work, old, new, before)
+    work.script += guard
     work.script.append(tables.create_table(new, work.context))
     if ignore:
         work.script += tables.create_indexes(new)
-    work.script.append(
-        (f"{verb} INTO {new.physical}({', '.join(targets)}) SELECT {', '.join(values)} FROM {old.physical}{_order(old)}", ())
-    )
+    copy = (shadows.copy_statement(old, new, values, "INSERT OR IGNORE" if ignore else "INSERT") + _order(old), ())
+    work.script.append(copy)
+    if shadows.copies_row_by_row(old, new) and not (ignore or _to_be_numbered(work, old, new) or rewrites_secrets(old, new)):
+        work.online = OnlineCopy(old, partial(shadows.of_rebuild, work.context, old, new, values, [*guard, copy]))
 
 
 def _order(old: Table) -> str:

@@ -42,6 +42,7 @@ from fauna.sqltypes import MustMove, MustWait
 from fauna.ticket import done_ticket
 
 if TYPE_CHECKING:
+    from fauna.session.ddl.online_alter import OnlineAlter
     from fauna.session.state import State
 
 # With this many tables, adding a column copies the table: SQLite's reload of the schema would take longer than the copy.
@@ -68,13 +69,26 @@ def run(session: State, statement: ast.Statement) -> Result:
             return _finish_on_cluster(session, statement, on_cluster)
     if temporary:
         session.transactions.must_repeat()
+    attempt = partial(_run_locked, session, statement, temporary=temporary, ends_transaction=ends_transaction)
+    if isinstance(statement, ast.AlterTable) and not (temporary or session.transactions.within or session.instance.is_ledger):
+        from fauna.session.ddl.online_alter import OnlineAlter
+
+        return OnlineAlter(session, statement).run(attempt)
+    return attempt(None)
+
+
+def _run_locked(
+    session: State, statement: ast.Statement, online: OnlineAlter | None, *, temporary: bool, ends_transaction: bool
+) -> Result:
+    """Lock the shards, then plan, run and commit the statement."""
     transaction = session.transactions.for_writing() if temporary else session.transactions.for_statement()
     transaction.lock_wait_timeout_s = min(transaction.lock_wait_timeout_s, float(session.variables.values["lock_wait_timeout"]))
     may_be_reading = session.transactions.within > 0 and transaction.holds_lock
     _lock_shards(session, transaction, temporary=temporary)
     lost_temporary_tables.make_missing(session, transaction.writer(SINGLE_SHARD))
     context = session.new_context(storing=True)
-    plan = _plan(session, statement, session.storage.catalog, context, partial(_is_cheap_to_copy, session, transaction))
+    is_cheap = partial(_is_cheap_to_copy, session, transaction)
+    plan = _plan(session, statement, session.storage.catalog, context, is_cheap, online.copy_id if online is not None else 0)
     if not plan.commits and (may_be_reading or session.transactions.explicit):
         plan = _dropping_later(session, plan, only_empty=may_be_reading)
     shards = range(len(session.storage.shards)) if plan.commits else (SINGLE_SHARD,)
@@ -93,6 +107,8 @@ def run(session: State, statement: ast.Statement) -> Result:
     if plan.commits:
         transaction.published = publish
     cross_shard_keys.check(session.storage.catalog, plan.catalog)
+    if online is not None:
+        online.prepare(plan, transaction)
     read = 0  # source rows of a copy in which IGNORE may skip rows
     lost = difference.lost_tables(session.storage.catalog, plan.catalog) if plan.count_rows else []
     counted = shards[:1] if any(spread_of(session.storage.catalog, table) == "BROADCAST" for table in lost) else shards
@@ -176,10 +192,11 @@ def _take_over(session: State, plan: DdlPlan) -> None:
 
 
 def _plan(
-    session: State, statement: ast.Statement, catalog: Catalog, context: StatementContext, is_cheap: Callable[[Table], bool]
-) -> DdlPlan:
+    session: State, statement: ast.Statement, catalog: Catalog, context: StatementContext, is_cheap: Callable[[Table], bool],
+    copy_id: int = 0,
+) -> DdlPlan:  # fmt: skip
     """Plan the statement, and put its warnings into `context`."""
-    planning = replace(ddl_context(session), is_cheap_to_copy=is_cheap)
+    planning = replace(ddl_context(session), is_cheap_to_copy=is_cheap, copy_id=copy_id)
     if isinstance(statement, ast.AlterTable) and statement.ignore:
         context.strict = False
         planning = replace(planning, sql_mode=planning.sql_mode - STRICT_MODES)

@@ -63,10 +63,12 @@ class Sessions:
 
     closing    the instance is being closed
     admission  login checks and per-account resource limits
+    progress   the stage and the percentage done of each online ALTER TABLE, by connection id
     """
 
     def __init__(self) -> None:
         self.closing = False
+        self.progress: dict[int, tuple[str, float]] = {}
         self.counters = Counters()
         self.digests = Digests()
         self.admission = Admission()
@@ -169,10 +171,12 @@ class Sessions:
                 s.database,
                 "Query" if _current(s).runs else "Sleep",
                 int(now - _current(s).started_s),
-                "",
+                stage,
                 shown_text(s, catalog) if _current(s).runs else None,
+                progress=percent,
             )
             for s in list(self._by_id.values())
+            for stage, percent in [self.progress.get(s.client.connection_id, ("", 0.0))]
         ]
 
     def close(self) -> None:

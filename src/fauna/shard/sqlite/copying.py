@@ -13,6 +13,7 @@ from typing import IO, Final
 
 import apsw
 
+from fauna.catalog.schema import TEMPORARY_IDS
 from fauna.catalog.sqlite import store
 from fauna.encryption import keyring
 from fauna.operating_system import sync_file
@@ -22,6 +23,7 @@ from fauna.shard.sqlite.connection import Configure, open_connection
 from fauna.shard.sqlite.settings import EngineSettings
 from fauna.shard.sqlite.two_phase import prepared_records
 from fauna.shard.sqlite_files import connect, uri_to_make
+from fauna.sqltypes import INT64_MAX
 
 _PAGES_AT_ONCE: Final = 1024
 _FREE_BYTES_MIN: Final = 64 << 20
@@ -117,7 +119,7 @@ def drop_transient_state(copy: Path) -> int:
         counting = f"SELECT count(*) FROM {prepared_records.TABLE} WHERE {prepared_records.WITHOUT_PARTS}"
         (count,) = connection.execute(counting).fetchall()[0]
         connection.execute(f"DELETE FROM {prepared_records.TABLE}")
-        for (name,) in connection.execute(store.FIND_LEFT_TEMPORARIES).fetchall():
+        for (name,) in connection.execute(store.FIND_TABLES_BETWEEN, (TEMPORARY_IDS, INT64_MAX)).fetchall():
             connection.execute(f'DROP TABLE "{name}"')
         assert isinstance(count, int)
         return count

@@ -25,6 +25,7 @@ from fauna.shard.deadlocks import Owner, WaitGraph
 from fauna.shard.interrupt import Watch
 from fauna.shard.lock_report import LockWait
 from fauna.shard.row_locks import RowLocks
+from fauna.shard.shadow import Shadow, ShadowPlan
 from fauna.shard.shard import Counted, Params, RowChange, RowOwnership, Siblings, TransactionOptions, locked
 from fauna.shard.sqlite.branch import SqliteBranch
 from fauna.shard.sqlite.chain.block_sealer import Sealer, Stamp
@@ -33,7 +34,7 @@ from fauna.shard.sqlite.chain.shard_chain import ShardChain
 from fauna.shard.sqlite.connection import Configure, Handle, open_connection, open_for_thread
 from fauna.shard.sqlite.errors import translate
 from fauna.shard.sqlite.fastpath_stream import PacketStream, packet_stream
-from fauna.shard.sqlite.file_format import check_format
+from fauna.shard.sqlite.file_format import check_format, drop_left_shadows
 from fauna.shard.sqlite.history.shard_history import ShardHistory
 from fauna.shard.sqlite.history.versions import Versions
 from fauna.shard.sqlite.history.versions_file import versions_file
@@ -353,6 +354,11 @@ class SqliteShard(ShardParts):
             caches.writes, log.pages_flushed, log.pages_dirty, self.position, self._group.syncs.times,
         )  # fmt: skip
 
+    def shadow(self, plan: ShadowPlan, terms: TransactionOptions, has_warned: Callable[[], bool]) -> Shadow:
+        from fauna.shard.sqlite.shadow_table import ShadowTable
+
+        return ShadowTable(self, plan, terms, has_warned)
+
     def watch_changes(self) -> CommitWatch:
         return self.recent_commits.watch()
 
@@ -431,6 +437,7 @@ class SqliteShard(ShardParts):
             raise _cannot_start(path, raised) from None
         try:
             check_format(handle.connection, path)
+            drop_left_shadows(handle.connection)
             return handle
         except apsw.Error as raised:
             handle.close()

@@ -513,6 +513,8 @@ class SqliteStatements:
                 writer.write_through()
                 writer.handle.set_cache(self._shard.settings.to_sort_kib(writer.handle.pages()))
             for sql, params in script:
+                if writer.prebuilt is not None and writer.prebuilt(sql):
+                    continue
                 self.write(sql, params)
                 writer.define(sql)
         except BaseException:

@@ -86,6 +86,7 @@ class Writer:
         self._captured_here = 0  # rows of this statement captured in Python, less any extra that it must capture
         self._overran: set[str] = set()
         self.is_defining = False
+        self.prebuilt: Callable[[str], bool] | None = None  # stands in for DDL statements; see shadow_table.py
         self._has_small_cache = False
         self._cache_kib = settings.writer_cache_kib
         self._log_written = False
@@ -106,6 +107,7 @@ class Writer:
     def _restart(self, *, images: bool, every_row: bool) -> None:
         """Reset the state for a new engine transaction."""
         self.change_capture.begin(images=images, every_row=every_row)
+        self.prebuilt = None
         if self.sealer is not None:
             self.sealer.begin()
         if self._has_small_cache:

@@ -43,6 +43,7 @@ class Process:
     state: str = ""
     info: str | None = None
     time_ms: float = 0.0
+    progress: float = 0.0  # percent
 
 
 @dataclass(frozen=True, slots=True)

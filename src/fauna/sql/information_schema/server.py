@@ -111,7 +111,7 @@ def processlist(context: InfoContext) -> Iterator[Row]:
             _wide(time_ms),
             0,
             0,
-            0,
+            round(item.progress * 1000),
             0,
             0,
             0,

@@ -676,7 +676,7 @@ def _processlist(statement: ast.Show, context: ShowContext) -> ShowResult:
     rows: list[Row] = []
     for item in context.info.processes():
         info = item.info if item.info is None or statement.full else item.info[:PROCESS_INFO_MAX]
-        rows.append((item.id, item.user, item.host, item.database, item.command, item.time_s, item.state, info, 0.0))
+        rows.append((item.id, item.user, item.host, item.database, item.command, item.time_s, item.state, info, item.progress))
     return ShowResult(_PROCESS_HEADS, rows)
 
 

@@ -83,6 +83,7 @@ class Sealer:
     captured        the changes of the open transaction
     tables          the sealed tables and their row layouts
     rows            the row writer in C, or None
+    prefix          the hashes and parts with which the open transaction's block begins; see block_prefix.py
     height, hash    those of the latest committed block
     """
 
@@ -101,6 +102,7 @@ class Sealer:
         self.tables = SealedTables(self._execute, committed, settings)
         self._to_read = RowsToRead(handle, self.tables, committed)
         self.captured = Captured(self.tables, self._to_read, settings)
+        self.prefix: tuple[Frontier, Iterator[bytes]] | None = None
         self._ahead: tuple[Frontier, bytes, bool] | None = None  # from `seal_ahead`: hashes, payload, has DDL
         self._sealing: Header | None = None  # the latest block in the open transaction
         self._sealing_hash = b""
@@ -124,6 +126,7 @@ class Sealer:
         """Reset the state for a new engine transaction."""
         self._sealing = None
         self._ahead = None
+        self.prefix = None
         self.captured.clear()
         if self.tables.redefined:
             self.tables.forget_redefined()  # the previous transaction was rolled back
@@ -132,7 +135,8 @@ class Sealer:
     def is_large(self) -> bool:
         """Return whether `seal_ahead` has work to do."""
         captured = self.captured
-        return (captured.size > _PART_BYTES or captured.spool is not None) and self._ahead is None and self._sealing is None
+        is_large = captured.size > _PART_BYTES or captured.spool is not None or self.prefix is not None
+        return is_large and self._ahead is None and self._sealing is None
 
     def seal_ahead(self) -> None:
         """Write the changes of a large transaction before it gets its timestamp. Nothing else may change until `seal`."""
@@ -143,8 +147,13 @@ class Sealer:
             changes: Iterator[bytes] = iter(few)
         else:
             changes, defines = chain(captured.spool, self._to_read.changes()), captured.defines
-        frontier = Frontier()
-        self._ahead = frontier, self._put_parts(self.height + 1, changes, frontier), defines
+        frontier, part = Frontier(), 0
+        if self.prefix is not None:
+            frontier = self.prefix[0]
+            for packed in self.prefix[1]:
+                self._put_part(self.height + 1, part, packed)
+                part += 1
+        self._ahead = frontier, self._put_parts(self.height + 1, changes, frontier, part), defines
 
     def seal(self, stamp: Stamp) -> None:
         """Write the block of the changes, if there are any, into the open transaction just before its COMMIT.
@@ -219,11 +228,11 @@ class Sealer:
     def _put_part(self, height: int, part: int, packed: bytes) -> None:
         self._execute(_INSERT_PART, (height, part, packed), can_cache=len(packed) < LARGE_BYTES)
 
-    def _put_parts(self, height: int, changes: Iterable[bytes], frontier: Frontier) -> bytes:
+    def _put_parts(self, height: int, changes: Iterable[bytes], frontier: Frontier, part: int = 0) -> bytes:
         """Store changes in parts and add them to the frontier. Return the payload that marks a multi-part block."""
         parts: list[bytes] = []
         few: list[bytes] = []  # changes not yet in `parts`
-        size = of_few = part = 0
+        size = of_few = 0
         for change in changes:
             length = len(change)
             size += length

@@ -1,0 +1,71 @@
+"""Plans of shadow tables: the ALTER TABLE statements that can run online, and the SQLite statements for that.
+
+The conversions are those that `rebuild` has put in the script.  A shadow is possible if each new row depends only on its old
+row and keeps that row's rowid.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from typing import Final
+
+from fauna.catalog.schema import Index, ScriptLine, Table
+from fauna.catalog.sqlite.columns import ROWID, column_class
+from fauna.ddl.drop import with_new_id
+from fauna.ddl.planned import DdlContext
+from fauna.ddl.sqlite import tables
+from fauna.shard.shadow import ShadowPlan
+
+# The defaults that may be evaluated in any order, and twice for a row.
+_STATELESS: Final = re.compile(r"current_timestamp\(\d?\)|uuid\(\)|json_(?:array|object)\(\)|\(?[^(@]*")
+
+
+def copies_row_by_row(old: Table, new: Table) -> bool:
+    """Return whether the columns of `new` can be filled in batches, in rows that keep their rowids."""
+    key = new.rowid_column
+    if key is not None and (old.rowid_column is None or old.rowid_column.number != key.number):
+        return False
+    had = {column.number for column in old.columns}
+    added = [column for column in new.columns if column.number not in had]
+    return all(not column.secret and _STATELESS.fullmatch(column.default_expr) for column in added)
+
+
+def copy_statement(old: Table, new: Table, values: Mapping[str, str], verb: str = "INSERT") -> str:
+    """Return the INSERT … SELECT that fills `new`.  `values` has an expression for each physical column."""
+    if new.rowid_column is None:
+        values = {ROWID: "rowid", **values}
+    return f"{verb} INTO {new.physical}({', '.join(values)}) SELECT {', '.join(values.values())} FROM {old.physical}"
+
+
+def of_rebuild(
+    context: DdlContext, old: Table, new: Table, values: Mapping[str, str], skipped: Sequence[ScriptLine], number: int
+) -> ShadowPlan:
+    """Plan the shadow, with the id `number`, that becomes the table `new`."""
+    shadow = replace(with_new_id(new, number), origin=new.origin or new.id)
+    create = tuple([sql for sql, _ in (tables.create_table(shadow, context), *tables.create_indexes(shadow))])
+    copy = copy_statement(old, shadow, values)
+    return ShadowPlan(number, new.id, old.physical, create, copy, _row_bytes(old), True, frozenset([sql for sql, _ in skipped]))
+
+
+def of_indexes(
+    context: DdlContext, old: Table, new: Table, indexes: Sequence[Index], added: Mapping[str, str], number: int
+) -> ShadowPlan:
+    """Plan a shadow that has only new indexes and the columns that they need.  `added` has the values of added columns."""
+    had = {column.number for column in old.columns}
+    named = {part.column.lower() for index in indexes for part in index.parts}
+    columns = [replace(each, generated="") if each.number in had else each for each in new.columns]
+    if not any(column.generated for column in columns):
+        columns = [column for column in columns if column.name.lower() in named]
+    keys = tuple([replace(index, kind="UNIQUE") if index.unique else index for index in indexes])
+    narrow = replace(new, columns=tuple(columns), indexes=keys, checks=())
+    values = {column.physical: added.get(column.physical, column.physical) for column in columns if not column.generated}
+    return of_rebuild(context, old, narrow, values, (), number)._replace(is_rebuild=False)
+
+
+def _row_bytes(table: Table) -> str:
+    stored = [column for column in table.columns if column.stored or not column.generated]
+    sizes = [f"ifnull(octet_length({each.physical}), 0)" for each in stored if column_class(each) not in ("INTEGER", "REAL")]
+    groups = [f"({' + '.join(sizes[at : at + 100])})" for at in range(0, len(sizes), 100)]  # SQLite limits the depth
+    return " + ".join([str(8 * len(stored)), *groups])

@@ -1,0 +1,71 @@
+"""The interface of shadow tables, in which online DDL builds a table or its indexes while clients write the original."""
+
+from __future__ import annotations
+
+from typing import NamedTuple, Protocol
+
+
+class ShadowPlan(NamedTuple):
+    """The engine statements of a shadow table.  Each row has the rowid of its source row.
+
+    id, final_id  the number in the names of its objects, and the one that replaces it at the cutover
+    source        the physical table that is copied
+    create        the statements that create it with its indexes, the table first
+    copy          an INSERT … SELECT of all rows, to which a WHERE clause can be appended
+    row_bytes     an expression for the approximate size of a source row
+    is_rebuild    it becomes the new table; otherwise only its indexes are kept, and pass to the source
+    skipped       the statements of the DDL script, other than those of `create`, whose work the shadow has done
+    """
+
+    id: int
+    final_id: int
+    source: str
+    create: tuple[str, ...]
+    copy: str
+    row_bytes: str
+    is_rebuild: bool
+    skipped: frozenset[str]
+
+    @property
+    def built(self) -> list[str]:
+        """The statements of the DDL script whose objects the shadow supplies."""
+        kept = self.create if self.is_rebuild else self.create[1:]
+        return [sql.replace(str(self.id), str(self.final_id)) for sql in kept]
+
+
+class ShadowOutdated(Exception):
+    """The source was redefined, or so many of its rows changed at once that their rowids are unknown."""
+
+
+class RowRejected(Exception):
+    """A committed row gave an error or a warning when it was copied."""
+
+
+class Shadow(Protocol):
+    """A shadow table on one shard, for one thread.  After an exception from `step`, only `close` may be called.
+
+    copied  the number of rows that the scan has copied
+    """
+
+    copied: int
+
+    @property
+    def is_scanned(self) -> bool:
+        """Return whether the scan has passed the last row."""
+        ...
+
+    def is_close(self) -> bool:
+        """Return whether one batch would bring the shadow up to date.  May raise ShadowOutdated."""
+        ...
+
+    def step(self) -> None:
+        """Copy one batch in a transaction of its own.  May raise ShadowOutdated or RowRejected."""
+        ...
+
+    def offer(self) -> None:
+        """Have the DDL script of the transaction that holds the write lock use the shadow.  A rollback withdraws the offer."""
+        ...
+
+    def close(self) -> None:
+        """Drop what a cutover has not taken.  If that is not possible now, the next start does it."""
+        ...

@@ -1,0 +1,249 @@
+"""A shadow table in SQLite: implements `fauna.shard.shadow.Shadow`.
+
+The shadow has the name of a temporary table, so it is in no block, backup or follower. A scan copies the source in rowid
+order. A row that a commit changes behind the scan is *stale*; it is deleted from the shadow, which makes it *missing*, and
+then copied again. Nothing is inserted while a row is stale, so a duplicate key in the shadow is one in the latest state.
+
+At the cutover the shadow's objects get their final names in `sqlite_schema`, which then reads as if the DDL script had
+created them. The block records that script. For a rebuild it also needs every row, and those are encoded as they are copied.
+"""
+
+from __future__ import annotations
+
+import json
+import logging
+import time
+from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager
+from itertools import islice
+from typing import Any, Final
+
+import apsw
+
+from fauna.catalog.sqlite import store
+from fauna.chain.encoding import DELETE, REWRITE, SCHEMA, encode_change, encode_row, text
+from fauna.errors import FaunaError, SqlError
+from fauna.shard.engine_errors import EngineError
+from fauna.shard.shadow import RowRejected, ShadowOutdated, ShadowPlan
+from fauna.shard.shard import Params, TransactionOptions, lock_now
+from fauna.shard.sqlite.chain.block_prefix import BlockPrefix
+from fauna.shard.sqlite.chain.netting import encode_ddl
+from fauna.shard.sqlite.chain.sealed_tables import read_layout
+from fauna.shard.sqlite.connection import Mode
+from fauna.shard.sqlite.errors import translate
+from fauna.shard.sqlite.shard_parts import ShardParts
+
+_LOG: Final = logging.getLogger(__name__)
+BATCH_S: Final = 0.02
+"""The time for which a batch should hold the write lock."""
+BATCH_ROWS: Final = (16, 8192)
+"""The least and the greatest number of rows in a batch."""
+_BATCH_BYTES: Final = 2 << 20
+_BACKLOG_MAX: Final = 500_000
+_DROP_WAIT_S: Final = 5.0
+_FIRST_ROWID: Final = -(1 << 63)
+_PAST_ROWIDS: Final = 1 << 63
+_LISTED: Final = "rowid IN (SELECT value FROM json_each(?1))"
+_RENAME: Final = (
+    "UPDATE sqlite_schema SET name = replace(name, ?1, ?2), tbl_name = replace(tbl_name, ?1, ?2), sql = replace(sql, ?1, ?2) "
+    "WHERE instr(name, ?1) AND name NOT IN (?3, ?4)"
+)
+
+_Rows = list[tuple[Any, ...]]
+
+
+class ShadowTable:
+    def __init__(self, shard: ShardParts, plan: ShadowPlan, terms: TransactionOptions, has_warned: Callable[[], bool]) -> None:
+        """Start watching the source.  `terms` are those of each batch; `has_warned` tells whether a conversion has warned."""
+        self._shard = shard
+        self._writer = shard.writer
+        self._plan = plan
+        self._terms = terms
+        self._has_warned = has_warned
+        self._name = f"t{plan.id}"
+        self._final_name = f"t{plan.final_id}"
+        self._columns = ""  # empty until the table exists
+        self._next_rowid = _FIRST_ROWID
+        self._stale: set[int] = set()
+        self._missing: set[int] = set()
+        self._batch_rows = BATCH_ROWS[0]
+        self.copied = 0
+        self._prefix: BlockPrefix | None = None
+        if plan.is_rebuild and self._writer.sealer is not None:
+            self._prefix = BlockPrefix()
+            self._prefix.add([encode_ddl(SCHEMA, plan.built[0])])
+        self._commits = shard.recent_commits.watch()
+
+    @property
+    def is_scanned(self) -> bool:
+        return self._next_rowid == _PAST_ROWIDS
+
+    def is_close(self) -> bool:
+        self._read_commits()
+        return self.is_scanned and len(self._stale) + len(self._missing) <= self._batch_rows
+
+    def _read_commits(self) -> None:
+        news = self._commits.news()
+        changed = news.get(self._plan.source, set()) if news is not None else None
+        if changed is None or len(self._stale) + len(self._missing) > _BACKLOG_MAX:
+            raise ShadowOutdated
+        self._stale.update([rowid for rowid in changed if rowid < self._next_rowid and rowid not in self._missing])
+
+    # -- batches
+
+    def step(self) -> None:
+        with self._transaction(self._terms):
+            started_s = time.monotonic()
+            self._read_commits()
+            if not self._columns:
+                for sql in self._plan.create:
+                    self._run(sql)
+                self._columns = read_layout(self._writer.handle.execute, self._name).columns
+            # Stale rows have no limit in a batch: the writers that made them stale must not outrun the copy.
+            removed = self._remove(self._stale)
+            self._missing |= self._stale
+            again = self._fitting(list(islice(self._missing, len(self._stale) + self._batch_rows)))
+            self._stale = set()
+            self._missing.difference_update(again)
+            added = self._copy(_LISTED, _listed(again)) if again else []
+            is_scanning = not self.is_scanned and not self._missing
+            if is_scanning:
+                added += self._scan()
+        if is_scanning and not self.is_scanned:
+            wanted = int(self._batch_rows * min(BATCH_S / max(time.monotonic() - started_s, 1e-6), 2))
+            self._batch_rows = min(max(wanted, self._batch_rows // 2, BATCH_ROWS[0]), BATCH_ROWS[1])
+        if self._prefix is not None:
+            self._prefix.add(self._changes(removed, added))
+
+    def _scan(self) -> _Rows:
+        """Copy the next rows in rowid order."""
+        first = self._next_rowid
+        count, last = self._leading("rowid >= ?1", first, self._batch_rows)
+        is_last = not count or not self._run(f"SELECT 1 FROM {self._plan.source} WHERE rowid > ?1 LIMIT 1", (last,))
+        self._next_rowid = _PAST_ROWIDS if is_last else last + 1
+        self.copied += count
+        return self._copy("rowid BETWEEN ?1 AND ?2", (first, last))
+
+    def _fitting(self, rowids: list[int]) -> list[int]:
+        """Return as many of these rowids as the size of their rows allows in a batch."""
+        count, last = self._leading(_LISTED, json.dumps(rowids), len(rowids)) if rowids else (0, 0)
+        return [rowid for rowid in rowids if rowid <= last] if count else rowids
+
+    def _leading(self, condition: str, argument: int | str, limit: int) -> tuple[int, int]:
+        """Return the count and the last rowid of the first source rows that meet the condition and fit in a batch."""
+        plan = self._plan
+        rows = f"SELECT rowid AS id, {plan.row_bytes} AS size FROM {plan.source} WHERE {condition} ORDER BY rowid LIMIT ?2"
+        while True:
+            ((count, last, size),) = self._run(f"SELECT count(*), max(id), total(size) FROM ({rows})", (argument, limit))
+            if size <= _BATCH_BYTES or count == 1:
+                return count, last or 0
+            limit = count // 2
+
+    def _remove(self, rowids: set[int]) -> _Rows:
+        """Delete rows of the shadow, and return them if the block needs them."""
+        if not rowids:
+            return []
+        listed = _listed(rowids)
+        rows = self._read(_LISTED, listed)
+        self._run(f"DELETE FROM {self._name} WHERE {_LISTED}", listed)
+        return rows
+
+    def _copy(self, condition: str, params: Params) -> _Rows:
+        """Copy source rows, and return the copies if the block needs them."""
+        try:
+            self._run(f"{self._plan.copy} WHERE {condition}", params)
+        except (EngineError, SqlError) as problem:
+            raise RowRejected from problem
+        if self._has_warned():
+            raise RowRejected
+        return self._read(condition, params)
+
+    def _read(self, condition: str, params: Params) -> _Rows:
+        if self._prefix is None:
+            return []
+        return self._run(f"SELECT rowid, {self._columns} FROM {self._name} WHERE {condition}", params)
+
+    def _changes(self, removed: _Rows, added: _Rows) -> list[bytes]:
+        name = text(self._final_name)
+        changes = [encode_change(DELETE, name, row[0], encode_row(row[1:]), b"") for row in removed]
+        return changes + [encode_change(REWRITE, name, row[0], b"", encode_row(row[1:])) for row in added]
+
+    # -- the cutover
+
+    def offer(self) -> None:
+        self._writer.prebuilt = self._stands_in
+
+    def _stands_in(self, sql: str) -> bool:
+        """Return whether the shadow replaces this statement of the DDL script, and if so, have the statement's effect."""
+        built = self._plan.built
+        if sql not in built:
+            return sql in self._plan.skipped
+        if sql == built[0]:
+            self._cut_over()
+        if sql != built[0] or self._prefix is None:
+            self._writer.define(sql)
+        return True
+
+    def _cut_over(self) -> None:
+        """Copy the last changes and rename the objects.  Only the transaction changes, so it may roll back and try again."""
+        plan, sealer = self._plan, self._writer.sealer
+        self._read_commits()
+        removed = self._remove(self._stale)
+        added = self._copy(_LISTED, _listed(self._stale | self._missing))
+        # Real DDL around the rename makes SQLite reload the schema on other connections, and on this one after a rollback.
+        marker = f"{self._name}_renaming"
+        self._run(f"CREATE TABLE {marker} (id)")
+        self._run(f"SAVEPOINT {marker}; RELEASE {marker}")  # full-text indexes write their buffers, under their old names
+        self._run("PRAGMA writable_schema = ON")
+        try:
+            self._run(_RENAME, (str(plan.id), str(plan.final_id), marker, "" if plan.is_rebuild else self._name))
+        finally:
+            self._writer.handle.guard.start(None, inline=False)
+            self._writer.handle.connection.execute("PRAGMA writable_schema = RESET", can_cache=False)
+        self._run(f"DROP TABLE {marker}")
+        if sealer is not None and self._prefix is not None:
+            sealer.tables.redefine(self._final_name)
+            sealer.prefix = self._prefix.ending_with(self._changes(removed, added))
+
+    def close(self) -> None:
+        self._commits.close()
+        if self._prefix is not None:
+            self._prefix.close()
+        self._terms = self._terms._replace(watch=None, lock_wait_timeout_s=_DROP_WAIT_S)
+        try:
+            ids = (self._plan.id, self._plan.id)
+            for (name,) in list(self._shard.autocommit_query(store.FIND_TABLES_BETWEEN, ids, inline=False)):
+                with self._transaction(self._terms):
+                    self._run(f"DROP TABLE {name!s}")
+        except FaunaError as problem:
+            _LOG.warning("shard %d: ALTER TABLE left a shadow table, which the next start drops: %s", self._shard.number, problem)
+
+    # -- the write connection
+
+    @contextmanager
+    def _transaction(self, terms: TransactionOptions) -> Iterator[None]:
+        branch = self._shard.begin(terms)
+        try:
+            lock_now(branch)
+            yield
+            branch.commit()
+        finally:
+            branch.rollback()
+
+    def _run(self, sql: str, params: Params = ()) -> _Rows:
+        """Run a statement without capturing its changes."""
+        writer = self._writer
+        connection = writer.handle.connection
+        writer.handle.guard.start(self._terms.watch, inline=False, mode=Mode.FIRST_WRITE)
+        connection.preupdate_hook(None)
+        try:
+            return connection.execute(sql, tuple(params), can_cache=False).fetchall()
+        except apsw.Error as raised:
+            raise translate(raised) from None
+        finally:
+            writer.handle.guard.start(None, inline=False)
+            connection.preupdate_hook(writer.change_capture.note)
+
+
+def _listed(rowids: Iterable[int]) -> Params:
+    return (json.dumps(list(rowids)),)
