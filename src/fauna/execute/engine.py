@@ -85,6 +85,7 @@ def configure(connection: apsw.Connection) -> None:
     virtual_tables.register(connection)
     # CHECKs on ENCRYPTED columns call these.  Replaying DDL needs no keys, and there may be none.
     connection.create_scalar_function("fauna_replaying", lambda *arguments: 1, 0)
+    connection.create_scalar_function("fauna_indexing", lambda *arguments: 0, 0, deterministic=True)
     for name in ("decrypt_", "find_", "refer_"):
         connection.create_scalar_function(name, lambda *arguments: None, -1)
 

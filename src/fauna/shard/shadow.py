@@ -5,26 +5,39 @@ from __future__ import annotations
 from typing import NamedTuple, Protocol
 
 
+class ShadowIndex(NamedTuple):
+    """A B-tree index of a shadow: its statement, its key as an ORDER BY list, and the names and types of its columns."""
+
+    name: str
+    create: str
+    order: str
+    columns: tuple[tuple[str, str], ...]
+
+
 class ShadowPlan(NamedTuple):
     """The engine statements of a shadow table.  Each row has the rowid of its source row.
 
     id, final_id  the number in the names of its objects, and the one that replaces it at the cutover
     source        the physical table that is copied
     create        the statements that create it with its indexes, the table first
+    indexes       those of the indexes that are filled after the rows, in key order
     copy          an INSERT … SELECT of all rows, to which a WHERE clause can be appended
     row_bytes     an expression for the approximate size of a source row
     is_rebuild    it becomes the new table; otherwise only its indexes are kept, and pass to the source
     skipped       the statements of the DDL script, other than those of `create`, whose work the shadow has done
+    rehearsal     statements that meet the errors of the script in its order, but write only tables that they create
     """
 
     id: int
     final_id: int
     source: str
     create: tuple[str, ...]
+    indexes: tuple[ShadowIndex, ...]
     copy: str
     row_bytes: str
     is_rebuild: bool
     skipped: frozenset[str]
+    rehearsal: tuple[str, ...]
 
     @property
     def built(self) -> list[str]:
@@ -42,16 +55,16 @@ class RowRejected(Exception):
 
 
 class Shadow(Protocol):
-    """A shadow table on one shard, for one thread.  After an exception from `step`, only `close` may be called.
+    """A shadow table on one shard, for one thread.  After an exception from `step`, only `rehearse` and `close` may be called.
 
-    copied  the number of rows that the scan has copied
+    copied  the number of rows and index entries written so far, each counted once
     """
 
     copied: int
 
     @property
-    def is_scanned(self) -> bool:
-        """Return whether the scan has passed the last row."""
+    def is_built(self) -> bool:
+        """Return whether the shadow has been complete, so that only recent changes are left."""
         ...
 
     def is_close(self) -> bool:
@@ -64,6 +77,10 @@ class Shadow(Protocol):
 
     def offer(self) -> None:
         """Have the DDL script of the transaction that holds the write lock use the shadow.  A rollback withdraws the offer."""
+        ...
+
+    def rehearse(self) -> None:
+        """Run the plan's rehearsal on the latest state, in temporary tables and without a lock, and raise its error if any."""
         ...
 
     def close(self) -> None:

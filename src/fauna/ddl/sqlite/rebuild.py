@@ -249,7 +249,7 @@ def _change_in_place(work: DdlWork, old: Table, new: Table) -> None:
     built = [index for index in new.indexes if index.physical and had.get(index.physical) != after[index.physical]]
     for index in reversed(built):
         work.script += after[index.physical]
-    if built and shadows.copies_row_by_row(old, new):
+    if built and not added_checks(old, new) and shadows.copies_row_by_row(old, new):
         work.online = OnlineCopy(old, partial(shadows.of_indexes, work.context, old, new, built, added))
 
 
@@ -282,15 +282,15 @@ def _hashed(column: Column, value: Stored) -> Stored:
 def _copy(work: DdlWork, old: Table, new: Table, *, ignore: bool) -> None:
     before = {column.number: column for column in old.columns}
     values = {each.physical: _encrypted_value(work, old, new, each, before) for each in new.columns if not each.generated}
-    guard = _null_guard(work, old, new, before)
-    work.script += guard
+    start = len(work.script)
+    work.script += _null_guard(work, old, new, before)
     work.script.append(tables.create_table(new, work.context))
     if ignore:
         work.script += tables.create_indexes(new)
     copy = (shadows.copy_statement(old, new, values, "INSERT OR IGNORE" if ignore else "INSERT") + _order(old), ())
     work.script.append(copy)
     if shadows.copies_row_by_row(old, new) and not (ignore or _to_be_numbered(work, old, new) or rewrites_secrets(old, new)):
-        work.online = OnlineCopy(old, partial(shadows.of_rebuild, work.context, old, new, values, [*guard, copy]))
+        work.online = OnlineCopy(old, partial(shadows.of_rebuild, work.context, old, new, values, work.script[start:]))
 
 
 def _order(old: Table) -> str:

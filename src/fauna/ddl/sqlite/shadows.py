@@ -12,14 +12,15 @@ from dataclasses import replace
 from typing import Final
 
 from fauna.catalog.schema import Index, ScriptLine, Table
-from fauna.catalog.sqlite.columns import ROWID, column_class
+from fauna.catalog.sqlite.columns import ROWID, column_class, column_collation
 from fauna.ddl.drop import with_new_id
 from fauna.ddl.planned import DdlContext
 from fauna.ddl.sqlite import tables
-from fauna.shard.shadow import ShadowPlan
+from fauna.shard.shadow import ShadowIndex, ShadowPlan
 
 # The defaults that may be evaluated in any order, and twice for a row.
 _STATELESS: Final = re.compile(r"current_timestamp\(\d?\)|uuid\(\)|json_(?:array|object)\(\)|\(?[^(@]*")
+_B_TREE: Final = re.compile(r"CREATE (?:UNIQUE )?INDEX (\w+) ON \w+\((.*)\)")
 
 
 def copies_row_by_row(old: Table, new: Table) -> bool:
@@ -34,19 +35,29 @@ def copies_row_by_row(old: Table, new: Table) -> bool:
 
 def copy_statement(old: Table, new: Table, values: Mapping[str, str], verb: str = "INSERT") -> str:
     """Return the INSERT … SELECT that fills `new`.  `values` has an expression for each physical column."""
+    source = f"main.{old.physical}" if old.id == new.id else old.physical  # a rehearsal's table hides the original
     if new.rowid_column is None:
         values = {ROWID: "rowid", **values}
-    return f"{verb} INTO {new.physical}({', '.join(values)}) SELECT {', '.join(values.values())} FROM {old.physical}"
+    return f"{verb} INTO {new.physical}({', '.join(values)}) SELECT {', '.join(values.values())} FROM {source}"
 
 
 def of_rebuild(
-    context: DdlContext, old: Table, new: Table, values: Mapping[str, str], skipped: Sequence[ScriptLine], number: int
+    context: DdlContext, old: Table, new: Table, values: Mapping[str, str], copying: Sequence[ScriptLine], number: int
 ) -> ShadowPlan:
-    """Plan the shadow, with the id `number`, that becomes the table `new`."""
+    """Plan the shadow, with the id `number`, that becomes the table `new`.  `copying` creates and fills `new` in the script."""
     shadow = replace(with_new_id(new, number), origin=new.origin or new.id)
     create = tuple([sql for sql, _ in (tables.create_table(shadow, context), *tables.create_indexes(shadow))])
+    indexes = tuple([_index(shadow, found) for found in map(_B_TREE.fullmatch, create) if found is not None])
+    lines = [sql for sql, _ in copying]
+    rehearsal = (*lines, *[sql for sql, _ in tables.create_indexes(new) if _B_TREE.fullmatch(sql)])
     copy = copy_statement(old, shadow, values)
-    return ShadowPlan(number, new.id, old.physical, create, copy, _row_bytes(old), True, frozenset([sql for sql, _ in skipped]))
+    return ShadowPlan(number, new.id, old.physical, create, indexes, copy, _row_bytes(old), True, frozenset(lines), rehearsal)
+
+
+def _index(table: Table, statement: re.Match[str]) -> ShadowIndex:
+    words = set(re.findall(r"\w+", statement[2]))
+    columns = [(each.physical, column_class(each) + column_collation(each)) for each in table.columns if each.physical in words]
+    return ShadowIndex(statement[1], statement[0], statement[2], tuple(columns))
 
 
 def of_indexes(
@@ -61,7 +72,8 @@ def of_indexes(
     keys = tuple([replace(index, kind="UNIQUE") if index.unique else index for index in indexes])
     narrow = replace(new, columns=tuple(columns), indexes=keys, checks=())
     values = {column.physical: added.get(column.physical, column.physical) for column in columns if not column.generated}
-    return of_rebuild(context, old, narrow, values, (), number)._replace(is_rebuild=False)
+    copying = [tables.create_table(narrow, context), (copy_statement(old, narrow, values), ())]
+    return of_rebuild(context, old, narrow, values, copying, number)._replace(is_rebuild=False)
 
 
 def _row_bytes(table: Table) -> str:

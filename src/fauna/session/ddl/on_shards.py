@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
 
 from fauna.catalog import difference
 from fauna.catalog.placement import SINGLE_SHARD
@@ -21,6 +22,7 @@ from fauna.session.ddl.gathered_rows import gathering
 from fauna.shard import atomic_ddl
 from fauna.shard.engine_errors import EngineError
 from fauna.shard.shard import Statements, Transaction
+from fauna.sqltypes import Row
 from fauna.txn.storage import Storage
 
 
@@ -78,8 +80,15 @@ def _make_indexes(
 
 
 def _run_script(writer: Statements, script: Sequence[ScriptLine], changed: set[str], before: Catalog, after: Catalog) -> None:
-    try:
+    with as_ddl_errors(lambda sql: writer.query(sql, (), (), inline=False), before, after):
         writer.execute_ddl(script, changed)
+
+
+@contextmanager
+def as_ddl_errors(read: Callable[[str], Iterable[Row]], before: Catalog, after: Catalog) -> Iterator[None]:
+    """Translate the errors of a DDL script.  `read` runs a query on the script's shard."""
+    try:
+        yield
     except SqlError as problem:
         raise altering_error(problem) from None
     except EngineError as problem:
@@ -88,7 +97,7 @@ def _run_script(writer: Statements, script: Sequence[ScriptLine], changed: set[s
             violation = _added_check(before, after)
         if violation is None:
             raise problem.sql_error() from None
-        raise _with_entry(writer, violation, before) from None
+        raise _with_entry(read, violation, before) from None
 
 
 def _added_check(before: Catalog, after: Catalog) -> Violation | None:
@@ -100,11 +109,11 @@ def _added_check(before: Catalog, after: Catalog) -> Violation | None:
     return None
 
 
-def _with_entry(writer: Statements, violation: Violation, before: Catalog) -> SqlError:
+def _with_entry(read: Callable[[str], Iterable[Row]], violation: Violation, before: Catalog) -> SqlError:
     """Return the error of a violation, with the entry if it is a duplicate that can be found."""
     for query, typed in duplicate_queries(violation, before):
         try:
-            rows = list(writer.query(query, (), (), inline=False))
+            rows = list(read(query))
         except (EngineError, SqlError):
             continue
         if rows:

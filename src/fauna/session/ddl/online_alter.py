@@ -1,8 +1,9 @@
 """Online ALTER TABLE: the copy runs in shadow tables while clients write, and the ordinary DDL transaction is the cutover.
 
 Each attempt at the cutover locks the shards and plans the statement again.  It goes ahead if the shadows match that plan and
-are nearly up to date; otherwise it releases the locks and copies.  If a row gives an error or a warning, the shadows are
-dropped and the script runs in full, which reports the same rows as it does for a small table.
+are nearly up to date; otherwise it releases the locks and copies.  If a row gives an error or a warning, the script is
+rehearsed without locks, so that it fails with the same error as for a small table.  If it only warns, it runs in full under
+the locks, because a row that is copied twice would warn twice.
 """
 
 from __future__ import annotations
@@ -12,6 +13,7 @@ import secrets
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from fauna.catalog.schema import SHADOW_IDS
@@ -21,8 +23,10 @@ from fauna.parser import ast
 from fauna.plan.context import current
 from fauna.result import Result
 from fauna.session import table_access
+from fauna.session.ddl.on_shards import as_ddl_errors
 from fauna.session.privileges import required
 from fauna.session.table_readers import estimated_rows
+from fauna.shard.engine_errors import NoSuchObject
 from fauna.shard.shadow import RowRejected, Shadow, ShadowOutdated, ShadowPlan
 from fauna.shard.shard import Isolation, Transaction, TransactionOptions
 from fauna.sql.distribute.place import spread_of
@@ -56,6 +60,7 @@ class OnlineAlter:
         self._rounds = 0
         self._rows = 0
         self._warnings = 0  # those of planning
+        self._catalogs = (session.storage.catalog, session.storage.catalog)  # before and after, as planned at the start
         self.copy_id = 0
 
     def run(self, attempt: Callable[[OnlineAlter], Result]) -> Result:
@@ -67,7 +72,7 @@ class OnlineAlter:
                 except ShadowOutdated:
                     self._give_up("the table was redefined, or one transaction changed too many of its rows")
                 except RowRejected:
-                    self._starts = _STARTS_MAX
+                    self._rehearse()
                     self._give_up("a row gave an error or a warning")
         except BaseException:
             if self._shadows:
@@ -124,9 +129,10 @@ class OnlineAlter:
             self.copy_id = shadow.final_id
             storage.change_catalog(lambda catalog: replace(catalog, next_id=plan.catalog.next_id))
         self._plan, self._rounds = shadow, 0
+        self._catalogs = (storage.catalog, plan.catalog)
         self._starts += 1
         copies = len(storage.shards) if spread_of(storage.catalog, online.source) == "BROADCAST" else 1
-        self._rows = estimated_rows(session, online.source) * copies
+        self._rows = estimated_rows(session, online.source) * copies * (1 + len(shadow.indexes))
         terms = TransactionOptions(
             Isolation.READ_COMMITTED, lock_wait_timeout_s=transaction.lock_wait_timeout_s, watch=session.watch, alone=True
         )
@@ -138,10 +144,10 @@ class OnlineAlter:
         """Run batches on the shards in turn until all shadows are nearly up to date."""
         shadows = self._shadows
         while self._rounds < _ROUNDS_MAX:
-            is_scanned = all(shadow.is_scanned for shadow in shadows)
-            self._rounds += is_scanned
+            is_built = all(shadow.is_built for shadow in shadows)
+            self._rounds += is_built
             percent = min(100 * sum([shadow.copied for shadow in shadows]) / self._rows, 99.0) if self._rows else 0.0
-            self._show("Apply log event" if is_scanned else "copy to tmp table", percent)
+            self._show("Apply log event" if is_built else "copy to tmp table", percent)
             behind = [shadow for shadow in shadows if not shadow.is_close()]
             if not behind:
                 break
@@ -151,6 +157,21 @@ class OnlineAlter:
         for shard in self._session.storage.shards:
             shard.sync_pending()  # otherwise the cutover would wait for these pages
         self._show("Rename result table", 100.0)
+
+    def _rehearse(self) -> None:
+        """Raise the error that the script has on the latest state.  If it has warnings instead, rule out another start."""
+        self._session.transactions.rollback()
+        self._must_go_on()
+        context = current()
+        context.warnings_count = self._warnings
+        del context.warnings[self._warnings :]
+        self._show("Checking table", 0.0)
+        for shard, shadow in zip(self._session.storage.shards, self._shadows, strict=False):
+            read = partial(shard.autocommit_query, params=(), inline=False, watch=self._session.watch)
+            with as_ddl_errors(read, *self._catalogs), suppress(NoSuchObject):  # other DDL has dropped the source
+                shadow.rehearse()
+        if context.warnings_count > self._warnings:
+            self._starts = _STARTS_MAX
 
     def _must_go_on(self) -> None:
         reason = self._session.watch.stop_reason()

@@ -71,7 +71,7 @@ class Guard:
 
     __slots__ = (
         "_fails_writes", "_limit", "_pending", "_stop_at_s", "_ticked", "_timed_looks", "_value_bytes", "inline", "interrupted",
-        "looks_left", "mode", "overran", "pace", "replaying", "stop", "timed", "watch",
+        "looks_left", "mode", "overran", "pace", "replaying", "stop", "timed", "watch", "indexing",
     )  # fmt: skip
 
     def __init__(self, connection: apsw.Connection | None = None) -> None:
@@ -86,6 +86,7 @@ class Guard:
         self.overran = False
         self.timed = False  # timed checks count; they also fire in the engine's own short statements
         self.replaying = False  # earlier changes are being replayed
+        self.indexing = False  # see sorted_index.py
         self._ticked = False
         self._timed_looks = 0
         self._pending: Exception | None = None
@@ -282,6 +283,7 @@ def open_connection(
         configure(connection)
         if writer:
             connection.create_scalar_function("fauna_replaying", guard.is_replaying, 0)
+            connection.create_scalar_function("fauna_indexing", lambda *_: guard.indexing, 0, deterministic=True)
         guard.install(connection, settings.inline_steps)
         if not writer:
             connection.execute("PRAGMA query_only = ON")

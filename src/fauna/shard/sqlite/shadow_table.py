@@ -3,6 +3,7 @@
 The shadow has the name of a temporary table, so it is in no block, backup or follower. A scan copies the source in rowid
 order. A row that a commit changes behind the scan is *stale*; it is deleted from the shadow, which makes it *missing*, and
 then copied again. Nothing is inserted while a row is stale, so a duplicate key in the shadow is one in the latest state.
+Once the shadow has caught up, it stands still while its indexes are filled (`sorted_index.py`), and then catches up again.
 
 At the cutover the shadow's objects get their final names in `sqlite_schema`, which then reads as if the DDL script had
 created them. The block records that script. For a rebuild it also needs every row, and those are encoded as they are copied.
@@ -12,9 +13,10 @@ from __future__ import annotations
 
 import json
 import logging
+import re
 import time
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import contextmanager
+from contextlib import closing, contextmanager
 from itertools import islice
 from typing import Any, Final
 
@@ -29,9 +31,10 @@ from fauna.shard.shard import Params, TransactionOptions, lock_now
 from fauna.shard.sqlite.chain.block_prefix import BlockPrefix
 from fauna.shard.sqlite.chain.netting import encode_ddl
 from fauna.shard.sqlite.chain.sealed_tables import read_layout
-from fauna.shard.sqlite.connection import Mode
+from fauna.shard.sqlite.connection import Handle, Mode
 from fauna.shard.sqlite.errors import translate
 from fauna.shard.sqlite.shard_parts import ShardParts
+from fauna.shard.sqlite.sorted_index import LISTED, SortedIndex
 
 _LOG: Final = logging.getLogger(__name__)
 BATCH_S: Final = 0.02
@@ -39,11 +42,11 @@ BATCH_S: Final = 0.02
 BATCH_ROWS: Final = (16, 8192)
 """The least and the greatest number of rows in a batch."""
 _BATCH_BYTES: Final = 2 << 20
+_CHUNK_ROWS: Final = 512
 _BACKLOG_MAX: Final = 500_000
 _DROP_WAIT_S: Final = 5.0
 _FIRST_ROWID: Final = -(1 << 63)
 _PAST_ROWIDS: Final = 1 << 63
-_LISTED: Final = "rowid IN (SELECT value FROM json_each(?1))"
 _RENAME: Final = (
     "UPDATE sqlite_schema SET name = replace(name, ?1, ?2), tbl_name = replace(tbl_name, ?1, ?2), sql = replace(sql, ?1, ?2) "
     "WHERE instr(name, ?1) AND name NOT IN (?3, ?4)"
@@ -53,7 +56,14 @@ _Rows = list[tuple[Any, ...]]
 
 
 class ShadowTable:
-    def __init__(self, shard: ShardParts, plan: ShadowPlan, terms: TransactionOptions, has_warned: Callable[[], bool]) -> None:
+    def __init__(
+        self,
+        shard: ShardParts,
+        plan: ShadowPlan,
+        terms: TransactionOptions,
+        has_warned: Callable[[], bool],
+        open_reader: Callable[[], Handle],
+    ) -> None:
         """Start watching the source.  `terms` are those of each batch; `has_warned` tells whether a conversion has warned."""
         self._shard = shard
         self._writer = shard.writer
@@ -62,6 +72,12 @@ class ShadowTable:
         self._has_warned = has_warned
         self._name = f"t{plan.id}"
         self._final_name = f"t{plan.final_id}"
+        self._marker = f"{self._name}_edit"
+        self._open_reader = open_reader
+        self._indexes = [SortedIndex(shard, self._name, index) for index in plan.indexes]  # those not attached yet
+        self._unfilled: list[SortedIndex] = []
+        self._arrived = 0  # rows that have become stale since the last batch
+        self.is_built = False
         self._columns = ""  # empty until the table exists
         self._next_rowid = _FIRST_ROWID
         self._stale: set[int] = set()
@@ -74,46 +90,80 @@ class ShadowTable:
             self._prefix.add([encode_ddl(SCHEMA, plan.built[0])])
         self._commits = shard.recent_commits.watch()
 
-    @property
-    def is_scanned(self) -> bool:
-        return self._next_rowid == _PAST_ROWIDS
-
     def is_close(self) -> bool:
         self._read_commits()
-        return self.is_scanned and len(self._stale) + len(self._missing) <= self._batch_rows
+        return self.is_built and len(self._stale) + len(self._missing) <= self._batch_rows
 
     def _read_commits(self) -> None:
         news = self._commits.news()
         changed = news.get(self._plan.source, set()) if news is not None else None
         if changed is None or len(self._stale) + len(self._missing) > _BACKLOG_MAX:
             raise ShadowOutdated
-        self._stale.update([rowid for rowid in changed if rowid < self._next_rowid and rowid not in self._missing])
+        behind = [rowid for rowid in changed if rowid < self._next_rowid and rowid not in self._missing]
+        self._stale.update(behind)
+        self._arrived += len(behind)
 
     # -- batches
 
     def step(self) -> None:
-        with self._transaction(self._terms):
-            started_s = time.monotonic()
+        if self._unfilled:
+            self._fill_index(self._unfilled[0])
+        else:
+            self._copy_batch()
+        self._arrived = 0
+
+    def _copy_batch(self) -> None:
+        with self._transaction():
             self._read_commits()
             if not self._columns:
-                for sql in self._plan.create:
-                    self._run(sql)
-                self._columns = read_layout(self._writer.handle.execute, self._name).columns
-            # Stale rows have no limit in a batch: the writers that made them stale must not outrun the copy.
-            removed = self._remove(self._stale)
-            self._missing |= self._stale
-            again = self._fitting(list(islice(self._missing, len(self._stale) + self._batch_rows)))
-            self._stale = set()
-            self._missing.difference_update(again)
-            added = self._copy(_LISTED, _listed(again)) if again else []
-            is_scanning = not self.is_scanned and not self._missing
-            if is_scanning:
+                self._create()
+            started_s = time.monotonic()
+            # A batch also takes as many rows as have changed since the last one, so that writers do not outrun the copy.
+            limit = self._batch_rows + self._arrived
+            stale = self._fitting(self._stale, limit)
+            removed = self._remove(stale)
+            self._stale -= stale
+            self._missing |= stale
+            again = set() if self._stale else self._fitting(self._missing, limit)
+            self._missing -= again
+            added = self._copy(LISTED, _listed(again)) if again else []
+            if not self._missing and self._next_rowid != _PAST_ROWIDS:
                 added += self._scan()
-        if is_scanning and not self.is_scanned:
+        if self._missing or self._next_rowid != _PAST_ROWIDS:
             wanted = int(self._batch_rows * min(BATCH_S / max(time.monotonic() - started_s, 1e-6), 2))
             self._batch_rows = min(max(wanted, self._batch_rows // 2, BATCH_ROWS[0]), BATCH_ROWS[1])
+        else:  # the shadow equals the source as of this batch
+            self._unfilled = list(self._indexes)
+            self.is_built = not self._indexes
         if self._prefix is not None:
             self._prefix.add(self._changes(removed, added))
+
+    def _create(self) -> None:
+        later = {planned.create: index.create() for planned, index in zip(self._plan.indexes, self._indexes, strict=True)}
+        for statement in self._plan.create:
+            for sql in later.get(statement, (statement,)):
+                self._run(sql)
+        self._columns = read_layout(self._writer.handle.execute, self._name).columns
+
+    def _fill_index(self, index: SortedIndex) -> None:
+        """Add one batch of entries.  The rows stay as they are until all indexes are attached."""
+        with self._converting():
+            if not index.is_sorted(min(self._batch_rows, _CHUNK_ROWS)):
+                return
+        with self._transaction():
+            until_s = time.monotonic() + BATCH_S
+            with self._converting():
+                while count := index.add_chunk(self._run):
+                    self.copied += count
+                    if time.monotonic() >= until_s:
+                        return
+            self._unfilled.pop(0).close()
+            if not self._unfilled:
+                self._edit_schema([each.attach() for each in self._indexes])
+                for each in self._indexes:
+                    self._run(f"DROP TABLE {each.feeder}")
+                self._indexes = []
+                self._batch_rows = min(self._batch_rows, _CHUNK_ROWS)  # each row now costs a page of each index
 
     def _scan(self) -> _Rows:
         """Copy the next rows in rowid order."""
@@ -124,10 +174,13 @@ class ShadowTable:
         self.copied += count
         return self._copy("rowid BETWEEN ?1 AND ?2", (first, last))
 
-    def _fitting(self, rowids: list[int]) -> list[int]:
-        """Return as many of these rowids as the size of their rows allows in a batch."""
-        count, last = self._leading(_LISTED, json.dumps(rowids), len(rowids)) if rowids else (0, 0)
-        return [rowid for rowid in rowids if rowid <= last] if count else rowids
+    def _fitting(self, rowids: set[int], limit: int) -> set[int]:
+        """Return at most `limit` of these rowids, and fewer if their rows are large."""
+        some = list(islice(rowids, limit))
+        count, last = self._leading(LISTED, json.dumps(some), len(some)) if some else (0, 0)
+        rest = f"SELECT 1 FROM {self._plan.source} WHERE {LISTED} AND rowid > ?2 LIMIT 1"
+        is_cut = count and self._run(rest, (json.dumps(some), last))
+        return {rowid for rowid in some if rowid <= last or not is_cut}
 
     def _leading(self, condition: str, argument: int | str, limit: int) -> tuple[int, int]:
         """Return the count and the last rowid of the first source rows that meet the condition and fit in a batch."""
@@ -144,19 +197,25 @@ class ShadowTable:
         if not rowids:
             return []
         listed = _listed(rowids)
-        rows = self._read(_LISTED, listed)
-        self._run(f"DELETE FROM {self._name} WHERE {_LISTED}", listed)
+        rows = self._read(LISTED, listed)
+        self._run(f"DELETE FROM {self._name} WHERE {LISTED}", listed)
         return rows
 
     def _copy(self, condition: str, params: Params) -> _Rows:
         """Copy source rows, and return the copies if the block needs them."""
-        try:
+        with self._converting():
             self._run(f"{self._plan.copy} WHERE {condition}", params)
+        return self._read(condition, params)
+
+    @contextmanager
+    def _converting(self) -> Iterator[None]:
+        """Raise RowRejected if the block fails or warns."""
+        try:
+            yield
         except (EngineError, SqlError) as problem:
             raise RowRejected from problem
         if self._has_warned():
             raise RowRejected
-        return self._read(condition, params)
 
     def _read(self, condition: str, params: Params) -> _Rows:
         if self._prefix is None:
@@ -189,23 +248,41 @@ class ShadowTable:
         plan, sealer = self._plan, self._writer.sealer
         self._read_commits()
         removed = self._remove(self._stale)
-        added = self._copy(_LISTED, _listed(self._stale | self._missing))
-        # Real DDL around the rename makes SQLite reload the schema on other connections, and on this one after a rollback.
-        marker = f"{self._name}_renaming"
-        self._run(f"CREATE TABLE {marker} (id)")
-        self._run(f"SAVEPOINT {marker}; RELEASE {marker}")  # full-text indexes write their buffers, under their old names
-        self._run("PRAGMA writable_schema = ON")
-        try:
-            self._run(_RENAME, (str(plan.id), str(plan.final_id), marker, "" if plan.is_rebuild else self._name))
-        finally:
-            self._writer.handle.guard.start(None, inline=False)
-            self._writer.handle.connection.execute("PRAGMA writable_schema = RESET", can_cache=False)
-        self._run(f"DROP TABLE {marker}")
+        added = self._copy(LISTED, _listed(self._stale | self._missing))
+        self._edit_schema([(_RENAME, (str(plan.id), str(plan.final_id), self._marker, "" if plan.is_rebuild else self._name))])
         if sealer is not None and self._prefix is not None:
             sealer.tables.redefine(self._final_name)
             sealer.prefix = self._prefix.ending_with(self._changes(removed, added))
 
+    def _edit_schema(self, script: list[tuple[str, Params]]) -> None:
+        """Write `sqlite_schema`.  Real DDL around that makes other connections reload it, and this one after a rollback."""
+        marker = self._marker
+        self._run(f"CREATE TABLE {marker} (id)")
+        self._run(f"SAVEPOINT {marker}; RELEASE {marker}")  # full-text indexes write their buffers, under their old names
+        try:
+            self._run("PRAGMA writable_schema = ON")
+            for sql, params in script:
+                self._run(sql, params)
+        finally:
+            self._writer.handle.connection.execute(
+                f"PRAGMA writable_schema = RESET; DROP TABLE IF EXISTS {marker}", can_cache=False
+            )
+
+    # -- giving up
+
+    def rehearse(self) -> None:
+        with closing(self._open_reader()) as handle:
+            try:
+                handle.execute("PRAGMA query_only = OFF; BEGIN")
+                for sql in self._plan.rehearsal:
+                    handle.guard.start(self._terms.watch, inline=False)
+                    handle.execute(re.sub("^CREATE TABLE ", "CREATE TEMP TABLE ", sql))
+            except apsw.Error as raised:
+                raise translate(raised) from None
+
     def close(self) -> None:
+        for index in self._indexes:
+            index.close()
         self._commits.close()
         if self._prefix is not None:
             self._prefix.close()
@@ -213,7 +290,7 @@ class ShadowTable:
         try:
             ids = (self._plan.id, self._plan.id)
             for (name,) in list(self._shard.autocommit_query(store.FIND_TABLES_BETWEEN, ids, inline=False)):
-                with self._transaction(self._terms):
+                with self._transaction():
                     self._run(f"DROP TABLE {name!s}")
         except FaunaError as problem:
             _LOG.warning("shard %d: ALTER TABLE left a shadow table, which the next start drops: %s", self._shard.number, problem)
@@ -221,8 +298,8 @@ class ShadowTable:
     # -- the write connection
 
     @contextmanager
-    def _transaction(self, terms: TransactionOptions) -> Iterator[None]:
-        branch = self._shard.begin(terms)
+    def _transaction(self) -> Iterator[None]:
+        branch = self._shard.begin(self._terms)
         try:
             lock_now(branch)
             yield

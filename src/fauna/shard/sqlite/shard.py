@@ -357,7 +357,7 @@ class SqliteShard(ShardParts):
     def shadow(self, plan: ShadowPlan, terms: TransactionOptions, has_warned: Callable[[], bool]) -> Shadow:
         from fauna.shard.sqlite.shadow_table import ShadowTable
 
-        return ShadowTable(self, plan, terms, has_warned)
+        return ShadowTable(self, plan, terms, has_warned, self._open_reader)
 
     def watch_changes(self) -> CommitWatch:
         return self.recent_commits.watch()

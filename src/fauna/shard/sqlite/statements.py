@@ -25,6 +25,7 @@ from fauna.shard.keyed_change import CHANGED, LEFT, MATCHED, MISSED, KeyedChange
 from fauna.shard.memory_rows import MemoryRows
 from fauna.shard.row_locks import Key, RowTicket
 from fauna.shard.shard import FixedColumns, Into, Isolation, MatchCheck, Params, TableAccess, Written
+from fauna.shard.sqlite.added_columns import without_needless_scan
 from fauna.shard.sqlite.branch import SqliteBranch
 from fauna.shard.sqlite.bulk_insert import MORE, BulkInserter, bulk_inserter
 from fauna.shard.sqlite.compile.conditions import free
@@ -515,7 +516,8 @@ class SqliteStatements:
             for sql, params in script:
                 if writer.prebuilt is not None and writer.prebuilt(sql):
                     continue
-                self.write(sql, params)
+                with without_needless_scan(writer.handle.connection, sql):
+                    self.write(sql, params)
                 writer.define(sql)
         except BaseException:
             branch.end_statement(keep=False)
