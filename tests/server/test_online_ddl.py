@@ -89,6 +89,25 @@ def test_no_concurrent_write_is_lost_here_or_on_a_follower(server):
         must_be_intact(server)
 
 
+def test_overlapping_transactions_do_not_starve_the_cutover(server):
+    stop = threading.Event()
+
+    def write(number):
+        with server.connect(database="d") as client:
+            while not stop.is_set():
+                run(client, "BEGIN", f"UPDATE t SET n = n + 1 WHERE id = {number}")
+                stop.wait(0.03 + number / 500)
+                run(client, "COMMIT")
+
+    with ThreadPoolExecutor(12) as threads:
+        for number in range(1, 13):
+            threads.submit(write, number)
+        try:
+            server.query("ALTER TABLE d.t ADD KEY (s)")
+        finally:
+            stop.set()
+
+
 def test_kill_and_a_crash_leave_the_old_table(server):
     definition = server.query("SHOW CREATE TABLE d.t")
     with before_cutover(server, "DROP x, ADD FULLTEXT (s)") as (alter, number, _):

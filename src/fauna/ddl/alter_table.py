@@ -2,7 +2,7 @@
 
 The actions change a draft of the table in MariaDB's order: drops, changes, additions, renames.  The draft is then validated
 as a whole, and `sqlite.rebuild` plans the changes in SQLite.  Actions use the names from before the statement, except in
-AFTER.
+AFTER.  IF NOT EXISTS also finds what the statement drops.
 """
 
 from __future__ import annotations
@@ -213,7 +213,8 @@ def _alter_default(alteration: Alteration, action: ast.AlterColumnDefault) -> No
 
 def _add_key(alteration: Alteration, action: ast.AddKey) -> None:
     key = keys.define_key(action.key, alteration.work.notes)
-    if action.key.if_not_exists and key.name and any(k.name.lower() == key.name.lower() for k in alteration.draft.keys):
+    taken = [*[each.name for each in alteration.old.indexes], *[each.name for each in alteration.draft.keys]]
+    if action.key.if_not_exists and key.name and key.name.lower() in map(str.lower, taken):
         alteration.work.notes.add("DUP_KEYNAME", key.name)
         return
     alteration.draft.keys.append(key)
@@ -221,14 +222,15 @@ def _add_key(alteration: Alteration, action: ast.AddKey) -> None:
 
 def _add_foreign_key(alteration: Alteration, action: ast.AddForeignKey) -> None:
     name = action.foreign_key.name or action.foreign_key.index_name
-    if action.if_not_exists and name and any(key.name.lower() == name.lower() for key in alteration.draft.foreign_keys):
+    known = [*alteration.old.foreign_keys, *alteration.draft.foreign_keys]
+    if action.if_not_exists and name and any(key.name.lower() == name.lower() for key in known):
         alteration.work.notes.add("DUP_KEYNAME", name)
         return
     add_foreign_key(alteration.draft, action.foreign_key)
 
 
 def _add_check(alteration: Alteration, action: ast.AddCheck) -> None:
-    name, checks = action.check.name or "", [*alteration.kept_checks, *alteration.draft.checks]
+    name, checks = action.check.name or "", [*alteration.old.checks, *alteration.draft.checks]
     if action.if_not_exists and name and any(not check.column and check.name.lower() == name.lower() for check in checks):
         alteration.work.notes.add("DUP_CONSTRAINT_NAME", "CHECK", name)
         return

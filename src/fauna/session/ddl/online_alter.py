@@ -24,9 +24,11 @@ from fauna.plan.context import current
 from fauna.result import Result
 from fauna.session import table_access
 from fauna.session.ddl.on_shards import as_ddl_errors
+from fauna.session.ddl.transaction_pause import TransactionPause
 from fauna.session.privileges import required
 from fauna.session.table_readers import estimated_rows
 from fauna.shard.engine_errors import NoSuchObject
+from fauna.shard.row_locks import RowTicket
 from fauna.shard.shadow import RowRejected, Shadow, ShadowOutdated, ShadowPlan
 from fauna.shard.shard import Isolation, Transaction, TransactionOptions
 from fauna.sql.distribute.place import spread_of
@@ -36,6 +38,10 @@ if TYPE_CHECKING:
     from fauna.session.state import State
 
 _LOG: Final = logging.getLogger(__name__)
+_DEADLOCK: Final = 1213
+_DEADLOCKS_MAX: Final = 100
+# After this many waits for open transactions, new ones are paused.
+_ROW_WAITS_MAX: Final = 2
 _STARTS_MAX: Final = 3
 # After this many rounds of catching up, the cutover copies whatever is left.
 _ROUNDS_MAX: Final = 200
@@ -58,6 +64,9 @@ class OnlineAlter:
         self._shadows: list[Shadow] = []
         self._starts = 0
         self._rounds = 0
+        self._deadlocks = 0
+        self._row_waits = 0
+        self._pause = TransactionPause(session.storage.starts)
         self._rows = 0
         self._warnings = 0  # those of planning
         self._catalogs = (session.storage.catalog, session.storage.catalog)  # before and after, as planned at the start
@@ -85,6 +94,8 @@ class OnlineAlter:
         session = self._session
         while True:
             try:
+                if self._starts:
+                    self._must_go_on()
                 if self._starts and table_access.is_restricted(session):
                     table_access.check_statement(session, self._statement, required.alter_table(session, self._statement))
                 return attempt(self)
@@ -95,8 +106,17 @@ class OnlineAlter:
                 if not self._starts:
                     raise
                 session.transactions.pause(retried=True)
+                if isinstance(waiting.ticket, RowTicket):
+                    self._row_waits += 1
+                    if self._row_waits > _ROW_WAITS_MAX:
+                        self._pause.request()
                 with suppress(SqlError):  # the next attempt raises it
                     waiting.ticket.wait()
+            except SqlError as problem:
+                self._deadlocks += 1
+                if problem.errno != _DEADLOCK or not self._shadows or self._deadlocks > _DEADLOCKS_MAX:
+                    raise
+                session.transactions.rollback()  # the shadows are still good
 
     def prepare(self, plan: DdlPlan, transaction: Transaction) -> None:
         """Return if the plan's script should run now, with or without shadows."""
@@ -189,6 +209,7 @@ class OnlineAlter:
         _LOG.info("ALTER TABLE of connection %d %s: %s", self._session.client.connection_id, action, reason)
 
     def _close(self) -> None:
+        self._pause.end()
         shadows, self._shadows, self._plan, self.copy_id = self._shadows, [], None, 0
         self._session.instance.sessions.progress.pop(self._session.client.connection_id, None)
         for shadow in shadows:

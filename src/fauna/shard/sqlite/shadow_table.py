@@ -26,6 +26,7 @@ from fauna.catalog.sqlite import store
 from fauna.chain.encoding import DELETE, REWRITE, SCHEMA, encode_change, encode_row, text
 from fauna.errors import FaunaError, SqlError
 from fauna.shard.engine_errors import EngineError
+from fauna.shard.full_disk import means_full
 from fauna.shard.shadow import RowRejected, ShadowOutdated, ShadowPlan
 from fauna.shard.shard import Params, TransactionOptions, lock_now
 from fauna.shard.sqlite.chain.block_prefix import BlockPrefix
@@ -213,6 +214,8 @@ class ShadowTable:
         try:
             yield
         except (EngineError, SqlError) as problem:
+            if means_full(problem):
+                raise
             raise RowRejected from problem
         if self._has_warned():
             raise RowRejected
