@@ -70,8 +70,9 @@ class Guard:
     """
 
     __slots__ = (
+        "indexing",
         "_fails_writes", "_limit", "_pending", "_stop_at_s", "_ticked", "_timed_looks", "_value_bytes", "inline", "interrupted",
-        "looks_left", "mode", "overran", "pace", "replaying", "stop", "timed", "watch", "indexing",
+        "looks_left", "mode", "overran", "pace", "replaying", "stop", "timed", "watch",
     )  # fmt: skip
 
     def __init__(self, connection: apsw.Connection | None = None) -> None:
