@@ -83,7 +83,7 @@ class Comparison:
         stack.enter_context(patch.object(shadow_table, "BATCH_ROWS", (6, 6)))
         stack.enter_context(patch.object(shadow_table, "BATCH_S", 0.0))
         stack.enter_context(patch.object(sorted_index, "_SORT_POLL_S", None))  # the number of batches must not depend on time
-        self._after(stack, "step", lambda: self._thread.submit(self._write_between).result())
+        self._after(stack, "step", lambda: self._thread.submit(self.between_batches).result())
         self._after(stack, "_cut_over", lambda: self.counts.update(["cutovers"]))
 
     @staticmethod
@@ -107,7 +107,7 @@ class Comparison:
         d = f"{dice.randrange(99)}.{25 if dice.random() < 0.03 else 5}"
         return f"({number}, {unique}, {a}, '{dice.choice(WORDS)} {dice.choice(WORDS)}', {d}, {dice.randrange(1, 20)})"
 
-    def _write_between(self) -> None:
+    def between_batches(self) -> None:
         for _ in range(min(self.dice.choice((0, 0, 0, 1, 2)), self._writes_left)):
             self._writes_left -= 1
             self.counts["writes between batches"] += 1

@@ -1,8 +1,10 @@
 """Online ALTER TABLE against the blocking path."""
 
+from contextlib import ExitStack
+
 import pytest
 
-from tests.generators.online_ddl import compare
+from tests.generators.online_ddl import Comparison, compare
 
 LONG = [pytest.param(seed, 40, marks=pytest.mark.long) for seed in (2, 3)]
 
@@ -12,3 +14,28 @@ LONG = [pytest.param(seed, 40, marks=pytest.mark.long) for seed in (2, 3)]
 def test_both_paths_agree(tmp_path, seed, tables, shards):
     counts = compare(tmp_path, seed, tables, shards)
     assert counts["cutovers"] >= tables * shards and counts["writes between batches"] >= 10 * tables
+
+
+@pytest.mark.parametrize(
+    ("actions", "meanwhile", "cutovers"),
+    [
+        ("DROP a", "UPDATE t SET b = REPEAT('x', 1500000) WHERE id < 3", 1),  # readers limit the size of a block's parts
+        ("FORCE, ADD KEY (a)", "INSERT INTO t (id) VALUES (9223372036854775807), (-9223372036854775808), (0)", 1),
+        ("ADD KEY (a)", "DELETE FROM t", 1),
+        ("DROP a", "TRUNCATE t", 1),
+        ("DROP a", "DROP TABLE t", 0),
+        ("MODIFY a INT NOT NULL", "UPDATE t SET a = NULL WHERE id = 2", 0),
+    ],
+)
+def test_a_statement_after_the_first_batch(tmp_path, actions, meanwhile, cutovers):
+    with ExitStack() as stack:
+        both, pending = Comparison(stack, tmp_path, 1, 1), [meanwhile]
+        both.between_batches = lambda: pending and both.same(pending.pop(), writes=True)
+        for sql in ("CREATE DATABASE d", "USE d", "CREATE TABLE t (id BIGINT PRIMARY KEY, a INT, b LONGBLOB)"):
+            both.same(sql)
+        both.same("USE d", writes=True)
+        both.same("INSERT INTO t SELECT seq, seq, REPEAT('y', IF(seq = 1, 1500000, 1)) FROM seq_1_to_20")
+        both.same(f"ALTER TABLE t {actions}")
+        both.same("SELECT id, MD5(b) FROM t FOR SYSTEM_TIME ALL")
+        both.check_chain()
+        assert not pending and both.counts["cutovers"] == cutovers

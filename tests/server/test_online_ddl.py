@@ -89,6 +89,7 @@ def test_no_concurrent_write_is_lost_here_or_on_a_follower(server):
         must_be_intact(server)
 
 
+@pytest.mark.long
 def test_overlapping_transactions_do_not_starve_the_cutover(server):
     stop = threading.Event()
 

@@ -14,6 +14,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterable, Iterator
+from functools import partial
 from hashlib import sha256
 from itertools import chain, islice
 from typing import Any, Final
@@ -230,36 +231,7 @@ class Sealer:
 
     def _put_parts(self, height: int, changes: Iterable[bytes], frontier: Frontier, part: int = 0) -> bytes:
         """Store changes in parts and add them to the frontier. Return the payload that marks a multi-part block."""
-        parts: list[bytes] = []
-        few: list[bytes] = []  # changes not yet in `parts`
-        size = of_few = 0
-        for change in changes:
-            length = len(change)
-            size += length
-            if length < _AT_ONCE_BYTES:
-                few.append(change)
-                of_few += length
-                if of_few < _AT_ONCE_BYTES:
-                    continue
-            time.sleep(0)  # mypyc code never yields the interpreter lock, and readers must not wait
-            if few:
-                parts.append(add_changes(frontier, few))
-                few, of_few = [], 0
-            if length >= _AT_ONCE_BYTES:
-                leaf = sha256(b"\x00")
-                leaf.update(change)  # hashed in place, without the interpreter lock
-                frontier.add(leaf.digest())
-                parts.append(varint(length))
-                parts.append(change)
-            if size >= _PART_BYTES:
-                del change  # keep at most one copy of a large change besides the engine's
-                self._put_part(height, part, self._packer.pack(parts))
-                size = 0
-                part += 1
-        if few:
-            parts.append(add_changes(frontier, few))
-        if parts:
-            self._put_part(height, part, self._packer.pack(parts))
+        pack_parts(changes, frontier, self._packer, partial(self._put_part, height), part)
         return IN_PARTS
 
     def _put(self, stamp: Stamp, root: bytes, changes: int, payload: bytes, defines: bool) -> None:
@@ -343,3 +315,39 @@ class Sealer:
             payload = self._put_parts(decoded.height, chain(stored, left), Frontier())
         self._store(decoded, header, payload)
         self._clock.observe(decoded.time_us)
+
+
+def pack_parts(
+    changes: Iterable[bytes], frontier: Frontier, packer: Packer, put: Callable[[int, bytes], None], part: int = 0
+) -> None:
+    """Add changes to the frontier, and `put` them in numbered parts of a size that readers accept, starting with `part`."""
+    parts: list[bytes] = []
+    few: list[bytes] = []  # changes not yet in `parts`
+    size = of_few = 0
+    for change in changes:
+        length = len(change)
+        size += length
+        if length < _AT_ONCE_BYTES:
+            few.append(change)
+            of_few += length
+            if of_few < _AT_ONCE_BYTES:
+                continue
+        time.sleep(0)  # mypyc code never yields the interpreter lock, and readers must not wait
+        if few:
+            parts.append(add_changes(frontier, few))
+            few, of_few = [], 0
+        if length >= _AT_ONCE_BYTES:
+            leaf = sha256(b"\x00")
+            leaf.update(change)  # hashed in place, without the interpreter lock
+            frontier.add(leaf.digest())
+            parts.append(varint(length))
+            parts.append(change)
+        if size >= _PART_BYTES:
+            del change  # keep at most one copy of a large change besides the engine's
+            put(part, packer.pack(parts))
+            size = 0
+            part += 1
+    if few:
+        parts.append(add_changes(frontier, few))
+    if parts:
+        put(part, packer.pack(parts))
