@@ -2,7 +2,7 @@
 
 The actions change a draft of the table in MariaDB's order: drops, changes, additions, renames.  The draft is then validated
 as a whole, and `sqlite.rebuild` plans the changes in SQLite.  Actions use the names from before the statement, except in
-AFTER.
+AFTER.  IF NOT EXISTS also finds what the statement drops.
 """
 
 from __future__ import annotations
@@ -43,7 +43,7 @@ class Alteration:
         self.renames: dict[str, str] = {}  # lower-case old name -> new name
         self.redefined: set[int] = set()  # numbers of columns whose expressions are in new names already
         self.auto_increment: int | None = None
-        self.added_names: set[str] = set()  # lower-case, of the columns that the statement adds
+        self.added_names: set[str] = set()  # lower-case, of the columns that the statement adds unconditionally
         self.dropped_keys: list[str] = []
         self.dropped_columns: list[Column] = []
         self.new_name: tuple[str, str] | None = None
@@ -191,9 +191,9 @@ def _rename_column(alteration: Alteration, action: ast.RenameColumn) -> None:
 
 
 def _add_column(alteration: Alteration, action: ast.AddColumn) -> None:
-    draft = alteration.draft
-    if action.if_not_exists and draft.find(action.column.name) is not None:
-        alteration.work.notes.add("DUP_FIELDNAME", action.column.name)
+    draft, name = alteration.draft, action.column.name
+    if action.if_not_exists and (alteration.old.column(name) is not None or draft.find(name) is not None):
+        alteration.work.notes.add("DUP_FIELDNAME", name)
         return
     column = add_column(alteration.work, draft, action.column, alteration.place(first=action.first, after=action.after))
     alteration.redefined.add(column.number)
@@ -213,7 +213,8 @@ def _alter_default(alteration: Alteration, action: ast.AlterColumnDefault) -> No
 
 def _add_key(alteration: Alteration, action: ast.AddKey) -> None:
     key = keys.define_key(action.key, alteration.work.notes)
-    if action.key.if_not_exists and key.name and any(k.name.lower() == key.name.lower() for k in alteration.draft.keys):
+    taken = [*[each.name for each in alteration.old.indexes], *[each.name for each in alteration.draft.keys]]
+    if action.key.if_not_exists and key.name and key.name.lower() in map(str.lower, taken):
         alteration.work.notes.add("DUP_KEYNAME", key.name)
         return
     alteration.draft.keys.append(key)
@@ -221,14 +222,15 @@ def _add_key(alteration: Alteration, action: ast.AddKey) -> None:
 
 def _add_foreign_key(alteration: Alteration, action: ast.AddForeignKey) -> None:
     name = action.foreign_key.name or action.foreign_key.index_name
-    if action.if_not_exists and name and any(key.name.lower() == name.lower() for key in alteration.draft.foreign_keys):
+    known = [*alteration.old.foreign_keys, *alteration.draft.foreign_keys]
+    if action.if_not_exists and name and any(key.name.lower() == name.lower() for key in known):
         alteration.work.notes.add("DUP_KEYNAME", name)
         return
     add_foreign_key(alteration.draft, action.foreign_key)
 
 
 def _add_check(alteration: Alteration, action: ast.AddCheck) -> None:
-    name, checks = action.check.name or "", [*alteration.kept_checks, *alteration.draft.checks]
+    name, checks = action.check.name or "", [*alteration.old.checks, *alteration.draft.checks]
     if action.if_not_exists and name and any(not check.column and check.name.lower() == name.lower() for check in checks):
         alteration.work.notes.add("DUP_CONSTRAINT_NAME", "CHECK", name)
         return
@@ -380,7 +382,8 @@ def alter_table(work: DdlWork, statement: ast.AlterTable) -> None:
     if old.row_security.enabled:
         work.context.definer_privileges.must_govern(old)  # ALTER reads all rows, and its errors can quote their values
     alteration = Alteration(work, old)
-    alteration.added_names = {each.column.name.lower() for each in statement.actions if isinstance(each, ast.AddColumn)}
+    additions = [each for each in statement.actions if isinstance(each, ast.AddColumn)]
+    alteration.added_names = {each.column.name.lower() for each in additions if not each.if_not_exists}
     for action in sorted(statement.actions, key=lambda each: _ORDER_SHARED.get(type(each), _ORDER[type(each)])):
         _ACTIONS[type(action)](alteration, action)
     if not alteration.draft.columns:
@@ -432,6 +435,8 @@ def _install(work: DdlWork, alteration: Alteration, new: Table, *, ignore: bool)
         work, old, new, renames=alteration.renames, auto_increment=alteration.auto_increment, ignore=ignore,
         force=alteration.rebuilds,
     )  # fmt: skip
+    if alteration.partitions or alteration.placement is not None:
+        work.online = None
     new = _partitioned(work, alteration, new)
     work.put(new)
     if alteration.renames:

@@ -25,6 +25,7 @@ from fauna.shard.keyed_change import CHANGED, LEFT, MATCHED, MISSED, KeyedChange
 from fauna.shard.memory_rows import MemoryRows
 from fauna.shard.row_locks import Key, RowTicket
 from fauna.shard.shard import FixedColumns, Into, Isolation, MatchCheck, Params, TableAccess, Written
+from fauna.shard.sqlite.added_columns import without_needless_scan
 from fauna.shard.sqlite.branch import SqliteBranch
 from fauna.shard.sqlite.bulk_insert import MORE, BulkInserter, bulk_inserter
 from fauna.shard.sqlite.compile.conditions import free
@@ -513,7 +514,10 @@ class SqliteStatements:
                 writer.write_through()
                 writer.handle.set_cache(self._shard.settings.to_sort_kib(writer.handle.pages()))
             for sql, params in script:
-                self.write(sql, params)
+                if writer.prebuilt is not None and writer.prebuilt(sql):
+                    continue
+                with without_needless_scan(writer.handle.connection, sql):
+                    self.write(sql, params)
                 writer.define(sql)
         except BaseException:
             branch.end_statement(keep=False)

@@ -14,6 +14,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterable, Iterator
+from functools import partial
 from hashlib import sha256
 from itertools import chain, islice
 from typing import Any, Final
@@ -83,6 +84,7 @@ class Sealer:
     captured        the changes of the open transaction
     tables          the sealed tables and their row layouts
     rows            the row writer in C, or None
+    prefix          the hashes and parts with which the open transaction's block begins; see block_prefix.py
     height, hash    those of the latest committed block
     """
 
@@ -101,6 +103,7 @@ class Sealer:
         self.tables = SealedTables(self._execute, committed, settings)
         self._to_read = RowsToRead(handle, self.tables, committed)
         self.captured = Captured(self.tables, self._to_read, settings)
+        self.prefix: tuple[Frontier, Iterator[bytes]] | None = None
         self._ahead: tuple[Frontier, bytes, bool] | None = None  # from `seal_ahead`: hashes, payload, has DDL
         self._sealing: Header | None = None  # the latest block in the open transaction
         self._sealing_hash = b""
@@ -124,6 +127,7 @@ class Sealer:
         """Reset the state for a new engine transaction."""
         self._sealing = None
         self._ahead = None
+        self.prefix = None
         self.captured.clear()
         if self.tables.redefined:
             self.tables.forget_redefined()  # the previous transaction was rolled back
@@ -132,7 +136,8 @@ class Sealer:
     def is_large(self) -> bool:
         """Return whether `seal_ahead` has work to do."""
         captured = self.captured
-        return (captured.size > _PART_BYTES or captured.spool is not None) and self._ahead is None and self._sealing is None
+        is_large = captured.size > _PART_BYTES or captured.spool is not None or self.prefix is not None
+        return is_large and self._ahead is None and self._sealing is None
 
     def seal_ahead(self) -> None:
         """Write the changes of a large transaction before it gets its timestamp. Nothing else may change until `seal`."""
@@ -143,8 +148,13 @@ class Sealer:
             changes: Iterator[bytes] = iter(few)
         else:
             changes, defines = chain(captured.spool, self._to_read.changes()), captured.defines
-        frontier = Frontier()
-        self._ahead = frontier, self._put_parts(self.height + 1, changes, frontier), defines
+        frontier, part = Frontier(), 0
+        if self.prefix is not None:
+            frontier = self.prefix[0]
+            for packed in self.prefix[1]:
+                self._put_part(self.height + 1, part, packed)
+                part += 1
+        self._ahead = frontier, self._put_parts(self.height + 1, changes, frontier, part), defines
 
     def seal(self, stamp: Stamp) -> None:
         """Write the block of the changes, if there are any, into the open transaction just before its COMMIT.
@@ -219,38 +229,9 @@ class Sealer:
     def _put_part(self, height: int, part: int, packed: bytes) -> None:
         self._execute(_INSERT_PART, (height, part, packed), can_cache=len(packed) < LARGE_BYTES)
 
-    def _put_parts(self, height: int, changes: Iterable[bytes], frontier: Frontier) -> bytes:
+    def _put_parts(self, height: int, changes: Iterable[bytes], frontier: Frontier, part: int = 0) -> bytes:
         """Store changes in parts and add them to the frontier. Return the payload that marks a multi-part block."""
-        parts: list[bytes] = []
-        few: list[bytes] = []  # changes not yet in `parts`
-        size = of_few = part = 0
-        for change in changes:
-            length = len(change)
-            size += length
-            if length < _AT_ONCE_BYTES:
-                few.append(change)
-                of_few += length
-                if of_few < _AT_ONCE_BYTES:
-                    continue
-            time.sleep(0)  # mypyc code never yields the interpreter lock, and readers must not wait
-            if few:
-                parts.append(add_changes(frontier, few))
-                few, of_few = [], 0
-            if length >= _AT_ONCE_BYTES:
-                leaf = sha256(b"\x00")
-                leaf.update(change)  # hashed in place, without the interpreter lock
-                frontier.add(leaf.digest())
-                parts.append(varint(length))
-                parts.append(change)
-            if size >= _PART_BYTES:
-                del change  # keep at most one copy of a large change besides the engine's
-                self._put_part(height, part, self._packer.pack(parts))
-                size = 0
-                part += 1
-        if few:
-            parts.append(add_changes(frontier, few))
-        if parts:
-            self._put_part(height, part, self._packer.pack(parts))
+        pack_parts(changes, frontier, self._packer, partial(self._put_part, height), part)
         return IN_PARTS
 
     def _put(self, stamp: Stamp, root: bytes, changes: int, payload: bytes, defines: bool) -> None:
@@ -334,3 +315,39 @@ class Sealer:
             payload = self._put_parts(decoded.height, chain(stored, left), Frontier())
         self._store(decoded, header, payload)
         self._clock.observe(decoded.time_us)
+
+
+def pack_parts(
+    changes: Iterable[bytes], frontier: Frontier, packer: Packer, put: Callable[[int, bytes], None], part: int = 0
+) -> None:
+    """Add changes to the frontier, and `put` them in numbered parts of a size that readers accept, starting with `part`."""
+    parts: list[bytes] = []
+    few: list[bytes] = []  # changes not yet in `parts`
+    size = of_few = 0
+    for change in changes:
+        length = len(change)
+        size += length
+        if length < _AT_ONCE_BYTES:
+            few.append(change)
+            of_few += length
+            if of_few < _AT_ONCE_BYTES:
+                continue
+        time.sleep(0)  # mypyc code never yields the interpreter lock, and readers must not wait
+        if few:
+            parts.append(add_changes(frontier, few))
+            few, of_few = [], 0
+        if length >= _AT_ONCE_BYTES:
+            leaf = sha256(b"\x00")
+            leaf.update(change)  # hashed in place, without the interpreter lock
+            frontier.add(leaf.digest())
+            parts.append(varint(length))
+            parts.append(change)
+        if size >= _PART_BYTES:
+            del change  # keep at most one copy of a large change besides the engine's
+            put(part, packer.pack(parts))
+            size = 0
+            part += 1
+    if few:
+        parts.append(add_changes(frontier, few))
+    if parts:
+        put(part, packer.pack(parts))

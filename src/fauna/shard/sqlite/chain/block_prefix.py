@@ -1,0 +1,34 @@
+"""The first changes of a future block, which are hashed and compressed without the write lock."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from itertools import chain
+
+from fauna.chain.merkle import Frontier
+from fauna.chain.packing import Packer
+from fauna.shard.spool import Spool
+from fauna.shard.sqlite.chain.block_sealer import pack_parts
+
+
+class BlockPrefix:
+    """A growing sequence of changes, kept as a block's parts in a temporary file."""
+
+    def __init__(self) -> None:
+        self._frontier = Frontier()
+        self._packer = Packer()
+        self._parts = Spool()
+
+    def add(self, changes: list[bytes]) -> None:
+        pack_parts(changes, self._frontier, self._packer, lambda number, part: self._parts.add(part))
+
+    def ending_with(self, changes: list[bytes]) -> tuple[Frontier, Iterator[bytes]]:
+        """Return the hashes and the parts of the prefix followed by `changes`.  The prefix can grow until the parts are read."""
+        frontier = Frontier()
+        frontier.size, frontier.peaks = self._frontier.size, list(self._frontier.peaks)
+        last: list[bytes] = []
+        pack_parts(changes, frontier, self._packer, lambda number, part: last.append(part))
+        return frontier, chain(self._parts, last)
+
+    def close(self) -> None:
+        self._parts.close()
