@@ -51,8 +51,8 @@ def statements(file: str) -> dict[str, str]:
     return found
 
 
-def load(servers: Pair, database: str, tables: Iterable[tuple[str, list[tuple[Any, ...]]]]) -> None:
-    """Create a database from `<database>_schema.sql` on both servers, fill it and gather statistics."""
+def load(servers: Iterable[Server], database: str, tables: Iterable[tuple[str, list[tuple[Any, ...]]]]) -> None:
+    """Create a database from `<database>_schema.sql` on the servers, fill it and gather statistics."""
     tables = list(tables)
     for server in servers:
         server.query(f"CREATE DATABASE {database}")

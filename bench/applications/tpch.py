@@ -66,7 +66,7 @@ def _supplier(part: int, which: int) -> int:
     return (part + which * SUPPLIERS // 4) % SUPPLIERS + 1
 
 
-def _tables() -> Iterator[tuple[str, list[Row]]]:
+def tables() -> Iterator[tuple[str, list[Row]]]:
     dice, segments = _Values(1), "AUTOMOBILE,BUILDING,FURNITURE,MACHINERY,HOUSEHOLD"
     yield "region", [(key, name, dice.words(9)) for key, name in enumerate(_REGIONS)]
     yield "nation", [(key, _NATIONS.get(key, f"NATION {key}"), key % 5, dice.words(9)) for key in range(25)]
@@ -81,7 +81,7 @@ def _tables() -> Iterator[tuple[str, list[Row]]]:
 
 
 def measure(servers: Pair, rounds: int) -> list[Cost]:
-    load(servers, "tpch", _tables())
+    load(servers, "tpch", tables())
     queries = statements("tpch_queries.sql")
     costs = [compare_statements(servers, "tpch", name, sql.format, 1, rounds) for name, sql in queries.items()]
     return [mean("TPC-H shape, mean", costs), worst("TPC-H shape, worst", costs)]

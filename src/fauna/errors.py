@@ -543,6 +543,7 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
         "Cannot run DDL here while query nodes of the previous release are running ({}); upgrade or stop them",
     ),
     "ROLLED_BACK_ON_SHARDS": (1213, "40001", "The transaction was rolled back because {}; try restarting transaction"),
+    "TOO_LARGE_FOR_XA": (1197, "HY000", "An XA transaction on a cluster can write at most {} MB to a shard; use smaller ones"),
     "TOO_LARGE_FOR_SHARDS": (
         1197,
         "HY000",

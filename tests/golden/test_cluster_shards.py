@@ -29,6 +29,7 @@ DIFFERENT = {
 }
 NOT_COMPARED = {
     "partitions/moving": "moving a partition to or from another table is error 1235",
+    "transactions/xa_deadlock": "the victim of a deadlock that spans shards is its youngest transaction",
     "programs/who_waits": _LOCKS_MORE,
     **{
         f"transactions/{name}": _LOCKS_MORE

@@ -12,7 +12,6 @@ from tests.harness import NotAvailable, Server, mariadb
 from tests.router.cluster import cluster
 
 _GLOBAL_READ_LOCK = "FLUSH TABLES WITH READ LOCK of all tables is error 1235 on a cluster"
-_XA = "clients' XA is error 1235 on a cluster"
 _SNAPSHOT = "data nodes have innodb_snapshot_isolation on, with which there are no lost updates; the recorded answers are without"
 _TABLE_LOCKS = "MariaDB holds the table locks, and the query node plans DDL before it asks MariaDB"
 _REPLICATION = "a query node does not describe itself as a data node"
@@ -31,7 +30,6 @@ DIFFERENT = {
     ("session/flush", 35): _GLOBAL_READ_LOCK,
     **{("transactions/lock_tables", line): _TABLE_LOCKS for line in (39, 45)},
     **{("transactions/lock_tables", line): _GLOBAL_READ_LOCK for line in (49, 168, 173, 178, 180)},
-    **{("transactions/basics", line): _XA for line in (201, 203, 205)},
     **{("transactions/one_row", line): _SNAPSHOT for line in (242, 245, 251)},
     **{("transactions/queue_snapshot", line): _SNAPSHOT for line in (17, 22, 29)},
     **{("write/load_and_locks", line): _REPLICATION for line in (80, 82)},
@@ -50,7 +48,7 @@ PRIVILEGE_DIFFERENCES = {
     "test_prepared_statements_of_all[faunadb]": "statements are prepared at the server: max_prepared_stmt_count is error 1235",
     "test_load_data[faunadb]": "LOAD DATA without LOCAL is error 1235 for everybody: it would read the server's files",
 }
-NAMES = [name for name in script.names() if not name.startswith("transactions/xa")]
+NAMES = script.names()
 
 
 @pytest.fixture(scope="module")

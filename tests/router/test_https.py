@@ -54,7 +54,7 @@ def test_what_the_node_answers_itself_and_what_it_refuses(group: Cluster) -> Non
     assert ask(group, "SET @a = 1")[0] == 200
     status, [problem] = ask(group, "SELECT * FROM nowhere")
     assert (status, problem["error"]["errno"]) == (404, 1146)
-    assert ask(group, "XA START 'x'")[1][0]["error"]["errno"] == 1235
+    assert ask(group, "SHOW BINARY LOGS")[1][0]["error"]["errno"] == 1235
 
 
 @pytest.mark.parametrize("statement", ["SELECT a FROM secret", "DELETE FROM secret"])

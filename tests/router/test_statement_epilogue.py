@@ -21,7 +21,7 @@ TEXTS = [
     "SELECT n FROM t WHERE id = 1",
     "UPDATE t SET n = 2 /* a comment */",
     "SELECT nothing FROM t",  # fails on the primary
-    "XA START 'x'",  # refused by the router
+    "FLUSH TABLES WITH READ LOCK",  # refused by the router
     "SELECT CURRENT_USER()",  # answered by the local session
     "SHOW STATUS",  # answered locally, after a question to the primary
     "SET @a = 1",  # run by both sessions

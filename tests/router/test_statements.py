@@ -42,7 +42,7 @@ def test_what_is_set_is_set_there(client: pymysql.Connection) -> None:
     "statement",
     [
         "SET sql_log_bin = 0", "SET SESSION server_id = 7", "SET gtid_seq_no = 1", "SET GLOBAL read_only = 0", "SHUTDOWN",
-        "STOP SLAVE", "CHANGE MASTER TO master_host = 'x'", "RESET MASTER", "PURGE BINARY LOGS TO 'x'", "XA START 'x'",
+        "STOP SLAVE", "CHANGE MASTER TO master_host = 'x'", "RESET MASTER", "PURGE BINARY LOGS TO 'x'",
         "SELECT * FROM fauna.blocks", "SELECT * FROM t FOR SYSTEM_TIME AS OF NOW()", "FLASHBACK TABLE t TO TIMESTAMP NOW()",
         "INSTALL SONAME 'x'", "SELECT 1; SET sql_log_bin = 0",
     ],

@@ -93,6 +93,12 @@ class Link:
             await self._target.kills.acknowledged()
         return data, deprecate_eof, bool(changes)
 
+    def detach(self) -> Link:
+        other = Link(self._target, {})
+        other.backend, self.backend = self.backend, other.backend
+        self.backend.aborts = other.backend.aborts
+        return other
+
     def stop(self) -> None:
         """Stop the running statement on the data node.  Any thread may call this."""
         self._bridge.soon(self._stop_there)

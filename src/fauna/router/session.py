@@ -144,6 +144,8 @@ class RouterSession:
         transactions, values = session.transactions, session.variables.values
         if session.storage.catalog.slots.shards > 1 and route.shard < 0:
             return False
+        if transactions.is_xa or self._shared.shards.coordination.xa.mode.is_on and not self._is_autocommit_read(route):
+            return False
         if transactions.current is not None and not transactions.current.is_open:  # a passed-through statement has aborted it
             transactions.rollback()
         if transactions.explicit:
@@ -164,6 +166,11 @@ class RouterSession:
         if not self._shared.pass_through.allows(session, route):
             return False
         return session.security.granted_privileges is None or route.controls or self._is_authorised(route, text)
+
+    def _is_autocommit_read(self, route: Route) -> bool:
+        transactions = self.session.transactions
+        is_free = transactions.autocommit and not (transactions.explicit or self.server.has_transaction)
+        return is_free and route.is_repeatable and not route.locks
 
     def _is_authorised(self, route: Route, text: str) -> bool:
         """Check a statement of an account without all privileges, which MariaDB must read exactly as the binder does."""
@@ -265,7 +272,7 @@ class RouterSession:
             if len(self._shared.accepted) < _ACCEPTED_MAX:
                 self._shared.accepted.update(changes.values())
         link.has_written, self._refused = False, {}
-        if session.transactions.explicit:
+        if session.transactions.explicit and not session.transactions.is_xa:  # an XA transaction has its own connections
             transaction = cast(Transaction, session.transactions.for_reading())
             if unsent := transaction.unsent():
                 transaction.sent(replies_of(await self._internal(b"\x03" + ";".join(unsent).encode()), server.deprecate_eof))

@@ -24,4 +24,6 @@ Not for  routing, connections or failover (`router`), and DDL.
     violations.py    MariaDB's constraint errors as engine errors (pure)
     sequences.py     NEXTVAL and SETVAL
     named_locks.py   GET_LOCK
+    shards/          transactions that span replica groups
+    xa/              clients' XA transactions
 """

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
+from functools import cached_property
 from typing import Final, NamedTuple
 
 from fauna.catalog.mariadb import ROW_KEY
@@ -68,7 +69,7 @@ class Layout:
     long   the positions of columns whose values may take megabytes
     """
 
-    def __init__(self, table: Table, *, sharded: bool = False) -> None:
+    def __init__(self, table: Table, *, sharded: bool = False, writes_row_key: bool = False) -> None:
         self.table = table
         self.stores_rowid = sharded and table.row_key
         self.name = f"{quote_name(table.schema)}.{quote_name(table.name)}"
@@ -86,8 +87,13 @@ class Layout:
         self.auto = self.position(table.auto_column) if table.auto_column is not None else -1
         self.long = frozenset([at for at, column in enumerate(table.columns) if column.sql_type.kind in _LONG])
         self.written = tuple([at for at, column in enumerate(table.columns) if not column.generated])
-        self.written += (self.width,) * self.stores_rowid
+        self.written += (self.width,) * (self.stores_rowid or writes_row_key)
         self._columns = ", ".join([self.codecs[at].name for at in self.written])
+
+    @cached_property
+    def writing_row_key(self) -> Layout:
+        """Return the layout whose inserts also have a value for the hidden row key."""
+        return Layout(self.table, writes_row_key=True)
 
     def position(self, column: Column) -> int:
         return self._positions[column.name.lower()]

@@ -37,6 +37,7 @@ class RowWriter:
         self.inserted: int | None = None  # the rowid of the last row that was inserted by itself
         self.highest_id: tuple[Table, int] | None = None
         self.note_keys: Callable[[Layout, Sequence[Key]], None] | None = None
+        self.new_row_key: Callable[[Layout], Stored] = lambda layout: None
         self._keys: list[Key] = []
         self._keys_of: Layout | None = None
         self._send = send
@@ -56,6 +57,8 @@ class RowWriter:
         if layout.stores_rowid:
             rowid = rowid or self._next_row_id(layout.table)  # the plan assigns none for a SINGLE table
             values = [*values, row_key_of(rowid)]
+        elif layout.table.row_key and (row_key := self.new_row_key(layout)) is not None:
+            layout, values = layout.writing_row_key, [*values, row_key]
         row = layout.row_text(values)
         if self.note_keys is not None:
             self._keep_key(layout, tuple([values[at] for at in layout.key if at < len(values)]))

@@ -10,6 +10,7 @@ from fauna.errors import SqlError
 
 RawRow = Sequence[bytes | None]
 COMMIT: Final = "COMMIT AND NO CHAIN NO RELEASE"
+ROLLBACK: Final = "ROLLBACK AND NO CHAIN NO RELEASE"
 _INTERRUPTED: Final = 1317
 
 
@@ -83,6 +84,10 @@ class ShardServer(Server, Protocol):
     @property
     def is_retired(self) -> bool:
         """Tell whether the shard was removed; its number may belong to another replica group now."""
+        ...
+
+    def detach(self) -> ShardServer:
+        """Hand the connection, with its transaction, to a new object that belongs to no session."""
         ...
 
     def stop(self) -> None:

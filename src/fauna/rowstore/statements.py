@@ -115,6 +115,10 @@ class Transaction(RemoteTransaction):
     def note_keys(self, layout: Layout, keys: Sequence[Key]) -> None:
         """Record the keys of rows that the mover may not know."""
 
+    def new_row_key(self, layout: Layout) -> Stored:
+        """Return the hidden key of a new row on a cluster with one shard, or None to leave it to MariaDB."""
+        return None
+
     def next_row_id(self, table: Table) -> int:
         """End the transaction. Only a plan for several shards asks for a row id, so shards were added after it began."""
         raise self._ended_for_new_shards()
@@ -272,6 +276,7 @@ class _Execution:
             self._send, transaction.numbers, transaction.next_row_id, batches_inserts=batches_inserts
         )
         writer.note_keys = transaction.note_keys if transaction.notes_keys else None
+        writer.new_row_key = transaction.new_row_key
         self.insert, self.update, self.delete = writer.insert, writer.update, writer.delete
         self.rowid = transaction.numbers.number
 

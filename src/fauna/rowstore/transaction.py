@@ -15,12 +15,11 @@ import apsw
 
 from fauna.errors import SqlError, error
 from fauna.rowstore.row_numbers import RowNumbers
-from fauna.rowstore.server import COMMIT, Effect, Reply, Server
+from fauna.rowstore.server import COMMIT, ROLLBACK, Effect, Reply, Server
 from fauna.shard.shard import Isolation
 from fauna.sqltypes import MustMove, Ticket
 from fauna.ticket import done_ticket
 
-_ROLLBACK: Final = "ROLLBACK AND NO CHAIN NO RELEASE"
 _savepoints: Final = itertools.count(1)
 
 
@@ -216,7 +215,7 @@ class RemoteTransaction:
         if self.is_open and self.begun:
             self.begun = False
             try:
-                if self._server.run([_ROLLBACK, *self._restoring], Effect.ROLLS_BACK)[-1].error is not None:
+                if self._server.run([ROLLBACK, *self._restoring], Effect.ROLLS_BACK)[-1].error is not None:
                     self._server.abandon()
             except (MustMove, SqlError):
                 self._server.abandon()

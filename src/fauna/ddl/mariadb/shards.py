@@ -143,19 +143,26 @@ def _fits_all_rows(old: Column | None, new: Column) -> bool:
 # ── adding shards ──
 
 
+def must_understand_all(catalog: Catalog, feature: str) -> None:
+    """Refuse a feature with error 1235 if the catalog has an object that only MariaDB understands."""
+    for database in catalog.databases.values():
+        programs = [*database.routines("PROCEDURE").values(), *database.routines("FUNCTION").values()]
+        relations = [each for each in database.relations.values() if isinstance(each, (Table, View))]
+        triggers = [trigger for each in relations if isinstance(each, Table) for trigger in each.triggers]
+        objects: list[Table | View | Procedure | Trigger] = [*relations, *programs, *triggers]
+        for name in [each.name for each in objects if each.native]:
+            raise unsupported(f"{feature} while {quote_name(database.name, name)} exists, which only MariaDB understands")
+
+
 def for_several_shards(catalog: Catalog) -> tuple[Catalog, list[Step]]:
     """Return the catalog of a cluster that gets its second shard, and the idempotent steps that then remain on the first.
 
     Raise error 1235 for an object that only MariaDB understands."""
+    must_understand_all(catalog, "several shards")
     after, steps = catalog, []
     for database in catalog.databases.values():
-        programs = [*database.routines("PROCEDURE").values(), *database.routines("FUNCTION").values()]
         tables = [each for each in database.relations.values() if isinstance(each, Table)]
         views = [each for each in database.relations.values() if isinstance(each, View)]
-        triggers = [trigger for table in tables for trigger in table.triggers]
-        objects: list[Table | View | Procedure | Trigger] = [*tables, *views, *programs, *triggers]
-        for name in [each.name for each in objects if each.native]:
-            raise unsupported(f"several shards while {quote_name(database.name, name)} exists, which only MariaDB understands")
         for view in [view for view in views if view.on_server]:
             after = after.with_relation(replace(view, on_server=False))
             steps.append(Step(f"DROP VIEW IF EXISTS {quote_name(view.schema, view.name)}"))

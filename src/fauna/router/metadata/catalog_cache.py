@@ -36,6 +36,7 @@ class Follower(Protocol):
     """The connections to the other shards; see `router.shards.groups.ShardGroups`."""
 
     async def connect(self, count: int) -> None: ...
+    async def before_load(self) -> None: ...
     async def on_load(self, version: int) -> None: ...
 
 
@@ -74,6 +75,7 @@ class CatalogCache:
                 catalog = await asyncio.to_thread(self._with_entries, header, entries) if entries else None
                 if catalog is not None:
                     await self.follower.connect(catalog.slots.shards)
+                await self.follower.before_load()
                 self._install(header, catalog)
                 self._at_proxy.loaded = header.version
                 await self.follower.on_load(header.version)

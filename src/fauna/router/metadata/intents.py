@@ -105,6 +105,7 @@ class Intents:
         try:
             if changing:
                 self._cache.refresh()
+            self._await_xa(seen.catalog, intent, settings, stop)
             for step in script.prepare:
                 run_step(runner, step, settings, stop)
             if script.prepare:
@@ -119,6 +120,9 @@ class Intents:
         if refused is not None:
             raise refused
         return applied
+
+    def _await_xa(self, before: Catalog, intent: Intent, settings: dict[str, str], stop: Stop) -> None:
+        """Wait for the prepared XA transactions on the tables that the announced statement changes."""
 
     def count_rows(self, runner: Runner, table: Table) -> int:
         return int(runner.run(f"SELECT COUNT(*) FROM {quote_name(table.schema, table.name)} LIMIT 1").rows[0][0] or 0)

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import itertools
 import logging
 import ssl
-from collections.abc import Callable, Coroutine, Iterator
+from collections.abc import Callable, Coroutine, Iterator, Mapping
 from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from typing import Any, Final
@@ -15,7 +16,7 @@ from fauna import background
 from fauna.catalog.mariadb import SHARED
 from fauna.cluster.topology import SHARDS_MAX, shard_count
 from fauna.coordinator.protocol import Coordinator
-from fauna.errors import FaunaError, error
+from fauna.errors import FaunaError, SqlError, error
 from fauna.router.backend.connection import BackendClosed
 from fauna.router.backend.discovery import Primary
 from fauna.router.backend.pool import Pool
@@ -30,6 +31,8 @@ from fauna.router.metadata.kills import Kills
 from fauna.router.row_link import Link, Target
 from fauna.rowstore.shards import schema
 from fauna.rowstore.shards.connections import Coordination
+from fauna.rowstore.xa.mode import GENERATION_IF_ON
+from fauna.rowstore.xa.records import NO_SUCH_TABLE
 from fauna.session.instance.instance import Instance
 from fauna.session.instance.process_list import Sessions
 
@@ -38,6 +41,7 @@ SHARED_MAX: Final = 64
 WAIT_S: Final = 30.0
 _IDLE_LINKS_MAX: Final = 16
 _TEND_S: Final = 1.0
+_DECISIONS_S: Final = 0.1
 _ANNOUNCE_S: Final = 1.0
 # The idle timeout frees the barrier of a query node that has stalled.
 _ASIDE: Final = {
@@ -93,7 +97,7 @@ class ShardGroups:
         self._instance = instance
         self._group = partial(ShardGroup, coordinator, node=node, tls=tls, sessions=instance.sessions)
         self._connecting = asyncio.Lock()
-        self._threads = ThreadPoolExecutor(SHARDS_MAX + 1, "fauna-shards")  # created on demand
+        self._threads = ThreadPoolExecutor(2 * SHARDS_MAX + 1, "fauna-shards")  # created on demand
         self._in_use = 1
 
     def available(self) -> int:
@@ -111,6 +115,21 @@ class ShardGroups:
                     group.pool.catalog.loaded = self.groups[0].pool.catalog.loaded
                 self.groups.append(group)
 
+    async def before_load(self) -> None:
+        """Load the XA mode of a new catalog version."""
+        try:
+            rows = await self.groups[0].control.ask(GENERATION_IF_ON)
+        except SqlError as problem:
+            if problem.errno != NO_SUCH_TABLE:
+                raise
+            rows = ()
+        mode = self.coordination.xa.mode
+        if rows:
+            self.coordination.recovery.generations[0] = int(rows[0][0] or 0)
+        if mode.is_on != bool(rows):
+            mode.is_on = bool(rows)
+            self._instance.storage.catalogs.rise()  # relay threads must stop forwarding writes
+
     async def on_load(self, version: int) -> None:
         """Announce a version to the shards that are up, so that they refuse a query node that is cut off from shard 0."""
         self.coordination.counters.forget()
@@ -119,21 +138,22 @@ class ShardGroups:
         count, before, self._in_use = self.count, self._in_use, self.count
         while count < before and len(self.groups) > count:
             await self.groups.pop().close()
-        for group in [group for group in self.groups[:count] if count > 1 and not group.is_tended]:
+        for group in [group for group in self.groups[:count] if self._needs_tending and not group.is_tended]:
             group.is_tended = True
             group.run(self._tend(group))
+            group.run(self._hold_xa(group))
         raising = [group.pool.catalog.raise_to(version) for group in self.groups[1:count] if group.pool.is_connected]
         await asyncio.gather(*[asyncio.wait_for(each, _ANNOUNCE_S) for each in raising], return_exceptions=True)
 
-    async def create_tables(self, count: int) -> None:
+    async def create_tables(self, count: int, definitions: Mapping[str, str] = schema.DEFINITIONS) -> None:
         """Create the internal tables on the first `count` shards, where they are missing."""
         await self.connect(count)
         for group in self.groups[:count]:
             await CatalogStore(group.control).create()
             await group.target.kills.create()
             there = {f"{SHARED}.{name}" for [name] in await group.control.ask(f"SHOW TABLES IN {SHARED}")}
-            for name in schema.DEFINITIONS.keys() - there:
-                await group.control.ask(f"CREATE TABLE IF NOT EXISTS {name} {schema.DEFINITIONS[name]}")
+            for name in definitions.keys() - there:
+                await group.control.ask(f"CREATE TABLE IF NOT EXISTS {name} {definitions[name]}")
             for name, row in schema.FIRST_ROWS.items():
                 if not await group.control.ask(f"SELECT 1 FROM {name}"):
                     await group.control.ask(f"INSERT IGNORE INTO {name} VALUES {row}")
@@ -149,15 +169,17 @@ class ShardGroups:
     def count(self) -> int:
         return self._instance.storage.catalog.slots.shards
 
-    @contextlib.contextmanager
-    def aside(self, shard: int) -> Iterator[Link]:
+    def dedicated(self, shard: int) -> Link:
         if shard >= len(self.groups):
             raise error("SHARD_DOWN", shard, "It has been removed")
-        idle = self.groups[shard].idle
         try:
-            link = idle.pop()
+            return self.groups[shard].idle.pop()
         except IndexError:
-            link = Link(self.groups[shard].target, _ASIDE)
+            return Link(self.groups[shard].target, _ASIDE)
+
+    @contextlib.contextmanager
+    def aside(self, shard: int) -> Iterator[Link]:
+        link, idle = self.dedicated(shard), self.groups[shard].idle
         try:
             yield link
         except BaseException:
@@ -168,6 +190,15 @@ class ShardGroups:
             link.close()
         else:
             idle.append(link)
+
+    def create_xa_tables(self) -> None:
+        try:
+            self.bridge.wait_for(partial(self.create_tables, 1, schema.DEFINITIONS | schema.XA_DEFINITIONS))
+        except BackendClosed as problem:
+            raise error("NO_PRIMARY", problem) from None
+
+    def announce(self) -> None:
+        self.cache.refresh()
 
     def is_up(self, shard: int) -> bool:
         return shard < len(self.groups) and self.groups[shard].pool.is_connected
@@ -182,13 +213,27 @@ class ShardGroups:
         """Run work that may wait for a shard, and so must not occupy the few threads that load the topology and the catalog."""
         return self.bridge.loop.run_in_executor(self._threads, work)
 
+    @property
+    def _needs_tending(self) -> bool:
+        return self.count > 1 or self.coordination.xa.mode.is_on
+
+    async def _hold_xa(self, group: ShardGroup) -> None:
+        """Keep this node's prepared XA branches on the shard alive, and end those that are decided, until cancelled."""
+        xa = self.coordination.xa
+        for work in itertools.cycle([xa.keep_alive, *[xa.end_decided] * 9]):
+            await asyncio.sleep(_DECISIONS_S if xa.mode.is_on else _TEND_S)
+            if xa.holds_any(group.shard):
+                with contextlib.suppress(FaunaError):  # `_tend` reports a shard that is down
+                    await self.in_thread(partial(work, group.shard))
+
     async def _tend(self, group: ShardGroup) -> None:
         """Complete the shard's orphans and delete its old decisions, until cancelled.  This also keeps a connection open."""
         failing = False
         while True:
             try:
-                await group.control.ask("DO 0")  # waits for a primary without occupying a thread
-                await self.in_thread(partial(self._recover, group.shard))
+                if self._needs_tending:
+                    await group.control.ask("DO 0")  # waits for a primary without occupying a thread
+                    await self.in_thread(partial(self._recover, group.shard))
                 failing = False
             except (BackendClosed, FaunaError) as problem:
                 log.log(
@@ -202,3 +247,5 @@ class ShardGroups:
         recovery.complete_all(shard)
         if all(map(self.is_up, range(self.count))):
             recovery.sweep(shard)
+        if shard == 0 and self.coordination.xa.mode.is_on:
+            self.coordination.xa.sweep()

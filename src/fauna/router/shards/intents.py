@@ -116,6 +116,19 @@ class ShardedIntents(Intents):
         self._drain(runners, names, deadline_s, stop)
         for shard in range(self._shards.count) if self._shards.count > 1 else ():
             self._shards.coordination.recovery.complete_all(shard)  # redo rows are written for the old definitions
+        self._await_xa_on(self._cache.loaded.catalog, names, deadline_s - monotonic(), stop)
+
+    def _await_xa(self, before: Catalog, intent: Intent, settings: dict[str, str], stop: Stop) -> None:
+        if self._shards.coordination.xa.mode.is_on:
+            after = store.with_entries(before, intent.entries)
+            names = _closed_tables(before, after, intent, None)
+            changed = [table for name in names if isinstance(table := after.relation(*name), Table)]
+            names += [(key.ref_schema, key.ref_table) for table in changed for key in table.foreign_keys]
+            self._await_xa_on(before, names, float(settings["lock_wait_timeout"]), stop)
+
+    def _await_xa_on(self, catalog: Catalog, names: Sequence[Name], wait_s: float, stop: Stop) -> None:
+        ids = [table.id for name in names if isinstance(table := catalog.relation(*name), Table)]
+        self._shards.coordination.xa.await_tables(ids, wait_s, stop)
 
     def _drain(self, runners: Sequence[Runner], names: Sequence[Name], deadline_s: float, stop: Stop) -> None:
         """Have all shards demand the current catalog, and wait for the transactions that use the tables."""

@@ -8,8 +8,11 @@ The query node coordinates, and keeps no durable state: everything that recovery
     connections.py  its connections and table locks
     transaction.py  a transaction on several shards, with its savepoints and snapshots
     branch.py       its part on one shard
+    one_shard.py    a transaction while the cluster has one shard
+    logged.py       the base class of both, which keeps the redo log
     pinned_tables.py  its protection against concurrent DDL
     redo_log.py     the writes of a branch, as recovery repeats them (pure)
+    redo_rows.py    the stored form of that log
     commit.py       two-phase commit, driven by `txn.two_phase`
     recovery.py     the detection and completion of branches that have lost their connection
     barrier.py      the lock under which several shards show the same transactions

@@ -14,18 +14,18 @@ from fauna.errors import SqlError, error
 from fauna.rowstore.engines import Engine
 from fauna.rowstore.layout import Key, Layout
 from fauna.rowstore.row_numbers import RowNumbers
-from fauna.rowstore.server import Effect, RawRow, Reply, ShardServer
+from fauna.rowstore.server import Effect, RawRow, Reply
 from fauna.rowstore.shards import moving_rows
 from fauna.rowstore.shards.connections import Coordination, ShardConnections
 from fauna.rowstore.shards.deadlocks import Connection, Label, is_victim
+from fauna.rowstore.shards.logged import LoggedTransaction
 from fauna.rowstore.shards.pinned_tables import PinnedTables
-from fauna.rowstore.shards.redo_log import Batch, RedoLog
+from fauna.rowstore.shards.redo_log import RedoLog
 from fauna.rowstore.statements import SHARED_LOCK, RemoteStatements, Transaction
 from fauna.rowstore.store import TABLE_LOCKS
 from fauna.shard.shard import Isolation, Params
 
 _SET: Final = "SET STATEMENT "
-_FOR_RECOVERY: Final = {"max_statement_time": 0, "innodb_snapshot_isolation": 0, "innodb_lock_wait_timeout": 50}
 _requests: Final = itertools.count(1)
 
 
@@ -95,7 +95,7 @@ class _ShardHost:
         return self._store.engine(keeps=keeps)
 
 
-class Branch(Transaction):
+class Branch(LoggedTransaction):
     """A transaction on one shard's primary. The branch of shard 0 also has the savepoints of the temporary tables.
 
     redo     its writes
@@ -107,7 +107,7 @@ class Branch(Transaction):
         super().__init__(host, whole.isolation, whole.lock_wait_timeout_s, alone=whole.alone)
         self.whole = whole
         self.shard = shard
-        self.server: ShardServer = host.server
+        self.server = host.server
         self.numbers = whole.numbers[shard]
         self.redo = RedoLog()
         self.probing = False
@@ -159,8 +159,7 @@ class Branch(Transaction):
     def send(self, layout: Layout, statements: Sequence[str], *, strict: bool) -> list[Reply]:
         self.whole.use(self.shard)
         replies = super().send(layout, statements, strict=strict)
-        prefix, affected = self.prefix(layout, strict=strict, **_FOR_RECOVERY), sum([reply.affected for reply in replies])
-        self.redo.add(self._applied, Batch(prefix, [*statements], affected))
+        self.log(layout, statements, replies, strict=strict)
         self.whole.must_fit()
         return replies
 
@@ -195,24 +194,11 @@ class Branch(Transaction):
     def _request_on(self, layout: Layout, statements: Sequence[str], effect: Effect) -> list[Reply]:
         return self.whole.pinned.using(layout.table, lambda check: self.request(statements, effect, check))
 
-    def control(self, *statements: str, effect: Effect = Effect.READS) -> list[Reply]:
-        """Run statements on the shard's internal tables, inside the branch, and raise the first error."""
-        prefix = f"{_SET}innodb_snapshot_isolation=0, max_statement_time=0, sql_safe_updates=0 FOR "
-        replies = self.request([each if each.startswith("SET ") else prefix + each for each in statements], effect, None)
-        if replies[-1].error is not None:
-            raise replies[-1].error
-        return replies
-
     def restore_after_end(self, statement: str) -> None:
         """Have a statement run after COMMIT or ROLLBACK."""
         self._restoring = [*self._restoring, statement]
 
-    # ── savepoints and the end ──
-
-    def rollback_to(self, name: str | None) -> None:
-        applied = self._savepoints[self._position(name)].applied
-        super().rollback_to(name)
-        self.redo.undo_after(applied)
+    # ── the end ──
 
     def commit_or_fail(self) -> None:
         """Commit, or raise the reason why that has failed or may have failed."""

@@ -16,18 +16,18 @@ from collections.abc import Sequence
 from typing import Final
 
 from fauna.errors import SqlError, error
-from fauna.rowstore.server import COMMIT, Effect, ask
+from fauna.rowstore.server import Effect
+from fauna.rowstore.shards import redo_rows
 from fauna.rowstore.shards.barrier import LOCK_WAIT_TIMEOUT
 from fauna.rowstore.shards.branch import Branch
 from fauna.rowstore.shards.node import Shards
 from fauna.rowstore.shards.recovery import Recovery, new_gtrid
-from fauna.rowstore.shards.schema import BARRIER, DECISIONS, LIVE_BRANCHES, REDO
+from fauna.rowstore.shards.schema import DECISIONS
 from fauna.txn import two_phase
 
 log = logging.getLogger("fauna")
-_BARRIER_WAIT_S: Final = 10
 # The server ends a branch whose query node has stalled in the middle of a commit, which recovery then settles.
-_LIMIT_IDLING: Final = f"SET idle_transaction_timeout = {2 * _BARRIER_WAIT_S}"
+_LIMIT_IDLING: Final = f"SET idle_transaction_timeout = {2 * redo_rows.BARRIER_WAIT_S}"
 _ALLOW_IDLING: Final = "SET idle_transaction_timeout = DEFAULT"
 _DEADLOCK: Final = 1213
 _OUTCOME_UNKNOWN: Final = 1180
@@ -90,9 +90,9 @@ class TwoPhaseCommit:
     def _prepare(self, branch: Branch) -> two_phase.Event:
         gtrid = self._gtrid
         try:
-            table = DECISIONS if branch is self._home else LIVE_BRANCHES
+            insert = f"INSERT INTO {DECISIONS} VALUES ('{gtrid}')" if branch is self._home else redo_rows.marker(gtrid)
             branch.restore_after_end(_ALLOW_IDLING)
-            branch.control(_LIMIT_IDLING, f"INSERT INTO {table} VALUES ('{gtrid}')", effect=Effect.WRITES)
+            branch.control(_LIMIT_IDLING, insert, effect=Effect.WRITES)
             if branch is not self._home:
                 self._store_redo(branch)
         except SqlError as problem:
@@ -108,20 +108,8 @@ class TwoPhaseCommit:
         """Commit the redo rows. The branch's next request proves that it has kept its locks until they were visible."""
         gtrid, parts = self._gtrid, branch.redo.parts()
         self._unfinished.add(branch.shard)
-        inserts = [f"INSERT INTO {REDO} VALUES ('{gtrid}', {number}, X'{part.hex()}')" for number, part in enumerate(parts)]
-        with self._shards.aside(branch.shard) as server:
-            if len(inserts) > 1:
-                for statement in ["START TRANSACTION", *inserts]:
-                    ask(server, statement, effect=Effect.WRITES)
-            ask(server, COMMIT if len(inserts) > 1 else inserts[0], effect=Effect.AUTOCOMMITS)
-        # By whole keys, which lock no gaps that another branch's redo rows would wait for.
-        deletes = [f"DELETE FROM {REDO} WHERE gtrid = '{gtrid}' AND part = {number}" for number in range(len(parts))]
-        replies = branch.control(
-            *deletes,
-            f"DELETE FROM {LIVE_BRANCHES} WHERE gtrid = '{gtrid}'",
-            f"SELECT id FROM {BARRIER} WHERE id = 1 LOCK IN SHARE MODE WAIT {_BARRIER_WAIT_S}",
-            effect=Effect.WRITES,
-        )
+        redo_rows.store(self._shards, branch.shard, gtrid, parts)
+        replies = branch.control(*redo_rows.deletes(gtrid, len(parts)), redo_rows.LOCK_BARRIER, effect=Effect.WRITES)
         if any(reply.affected != 1 for reply in replies[:-1]):
             raise error("TRANSACTION_LOST")
 

@@ -17,16 +17,22 @@ from fauna.rowstore.shards.node import Shards
 from fauna.rowstore.shards.recovery import Recovery
 from fauna.rowstore.shards.schema import USED_BY_BRANCHES
 from fauna.rowstore.store import TABLE_LOCKS, RowStore, SessionView
+from fauna.rowstore.xa.holder import XaHolder
 
 
 class Coordination:
-    """The state that the sharded row stores of a query node share."""
+    """The state that the sharded row stores of a query node share.
+
+    understood  the last catalog that was found to have no object that only MariaDB understands
+    """
 
     def __init__(self, shards: Shards) -> None:
         self.shards = shards
         self.recovery = Recovery(shards)
         self.counters = Counters(shards)
         self.waits = WaitGraph(shards)
+        self.xa = self.recovery.xa = XaHolder(shards, self.recovery)
+        self.understood: Catalog | None = None
 
 
 class ShardConnections(RowStore):
@@ -40,6 +46,7 @@ class ShardConnections(RowStore):
         self.own_aborts = 0
         self._connect = connect
         self._servers = {0: connect(0)}
+        self._ordinary: dict[int, ShardServer] = {}  # the session's connections, during an XA transaction
         super().__init__(self._servers[0], engines, session)
 
     def server_of(self, shard: int) -> ShardServer:
@@ -70,6 +77,23 @@ class ShardConnections(RowStore):
         servers = [self.server_of(shard) for shard in range(self.node.shards.count)]
         reports = [ask(server, text, effect=Effect.AUTOCOMMITS)[0].rows for server in servers]
         return list(dict.fromkeys([tuple(row) for report in reports for row in report]))
+
+    # ── XA ──
+
+    @property
+    def is_in_xa(self) -> bool:
+        return bool(self._ordinary)
+
+    def enter_xa(self) -> None:
+        """Run transactions on new connections, which may outlive the session and have none of its named locks."""
+        self._ordinary, self._servers = self._servers, {}
+        self.server = self.server_of(0)
+
+    def leave_xa(self) -> None:
+        if self._ordinary:
+            self.close()
+            self._servers, self._ordinary = self._ordinary, {}
+            self.server = self._servers[0]
 
     # ── LOCK TABLES ──
 

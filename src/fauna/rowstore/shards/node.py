@@ -20,6 +20,16 @@ class Shards(Protocol):
         Its locking reads therefore take no gap locks. A transaction that is left open on it is rolled back."""
         ...
 
+    def dedicated(self, shard: int) -> ShardServer:
+        """Return a connection like those of `aside`, which the caller must close."""
+        ...
+
+    def create_xa_tables(self) -> None: ...
+
+    def announce(self) -> None:
+        """Load the latest catalog version, and have shard 0 refuse the commands that were routed without it."""
+        ...
+
     def is_up(self, shard: int) -> bool:
         """Tell whether this node has a connection to the shard's primary. This does not block."""
         ...

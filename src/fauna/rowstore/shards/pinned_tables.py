@@ -31,6 +31,10 @@ class PinnedTables:
         self._store = store
         self._tables: dict[int, tuple[Table, Catalog]] = {}
 
+    @property
+    def ids(self) -> list[int]:
+        return list(self._tables)
+
     def using(self, table: Table, request: Callable[[Callable[[], None]], _Reply]) -> _Reply:
         """Make a request on a table. It calls the function that it is given whenever it is about to send."""
         while True:

@@ -8,22 +8,24 @@ from __future__ import annotations
 
 import logging
 import secrets
-from collections.abc import Sequence
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import suppress
 from functools import partial
-from typing import Final, NamedTuple
+from typing import Final, NamedTuple, Protocol
 
 from fauna.errors import SqlError, error
-from fauna.rowstore.server import COMMIT, Effect, RawRow, ask
+from fauna.rowstore.server import COMMIT, Effect, RawRow, ShardServer, ask
+from fauna.rowstore.shards import redo_rows
 from fauna.rowstore.shards.deadlocks import waits_on
 from fauna.rowstore.shards.node import Shards
 from fauna.rowstore.shards.redo_log import batches_of
 from fauna.rowstore.shards.schema import BARRIER, DECISIONS, LIVE_BRANCHES, REDO, SHARD_STATE, VERSION
+from fauna.rowstore.xa.gtrids import PREFIX, is_xa
 
 log = logging.getLogger("fauna")
-ORPHANS: Final = (
-    f"SELECT gtrid FROM {REDO} r WHERE part = 0 AND NOT EXISTS (SELECT 1 FROM {LIVE_BRANCHES} l WHERE l.gtrid = r.gtrid)"
-)
+_IS_ORPHAN: Final = f"NOT EXISTS (SELECT 1 FROM {LIVE_BRANCHES} l WHERE l.gtrid = r.gtrid)"
+ORPHANS: Final = f"SELECT gtrid FROM {REDO} r WHERE part = 0 AND {_IS_ORPHAN}"
+ORPHANS_AND_XA: Final = f"SELECT gtrid FROM {REDO} r WHERE part = 0 AND (gtrid LIKE '{PREFIX}%' OR {_IS_ORPHAN})"
 _STATE: Final = f"SELECT generation, (SELECT version FROM {VERSION} WHERE id = 1) FROM {SHARD_STATE}"
 _COMMITTED: Final = "SET TRANSACTION ISOLATION LEVEL READ COMMITTED"
 _SWEPT_AT_ONCE: Final = 10_000
@@ -37,6 +39,17 @@ class ShardStatus(NamedTuple):
     orphans: Sequence[str]
     generation: int
     version: int
+
+
+class PreparedByClients(Protocol):
+    """The recovery of XA transactions, whose decision may take any time; see `rowstore.xa.holder`."""
+
+    def is_committed(self, gtrid: str) -> bool: ...
+    def settle(self, shard: int, gtrid: str) -> None: ...
+
+
+def _new_generation() -> str:
+    return f"UPDATE {SHARD_STATE} SET generation = {secrets.randbits(62)}"
 
 
 def new_gtrid(commit_shard: int) -> str:
@@ -55,6 +68,7 @@ class Recovery:
 
     def __init__(self, shards: Shards) -> None:
         self.generations: dict[int, int] = {}
+        self.xa: PreparedByClients
         self._shards = shards
 
     def status(self, shard: int) -> ShardStatus:
@@ -69,13 +83,22 @@ class Recovery:
         known = self.generations.get(shard)
         return known if known is not None else self.status(shard).generation
 
+    def must_be_intact(self, generations: Mapping[int, int], rollback: Callable[[], None]) -> None:
+        """Roll a transaction back with error 1213 unless all shards that it has used since these generations are intact."""
+        for shard, generation in generations.items():
+            if not self.is_intact(shard, generation):
+                rollback()
+                with suppress(SqlError):  # so that the next attempt succeeds
+                    self.complete_all(shard)
+                raise error("ROLLED_BACK_ON_SHARDS", f"shard {shard} was recovering another transaction")
+
     def is_intact(self, shard: int, generation: int) -> bool:
-        """Tell whether the shard has had all committed transactions ever since it had this generation.
+        """Tell whether the shard has had all committed and XA-prepared transactions ever since it had this generation.
 
         This also loads the catalog that the shard's tables have."""
         status = self.status(shard)
         if status.orphans:
-            committed = {gtrid for gtrid in status.orphans if self.is_committed(gtrid)}
+            committed = {gtrid for gtrid in status.orphans if is_xa(gtrid) or self.is_committed(gtrid)}
             status = self.status(shard)
             if not committed.isdisjoint(status.orphans):
                 return False
@@ -93,24 +116,35 @@ class Recovery:
 
     def complete(self, shard: int, gtrid: str) -> None:
         """Repeat or discard an orphan, as its decision says. Do nothing if its redo rows are gone."""
-        is_committed, its_rows = self.is_committed(gtrid), f"FROM {REDO} WHERE gtrid = '{gtrid}'"
+        if is_xa(gtrid):
+            self.xa.settle(shard, gtrid)
+            return
+        is_committed = self.is_committed(gtrid)
         with self._shards.aside(shard) as server:
-            parts = ask(server, "START TRANSACTION", f"SELECT writes {its_rows} ORDER BY part FOR UPDATE")[1].rows
+            parts = ask(server, "START TRANSACTION", redo_rows.select(gtrid))[1].rows
             if parts and is_committed:
-                server.on_wait = partial(self._end_blockers, shard, server.thread)
-                for prefix, statements, affected in batches_of([row[0] or b"" for row in parts]):
-                    replies = ask(server, *[prefix + each for each in statements], effect=Effect.WRITES)
-                    if sum([reply.affected for reply in replies]) != affected:
-                        raise error("UNKNOWN_ERROR", f"The rows on shard {shard} do not match the redo log of {gtrid}")
-                server.on_wait = None
+                self.repeat(shard, gtrid, server, parts)
                 # Until this commits, the barrier keeps readers from taking the shard for complete.
-                renew = f"UPDATE {SHARD_STATE} SET generation = {secrets.randbits(62)}"
-                ask(server, f"SELECT id FROM {BARRIER} LOCK IN SHARE MODE", renew, effect=Effect.WRITES)
-            ask(server, f"DELETE {its_rows}", effect=Effect.WRITES)
+                ask(server, f"SELECT id FROM {BARRIER} LOCK IN SHARE MODE", _new_generation(), effect=Effect.WRITES)
+            ask(server, f"DELETE FROM {REDO} WHERE gtrid = '{gtrid}'", effect=Effect.WRITES)
             ask(server, COMMIT, effect=Effect.COMMITS)
         if parts and is_committed:
             log.warning("Recovery has applied the committed transaction %s on shard %d.", gtrid, shard)
             self.status(shard)
+
+    def repeat(self, shard: int, gtrid: str, server: ShardServer, parts: Sequence[RawRow]) -> None:
+        """Run the writes of redo rows in the connection's open transaction."""
+        server.on_wait = partial(self._end_blockers, shard, server.thread)
+        for prefix, statements, affected in batches_of([row[0] or b"" for row in parts]):
+            replies = ask(server, *[prefix + each for each in statements], effect=Effect.WRITES)
+            if sum([reply.affected for reply in replies]) != affected:
+                raise error("UNKNOWN_ERROR", f"The rows on shard {shard} do not match the redo log of {gtrid}")
+        server.on_wait = None
+
+    def renew_generation(self, shard: int) -> None:
+        with self._shards.aside(shard) as server:
+            ask(server, _new_generation(), effect=Effect.AUTOCOMMITS)
+        self.status(shard)
 
     def _end_blockers(self, shard: int, thread: int) -> None:
         """Close the connections that have locked an orphan's rows. Their transactions could not commit anyway."""
@@ -120,15 +154,15 @@ class Recovery:
 
     def sweep(self, shard: int) -> None:
         """Delete the shard's decisions whose redo rows are gone from all shards."""
-        decided = set(self._committed_gtrids(shard, f"{DECISIONS} LIMIT {_SWEPT_AT_ONCE}"))
+        decided = set(self.committed_gtrids(shard, f"{DECISIONS} LIMIT {_SWEPT_AT_ONCE}"))
         for other in range(self._shards.count):
             if decided and other != shard:
-                decided.difference_update(self._committed_gtrids(other, f"{REDO} WHERE part = 0"))
+                decided.difference_update(self.committed_gtrids(other, f"{REDO} WHERE part = 0"))
         if decided:
             listed = ", ".join([f"'{gtrid}'" for gtrid in sorted(decided)])
             with self._shards.aside(shard) as server:
                 ask(server, f"DELETE FROM {DECISIONS} WHERE gtrid IN ({listed})", effect=Effect.WRITES)
 
-    def _committed_gtrids(self, shard: int, source: str) -> list[str]:
+    def committed_gtrids(self, shard: int, source: str) -> list[str]:
         with self._shards.aside(shard) as server:
             return gtrids_in(ask(server, _COMMITTED, f"SELECT gtrid FROM {source}")[1].rows)

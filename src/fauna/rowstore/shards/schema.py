@@ -1,4 +1,4 @@
-"""The internal tables on each shard of a sharded cluster.
+"""The internal tables on each shard of a sharded cluster, or of one that has used XA.
 
 redo           the writes of each prepared branch, committed by a second connection; the branch deletes them as it commits
 live_branches  a row that a prepared branch inserts and never commits.  InnoDB undoes it before any of the branch's writes, and
@@ -8,6 +8,8 @@ barrier        one row, which is only ever locked
 shard_state    one row, whose `generation` changes whenever recovery repeats a branch
 moving_rows    while slots are moved, the keys of the rows that may have to leave
 counters       on shard 0, the next AUTO_INCREMENT value of each table, and the next hidden row id
+xa_records     on shard 0, the XA transactions of clients, from XA PREPARE until all their branches have ended
+xa_mode        on shard 0, one row while the cluster is in XA mode
 """
 
 from __future__ import annotations
@@ -23,6 +25,8 @@ BARRIER: Final = f"{SHARED}.barrier"
 SHARD_STATE: Final = f"{SHARED}.shard_state"
 MOVING_ROWS: Final = f"{SHARED}.moving_rows"
 COUNTERS: Final = f"{SHARED}.counters"
+XA_RECORDS: Final = f"{SHARED}.xa_records"
+XA_MODE: Final = f"{SHARED}.xa_mode"
 VERSION: Final = f"{SHARED}.catalog_version"
 USED_BY_BRANCHES: Final = (REDO, LIVE_BRANCHES, DECISIONS, BARRIER, MOVING_ROWS)
 _GTRID: Final = "gtrid VARBINARY(64)"
@@ -34,5 +38,10 @@ DEFINITIONS: Final = {
     SHARD_STATE: "(id INT PRIMARY KEY, generation BIGINT NOT NULL)",
     MOVING_ROWS: "(slot INT, id BIGINT, tag BIGINT NOT NULL, row_key BLOB NOT NULL, PRIMARY KEY (slot, id))",
     COUNTERS: "(id BIGINT PRIMARY KEY, next DECIMAL(21) NOT NULL)",
+}
+XA_DEFINITIONS: Final = {
+    XA_RECORDS: f"({_GTRID} PRIMARY KEY, claim VARBINARY(64) NOT NULL, xid_gtrid VARBINARY(64) NOT NULL, "
+    "xid_bqual VARBINARY(64) NOT NULL, xid_format BIGINT NOT NULL, phase VARBINARY(16) NOT NULL, table_ids LONGBLOB NOT NULL)",
+    XA_MODE: "(id INT PRIMARY KEY, token BIGINT NOT NULL, is_settled BOOL NOT NULL, used BIGINT NOT NULL)",
 }
 FIRST_ROWS: Final = {BARRIER: "(1)", SHARD_STATE: "(1, 0)"}

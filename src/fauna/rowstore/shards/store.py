@@ -6,6 +6,7 @@ from collections.abc import Collection, Iterator
 from contextlib import contextmanager
 
 from fauna.rowstore.shards.connections import ShardConnections
+from fauna.rowstore.shards.one_shard import OneShardTransaction
 from fauna.rowstore.shards.transaction import ShardedTransaction
 from fauna.rowstore.store import StoreTransaction
 from fauna.shard.shard import Isolation
@@ -16,6 +17,9 @@ class ShardedStore(ShardConnections):
 
     _current: ShardedTransaction | None = None
     _of_query: ShardedTransaction | None = None  # until a stored function of the query begins to write in it
+
+    def _transaction(self, isolation: Isolation, lock_wait_timeout_s: float, *, alone: bool) -> OneShardTransaction:
+        return OneShardTransaction(self, isolation, lock_wait_timeout_s, alone=alone)
 
     def begin(self, isolation: Isolation, lock_wait_timeout_s: float, *, alone: bool) -> StoreTransaction:
         if not self.is_sharded:

@@ -6,7 +6,7 @@ import itertools
 import secrets
 import time
 from collections.abc import Callable, Collection, Iterator, Sequence
-from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from typing import Final
 
 from fauna.catalog.schema import Column, Table
@@ -266,10 +266,10 @@ class ShardedTransaction:
     def commit(self) -> Ticket:
         if not self.is_open:
             return done_ticket()
-        writers = [branch for _, branch in sorted(self._branches.items()) if not branch.redo.is_empty]
+        writers = self.writers()
         commit = TwoPhaseCommit(self.node.shards, self.node.recovery, writers) if len(writers) > 1 else None
         try:
-            self._validate(writers)
+            self.validate()
             problem = commit.run() if commit is not None else None
             if problem is not None:
                 raise problem
@@ -286,19 +286,19 @@ class ShardedTransaction:
                 commit.complete_orphans()
         return done_ticket()
 
-    def _validate(self, writers: Sequence[Branch]) -> None:
+    def writers(self) -> Sequence[Branch]:
+        return [branch for _, branch in sorted(self._branches.items()) if not branch.redo.is_empty]
+
+    def tables(self) -> Collection[int]:
+        return self.pinned.ids
+
+    def validate(self) -> None:
         """Check, while all locks are held, that what the transaction has read with them was the committed state."""
-        recovery = self.node.recovery
-        for shard, generation in self._used.items():
-            if not recovery.is_intact(shard, generation):
-                self.rollback()
-                with suppress(SqlError):  # so that the next attempt succeeds
-                    recovery.complete_all(shard)
-                raise error("ROLLED_BACK_ON_SHARDS", f"shard {shard} was recovering another transaction")
+        self.node.recovery.must_be_intact(self._used, self.rollback)
         if self._used and not self.pinned.may_commit():
             raise error("ROLLED_BACK_ON_SHARDS", "a table that it uses is being altered")
         for shard, branch in self._branches.items():
-            if shard in self._used and branch.begun and branch not in writers:
+            if shard in self._used and branch.begun and branch.redo.is_empty:
                 branch.control("DO 0")  # a lost connection has lost its locks
 
     def abort(self, reason: SqlError) -> SqlError:

@@ -14,13 +14,12 @@ STEERING: Final = frozenset({
 """Variables that control replication, the binary log or history. On a cluster only the agents set them."""
 _OF_ONE_NODE: Final = ("server_audit_", "init_connect", "max_prepared_stmt_count")
 _REFUSED: Final[dict[type, str]] = {
-    **dict.fromkeys((ast.XaStart, ast.XaEnd, ast.XaPrepare, ast.XaCommit, ast.XaRollback, ast.XaRecover), "XA"),
     **dict.fromkeys((ast.FlashbackTable, ast.FlashbackTransaction), "FLASHBACK"),
 }
 
 
 def must_run_on_cluster(statement: ast.Statement) -> None:
-    """Raise error 1235 for a statement that needs the chain, XA, or a query node's own files."""
+    """Raise error 1235 for a statement that needs the chain or a query node's own files."""
     refused = _REFUSED.get(type(statement), "")
     if isinstance(statement, ast.LoadData) and not statement.local:
         refused = "LOAD DATA without LOCAL"

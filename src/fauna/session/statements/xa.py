@@ -1,6 +1,6 @@
 """XA statements, for transactions that an external transaction manager ends.
 
-`xa_states` has the state machine; `txn.xids` and the committer hold prepared transactions.  From XA START to the end of the
+`xa_states` has the state machine; `xa_registry` holds prepared transactions.  From XA START to the end of the
 transaction, `XaTransactions` replaces the session's `Transactions`, which therefore needs no knowledge of XA.
 """
 
@@ -10,17 +10,16 @@ import re
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final
 
-from fauna.catalog.placement import SINGLE_SHARD
 from fauna.errors import SqlError, error, unsupported
 from fauna.parser import ast
 from fauna.parser.ast import Xid
 from fauna.result import Result
 from fauna.session.statements import xa_states
+from fauna.session.statements.xa_registry import Claim, registry_of
 from fauna.session.statements.xa_states import Ending, Own, XaState
 from fauna.session.transactions import Transactions
 from fauna.shard.shard import Transaction
-from fauna.sqltypes import Kind, MustWait, ResultColumn, Row, SqlType, Ticket, varchar
-from fauna.txn.xids import InUse, Xids
+from fauna.sqltypes import Kind, ResultColumn, Row, SqlType, Ticket, varchar
 
 if TYPE_CHECKING:
     from fauna.session.state import State
@@ -32,15 +31,14 @@ _NUMBER: Final = SqlType(Kind.BIGINT, 11)
 class XaTransactions(Transactions):
     """The transaction state of a session in an XA transaction.  `own` is the XA state; `current` is set until it is prepared."""
 
-    __slots__ = ("_name", "_ordinary", "_preparing", "_xids", "own")
+    __slots__ = ("_claim", "_ordinary", "own")
 
-    def __init__(self, ordinary: Transactions, xids: Xids, own: Own) -> None:
+    def __init__(self, ordinary: Transactions, claim: Claim, own: Own) -> None:
         super().__init__(ordinary._storage, ordinary._user, ordinary._variables, ordinary._watch, ordinary._ended)
         self._ordinary = ordinary
         self.last_commit = ordinary.last_commit
-        self._xids = xids
-        self._name: InUse = xids.use(own.xid)
-        self._preparing: Ticket | None = None
+        self.remote = ordinary.remote
+        self._claim = claim
         self.own = own
         self._two_phase = True
         self.next.isolation, ordinary.next.isolation = ordinary.next.isolation, None
@@ -134,23 +132,18 @@ class XaTransactions(Transactions):
 
     def prepare(self) -> None:
         """Prepare the transaction, raising MustWait until that is durable, or error 1402 if it was rolled back instead."""
-        if self._preparing is None:
-            transaction = self.current
-            if transaction is None or not transaction.has_written:
-                self._name.is_prepared = True  # nothing to store after only reading, but the client must still end it
-                return
-            self._preparing = self._xids.prepare(self._name, transaction.hold())
-            self.current = None
-        if not self._preparing.done():
-            raise MustWait(self._preparing)
-        self._preparing.check()
-        self._name.is_prepared = True
-        self.savepoints = []
-        self._ended(committed=True)
+        try:
+            self._claim.prepare(self.current)
+        finally:
+            if self._claim.is_stored:
+                self.current = None
+        if self._claim.is_stored:
+            self.savepoints = []
+            self._ended(committed=True)
 
     def has_written_to(self, tables: Sequence[str]) -> bool:
-        """Return whether the unprepared transaction has written to these tables of the first shard."""
-        return self.current is not None and self.current.reader(SINGLE_SHARD).has_written_to(tables)
+        """Return whether the unprepared transaction has written to these temporary tables."""
+        return self.current is not None and self._claim.has_written_temporary(self.current, tables)
 
     def give_up(self) -> None:
         """Roll back what is not prepared, and free the name."""
@@ -158,7 +151,7 @@ class XaTransactions(Transactions):
             self.current.rollback()
             self.current = None
             self._ended(committed=False)
-        self._xids.forget(self._name)
+        self._claim.forget()
 
     def commit_one_phase(self) -> Ticket | None:
         """Commit like an ordinary COMMIT; also used for a prepared transaction that has only read."""
@@ -167,12 +160,12 @@ class XaTransactions(Transactions):
             ticket = self.besides.commit(transaction)
         self.current = None
         self._ended(committed=True)
-        self._xids.forget(self._name)
+        self._claim.forget()
         return ticket
 
     def end_prepared(self, *, commit: bool) -> Ticket | None:
-        if self._name.held is not None:
-            return self._xids.end(self._name, commit=commit)
+        if self._claim.is_stored:
+            return self._claim.end(commit=commit)
         if commit:
             return self.commit_one_phase()
         self.give_up()
@@ -180,11 +173,11 @@ class XaTransactions(Transactions):
 
     def leave(self) -> Transactions:
         """Detach from the session.  A prepared transaction stays; one that has only read is rolled back but still listed."""
-        if self.own.state is XaState.PREPARED or self._preparing is not None:
+        if self.own.state is XaState.PREPARED or self._claim.is_stored:
             if self.current is not None:
                 self.current.rollback()
                 self.current = None
-            self._xids.leave(self._name)
+            self._claim.leave()
         else:
             self.give_up()
         return self._ordinary
@@ -213,7 +206,7 @@ def start(session: State, statement: ast.XaStart) -> Result:
     if isinstance(session.transactions, XaTransactions):
         session.transactions.own = own
     else:
-        session.transactions = XaTransactions(session.transactions, session.instance.xids, own)
+        session.transactions = XaTransactions(session.transactions, registry_of(session).start(own.xid), own)
     return session.done()
 
 
@@ -260,10 +253,15 @@ def _outside(session: State) -> bool:
 
 def _ended(session: State, ending: Ending, xid: Xid, own: Own | None, *, commit: bool) -> Result:
     if ending is Ending.BY_NAME:
-        durable: Ticket | None = _end_by_name(session.instance.xids, xid, commit=commit)
+        durable: Ticket | None = registry_of(session).end(xid, commit=commit)
     else:
         transactions = _of(session)
-        durable = _end_own(transactions, ending, commit=commit)
+        try:
+            durable = _end_own(transactions, ending, commit=commit)
+        except SqlError:
+            if session.remote is not None:  # the outcome may be unknown; XA RECOVER lists what is still prepared
+                session.transactions = transactions.leave()
+            raise
         session.transactions = transactions.ordinary
         if ending is Ending.FAILED:
             assert own is not None
@@ -284,14 +282,6 @@ def _end_own(transactions: XaTransactions, ending: Ending, *, commit: bool) -> T
     return None
 
 
-def _end_by_name(xids: Xids, xid: Xid, *, commit: bool) -> Ticket:
-    name = xids.take(xid)
-    if name.held is None:
-        xids.forget(name)
-        raise error("XA_RBROLLBACK")
-    return xids.end(name, commit=commit)
-
-
 # ── XA RECOVER ──
 
 
@@ -302,7 +292,7 @@ def recover(session: State, statement: ast.XaRecover) -> Result:
     data = ResultColumn("data", SqlType(Kind.VARBINARY, 128, scale=39) if form == "RAW" else varchar(285), False)
     columns = (*[ResultColumn(name, _NUMBER, False) for name in ("formatID", "gtrid_length", "bqual_length")], data)
     rows: list[Row] = [
-        (xid.format_id, len(xid.gtrid), len(xid.bqual), _shown(xid, form)) for xid in session.instance.xids.prepared()
+        (xid.format_id, len(xid.gtrid), len(xid.bqual), _shown(xid, form)) for xid in registry_of(session).prepared()
     ]
     return Result(columns, iter(rows), status=session.status, ready=True)
 

@@ -1,0 +1,38 @@
+"""A transaction on one server that can be prepared, because it keeps a redo log."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Final
+
+from fauna.rowstore.layout import Layout
+from fauna.rowstore.server import Effect, Reply, ShardServer
+from fauna.rowstore.shards.redo_log import Batch, RedoLog
+from fauna.rowstore.shards.redo_rows import CONTROL
+from fauna.rowstore.statements import Transaction
+
+_FOR_RECOVERY: Final = {"max_statement_time": 0, "innodb_snapshot_isolation": 0, "innodb_lock_wait_timeout": 50}
+
+
+class LoggedTransaction(Transaction):
+    """The base class of such transactions. A subclass sets the attributes, and calls `log` for each write."""
+
+    shard: int
+    server: ShardServer
+    redo: RedoLog
+
+    def log(self, layout: Layout, statements: Sequence[str], replies: Sequence[Reply], *, strict: bool) -> None:
+        prefix, affected = self.prefix(layout, strict=strict, **_FOR_RECOVERY), sum([reply.affected for reply in replies])
+        self.redo.add(self._applied, Batch(prefix, [*statements], affected))
+
+    def rollback_to(self, name: str | None) -> None:
+        applied = self._savepoints[self._position(name)].applied
+        super().rollback_to(name)
+        self.redo.undo_after(applied)
+
+    def control(self, *statements: str, effect: Effect = Effect.READS) -> list[Reply]:
+        """Run statements on the shard's internal tables, inside the transaction, and raise the first error."""
+        replies = self.request([each if each.startswith("SET ") else CONTROL + each for each in statements], effect, None)
+        if replies[-1].error is not None:
+            raise replies[-1].error
+        return replies
