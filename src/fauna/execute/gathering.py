@@ -65,6 +65,7 @@ class Run:
     locking: bool = False  # read shards in turn: waiting for a lock releases the locks on other shards
     noted: list[Fetched] | None = None
     read_past: Read | None = None
+    expect: Callable[[int, str, Params], None] | None = None  # is told of reads that follow in turn, so that it can overlap them
 
     def reads(self, gather: Gather) -> Read:
         return self.read_past if gather.past and self.read_past is not None else self.read
@@ -221,6 +222,10 @@ class Gathering:
         for shard, request in requests:
             by_shard.setdefault(shard, []).append(request)
         run = self._run
+        if run.expect is not None:
+            for shard, request in requests:
+                for params in request.batches:
+                    run.expect(shard, request.sql, params)
         if in_parallel and len(by_shard) > 1 and not run.locking and not run.context.in_one_thread:
             _run_all(self._workers, [partial(self._ask_in_any_thread, shard, by_shard[shard]) for shard in sorted(by_shard)])
         else:

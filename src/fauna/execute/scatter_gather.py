@@ -91,6 +91,9 @@ def _nothing() -> None:
 def _parts(placed: GatherFrom, run: Run) -> Iterator[Rows]:
     gather = placed.gather
     params = gather.statement.params.build(run.args, run.supply)
+    if run.expect is not None:
+        for shard in placed.shards:
+            run.expect(shard, gather.statement.sql, params)
     for shard in placed.shards:
         rows = run.reads(gather)(shard, gather.statement.sql, params)
         yield rows if run.noted is None else _MeasuredRows(rows, shard, gather, run.noted)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Mapping, Sequence
+from functools import partial
 from typing import Final, NamedTuple
 
 from fauna.errors import SqlError, error
@@ -12,9 +13,9 @@ from fauna.router.backend.pool import Pool
 from fauna.router.backend.replies import replies_of
 from fauna.router.backend.session import COMMIT, DDL, READ, ROLLBACK, BackendSession, Command
 from fauna.router.backend.settings import SharedSettings
-from fauna.router.loop_bridge import LoopBridge
+from fauna.router.loop_bridge import Call, LoopBridge
 from fauna.router.metadata.kills import Kills
-from fauna.rowstore.server import Effect, Reply
+from fauna.rowstore.server import Effect, Pending, Reply
 from fauna.session.state import State
 from fauna.wire.protocol import CLIENT_DEPRECATE_EOF, CLIENT_MULTI_RESULTS, CLIENT_MULTI_STATEMENTS
 
@@ -53,8 +54,14 @@ class Link:
         self._stopping: asyncio.Task[None] | None = None
 
     def run(self, statements: Sequence[str], effect: Effect, check: Callable[[], None] | None = None) -> list[Reply]:
+        return self.start(statements, effect, check)()
+
+    def start(self, statements: Sequence[str], effect: Effect, check: Callable[[], None] | None = None) -> Pending:
+        return partial(self._replies, self._bridge.start(partial(self._exchange, statements, effect, check)), effect)
+
+    def _replies(self, call: Call[tuple[bytes, bool, bool]], effect: Effect) -> list[Reply]:
         try:
-            data, deprecate_eof, assigned = self._bridge.wait_for(lambda: self._exchange(statements, effect, check), self.on_wait)
+            data, deprecate_eof, assigned = call.result(self.on_wait)
         except SqlError as problem:
             raise naming_shard(problem, self._target.name()) from None
         replies = replies_of(data, deprecate_eof)
@@ -148,12 +155,12 @@ class RowLink(Link):
         self.has_written = False
         self._watch = session.watch
 
-    def run(self, statements: Sequence[str], effect: Effect, check: Callable[[], None] | None = None) -> list[Reply]:
+    def _replies(self, call: Call[tuple[bytes, bool, bool]], effect: Effect) -> list[Reply]:
         if effect not in (Effect.COMMITS, Effect.ROLLS_BACK):
             self._watch.stop_waiting = self.stop
         self.has_written |= effect is Effect.WRITES
         try:
-            return super().run(statements, effect, check)
+            return super()._replies(call, effect)
         finally:
             self._watch.stop_waiting = None
 

@@ -19,6 +19,8 @@ Ask = Callable[[Layout, str], Sequence[RawRow]]
 """A function that runs a query on a table."""
 FIRST_PAGE_ROWS: Final = 256
 PAGE_ROWS_MAX: Final = 16_384
+UNPAGED: Final = UINT64_MAX
+"""The LIMIT of a lookup by a unique key, and of any scan of a table without a key."""
 _FIRST_LONG_ROWS: Final = 16
 _PAGE_BYTES: Final = 8 << 20
 _LOCKED_SINGLY_MAX: Final = 64
@@ -81,7 +83,7 @@ class Fetcher:
         last: dict[int, Stored] | None = None
         fetched = 0
         while True:
-            page = self._ask(layout, page_text(layout, scan, conditions, last, wanted if scan.order else UINT64_MAX) + lock)
+            page = self._ask(layout, page_text(layout, scan, conditions, last, wanted if scan.order else UNPAGED) + lock)
             rows = [
                 tuple([raw if raw is None else decode(raw) for decode, raw in zip(decoders, row, strict=False)]) for row in page
             ]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from enum import Enum
-from typing import Final, NamedTuple, Protocol
+from typing import Final, NamedTuple, Protocol, TypeVar
 
 from fauna.errors import SqlError
 
@@ -12,6 +12,7 @@ RawRow = Sequence[bytes | None]
 COMMIT: Final = "COMMIT AND NO CHAIN NO RELEASE"
 ROLLBACK: Final = "ROLLBACK AND NO CHAIN NO RELEASE"
 _INTERRUPTED: Final = 1317
+_Result = TypeVar("_Result")
 
 
 class Effect(Enum):
@@ -32,6 +33,10 @@ class Reply(NamedTuple):
     error: SqlError | None = None
 
 
+Pending = Callable[[], list[Reply]]
+"""A function that waits for the replies to a request. It must be called once, before the connection is used again."""
+
+
 class Server(Protocol):
     """A session's connection to the primary. Texts and results are in utf8mb4."""
 
@@ -40,6 +45,10 @@ class Server(Protocol):
 
         With `check`, they run only under the latest catalog: it is called before each attempt, and raises if they are outdated.
         Raise SqlError if there is no reply, for example after a failover, and MustMove in a statement on the event loop."""
+        ...
+
+    def start(self, statements: Sequence[str], effect: Effect, check: Callable[[], None] | None = None) -> Pending:
+        """Do what `run` does, without waiting for the replies."""
         ...
 
     def abandon(self) -> None:
@@ -97,10 +106,32 @@ class ShardServer(Server, Protocol):
 
 def ask(server: Server, *statements: str, effect: Effect = Effect.READS) -> list[Reply]:
     """Run statements in one round trip, and raise the first error."""
-    replies = server.run(statements, effect)
+    return checked(server.run(statements, effect))
+
+
+def checked(replies: list[Reply]) -> list[Reply]:
     if replies[-1].error is not None:
         raise replies[-1].error
     return replies
+
+
+def together(starts: Sequence[Callable[[], Callable[[], _Result]]], on_error: Callable[[], None] = lambda: None) -> list[_Result]:
+    """Start requests on different connections, and wait for them all, even after an error. Then raise the first error."""
+    waits, results, problems = [], [], []
+    try:
+        for start in starts:
+            waits.append(start())  # noqa: PERF401 (those that have started are needed after an error)
+    finally:
+        for wait in waits:
+            try:
+                results.append(wait())
+            except Exception as problem:  # noqa: BLE001 (raised below)
+                problems.append(problem)
+                if len(problems) == 1:
+                    on_error()
+    if problems:
+        raise problems[0]
+    return results
 
 
 def first_row(server: Server, query: str, effect: Effect = Effect.READS, *, waits: bool = False) -> RawRow:

@@ -6,7 +6,7 @@ import math
 import re
 import time
 from collections.abc import Collection, Hashable, Iterable, Iterator, Mapping, Sequence
-from contextlib import AbstractContextManager, contextmanager
+from contextlib import AbstractContextManager, contextmanager, nullcontext
 from functools import partial
 from itertools import islice
 from typing import Any, Final, Protocol
@@ -107,6 +107,12 @@ class Transaction(RemoteTransaction):
         finally:
             self.targets = outer
 
+    def also_reading(self, shards: Sequence[int]) -> AbstractContextManager[None]:
+        return nullcontext()
+
+    def end_query(self) -> None:
+        pass
+
     @property
     def notes_keys(self) -> bool:
         """Tell whether rows are being moved between shards, so that the mover must learn of new keys."""
@@ -168,10 +174,15 @@ class Transaction(RemoteTransaction):
 
     def run_on(self, layout: Layout, statements: Sequence[str], effect: Effect, prefix: str) -> list[Reply]:
         """Run statements on a table, and raise the first error."""
+        self._must_go_on()
+        return self._checked(layout, self._request_on(layout, [prefix + each for each in statements], effect))
+
+    def _must_go_on(self) -> None:
         reason = self.host.watch.stop_reason()
         if reason is not None:
             raise reason
-        replies = self._request_on(layout, [prefix + each for each in statements], effect)
+
+    def _checked(self, layout: Layout, replies: list[Reply]) -> list[Reply]:
         problem = replies[-1].error
         if problem is not None:
             raise self.host.watch.stop_reason() or engine_error(problem, layout.table, self.host.catalog)

@@ -50,6 +50,12 @@ class StoreTransaction(Protocol):
     def reserve_ids(self, table: Table, columns: Sequence[Column], row: Sequence[Stored], count: int, lowest: int) -> int: ...
     def next_row_id(self, table: Table) -> int: ...
 
+    def also_reading(self, shards: Sequence[int]) -> AbstractContextManager[None]:
+        """Run a consistent read that these shards will run too, before `end_query` and with no write in between."""
+        ...
+
+    def end_query(self) -> None: ...
+
 
 class SessionView(NamedTuple):
     """The parts of a session that its row store reads. `catalogs` returns the plan's catalog and the latest one."""
@@ -70,6 +76,7 @@ class RowStore:
         self.watch = session.watch
         self.sequences = RemoteSequences(server)
         self.named_locks = RemoteLocks(server)
+        self.temporary_writes = 0  # the number of statements that have written a temporary table
         self._session = session
         self._engines = engines
         self._engine: Engine | None = None

@@ -9,13 +9,14 @@ import itertools
 from collections.abc import Callable, Collection, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass
+from functools import partial
 from typing import Final, Protocol
 
 import apsw
 
 from fauna.errors import SqlError, error
 from fauna.rowstore.row_numbers import RowNumbers
-from fauna.rowstore.server import COMMIT, ROLLBACK, Effect, Reply, Server
+from fauna.rowstore.server import COMMIT, ROLLBACK, Effect, Pending, Reply, Server, checked
 from fauna.shard.shard import Isolation
 from fauna.sqltypes import MustMove, Ticket
 from fauna.ticket import done_ticket
@@ -113,12 +114,19 @@ class RemoteTransaction:
 
     def request(self, statements: Sequence[str], effect: Effect, check: Callable[[], None] | None) -> list[Reply]:
         """Run statements inside the transaction, and return their replies up to the first error."""
+        return self.start(statements, effect, check)()
+
+    def start(self, statements: Sequence[str], effect: Effect, check: Callable[[], None] | None) -> Pending:
+        """Do what `request` does, without waiting for the replies."""
         if not self.is_open:
             raise error("TRANSACTION_LOST")
         unsent = self.unsent(with_savepoints=effect is Effect.WRITES)
         self.writes += effect is Effect.WRITES
         self._applied += effect is Effect.WRITES
-        replies = self._server.run([*unsent, *statements], effect, check)
+        return partial(self._replies, self._server.start([*unsent, *statements], effect, check), unsent, effect)
+
+    def _replies(self, pending: Pending, unsent: Sequence[str], effect: Effect) -> list[Reply]:
+        replies = pending()
         if effect is Effect.WRITES and len(replies) == len(unsent) + 1 and replies[-1].error is not None:
             self._applied -= 1  # MariaDB has undone the failed statement, and has kept its locks
         self.sent(replies[: len(unsent)], with_savepoints=effect is Effect.WRITES)
@@ -212,13 +220,25 @@ class RemoteTransaction:
         self.begun = False
 
     def rollback(self) -> None:
+        self.start_rollback()()
+
+    def start_rollback(self) -> Callable[[], None]:
+        """Send ROLLBACK, and return the function that waits for it."""
+        pending = None
         if self.is_open and self.begun:
             self.begun = False
             try:
-                if self._server.run([ROLLBACK, *self._restoring], Effect.ROLLS_BACK)[-1].error is not None:
-                    self._server.abandon()
-            except (MustMove, SqlError):
+                pending = self._server.start([ROLLBACK, *self._restoring], Effect.ROLLS_BACK)
+            except MustMove:
                 self._server.abandon()
+        return partial(self._rolled_back, pending)
+
+    def _rolled_back(self, pending: Pending | None) -> None:
+        try:
+            if pending is not None:
+                checked(pending())
+        except SqlError:
+            self._server.abandon()
         self._end_local("ROLLBACK")
 
     def _end_local(self, statement: str) -> None:

@@ -11,6 +11,7 @@ The query node coordinates, and keeps no durable state: everything that recovery
     one_shard.py    a transaction while the cluster has one shard
     logged.py       the base class of both, which keeps the redo log
     pinned_tables.py  its protection against concurrent DDL
+    parallel_reads.py  its queries that several shards answer at once
     redo_log.py     the writes of a branch, as recovery repeats them (pure)
     redo_rows.py    the stored form of that log
     commit.py       two-phase commit, driven by `txn.two_phase`

@@ -13,10 +13,11 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Collection, Iterator, Mapping
 from contextlib import ExitStack, contextmanager
+from functools import partial
 from typing import Final
 
 from fauna.errors import SqlError, error
-from fauna.rowstore.server import Effect, Server, ask
+from fauna.rowstore.server import Effect, Server, checked, together
 from fauna.rowstore.shards.node import Shards
 from fauna.rowstore.shards.recovery import ORPHANS_AND_XA, Recovery, gtrids_in
 from fauna.rowstore.shards.schema import BARRIER
@@ -39,8 +40,8 @@ def held(
             orphans = _lock(servers, recovery)
             if orphans == []:
                 yield
-                for server in servers.values():
-                    ask(server, "COMMIT")
+                for replies in together([partial(server.start, ["COMMIT"], Effect.READS) for server in servers.values()]):
+                    checked(replies)
                 return
         for shard, gtrid in orphans or ():
             recovery.complete(shard, gtrid)

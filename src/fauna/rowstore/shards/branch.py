@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import itertools
-from collections.abc import Hashable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, contextmanager
+from functools import partial
 from typing import Any, Final, Protocol
 
 import apsw
@@ -12,6 +13,7 @@ import apsw
 from fauna.catalog.schema import Catalog, Table
 from fauna.errors import SqlError, error
 from fauna.rowstore.engines import Engine
+from fauna.rowstore.fetching import UNPAGED
 from fauna.rowstore.layout import Key, Layout
 from fauna.rowstore.row_numbers import RowNumbers
 from fauna.rowstore.server import Effect, RawRow, Reply
@@ -19,13 +21,16 @@ from fauna.rowstore.shards import moving_rows
 from fauna.rowstore.shards.connections import Coordination, ShardConnections
 from fauna.rowstore.shards.deadlocks import Connection, Label, is_victim
 from fauna.rowstore.shards.logged import LoggedTransaction
+from fauna.rowstore.shards.parallel_reads import Page, ParallelReads, estimated_bytes
 from fauna.rowstore.shards.pinned_tables import PinnedTables
 from fauna.rowstore.shards.redo_log import RedoLog
-from fauna.rowstore.statements import SHARED_LOCK, RemoteStatements, Transaction
+from fauna.rowstore.statements import EXCLUSIVE, SHARED_LOCK, RemoteStatements, Transaction
 from fauna.rowstore.store import TABLE_LOCKS
 from fauna.shard.shard import Isolation, Params
 
 _SET: Final = "SET STATEMENT "
+_LOCKS_BY_KEY: Final = tuple([f" LIMIT {UNPAGED}{lock}" for lock in (SHARED_LOCK, EXCLUSIVE)])
+_LOCKED_BYTES_MAX: Final = 1 << 20
 _requests: Final = itertools.count(1)
 
 
@@ -44,6 +49,7 @@ class Whole(Protocol):
     age: int
     numbers: list[RowNumbers]
     pinned: PinnedTables
+    parallel: ParallelReads
 
     @property
     def has_snapshot(self) -> bool: ...
@@ -111,6 +117,8 @@ class Branch(LoggedTransaction):
         self.numbers = whole.numbers[shard]
         self.redo = RedoLog()
         self.probing = False
+        self._locked: dict[int, dict[str, Page]] = {}  # by table and query
+        self._locked_bytes = 0
         self._label: Label | None = None
         self._is_victim = False
 
@@ -148,7 +156,10 @@ class Branch(LoggedTransaction):
 
     def fetch(self, layout: Layout, query: str) -> Sequence[RawRow]:
         if not self.probing:
-            return super().fetch(layout, query)
+            if layout.key and not layout.long and query.endswith(_LOCKS_BY_KEY):
+                return self._locked_row(layout, query)
+            page = self.whole.parallel.page(self, layout, query)
+            return page if page is not None else super().fetch(layout, query)
         self.whole.use(self.shard)
         with self.whole.node.shards.aside(self.shard) as server:
             (reply,) = server.run([f"{self.prefix(layout, innodb_snapshot_isolation=0)}{query} NOWAIT"], Effect.READS)
@@ -156,8 +167,32 @@ class Branch(LoggedTransaction):
             raise _Contended
         return ()
 
+    def _locked_row(self, layout: Layout, query: str) -> Page:
+        """Lock a row by a unique key, once: only this branch can change it then.  Foreign keys look up the same parents often."""
+        page = self._locked.get(layout.table.id, {}).get(query)
+        if page is None:
+            page = super().fetch(layout, query)
+            self._locked_bytes += estimated_bytes(page) + len(query)
+            if self._locked_bytes > _LOCKED_BYTES_MAX:
+                self._locked, self._locked_bytes = {}, 0
+            elif page:
+                self._locked.setdefault(layout.table.id, {})[query] = page
+        return page
+
+    def start_fetch(self, layout: Layout, query: str) -> Callable[[], Page | None]:
+        self._must_go_on()
+        pending = self.whole.pinned.start_using(layout.table, partial(self.start, [self.prefix(layout) + query], Effect.READS))
+
+        def page() -> Page | None:
+            replies = pending()
+            self._must_go_on()
+            return self._checked(layout, replies)[0].rows if replies is not None else None
+
+        return page
+
     def send(self, layout: Layout, statements: Sequence[str], *, strict: bool) -> list[Reply]:
         self.whole.use(self.shard)
+        self._locked.pop(layout.table.id, None)
         replies = super().send(layout, statements, strict=strict)
         self.log(layout, statements, replies, strict=strict)
         self.whole.must_fit()
@@ -198,7 +233,11 @@ class Branch(LoggedTransaction):
         """Have a statement run after COMMIT or ROLLBACK."""
         self._restoring = [*self._restoring, statement]
 
-    # ── the end ──
+    # ── savepoints and the end ──
+
+    def rollback_to(self, name: str | None) -> None:
+        self._locked.clear()
+        super().rollback_to(name)
 
     def commit_or_fail(self) -> None:
         """Commit, or raise the reason why that has failed or may have failed."""

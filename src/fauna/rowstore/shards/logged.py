@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from fauna.rowstore.layout import Layout
-from fauna.rowstore.server import Effect, Reply, ShardServer
+from fauna.rowstore.server import Effect, Pending, Reply, ShardServer, checked
 from fauna.rowstore.shards.redo_log import Batch, RedoLog
 from fauna.rowstore.shards.redo_rows import CONTROL
 from fauna.rowstore.statements import Transaction
@@ -32,7 +32,8 @@ class LoggedTransaction(Transaction):
 
     def control(self, *statements: str, effect: Effect = Effect.READS) -> list[Reply]:
         """Run statements on the shard's internal tables, inside the transaction, and raise the first error."""
-        replies = self.request([each if each.startswith("SET ") else CONTROL + each for each in statements], effect, None)
-        if replies[-1].error is not None:
-            raise replies[-1].error
-        return replies
+        return self.start_control(*statements, effect=effect)()
+
+    def start_control(self, *statements: str, effect: Effect = Effect.READS) -> Pending:
+        pending = self.start([each if each.startswith("SET ") else CONTROL + each for each in statements], effect, None)
+        return lambda: checked(pending())

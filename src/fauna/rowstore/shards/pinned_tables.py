@@ -43,8 +43,27 @@ class PinnedTables:
             except _DdlIsRunning:
                 self.await_ddl(table)
             else:
-                self._tables.setdefault(table.id, (table, self._store.planned_catalog))
+                self._pin(table)
                 return reply
+
+    def start_using(
+        self, table: Table, start: Callable[[Callable[[], None]], Callable[[], _Reply]]
+    ) -> Callable[[], _Reply | None]:
+        """Start a request on a table. Its result is None if it was not sent, because `using` would have to wait for DDL."""
+        pending = start(lambda: self._must_be_usable(table))
+
+        def result() -> _Reply | None:
+            try:
+                reply = pending()
+            except _DdlIsRunning:
+                return None
+            self._pin(table)
+            return reply
+
+        return result
+
+    def _pin(self, table: Table) -> None:
+        self._tables.setdefault(table.id, (table, self._store.planned_catalog))
 
     def _must_be_usable(self, table: Table) -> None:
         if self._must_wait(table):

@@ -1,20 +1,20 @@
 """The detection and completion of orphans: prepared branches that have lost their connection, and with it their locks.
 
 An orphan's transaction may be committed, and its shard then lacks rows that the other shards show. Nothing keeps clients away
-from those rows. Instead, every transaction checks each shard that it has used before it commits (`Recovery.is_intact`).
+from those rows. Instead, every transaction checks each shard that it has used before it commits (`Recovery.must_be_intact`).
 """
 
 from __future__ import annotations
 
 import logging
 import secrets
-from collections.abc import Callable, Mapping, Sequence
-from contextlib import suppress
+from collections.abc import Callable, Collection, Mapping, Sequence
+from contextlib import ExitStack, suppress
 from functools import partial
 from typing import Final, NamedTuple, Protocol
 
 from fauna.errors import SqlError, error
-from fauna.rowstore.server import COMMIT, Effect, RawRow, ShardServer, ask
+from fauna.rowstore.server import COMMIT, Effect, RawRow, Reply, ShardServer, ask, checked, together
 from fauna.rowstore.shards import redo_rows
 from fauna.rowstore.shards.deadlocks import waits_on
 from fauna.rowstore.shards.node import Shards
@@ -72,8 +72,16 @@ class Recovery:
         self._shards = shards
 
     def status(self, shard: int) -> ShardStatus:
-        with self._shards.aside(shard) as server:
-            orphans, state = ask(server, ORPHANS, _STATE)  # in this order: recovery changes the generation first
+        return self._statuses([shard])[0]
+
+    def _statuses(self, shards: Collection[int]) -> list[ShardStatus]:
+        queries = ORPHANS, _STATE  # in this order: recovery changes the generation first
+        with ExitStack() as stack:
+            servers = [stack.enter_context(self._shards.aside(shard)) for shard in shards]
+            found = together([partial(server.start, queries, Effect.READS) for server in servers])
+        return [self._status_in(shard, *checked(replies)) for shard, replies in zip(shards, found, strict=True)]
+
+    def _status_in(self, shard: int, orphans: Reply, state: Reply) -> ShardStatus:
         generation, version = [int(number or 0) for number in state.rows[0]]
         self.generations[shard] = generation
         return ShardStatus(gtrids_in(orphans.rows), generation, version)
@@ -85,18 +93,17 @@ class Recovery:
 
     def must_be_intact(self, generations: Mapping[int, int], rollback: Callable[[], None]) -> None:
         """Roll a transaction back with error 1213 unless all shards that it has used since these generations are intact."""
-        for shard, generation in generations.items():
-            if not self.is_intact(shard, generation):
+        for (shard, generation), status in zip(generations.items(), self._statuses(generations), strict=True):
+            if not self._is_intact(shard, generation, status):
                 rollback()
                 with suppress(SqlError):  # so that the next attempt succeeds
                     self.complete_all(shard)
                 raise error("ROLLED_BACK_ON_SHARDS", f"shard {shard} was recovering another transaction")
 
-    def is_intact(self, shard: int, generation: int) -> bool:
+    def _is_intact(self, shard: int, generation: int, status: ShardStatus) -> bool:
         """Tell whether the shard has had all committed and XA-prepared transactions ever since it had this generation.
 
         This also loads the catalog that the shard's tables have."""
-        status = self.status(shard)
         if status.orphans:
             committed = {gtrid for gtrid in status.orphans if is_xa(gtrid) or self.is_committed(gtrid)}
             status = self.status(shard)

@@ -7,16 +7,19 @@ import secrets
 import time
 from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import AbstractContextManager, contextmanager, nullcontext
+from functools import partial
 from typing import Final
 
 from fauna.catalog.schema import Column, Table
 from fauna.errors import SqlError, error
 from fauna.rowstore.row_numbers import RowNumbers
+from fauna.rowstore.server import together
 from fauna.rowstore.shards import barrier
 from fauna.rowstore.shards.branch import Branch, BranchStatements
 from fauna.rowstore.shards.commit import TwoPhaseCommit
 from fauna.rowstore.shards.connections import ShardConnections
 from fauna.rowstore.shards.deadlocks import Connection
+from fauna.rowstore.shards.parallel_reads import SHARDS_AT_ONCE, ParallelReads
 from fauna.rowstore.shards.pinned_tables import PinnedTables
 from fauna.rowstore.shards.redo_log import CHARACTERS_MAX
 from fauna.rowstore.shards.schema import BARRIER
@@ -53,6 +56,7 @@ class ShardedTransaction:
         self.expected: Collection[int] | None = None
         self.batches_inserts = False
         self.pinned = PinnedTables(store, self.abort)
+        self.parallel = ParallelReads(store.watch)
         self._unused = itertools.count(1)
         self.numbers: list[RowNumbers] = []
         self._branches: dict[int, Branch] = {}
@@ -148,13 +152,12 @@ class ShardedTransaction:
         self._slots_version = self.store.planned_catalog.slots.version
         shards = self.shards_to_read(self.expected, needed)
         if len(shards) > 1 or needed is None:
-            for shard in shards:
-                if not self._branch(shard).begun:  # getting a connection may take long, which it must not under the barrier
-                    self._branch(shard).control("DO 0")
+            branches = [self._branch(shard) for shard in shards]
+            # Getting a connection may take long, which it must not under the barrier.
+            together([partial(each.start_control, "DO 0") for each in branches if not each.begun])
             try:
                 with self.barrier(shards):
-                    for shard in shards:
-                        self._branch(shard).control(f"SELECT id FROM {BARRIER}")
+                    together([partial(each.start_control, f"SELECT id FROM {BARRIER} LIMIT 1") for each in branches])
             except SqlError as problem:  # some shards may have their snapshot, and would keep it
                 raise self.abort(problem) from None
         self._snapshot = shards
@@ -170,6 +173,14 @@ class ShardedTransaction:
     @property
     def reads_with_locks(self) -> bool:
         return self.alone and bool(self._targets)
+
+    def also_reading(self, shards: Sequence[int]) -> AbstractContextManager[None]:
+        if not shards or self.reads_with_locks or self.isolation is Isolation.SERIALIZABLE:  # locks are taken in shard order
+            return nullcontext()
+        return self.parallel.also_on([self._branch(shard) for shard in shards[: SHARDS_AT_ONCE - 1]])
+
+    def end_query(self) -> None:
+        self.parallel.clear()
 
     # ── writes ──
 
@@ -316,8 +327,7 @@ class ShardedTransaction:
             return
         self._ended, local = True, self.store.local
         self._savepoints.clear()
-        for branch in self._branches.values():
-            branch.rollback()
+        together([branch.start_rollback for branch in self._branches.values()])
         if local is not None and local.in_transaction:
             local.execute(statement)
 

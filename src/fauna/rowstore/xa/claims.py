@@ -87,7 +87,7 @@ class Claim:
         self._store = store
         self._holder = store.node.xa
         self._xid = xid
-        self._local_changes = self._count_local_changes()
+        self._temporary_writes = store.temporary_writes
         self._reading: OneShardTransaction | ShardedTransaction | None = None  # has the branches without writes
         self._is_released = False
         self._server = store.node.shards.dedicated(0)
@@ -102,11 +102,8 @@ class Claim:
     def is_stored(self) -> bool:
         return bool(self.gtrid)
 
-    def _count_local_changes(self) -> int:
-        return self._store.local.total_changes() if self._store.local is not None else 0
-
     def has_written_temporary(self, transaction: object, tables: Sequence[str]) -> bool:
-        return self._count_local_changes() != self._local_changes
+        return self._store.temporary_writes != self._temporary_writes
 
     def prepare(self, transaction: object) -> None:
         assert transaction is None or isinstance(transaction, (OneShardTransaction, ShardedTransaction))

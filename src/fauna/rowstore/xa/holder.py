@@ -24,7 +24,9 @@ from fauna.rowstore.xa.mode import Stop, XaMode, await_end
 from fauna.rowstore.xa.records import Phase, Records
 
 log = logging.getLogger("fauna")
-NAMED_LOCK: Final = "the lock of an XA transaction"
+_LOCK_ATTEMPTS: Final = 10
+_SESSION_LOST: Final = 1927
+_NAMED_LOCK: Final = "the lock of an XA transaction"
 
 
 @dataclass(slots=True)
@@ -41,8 +43,15 @@ class _Held:
 
 def takes_lock(server: ShardServer, name: str, wait_s: float = 0) -> bool:
     """Take a named lock, given as a literal, for as long as the connection lasts."""
-    server.hold(NAMED_LOCK, taken=True)
-    return ask(server, f"{redo_rows.CONTROL}SELECT GET_LOCK({name}, {wait_s}) LIMIT 1")[0].rows[0][0] == b"1"
+    query, attempts = f"{redo_rows.CONTROL}SELECT GET_LOCK({name}, {wait_s}) LIMIT 1", _LOCK_ATTEMPTS
+    while True:
+        server.hold(_NAMED_LOCK, taken=True)
+        try:
+            return ask(server, query)[0].rows[0][0] == b"1"
+        except SqlError as problem:
+            attempts -= 1
+            if problem.errno != _SESSION_LOST or not attempts:  # a failover has taken nothing but the lock that was asked for
+                raise
 
 
 class XaHolder:

@@ -20,12 +20,13 @@ from fauna.plan.writing import ChangePlan, DeletePlan, InsertPlan, UpdatePlan
 from fauna.rowstore.store import RowStore, StoreTransaction
 from fauna.rowstore.table_names import calls_routines, names_tables
 from fauna.shard.shard import Params, Rows, TableAccess, Transaction
-from fauna.sqltypes import MustMove
+from fauna.sqltypes import MustMove, Stored
 
 if TYPE_CHECKING:
     from fauna.session.state import State
 
 _RESTARTS_MAX: Final = 5
+_Expect = Callable[[int, str, Params], None]
 _Found = TypeVar("_Found")
 
 
@@ -57,14 +58,24 @@ class RemoteRows:
     ) -> Rows:  # fmt: skip
         statements = [statement] if isinstance(step, OnOneShard) else [each.gather.statement for each in step.gathers]
         groupings = {each.sql: each.grouping for each in statements if each.grouping is not None}
+        expected: dict[tuple[str, tuple[Stored, ...]], set[int]] = {}
+
+        def expect(shard: int, sql: str, params: Params) -> None:
+            if not self._session.statement.calls:  # a stored function could write between two reads
+                expected.setdefault((sql, tuple(params)), set()).add(shard)
 
         def read(shard: int, sql: str, params: Params) -> Rows:
-            reader = reading.reader(shard)
-            groups = reader.groups(groupings[sql], params) if sql in groupings else None
-            return groups if groups is not None else reader.query(sql, params, reads, inline=False)
+            reader, later = reading.reader(shard), expected.get((sql, tuple(params)), set()) if expected else set()
+            later.discard(shard)
+            with reading.also_reading(sorted(later)):
+                groups = reader.groups(groupings[sql], params) if sql in groupings else None
+                return groups if groups is not None else reader.query(sql, params, reads, inline=False)
 
         with self._store.reading(transaction, None if calls_routines(statement.sql) else _shards_of(step)) as reading:
-            return self._rows(step, statement, args, read)
+            try:
+                return self._rows(step, statement, args, read, expect)
+            finally:
+                reading.end_query()
 
     def lock_and_read(
         self, transaction: Transaction, step: ReadStep, statement: ShardStatement, args: Args,
@@ -79,15 +90,17 @@ class RemoteRows:
 
         return self._rows(step, statement, args, read)
 
-    def _rows(self, step: ReadStep, statement: ShardStatement, args: Args, read: scatter_gather.Read) -> Rows:
-        """Return the whole result.  The shards are read in turn, because they share the session's SQLite connection."""
+    def _rows(
+        self, step: ReadStep, statement: ShardStatement, args: Args, read: scatter_gather.Read, expect: _Expect | None = None
+    ) -> Rows:
+        """Return the whole result.  The shards' statements run in turn, because they share the session's SQLite connection."""
         from fauna.rowstore.statements import buffered  # a standalone server never needs that module
 
         session = self._session
         if isinstance(step, OnOneShard):
             return read(step.shard, statement.sql, statement.params.build(args, session.supply))
         context = session.diagnostics.context
-        run = scatter_gather.Run(read, args, session.supply, context, session.watch, True, session.statement.noted)
+        run = scatter_gather.Run(read, args, session.supply, context, session.watch, True, session.statement.noted, expect=expect)
         with closing(scatter_gather.rows_of(session.instance.means, step, run)) as rows:
             return buffered(chain.from_iterable(iter(partial(rows.fetch, scatter_gather.BATCH_ROWS), [])))
 
@@ -116,6 +129,7 @@ class RemoteRows:
         if run.inline:
             raise MustMove
         transaction = cast(StoreTransaction, run.transaction)
+        self._store.temporary_writes += any(table.temporary for table in tables)
         run.reserve_ids, run.next_row_id = transaction.reserve_ids, transaction.next_row_id
 
         def write_all() -> Counts:
