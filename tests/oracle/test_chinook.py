@@ -1,11 +1,12 @@
 """The Chinook dump, loaded unchanged over the protocol, and 30 analytical queries that must agree with MariaDB.
 
-The dump is not ours: it is read from ../shared/data when it is there, and the tests are skipped when it is not.
+The dump is not ours: it is read from FAUNA_CHINOOK or ../shared/data, and the tests are skipped when it is not there.
 """
 
 from __future__ import annotations
 
 import contextlib
+import os
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -16,7 +17,9 @@ from pymysql.constants import CLIENT
 from tests.harness import Server, faunadb
 from tests.harness.replay import differences
 
-DUMP = Path(__file__).resolve().parents[2].parent / "shared" / "data" / "chinook-mysql.sql"
+DUMP = Path(
+    os.environ.get("FAUNA_CHINOOK") or Path(__file__).resolve().parents[2].parent / "shared" / "data" / "chinook-mysql.sql"
+)
 DATABASE = "Chinook_AutoIncrement"
 TABLES = (
     "Album", "Artist", "Customer", "Employee", "Genre", "Invoice", "InvoiceLine", "MediaType", "Playlist", "PlaylistTrack", "Track",

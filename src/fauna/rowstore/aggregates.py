@@ -1,12 +1,14 @@
 """Aggregate push-down: a grouping query in MariaDB's dialect, so that only its groups leave the shard. Pure.
 
-This is an allow-list: joins of base tables, comparisons, exact arithmetic, COUNT, SUM, MIN and MAX. Any other query runs on the
-virtual tables. Numbers are computed as the scaled integers of stored values, so MariaDB's rules for rounding never apply.
+This is an allow-list: joins of base tables, comparisons, exact arithmetic, CASE, COUNT, SUM, MIN and MAX. The engine computes
+the constants with which columns are compared. Any other query runs on the virtual tables.
+Numbers are computed as the scaled integers of stored values, so MariaDB's rules for rounding never apply.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from dataclasses import replace
 from typing import Final, NamedTuple
 
 from fauna.catalog.schema import Table
@@ -14,11 +16,14 @@ from fauna.ir import operations as ops
 from fauna.ir.expressions import (
     DIRECT_MAX,
     AggregateOp,
+    BoundSelect,
     ColumnRef,
     Const,
     JoinSource,
     Op,
     OrderKey,
+    SessionValue,
+    Slot,
     Source,
     TableSource,
     Typed,
@@ -27,8 +32,10 @@ from fauna.ir.expressions import (
 from fauna.plan.parameters import Grouping
 from fauna.rowstore.layout import Layout
 from fauna.rowstore.server import RawRow
+from fauna.rowstore.table_names import calls_routines
 from fauna.rowstore.values import Codec
 from fauna.shard.shard import Params
+from fauna.shard.sqlite.compile.statements import SqliteDialect
 from fauna.sqltypes import CHARS, DATETIMES, INT64_MAX, INTEGERS, Kind, Row, Stored, to_wide
 
 GROUPS_MAX: Final = 20_000  # the reply is held in memory
@@ -61,11 +68,15 @@ class PushedQuery:
     layouts  its tables by alias
     """
 
-    def __init__(self, grouping: Grouping, params: Params, layout_of: Callable[[Table], Layout]) -> None:
+    def __init__(
+        self, grouping: Grouping, params: Params, layout_of: Callable[[Table], Layout], compute: Callable[[str, Params], Stored]
+    ) -> None:
+        """compute: runs an engine query that returns one value."""
         self._select = select = grouping.select
         _require(not (select.ctes or select.rollup or select.distinct or select.offset) and len(params) < DIRECT_MAX)
         self._values: dict[Typed, Stored] = dict(zip(grouping.sources, params, strict=True))
         self._layout_of = layout_of
+        self._compute = compute
         self.layouts: dict[str, Layout] = {}
         self._keys: list[str] | None = None  # once set, the only columns that may be named outside aggregates
         source = self._source(select.source)
@@ -101,7 +112,7 @@ class PushedQuery:
         return f"{layout.name} AS {source.alias}"
 
     def _sorted_by(self, key: OrderKey) -> Typed:
-        return key.expr if key.expr is not None else self._select.outputs[key.position - 1].expr
+        return _unwrapped(key.expr if key.expr is not None else self._select.outputs[key.position - 1].expr)
 
     # ── operands ──
 
@@ -121,9 +132,18 @@ class PushedQuery:
             _require(collation in ("", held.collation) and held.length <= _KEY_CHARACTERS_MAX and codec.selected == codec.name)
         return _Column(text, codec)
 
+    def _is_constant(self, node: Typed) -> bool:
+        if isinstance(node, Op):
+            return node.deterministic and bool(node.args) and all(map(self._is_constant, node.args))
+        return isinstance(node, (Const, Slot, SessionValue))
+
     def _value(self, node: Typed) -> Stored:
         if isinstance(node, Const):
             return node.value
+        if isinstance(node, Op) and self._is_constant(node):
+            sql, sources = SqliteDialect().statement(BoundSelect((replace(self._select.outputs[0], expr=node),)))
+            _require(not calls_routines(sql))
+            return self._compute(sql, [self._value(each) for each in sources])
         _require(node in self._values)
         return self._values[node]
 
@@ -144,6 +164,8 @@ class PushedQuery:
             text, decode = self._aggregate(node)
             _require(decode is _decode_narrow)
             return text
+        if isinstance(node, Op) and isinstance(node.operation, ops.Case):
+            return self._case(node.args)
         if not isinstance(node, Op):
             return f"({self._integer(node)})"
         match node.operation, [self._number(arg) for arg in node.args]:
@@ -155,7 +177,13 @@ class PushedQuery:
                 return f"({left} {operator} {right})"
         raise NotPushable
 
+    def _case(self, args: Sequence[Typed]) -> str:
+        count = len(args) // 2
+        whens = [f"WHEN {self._condition(args[at])} THEN {self._number(args[count + at])}" for at in range(count)]
+        return f"(CASE {' '.join(whens)} ELSE {self._number(args[-1]) if len(args) % 2 else 'NULL'} END)"
+
     def _output(self, node: Typed, collation: str = "") -> tuple[str, _Decode]:
+        node = _unwrapped(node)
         if isinstance(node, AggregateOp):
             return self._aggregate(node)
         if not isinstance(node, ColumnRef):
@@ -208,7 +236,8 @@ class PushedQuery:
 
     def _compared(self, args: Sequence[Typed], collation: str) -> list[str]:
         """Return the operands of a comparison. Columns stay bare where they can, so that their indexes are used."""
-        if not isinstance(args[0], ColumnRef) or any(isinstance(arg, (Op, AggregateOp)) for arg in args):
+        is_computed = any(isinstance(arg, (Op, AggregateOp)) and not self._is_constant(arg) for arg in args)
+        if not isinstance(args[0], ColumnRef) or is_computed:
             return [self._number(arg) for arg in args]
         text, codec = self._column(args[0], collation)
         operands = [text]
@@ -218,9 +247,17 @@ class PushedQuery:
                 _require(_are_alike(codec, other.codec))
                 operands.append(other.text)
             else:
-                _require(not isinstance(arg, ValueList) and codec.accepts(self._value(arg)))
-                operands.append(codec.literal(self._value(arg)))
+                _require(not isinstance(arg, ValueList) and codec.accepts(value := self._value(arg)))
+                operands.append(codec.literal(value))
         return operands
+
+
+def _unwrapped(node: Typed) -> Typed:
+    """Remove the COALESCE(column, NULL) by which the planner hides a group key from SQLite's indexes."""
+    match node:
+        case Op(operation=ops.Native("COALESCE"), args=[ColumnRef() as column, Const(value=None)]):
+            return column
+    return node
 
 
 def _is_narrow(codec: Codec) -> bool:

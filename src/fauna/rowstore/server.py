@@ -25,6 +25,10 @@ class Effect(Enum):
     AUTOCOMMITS = "autocommits"  # it may change data outside a transaction, as DDL does
 
 
+class CannotPeek(Exception):
+    """The signal that another connection cannot tell which rows are free for a transaction."""
+
+
 class Reply(NamedTuple):
     """The reply to one statement. Rows may precede an error."""
 

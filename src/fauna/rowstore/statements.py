@@ -6,7 +6,7 @@ import math
 import re
 import time
 from collections.abc import Collection, Hashable, Iterable, Iterator, Mapping, Sequence
-from contextlib import AbstractContextManager, contextmanager, nullcontext
+from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from functools import partial
 from itertools import islice
 from typing import Any, Final, Protocol
@@ -23,8 +23,8 @@ from fauna.rowstore.engines import Engine
 from fauna.rowstore.fetching import FIRST_PAGE_ROWS, PAGE_ROWS_MAX, Fetcher
 from fauna.rowstore.layout import Key, Layout
 from fauna.rowstore.row_writes import RowWriter
-from fauna.rowstore.scans import Argument, Scan
-from fauna.rowstore.server import Effect, RawRow, Reply
+from fauna.rowstore.scans import ROWID, Argument, Condition, Scan
+from fauna.rowstore.server import CannotPeek, Effect, RawRow, Reply
 from fauna.rowstore.tables import FetchedRow
 from fauna.rowstore.transaction import Owner, RemoteTransaction
 from fauna.rowstore.violations import engine_error
@@ -39,6 +39,7 @@ from fauna.sqltypes import MustMove, Row, Stored
 EXCLUSIVE: Final = " FOR UPDATE"
 SHARED_LOCK: Final = " LOCK IN SHARE MODE"
 _READY_ROWS: Final = 256
+_PEEKED_MAX: Final = 100_000
 _FIXED: Final = "sql_big_selects=1, sql_safe_updates=0, max_sort_length=16384"
 _COPIED: Final = ("foreign_key_checks", "check_constraint_checks", "lock_wait_timeout")
 _PROBE: Final = "fauna_reservation"
@@ -87,6 +88,7 @@ class Transaction(RemoteTransaction):
         self.host = host
         self.writing: list[RowWriter] = []  # of the running statements
         self.batches_inserts = False  # computing a row of the running INSERT cannot observe the rows before it
+        self.peeked: set[Stored] = set()  # the rowids that the last scan by `peek` has met
         self._pinned: set[int] = set()  # tables whose metadata lock keeps running DDL from finishing
 
     @property
@@ -163,6 +165,10 @@ class Transaction(RemoteTransaction):
     def fetch(self, layout: Layout, query: str) -> Sequence[RawRow]:
         """Return a page of a scan."""
         return self.run_on(layout, [query], Effect.READS, self.prefix(layout))[0].rows
+
+    def peek(self, layout: Layout, query: str) -> Sequence[RawRow]:
+        """Return a page of a scan with SKIP LOCKED, without keeping its locks."""
+        raise CannotPeek
 
     def send(self, layout: Layout, statements: Sequence[str], *, strict: bool) -> list[Reply]:
         """Write rows, and raise the first error."""
@@ -281,6 +287,8 @@ class _Execution:
     def __init__(self, transaction: Transaction, sql: str, locks: _Locks, *, batches_inserts: bool = False) -> None:
         self._transaction = transaction
         self._locks = locks
+        if locks.peeks:
+            transaction.peeked.clear()
         self._writes = transaction.writes
         self._fetcher = Fetcher(self._ask, transaction.numbers, _first_page_rows(transaction, sql, locks))
         self.writer = writer = RowWriter(
@@ -297,9 +305,24 @@ class _Execution:
             self._writes = self._transaction.writes
             self._fetcher.forget()
         lock = self._transaction.before_scan(self._locks.clause(layout.table.physical))
-        return self._fetcher.rows(layout, scan, arguments, lock)
+        if self._locks.chosen is not None:  # SQLite tests the scan's own conditions
+            here = self._transaction.peeked & self._locks.chosen
+            scan, arguments = scan._replace(conditions=(Condition(ROWID, "IN"),)), [here]
+        rows = self._fetcher.rows(layout, scan, arguments, lock)
+        return self._noting_rowids(layout, scan, rows) if self._locks.peeks else rows
+
+    def _noting_rowids(self, layout: Layout, scan: Scan, rows: Iterator[FetchedRow]) -> Iterator[FetchedRow]:
+        """Remember which rows this shard has, because locking another shard's key here would lock a gap."""
+        peeked, places = self._transaction.peeked, [scan.fetched.index(at) for at in layout.key]
+        for row in rows:
+            if not places or len(peeked) >= _PEEKED_MAX:
+                raise CannotPeek
+            peeked.add(self.rowid(layout, tuple([row[place] for place in places])))
+            yield row
 
     def _ask(self, layout: Layout, query: str) -> Sequence[RawRow]:
+        if self._locks.peeks:
+            return self._transaction.peek(layout, query)
         return self._transaction.host.continuing(self._transaction).fetch(layout, query)
 
     def _send(self, layout: Layout, statements: Sequence[str], has_enum_error: bool) -> list[Reply]:
@@ -314,13 +337,18 @@ class _Locks:
 
     match  as for `shard.Statements.lock_query`
     takes  False for a consistent read
+    peeks, chosen  the two passes of `session.remote.job_queues` over a query's only table
     """
 
     def __init__(self, transaction: Transaction, match: MatchCheck | None, *, shared: bool = False, takes: bool = True) -> None:
         self.takes = takes
+        self.peeks = match is not None and match.looks and match.skips_locked
+        self.chosen = match.chosen if match is not None else None
         self._own = SHARED_LOCK if shared else EXCLUSIVE
         self._targets = transaction.targets
-        self._named = {each.table: each for each in (match, *match.also) if not each.looks} if match is not None else {}
+        self._named = (
+            {each.table: each for each in (match, *match.also) if self.peeks or not each.looks} if match is not None else {}
+        )
         if transaction.targets or match is not None and match.looks:
             self._others = SHARED_LOCK if transaction.locks_sources else ""
         else:
@@ -336,7 +364,7 @@ class _Locks:
 
 
 def _first_page_rows(transaction: Transaction, sql: str, locks: _Locks) -> int:
-    if " LIMIT " in sql:
+    if " LIMIT " in sql and locks.chosen is None:
         return 1 if locks.takes else FIRST_PAGE_ROWS
     # At READ COMMITTED each page has a snapshot of its own.
     return PAGE_ROWS_MAX * 8 if transaction.reads_latest else FIRST_PAGE_ROWS * 4
@@ -359,7 +387,7 @@ class RemoteStatements:
             return None
         transaction = self._host.continuing(self.branch)
         try:
-            query = PushedQuery(grouping, params, self._layout)
+            query = PushedQuery(grouping, params, self._layout, self._computed)
             if transaction.before_scan(""):
                 return None
             first, *others = query.layouts.values()
@@ -372,6 +400,20 @@ class RemoteStatements:
             if problem.errno not in (_OVERFLOW, _NOT_LOCKED):  # LOCK TABLES does not cover the query's aliases
                 raise
             return None
+
+    def _computed(self, sql: str, params: Params) -> Stored:
+        """Return the value of a constant. One that fails or warns is left to the engine, which may never evaluate it."""
+        context = current()
+        listed, count = len(context.warnings), context.warnings_count
+        try:
+            with suppress(SqlError, EngineError):
+                ((value,),) = self.query(sql, params, (), inline=False)
+                if context.warnings_count == count:
+                    return value
+            raise NotPushable
+        finally:
+            del context.warnings[listed:]
+            context.warnings_count = count
 
     def _layout(self, planned: Table) -> Layout:
         table = self._host.table(planned.id)

@@ -104,6 +104,11 @@ def _pass_over(locks: Sequence[InnerLock]) -> bool:
 def _match(session: State, transaction: Transaction, plan: QueryPlan, args: Args) -> MatchCheck | None:
     """Return the rows that a locking read targets, or None if they are too many to track individually."""
     skips = plan.locking == SKIP_LOCKED
+    if skips and plan.match_distribution is not None and session.remote is not None:
+        from fauna.session.remote.job_queues import lock_first_free  # a standalone server never needs that module
+
+        if (chosen := lock_first_free(session, transaction, plan, args)) is not None:
+            return chosen
     if plan.match_distribution is None or session.remote is not None:  # MariaDB cannot test a lock without taking it
         found = [(each.find, each.find.params.build(args, session.supply), each.table) for each in plan.match]
         return _together([MatchCheck(find.sql, params, table, skips) for find, params, table in found])

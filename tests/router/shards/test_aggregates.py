@@ -36,6 +36,9 @@ def condition(random, aliases, depth=2):
         return f"{random.choice(['', 'NOT '])}({random.choice([' AND ', ' OR ']).join(parts)})"
     name = random.choice(list(COLUMNS))
     one, other = value(random, name), value(random, name)
+    if random.random() < 0.3:  # a constant that the query node computes
+        step = random.choice(["1", "0.5"]) if name in "nud" else f"INTERVAL 1 {random.choice(['DAY', 'SECOND'])}"
+        one = f"({one} + {step})" if name in ("n", "u", "d", "dt", "ts") else f"LOWER({one})" if name == "s" else one
     peer = f"{random.choice(aliases)}.{random.choice(NUMBERS) if name in NUMBERS else name}"
     compared = f"{random.choice(['=', '<>', '<', '>=', '<=>'])} {random.choice([one, one, peer])}"
     tests = [compared, compared, "IS NULL", "IS NOT NULL", f"NOT IN ({one}, {other})", f"BETWEEN {one} AND {other}"]
@@ -54,6 +57,7 @@ def query(random):
     aggregates = [
         "COUNT(*)", f"COUNT({column(COLUMNS)})", f"COUNT(DISTINCT {column(COLUMNS)})", f"SUM({column(NUMBERS)})", f"SUM({product})",
         f"AVG({column('nd')})", f"MIN({column(COLUMNS)})", f"MAX({column(NUMBERS)})",
+        f"SUM(CASE WHEN {condition(random, aliases, 0)} THEN {column('nud')} {random.choice(['', 'ELSE -1', 'ELSE 0.5'])} END)",
     ]  # fmt: skip
     outputs = [*random.sample(aggregates, 2), *keys]
     text = f"SELECT {', '.join(outputs)} FROM {source} WHERE {condition(random, aliases)}"
@@ -76,7 +80,7 @@ def outcome(connection, text):
 def test_groups_equal_those_of_mariadb(client, mariadb_server, seed, count):
     random, columns = Random(seed), ", ".join([f"{name} {kind}" for name, (kind, _) in COLUMNS.items()])
     setup = [
-        f"CREATE TABLE p (id INT PRIMARY KEY, {columns})",
+        f"CREATE TABLE p (id INT PRIMARY KEY, {columns}, KEY (n))",
         f"CREATE TABLE c (id INT, {columns}, KEY (id)) PARTITION BY KEY (id)",
     ]
     for table, ids in (("p", range(30)), ("c", random.choices(range(35), k=60))):
@@ -105,5 +109,7 @@ def test_only_the_groups_leave_the_shards(shards, client):
     joined = "SELECT a.kind, SUM(b.price * 2) FROM t a JOIN t b ON a.id = b.id WHERE b.price < 1 GROUP BY a.kind"
     assert run(client, joined) == [("0", 1000), ("1", 999.5)]
     assert run(client, "SELECT COUNT(*), AVG(price) FROM t") == [(3999, 0.25)]
+    conditional = "SELECT SUM(CASE WHEN kind = LOWER('0') THEN price ELSE 0 END) FROM t WHERE id > ABS(-2)"
+    assert run(client, conditional) == [(499.75,)]
     assert rows_sent() - before < 2000
     assert run(client, "LOCK TABLES t READ", "SELECT COUNT(*) FROM t") == [(3999,)]

@@ -16,7 +16,7 @@ from fauna.rowstore.engines import Engine
 from fauna.rowstore.fetching import UNPAGED
 from fauna.rowstore.layout import Key, Layout
 from fauna.rowstore.row_numbers import RowNumbers
-from fauna.rowstore.server import Effect, RawRow, Reply
+from fauna.rowstore.server import CannotPeek, Effect, RawRow, Reply
 from fauna.rowstore.shards import moving_rows
 from fauna.rowstore.shards.connections import Coordination, ShardConnections
 from fauna.rowstore.shards.deadlocks import Connection, Label, is_victim
@@ -119,6 +119,7 @@ class Branch(LoggedTransaction):
         self.probing = False
         self._locked: dict[int, dict[str, Page]] = {}  # by table and query
         self._locked_bytes = 0
+        self._has_locks_in: set[int] = set()  # the tables in which it may have locked rows
         self._label: Label | None = None
         self._is_victim = False
 
@@ -167,6 +168,24 @@ class Branch(LoggedTransaction):
             raise _Contended
         return ()
 
+    def peek(self, layout: Layout, query: str) -> Sequence[RawRow]:
+        store = self.whole.store
+        # The other connection would skip the branch's own rows.
+        if layout.table.id in self._has_locks_in or self.isolation is Isolation.SERIALIZABLE or store.holds_table_locks:
+            raise CannotPeek
+        self._must_go_on()
+        with self.whole.node.shards.aside(self.shard) as server:
+            text = self.prefix(layout, innodb_snapshot_isolation=0, lock_wait_timeout=0) + query
+            (reply,) = server.run([text], Effect.READS, partial(self._must_be_planned, layout.table))
+        if reply.error is not None:
+            raise CannotPeek
+        return reply.rows
+
+    def _must_be_planned(self, table: Table) -> None:
+        store = self.whole.store
+        if store.is_changing(table) or store.catalog.table_by_id(table.id) is not table:
+            raise CannotPeek
+
     def _locked_row(self, layout: Layout, query: str) -> Page:
         """Lock a row by a unique key, once: only this branch can change it then.  Foreign keys look up the same parents often."""
         page = self._locked.get(layout.table.id, {}).get(query)
@@ -213,6 +232,8 @@ class Branch(LoggedTransaction):
             self._label = Label(self.whole.age, next(_requests), others)
             self.server.on_wait = self._look_for_deadlock
             prefix = f"{_SET}{self._label.comment()} {prefix.removeprefix(_SET)}"
+        if effect is Effect.WRITES or statements[-1].endswith((SHARED_LOCK, EXCLUSIVE, "SKIP LOCKED")):
+            self._has_locks_in.add(layout.table.id)
         try:
             return super().run_on(layout, statements, effect, prefix)
         finally:

@@ -1,0 +1,45 @@
+"""`LIMIT … FOR UPDATE SKIP LOCKED` on a table that is spread over three shards."""
+
+from __future__ import annotations
+
+from concurrent.futures import ThreadPoolExecutor
+
+import pymysql
+import pytest
+
+from tests.router.shards.support import run
+
+NEXT = "SELECT id FROM jobs WHERE runs = 0 ORDER BY id LIMIT {} FOR UPDATE SKIP LOCKED"
+
+
+@pytest.fixture(params=["PRIMARY KEY (id)", "PRIMARY KEY (name), KEY (runs, id)", "KEY (id)"])
+def _jobs(request, client):
+    run(client, f"CREATE TABLE jobs (id INT, name CHAR(9), runs INT, {request.param})")
+    run(client, "INSERT INTO jobs SELECT seq, seq, 0 FROM seq_1_to_30")
+
+
+@pytest.mark.usefixtures("_jobs")
+def test_a_worker_locks_only_the_rows_that_it_gets(shards, client):
+    with shards.node.connect(database="relay") as second, shards.node.connect(database="relay") as third:
+        assert run(client, "BEGIN", NEXT.format(2)) == [(1,), (2,)]
+        assert run(second, "BEGIN", NEXT.format("1 OFFSET 1")) == [(4,)]
+        assert run(third, "BEGIN", NEXT.format(99)) == [(n,) for n in range(5, 31)]
+        assert run(client, NEXT.format(9)) == [(1,), (2,)]
+
+
+@pytest.mark.usefixtures("_jobs")
+def test_each_job_runs_once(shards, client):
+    def work(_):
+        with shards.node.connect(database="relay") as worker:
+            run(worker, "SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED")
+            while run(worker, "ROLLBACK", "SELECT 1 FROM jobs WHERE runs = 0"):
+                try:
+                    for (job,) in run(worker, "BEGIN", NEXT.format(2)):
+                        run(worker, f"UPDATE jobs SET runs = runs + 1 WHERE id = {job} AND name = '{job}'")
+                    run(worker, "COMMIT")
+                except pymysql.MySQLError as problem:
+                    assert problem.args[0] == 1213
+
+    with ThreadPoolExecutor() as threads:
+        list(threads.map(work, range(3)))
+    assert run(client, "SELECT runs, COUNT(*) FROM jobs GROUP BY runs") == [(1, 30)]
