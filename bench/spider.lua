@@ -1,7 +1,8 @@
--- sysbench workloads for the tables of bench/spider.py:  --work=point | transfer
+-- sysbench workloads for the tables of bench/spider.py:  --work=point | text | update | write | transfer
 
 sysbench.cmdline.options = {
-   work = { "point: SELECT of a row by its key; transfer: UPDATE of two rows on two shards, as one transaction", "point" },
+   work = { "point, text: SELECT by key, prepared or not; update: UPDATE by key; write: like oltp_write_only; "
+      .. "transfer: UPDATE of two rows on two shards, as one transaction", "point" },
    rows = { "rows of the table `sales`, their keys from 1", 0 },
    pairs = { "a file with two keys on each line, of rows on two shards", "" },
    session = { "statements to begin a connection with, each ended by a semicolon", "" },
@@ -47,11 +48,35 @@ local function transfer()
    connection:query("COMMIT")
 end
 
+local function any_key()
+   return sysbench.rand.uniform(1, sysbench.opt.rows)
+end
+
+local function update()
+   connection:query("UPDATE sales SET amount = amount + 1 WHERE id = " .. any_key())
+end
+
+local function write()
+   local id = any_key()
+   connection:query("BEGIN")
+   update()
+   connection:query("UPDATE sales SET note = 'note " .. id .. "' WHERE id = " .. any_key())
+   connection:query("DELETE FROM sales WHERE id = " .. id)
+   connection:query("INSERT INTO sales VALUES (" .. id .. ", 1, 1, 1, 'new')")
+   connection:query("COMMIT")
+end
+
+local function text()
+   connection:query("SELECT note FROM sales WHERE id = " .. any_key())
+end
+
+local works = { transfer = transfer, update = update, write = write, text = text }
+
 function event()
-   if sysbench.opt.work == "transfer" then
-      transfer()
+   if works[sysbench.opt.work] then
+      works[sysbench.opt.work]()
    else
-      key:set(sysbench.rand.uniform(1, sysbench.opt.rows))
+      key:set(any_key())
       lookup:execute()
    end
 end

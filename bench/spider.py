@@ -18,7 +18,7 @@ import statistics
 import sys
 import tempfile
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Any, Final
@@ -156,23 +156,23 @@ def run(plan: Plan) -> Results:
         # Load each server once: session settings do not affect its data.
         servers = [subject for subject in subjects if subject.name != SET]
         for subject in servers:
-            _load(results, subject, plan.rows)
-        _compare_answers([subject for subject in subjects if subject.name != PLAIN])
-        total = _total(servers[0])
+            load(results, subject, plan.rows)
+        compare_answers([subject for subject in subjects if subject.name != PLAIN])
+        total = total_amount(servers[0])
         pairs = running.enter_context(_pairs(next(s for s in subjects if s.name == FOUR), plan.rows))
         while results.rounds < plan.rounds and (not results.rounds or time.monotonic() < end):
             results.rounds += 1
             print(f"shards: round {results.rounds}", flush=True)
             for what in QUERIES:
                 for subject in subjects:
-                    _time_query(results, subject, what)
+                    time_query(results, subject, what)
             for threads in plan.threads:
                 for subject in servers:
-                    _drive(results, subject, POINT, threads, work="point", rows=plan.rows)
+                    drive(results, subject, POINT, threads, work="point", rows=plan.rows)
                 for subject in subjects:
-                    _drive(results, subject, TRANSFER, threads, work="transfer", pairs=pairs)
+                    drive(results, subject, TRANSFER, threads, work="transfer", pairs=pairs)
         for subject in servers:
-            if _total(subject) != total:
+            if total_amount(subject) != total:
                 raise RuntimeError(f"{subject.name}: a transaction was applied partially")
     return results
 
@@ -202,7 +202,7 @@ def _subjects(running: contextlib.ExitStack) -> list[Subject]:
 # ── table contents ──
 
 
-def _load(results: Results, subject: Subject, sales: int) -> None:
+def load(results: Results, subject: Subject, sales: int) -> None:
     chance = random.Random(1)
     customers = max(1, int(sales * TABLES["customers"][0]))
     texts: dict[str, Callable[[int], str]] = {
@@ -228,14 +228,14 @@ def _load(results: Results, subject: Subject, sales: int) -> None:
     print(f"shards: {subject.name}: {count:,} rows loaded in {seconds:.1f} s", flush=True)
 
 
-def _compare_answers(subjects: list[Subject]) -> None:
+def compare_answers(subjects: list[Subject], names: Iterable[str] = QUERIES) -> None:
     """Check that all subjects return the same rows.  Untuned Spider is skipped as too slow, and so is a query that times out."""
-    for what, statement in QUERIES.items():
+    for what in names:
         answers: dict[str, Any] = {}
         for subject in subjects:
             with contextlib.closing(subject.connect()) as connection, connection.cursor() as cursor:
                 try:
-                    cursor.execute(statement)
+                    cursor.execute(QUERIES[what])
                     answers[subject.name] = cursor.fetchall()
                 except pymysql.MySQLError as problem:
                     if subject.name != SET:
@@ -245,7 +245,7 @@ def _compare_answers(subjects: list[Subject]) -> None:
             raise RuntimeError(f"{what}: the servers do not agree: {answers}")
 
 
-def _total(subject: Subject) -> Any:
+def total_amount(subject: Subject) -> Any:
     return subject.server.query("SELECT SUM(amount) FROM sales", database=DATABASE)
 
 
@@ -273,7 +273,7 @@ def _pairs(four: Subject, rows: int) -> Iterator[Path]:
 # ── one measurement ──
 
 
-def _time_query(results: Results, subject: Subject, what: str) -> None:
+def time_query(results: Results, subject: Subject, what: str) -> None:
     done = results.lines.get((what, 1, subject.name))
     if done is not None and (done.failed or done.values[0] > SLOW_S * 1000):
         return
@@ -292,7 +292,7 @@ def _time_query(results: Results, subject: Subject, what: str) -> None:
         print(f"shards: {subject.name}: {what}: {seconds:.1f} s {failed}", flush=True)
 
 
-def _drive(results: Results, subject: Subject, what: str, threads: int, **options: object) -> None:
+def drive(results: Results, subject: Subject, what: str, threads: int, **options: object) -> None:
     cpu = subject.cpu_s()
     session = "".join(f"{statement};" for statement in subject.settings)
     found = sysbench.measure_script(subject.server, SCRIPT, DATABASE, threads, results.plan.time_s, session=session, **options)
