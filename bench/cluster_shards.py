@@ -116,6 +116,7 @@ def _is_moving(subject: Subject) -> bool:
 def _grow(running: ExitStack, found: Cluster, subject: Subject, plan: Plan) -> None:
     for _ in range(SHARDS - 1):
         found.add_group(_data_server(running))
+    running.callback(found.node.stop)  # before the new servers
     [[before]], done, began_s = spider.total_amount(subject), threading.Event(), time.monotonic()
     with ThreadPoolExecutor(plan.threads[0]) as threads:
         writers = [threads.submit(_write_until, done, subject, plan.rows) for _ in range(plan.threads[0])]

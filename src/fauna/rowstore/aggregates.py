@@ -11,6 +11,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 from typing import Final, NamedTuple
 
+from fauna.catalog.mariadb import ROW_KEY
 from fauna.catalog.schema import Table
 from fauna.ir import operations as ops
 from fauna.ir.expressions import (
@@ -30,7 +31,8 @@ from fauna.ir.expressions import (
     ValueList,
 )
 from fauna.plan.parameters import Grouping
-from fauna.rowstore.layout import Layout
+from fauna.rowstore.layout import Layout, rowid_of
+from fauna.rowstore.row_numbers import RowNumbers
 from fauna.rowstore.server import RawRow
 from fauna.rowstore.table_names import calls_routines
 from fauna.rowstore.values import Codec
@@ -69,7 +71,12 @@ class PushedQuery:
     """
 
     def __init__(
-        self, grouping: Grouping, params: Params, layout_of: Callable[[Table], Layout], compute: Callable[[str, Params], Stored]
+        self,
+        grouping: Grouping,
+        params: Params,
+        layout_of: Callable[[Table], Layout],
+        compute: Callable[[str, Params], Stored],
+        numbers: RowNumbers,
     ) -> None:
         """compute: runs an engine query that returns one value."""
         self._select = select = grouping.select
@@ -77,6 +84,7 @@ class PushedQuery:
         self._values: dict[Typed, Stored] = dict(zip(grouping.sources, params, strict=True))
         self._layout_of = layout_of
         self._compute = compute
+        self._numbers = numbers
         self.layouts: dict[str, Layout] = {}
         self._keys: list[str] | None = None  # once set, the only columns that may be named outside aggregates
         source = self._source(select.source)
@@ -204,6 +212,10 @@ class PushedQuery:
                     return f"SUM({self._number(arg)})", _decode_narrow
                 case ops.Sum("WIDE", False), [ColumnRef() as arg]:
                     return f"SUM({self._number(arg, any_width=True)})", _decode_wide
+                case ops.Extreme(False), [ColumnRef(physical="_rowid_", source=alias)] if self.layouts[alias].rowid < 0:
+                    if self.layouts[alias].stores_rowid:
+                        return f"MIN({alias}.{ROW_KEY})", rowid_of
+                    return "MIN(0)", lambda _: self._numbers.unused()  # rows are numbered as they arrive, and so are groups
                 case ops.Extreme(greatest), [arg]:
                     text, codec = self._column(arg)
                     _require(codec.column.sql_type.kind in _EXACT | DATETIMES)

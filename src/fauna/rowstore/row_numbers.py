@@ -51,6 +51,10 @@ class RowNumbers:
                 each._keep(layout.table.id, key, number)
         return number
 
+    def unused(self) -> int:
+        """Return a number that no row has or will get."""
+        return next(self._unused)
+
     def _keep(self, table: int, key: Key, number: int) -> None:
         if len(self._keys) >= ROWS_MAX:
             raise error("OUT_OF_RESOURCES", f"a planned statement uses more than {ROWS_MAX} rows without an integer key")

@@ -387,7 +387,7 @@ class RemoteStatements:
             return None
         transaction = self._host.continuing(self.branch)
         try:
-            query = PushedQuery(grouping, params, self._layout, self._computed)
+            query = PushedQuery(grouping, params, self._layout, self._computed, transaction.numbers)
             if transaction.before_scan(""):
                 return None
             first, *others = query.layouts.values()

@@ -46,7 +46,7 @@ def condition(random, aliases, depth=2):
 
 
 def query(random):
-    source = random.choice(["p", "c", "p JOIN c ON c.id = p.id", "p LEFT JOIN c ON c.id = p.id AND c.n > 0"])
+    source = random.choice(["p", "c", "k", "p JOIN c ON c.id = p.id", "p LEFT JOIN c ON c.id = p.id AND c.n > 0"])
     aliases = [source] if len(source) == 1 else ["p", "c"]
 
     def column(names):
@@ -82,8 +82,9 @@ def test_groups_equal_those_of_mariadb(client, mariadb_server, seed, count):
     setup = [
         f"CREATE TABLE p (id INT PRIMARY KEY, {columns}, KEY (n))",
         f"CREATE TABLE c (id INT, {columns}, KEY (id)) PARTITION BY KEY (id)",
+        f"CREATE TABLE k (id DECIMAL(3,1) PRIMARY KEY, {columns})",
     ]
-    for table, ids in (("p", range(30)), ("c", random.choices(range(35), k=60))):
+    for table, ids in (("p", range(30)), ("k", range(30)), ("c", random.choices(range(35), k=60))):
         rows = [f"({id_}, {', '.join([value(random, name) for name in COLUMNS])})" for id_ in ids]
         setup.append(f"INSERT INTO {table} VALUES {', '.join(rows)}")
     with mariadb_server.database("aggregates"), mariadb_server.connect(database="aggregates") as oracle:
@@ -99,17 +100,26 @@ def test_groups_equal_those_of_mariadb(client, mariadb_server, seed, count):
     assert not different, f"{len(different)} differ:\n" + "\n".join(different[:8])
 
 
-def test_only_the_groups_leave_the_shards(shards, client):
-    def rows_sent():
-        return sum([int(rows[0][1]) for rows in on_each(shards, "SHOW GLOBAL STATUS LIKE 'Rows_sent'")])
+def rows_sent(shards):
+    return sum([int(rows[0][1]) for rows in on_each(shards, "SHOW GLOBAL STATUS LIKE 'Rows_sent'")])
 
+
+@pytest.mark.parametrize("key", ["PRIMARY KEY (id), KEY (kind)", "PRIMARY KEY (id, n)", "KEY (id)"])
+def test_the_shards_compute_groups_whatever_the_keys_of_the_table(shards, client, key):
+    run(client, f"CREATE TABLE t (id INT, n INT, kind CHAR(1), {key})", "INSERT INTO t SELECT seq, 1, seq % 2 FROM seq_1_to_2000")
+    before = rows_sent(shards)
+    assert run(client, "SELECT kind, SUM(n) FROM t GROUP BY kind") == [("0", 1000), ("1", 1000)]
+    assert rows_sent(shards) - before < 1500
+
+
+def test_only_the_groups_leave_the_shards(shards, client):
     run(client, "CREATE TABLE t (id INT PRIMARY KEY, kind CHAR(1), price DECIMAL(9,2))")
     run(client, "INSERT INTO t SELECT seq, seq % 2, 0.25 FROM seq_1_to_4000", "BEGIN", "DELETE FROM t WHERE id = 1")
-    before = rows_sent()
+    before = rows_sent(shards)
     joined = "SELECT a.kind, SUM(b.price * 2) FROM t a JOIN t b ON a.id = b.id WHERE b.price < 1 GROUP BY a.kind"
     assert run(client, joined) == [("0", 1000), ("1", 999.5)]
     assert run(client, "SELECT COUNT(*), AVG(price) FROM t") == [(3999, 0.25)]
     conditional = "SELECT SUM(CASE WHEN kind = LOWER('0') THEN price ELSE 0 END) FROM t WHERE id > ABS(-2)"
     assert run(client, conditional) == [(499.75,)]
-    assert rows_sent() - before < 2000
+    assert rows_sent(shards) - before < 2000
     assert run(client, "LOCK TABLES t READ", "SELECT COUNT(*) FROM t") == [(3999,)]

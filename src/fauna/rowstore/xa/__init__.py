@@ -8,6 +8,6 @@
 
 Invariants
     - A record is inserted before its redo rows. A committed record is deleted only after they are gone.
-    - Only the connection with a branch's named lock repeats or deletes its redo rows.
+    - Only the connection with a branch's named lock repeats or commits it.
     - While a prepared branch has lost its locks, its shard accepts no commits.
 """
