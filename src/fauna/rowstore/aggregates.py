@@ -34,10 +34,8 @@ from fauna.plan.parameters import Grouping
 from fauna.rowstore.layout import Layout, rowid_of
 from fauna.rowstore.row_numbers import RowNumbers
 from fauna.rowstore.server import RawRow
-from fauna.rowstore.table_names import calls_routines
 from fauna.rowstore.values import Codec
 from fauna.shard.shard import Params
-from fauna.shard.sqlite.compile.statements import SqliteDialect
 from fauna.sqltypes import CHARS, DATETIMES, INT64_MAX, INTEGERS, Kind, Row, Stored, to_wide
 
 GROUPS_MAX: Final = 20_000  # the reply is held in memory
@@ -46,6 +44,8 @@ _SUMMED_DIGITS_MAX: Final = 30  # leaves room for a sum within DECIMAL's 65 digi
 _EXACT: Final = INTEGERS | {Kind.DECIMAL}
 _KINDS: Final = _EXACT | DATETIMES | {Kind.CHAR, Kind.VARCHAR, Kind.ENUM}
 _IN_64_BITS: Final = ("FITTING", "NARROW")
+Compute = Callable[[BoundSelect, Callable[[Typed], Stored]], Stored]
+"""A function that has the engine run a query for one value, given the values of its parameters."""
 _Decode = Callable[[bytes], Stored]
 
 
@@ -75,10 +75,9 @@ class PushedQuery:
         grouping: Grouping,
         params: Params,
         layout_of: Callable[[Table], Layout],
-        compute: Callable[[str, Params], Stored],
+        compute: Compute,
         numbers: RowNumbers,
     ) -> None:
-        """compute: runs an engine query that returns one value."""
         self._select = select = grouping.select
         _require(not (select.ctes or select.rollup or select.distinct or select.offset) and len(params) < DIRECT_MAX)
         self._values: dict[Typed, Stored] = dict(zip(grouping.sources, params, strict=True))
@@ -149,9 +148,7 @@ class PushedQuery:
         if isinstance(node, Const):
             return node.value
         if isinstance(node, Op) and self._is_constant(node):
-            sql, sources = SqliteDialect().statement(BoundSelect((replace(self._select.outputs[0], expr=node),)))
-            _require(not calls_routines(sql))
-            return self._compute(sql, [self._value(each) for each in sources])
+            return self._compute(BoundSelect((replace(self._select.outputs[0], expr=node),)), self._value)
         _require(node in self._values)
         return self._values[node]
 

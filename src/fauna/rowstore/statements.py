@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 import re
 import time
-from collections.abc import Collection, Hashable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from functools import partial
 from itertools import islice
@@ -16,6 +16,7 @@ import apsw
 from fauna.catalog.schema import Catalog, Column, Table, is_reserved
 from fauna.errors import SqlError, error, unsupported
 from fauna.execute.row_buffer import RowBuffer
+from fauna.ir.expressions import BoundSelect, Typed
 from fauna.plan.context import current
 from fauna.plan.parameters import Grouping
 from fauna.rowstore.aggregates import NotPushable, PushedQuery
@@ -25,6 +26,7 @@ from fauna.rowstore.layout import Key, Layout
 from fauna.rowstore.row_writes import RowWriter
 from fauna.rowstore.scans import ROWID, Argument, Condition, Scan
 from fauna.rowstore.server import CannotPeek, Effect, RawRow, Reply
+from fauna.rowstore.table_names import calls_routines
 from fauna.rowstore.tables import FetchedRow
 from fauna.rowstore.transaction import Owner, RemoteTransaction
 from fauna.rowstore.violations import engine_error
@@ -32,6 +34,7 @@ from fauna.shard.engine_errors import CheckViolation, EngineError, NoSuchObject,
 from fauna.shard.interrupt import Watch
 from fauna.shard.memory_rows import MemoryRows
 from fauna.shard.shard import LATEST, FixedColumns, Into, Isolation, MatchCheck, Params, Rows, TableAccess, Written
+from fauna.shard.sqlite.compile.statements import SqliteDialect
 from fauna.shard.sqlite.connection import Mode
 from fauna.shard.sqlite.errors import translate
 from fauna.sqltypes import MustMove, Row, Stored
@@ -401,9 +404,12 @@ class RemoteStatements:
                 raise
             return None
 
-    def _computed(self, sql: str, params: Params) -> Stored:
+    def _computed(self, select: BoundSelect, value_of: Callable[[Typed], Stored]) -> Stored:
         """Return the value of a constant. One that fails or warns is left to the engine, which may never evaluate it."""
-        context = current()
+        sql, sources = SqliteDialect().statement(select)
+        if calls_routines(sql):
+            raise NotPushable
+        params, context = [value_of(each) for each in sources], current()
         listed, count = len(context.warnings), context.warnings_count
         try:
             with suppress(SqlError, EngineError):

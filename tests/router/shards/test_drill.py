@@ -76,7 +76,8 @@ def test_faults_lose_nothing_and_show_no_half_transfer(tmp_path):
 
 @pytest.mark.long
 @pytest.mark.timeout(900)
-def test_a_prepared_xa_transaction_keeps_its_locks_through_real_faults(tmp_path):
+@pytest.mark.parametrize("count", [1, 2])
+def test_a_prepared_xa_transaction_keeps_its_locks_through_real_faults(tmp_path, count):
     def outcome(*statements):
         try:
             with cluster.connect(database="d", read_timeout=120) as client:
@@ -89,13 +90,14 @@ def test_a_prepared_xa_transaction_keeps_its_locks_through_real_faults(tmp_path)
         assert found != [], "a write has overtaken the prepared transaction"
         return found == 1205
 
-    with running(tmp_path / "cluster", 2, "--coordinator", "etcd") as cluster:
+    with running(tmp_path / "cluster", count, "--coordinator", "etcd") as cluster:
         with cluster.connect() as client:
-            run(client, "CREATE DATABASE d", "USE d", "CREATE TABLE t (id INT PRIMARY KEY, n INT)", "INSERT INTO t VALUES (1, 0)")
+            run(client, "CREATE DATABASE d", "USE d", "CREATE TABLE t (id INT PRIMARY KEY, n INT)")
+            run(client, "INSERT INTO t SELECT seq, 0 FROM seq_1_to_9")
             run(client, "XA START 'x'", "UPDATE t SET n = 1", "XA END 'x'", "XA PREPARE 'x'")
         for fault in ("switchover", "kill query node", "kill primary"):
             until(lambda: is_whole(cluster), 240, every_s=1)
             inject(cluster, fault, 0, 0)
             until(is_locked, 240, every_s=0.2)
         until(lambda: outcome("XA COMMIT 'x'") in ([], 1397) and outcome("XA RECOVER") == [], 240, every_s=0.5)
-        assert outcome("SELECT n FROM t") == [(1,)]
+        assert outcome("SELECT n FROM t") == [(1,)] * 9

@@ -244,9 +244,9 @@ def test_a_session_that_goes_while_it_prepares_leaves_it_prepared(node: Instance
     ask(session, "XA START 'g'", "UPDATE d.t SET v = 11", "XA END 'g'")
     xa = session.transactions
     branches = xa.current.hold()  # type: ignore[union-attr]
-    ticket = node.xids.prepare(xa._name, branches)  # type: ignore[attr-defined]
+    ticket = node.xids.prepare(xa._claim._name, branches)  # type: ignore[attr-defined]
     xa.current = None
-    xa._preparing = ticket  # type: ignore[attr-defined]
+    xa._claim._preparing = ticket  # type: ignore[attr-defined]
     session.close()
     ticket.wait()
     left = threading.Event()

@@ -28,7 +28,8 @@ _SOURCE: Final = re.compile(r"\bt[0-9]+ AS ")
 def lock_first_free(session: State, transaction: Transaction, plan: QueryPlan, args: Sequence[Stored]) -> MatchCheck | None:
     """Lock the rows of a query on one table, and return them; None if the query has to lock what it scans."""
     table, find = plan.match[0].table, plan.match[0].find
-    if " LIMIT " not in find.sql or len(_SOURCE.findall(plan.statement.sql)) != 1 or session.statement.calls or plan.count:
+    has_one_source = len(_SOURCE.findall(plan.statement.sql)) == 1 and " JOIN " not in plan.statement.sql
+    if " LIMIT " not in find.sql or not has_one_source or session.statement.calls or plan.count:
         return None
 
     def rowids(match: MatchCheck) -> frozenset[int]:
