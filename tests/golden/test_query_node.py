@@ -9,7 +9,7 @@ import pytest
 from tests.golden import run, script
 from tests.golden.sampling import sampled
 from tests.harness import NotAvailable, Server, mariadb
-from tests.router.cluster import cluster
+from tests.router.cluster import Cluster, cluster
 
 _GLOBAL_READ_LOCK = "FLUSH TABLES WITH READ LOCK of all tables is error 1235 on a cluster"
 _SNAPSHOT = "data nodes have innodb_snapshot_isolation on, with which there are no lost updates; the recorded answers are without"
@@ -52,14 +52,20 @@ NAMES = script.names()
 
 
 @pytest.fixture(scope="module")
-def node() -> Iterator[Server]:
+def _cluster() -> Iterator[Cluster]:
     """Start a query node in front of a MariaDB server that has a data node's client-visible settings."""
     try:
         server = mariadb.start("--innodb-snapshot-isolation=ON")
     except NotAvailable as reason:
         pytest.skip(str(reason))
     with server, cluster(server) as found:
-        yield found.node
+        yield found
+
+
+@pytest.fixture
+def node(_cluster: Cluster) -> Server:
+    _cluster.leave_xa_mode()
+    return _cluster.node
 
 
 @pytest.mark.parametrize("name", sampled("query node", NAMES))

@@ -20,6 +20,7 @@ from fauna.cluster.topology import Group, Member, State
 from tests.harness import faunadb, mariadb
 from tests.harness.server import PASSWORD, Server, free_port
 from tests.router.fake_proxy import TestBackend
+from tests.router.shards.support import until
 
 
 class FakeGroup:
@@ -104,6 +105,12 @@ class Cluster(FakeGroup):
             env=faunadb.environment() | environment,
         )  # fmt: skip
         return Server("faunadb", port, run(), self.directory / name, run, _answers).wait_ready()
+
+    def leave_xa_mode(self) -> None:
+        """End XA mode without its minute of idling, so that writes pass through again."""
+        if self.server.query("SHOW TABLES IN fauna_cluster LIKE 'xa_mode'"):
+            self.server.query("UPDATE fauna_cluster.xa_mode SET used = 0")
+            until(lambda: not self.server.query("SELECT 1 FROM fauna_cluster.xa_mode"))
 
     def forget_other_nodes(self) -> None:
         """Unregister the nodes of earlier tests, for which each change of a policy would wait."""

@@ -63,11 +63,6 @@ def generations(shards):
     return on_each(shards, "SELECT generation FROM fauna_cluster.shard_state")
 
 
-def leave_xa_mode(shards):
-    shards.server.query("UPDATE fauna_cluster.xa_mode SET used = 0")
-    until(lambda: not shards.server.query("SELECT 1 FROM fauna_cluster.xa_mode"))
-
-
 def fail_over(shards):
     for shard in shards.shards:
         shard.slam()
@@ -104,7 +99,7 @@ def test_a_writer_that_waits_while_the_query_node_dies_does_not_overtake_it(shar
                 assert problem.args[0] == 1213
 
     run(client, "XA START 'x'", "XA END 'x'", "XA ROLLBACK 'x'")
-    leave_xa_mode(shards)
+    shards.leave_xa_mode()
     run(client, *[f"UPDATE t SET n = n + 0 WHERE id = {C}"] * 100)  # with one shard, a relay thread now forwards these
     prepare(second, *TRANSFER)
     before = generations(shards)[-1]
@@ -166,7 +161,7 @@ def test_named_locks_and_temporary_tables_stay_with_the_session(shards, client):
 
 def test_xa_mode_ends_when_it_is_idle(shards, client):
     run(client, "XA START 'x'", *TRANSFER, "XA END 'x'")
-    leave_xa_mode(shards)
+    shards.leave_xa_mode()
     run(client, "XA PREPARE 'x'")
     assert shards.server.query("SELECT is_settled FROM fauna_cluster.xa_mode") == ((1,),)
     run(client, "XA COMMIT 'x'")
