@@ -31,10 +31,7 @@ NOT_COMPARED = {
     "partitions/moving": "moving a partition to or from another table is error 1235",
     "transactions/xa_deadlock": "the victim of a deadlock that spans shards is its youngest transaction",
     "programs/who_waits": _LOCKS_MORE,
-    **{
-        f"transactions/{name}": _LOCKS_MORE
-        for name in ("queue_batches", "queue_joins", "queue_parts", "skip_locked", "solid_queue")
-    },
+    **{f"transactions/{name}": _LOCKS_MORE for name in ("queue_batches", "queue_joins", "queue_parts", "skip_locked")},
 }
 
 

@@ -14,7 +14,7 @@ from tests.harness import NotAvailable
 from tests.oracle import test_chinook as chinook
 from tests.router.cluster import sharded_cluster
 
-pytestmark = pytest.mark.long
+pytestmark = [pytest.mark.long, pytest.mark.timeout(900)]
 
 
 @pytest.fixture(scope="module", params=[2, 3])
