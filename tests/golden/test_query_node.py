@@ -9,10 +9,9 @@ import pytest
 from tests.golden import run, script
 from tests.golden.sampling import sampled
 from tests.harness import NotAvailable, Server, mariadb
-from tests.router.cluster import cluster
+from tests.router.cluster import Cluster, cluster
 
 _GLOBAL_READ_LOCK = "FLUSH TABLES WITH READ LOCK of all tables is error 1235 on a cluster"
-_XA = "clients' XA is error 1235 on a cluster"
 _SNAPSHOT = "data nodes have innodb_snapshot_isolation on, with which there are no lost updates; the recorded answers are without"
 _TABLE_LOCKS = "MariaDB holds the table locks, and the query node plans DDL before it asks MariaDB"
 _REPLICATION = "a query node does not describe itself as a data node"
@@ -31,7 +30,6 @@ DIFFERENT = {
     ("session/flush", 35): _GLOBAL_READ_LOCK,
     **{("transactions/lock_tables", line): _TABLE_LOCKS for line in (39, 45)},
     **{("transactions/lock_tables", line): _GLOBAL_READ_LOCK for line in (49, 168, 173, 178, 180)},
-    **{("transactions/basics", line): _XA for line in (201, 203, 205)},
     **{("transactions/one_row", line): _SNAPSHOT for line in (242, 245, 251)},
     **{("transactions/queue_snapshot", line): _SNAPSHOT for line in (17, 22, 29)},
     **{("write/load_and_locks", line): _REPLICATION for line in (80, 82)},
@@ -50,18 +48,24 @@ PRIVILEGE_DIFFERENCES = {
     "test_prepared_statements_of_all[faunadb]": "statements are prepared at the server: max_prepared_stmt_count is error 1235",
     "test_load_data[faunadb]": "LOAD DATA without LOCAL is error 1235 for everybody: it would read the server's files",
 }
-NAMES = [name for name in script.names() if not name.startswith("transactions/xa")]
+NAMES = script.names()
 
 
 @pytest.fixture(scope="module")
-def node() -> Iterator[Server]:
+def _cluster() -> Iterator[Cluster]:
     """Start a query node in front of a MariaDB server that has a data node's client-visible settings."""
     try:
         server = mariadb.start("--innodb-snapshot-isolation=ON")
     except NotAvailable as reason:
         pytest.skip(str(reason))
     with server, cluster(server) as found:
-        yield found.node
+        yield found
+
+
+@pytest.fixture
+def node(_cluster: Cluster) -> Server:
+    _cluster.leave_xa_mode()
+    return _cluster.node
 
 
 @pytest.mark.parametrize("name", sampled("query node", NAMES))

@@ -4,13 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from enum import Enum
-from typing import Final, NamedTuple, Protocol
+from typing import Final, NamedTuple, Protocol, TypeVar
 
 from fauna.errors import SqlError
 
 RawRow = Sequence[bytes | None]
 COMMIT: Final = "COMMIT AND NO CHAIN NO RELEASE"
+ROLLBACK: Final = "ROLLBACK AND NO CHAIN NO RELEASE"
 _INTERRUPTED: Final = 1317
+_Result = TypeVar("_Result")
 
 
 class Effect(Enum):
@@ -23,12 +25,20 @@ class Effect(Enum):
     AUTOCOMMITS = "autocommits"  # it may change data outside a transaction, as DDL does
 
 
+class CannotPeek(Exception):
+    """The signal that another connection cannot tell which rows are free for a transaction."""
+
+
 class Reply(NamedTuple):
     """The reply to one statement. Rows may precede an error."""
 
     rows: Sequence[RawRow] = ()
     affected: int = 0
     error: SqlError | None = None
+
+
+Pending = Callable[[], list[Reply]]
+"""A function that waits for the replies to a request. It must be called once, before the connection is used again."""
 
 
 class Server(Protocol):
@@ -39,6 +49,10 @@ class Server(Protocol):
 
         With `check`, they run only under the latest catalog: it is called before each attempt, and raises if they are outdated.
         Raise SqlError if there is no reply, for example after a failover, and MustMove in a statement on the event loop."""
+        ...
+
+    def start(self, statements: Sequence[str], effect: Effect, check: Callable[[], None] | None = None) -> Pending:
+        """Do what `run` does, without waiting for the replies."""
         ...
 
     def abandon(self) -> None:
@@ -85,6 +99,10 @@ class ShardServer(Server, Protocol):
         """Tell whether the shard was removed; its number may belong to another replica group now."""
         ...
 
+    def detach(self) -> ShardServer:
+        """Hand the connection, with its transaction, to a new object that belongs to no session."""
+        ...
+
     def stop(self) -> None:
         """Interrupt the running request. This does not block."""
         ...
@@ -92,10 +110,32 @@ class ShardServer(Server, Protocol):
 
 def ask(server: Server, *statements: str, effect: Effect = Effect.READS) -> list[Reply]:
     """Run statements in one round trip, and raise the first error."""
-    replies = server.run(statements, effect)
+    return checked(server.run(statements, effect))
+
+
+def checked(replies: list[Reply]) -> list[Reply]:
     if replies[-1].error is not None:
         raise replies[-1].error
     return replies
+
+
+def together(starts: Sequence[Callable[[], Callable[[], _Result]]], on_error: Callable[[], None] = lambda: None) -> list[_Result]:
+    """Start requests on different connections, and wait for them all, even after an error. Then raise the first error."""
+    waits, results, problems = [], [], []
+    try:
+        for start in starts:
+            waits.append(start())  # noqa: PERF401 (those that have started are needed after an error)
+    finally:
+        for wait in waits:
+            try:
+                results.append(wait())
+            except Exception as problem:  # noqa: BLE001 (raised below)
+                problems.append(problem)
+                if len(problems) == 1:
+                    on_error()
+    if problems:
+        raise problems[0]
+    return results
 
 
 def first_row(server: Server, query: str, effect: Effect = Effect.READS, *, waits: bool = False) -> RawRow:

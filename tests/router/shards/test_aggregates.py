@@ -36,6 +36,9 @@ def condition(random, aliases, depth=2):
         return f"{random.choice(['', 'NOT '])}({random.choice([' AND ', ' OR ']).join(parts)})"
     name = random.choice(list(COLUMNS))
     one, other = value(random, name), value(random, name)
+    if random.random() < 0.3:  # a constant that the query node computes
+        step = random.choice(["1", "0.5"]) if name in "nud" else f"INTERVAL 1 {random.choice(['DAY', 'SECOND'])}"
+        one = f"({one} + {step})" if name in ("n", "u", "d", "dt", "ts") else f"LOWER({one})" if name == "s" else one
     peer = f"{random.choice(aliases)}.{random.choice(NUMBERS) if name in NUMBERS else name}"
     compared = f"{random.choice(['=', '<>', '<', '>=', '<=>'])} {random.choice([one, one, peer])}"
     tests = [compared, compared, "IS NULL", "IS NOT NULL", f"NOT IN ({one}, {other})", f"BETWEEN {one} AND {other}"]
@@ -43,7 +46,7 @@ def condition(random, aliases, depth=2):
 
 
 def query(random):
-    source = random.choice(["p", "c", "p JOIN c ON c.id = p.id", "p LEFT JOIN c ON c.id = p.id AND c.n > 0"])
+    source = random.choice(["p", "c", "k", "p JOIN c ON c.id = p.id", "p LEFT JOIN c ON c.id = p.id AND c.n > 0"])
     aliases = [source] if len(source) == 1 else ["p", "c"]
 
     def column(names):
@@ -54,6 +57,7 @@ def query(random):
     aggregates = [
         "COUNT(*)", f"COUNT({column(COLUMNS)})", f"COUNT(DISTINCT {column(COLUMNS)})", f"SUM({column(NUMBERS)})", f"SUM({product})",
         f"AVG({column('nd')})", f"MIN({column(COLUMNS)})", f"MAX({column(NUMBERS)})",
+        f"SUM(CASE WHEN {condition(random, aliases, 0)} THEN {column('nud')} {random.choice(['', 'ELSE -1', 'ELSE 0.5'])} END)",
     ]  # fmt: skip
     outputs = [*random.sample(aggregates, 2), *keys]
     text = f"SELECT {', '.join(outputs)} FROM {source} WHERE {condition(random, aliases)}"
@@ -76,10 +80,11 @@ def outcome(connection, text):
 def test_groups_equal_those_of_mariadb(client, mariadb_server, seed, count):
     random, columns = Random(seed), ", ".join([f"{name} {kind}" for name, (kind, _) in COLUMNS.items()])
     setup = [
-        f"CREATE TABLE p (id INT PRIMARY KEY, {columns})",
+        f"CREATE TABLE p (id INT PRIMARY KEY, {columns}, KEY (n))",
         f"CREATE TABLE c (id INT, {columns}, KEY (id)) PARTITION BY KEY (id)",
+        f"CREATE TABLE k (id DECIMAL(3,1) PRIMARY KEY, {columns})",
     ]
-    for table, ids in (("p", range(30)), ("c", random.choices(range(35), k=60))):
+    for table, ids in (("p", range(30)), ("k", range(30)), ("c", random.choices(range(35), k=60))):
         rows = [f"({id_}, {', '.join([value(random, name) for name in COLUMNS])})" for id_ in ids]
         setup.append(f"INSERT INTO {table} VALUES {', '.join(rows)}")
     with mariadb_server.database("aggregates"), mariadb_server.connect(database="aggregates") as oracle:
@@ -95,15 +100,26 @@ def test_groups_equal_those_of_mariadb(client, mariadb_server, seed, count):
     assert not different, f"{len(different)} differ:\n" + "\n".join(different[:8])
 
 
-def test_only_the_groups_leave_the_shards(shards, client):
-    def rows_sent():
-        return sum([int(rows[0][1]) for rows in on_each(shards, "SHOW GLOBAL STATUS LIKE 'Rows_sent'")])
+def rows_sent(shards):
+    return sum([int(rows[0][1]) for rows in on_each(shards, "SHOW GLOBAL STATUS LIKE 'Rows_sent'")])
 
+
+@pytest.mark.parametrize("key", ["PRIMARY KEY (id), KEY (kind)", "PRIMARY KEY (id, n)", "KEY (id)"])
+def test_the_shards_compute_groups_whatever_the_keys_of_the_table(shards, client, key):
+    run(client, f"CREATE TABLE t (id INT, n INT, kind CHAR(1), {key})", "INSERT INTO t SELECT seq, 1, seq % 2 FROM seq_1_to_2000")
+    before = rows_sent(shards)
+    assert run(client, "SELECT kind, SUM(n) FROM t GROUP BY kind") == [("0", 1000), ("1", 1000)]
+    assert rows_sent(shards) - before < 1500
+
+
+def test_only_the_groups_leave_the_shards(shards, client):
     run(client, "CREATE TABLE t (id INT PRIMARY KEY, kind CHAR(1), price DECIMAL(9,2))")
     run(client, "INSERT INTO t SELECT seq, seq % 2, 0.25 FROM seq_1_to_4000", "BEGIN", "DELETE FROM t WHERE id = 1")
-    before = rows_sent()
+    before = rows_sent(shards)
     joined = "SELECT a.kind, SUM(b.price * 2) FROM t a JOIN t b ON a.id = b.id WHERE b.price < 1 GROUP BY a.kind"
     assert run(client, joined) == [("0", 1000), ("1", 999.5)]
     assert run(client, "SELECT COUNT(*), AVG(price) FROM t") == [(3999, 0.25)]
-    assert rows_sent() - before < 2000
+    conditional = "SELECT SUM(CASE WHEN kind = LOWER('0') THEN price ELSE 0 END) FROM t WHERE id > ABS(-2)"
+    assert run(client, conditional) == [(499.75,)]
+    assert rows_sent(shards) - before < 2000
     assert run(client, "LOCK TABLES t READ", "SELECT COUNT(*) FROM t") == [(3999,)]

@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import itertools
-from collections.abc import Hashable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, contextmanager
+from functools import partial
 from typing import Any, Final, Protocol
 
 import apsw
@@ -12,20 +13,24 @@ import apsw
 from fauna.catalog.schema import Catalog, Table
 from fauna.errors import SqlError, error
 from fauna.rowstore.engines import Engine
+from fauna.rowstore.fetching import UNPAGED
 from fauna.rowstore.layout import Key, Layout
 from fauna.rowstore.row_numbers import RowNumbers
-from fauna.rowstore.server import Effect, RawRow, Reply, ShardServer
+from fauna.rowstore.server import CannotPeek, Effect, RawRow, Reply
 from fauna.rowstore.shards import moving_rows
 from fauna.rowstore.shards.connections import Coordination, ShardConnections
 from fauna.rowstore.shards.deadlocks import Connection, Label, is_victim
+from fauna.rowstore.shards.logged import LoggedTransaction
+from fauna.rowstore.shards.parallel_reads import Page, ParallelReads, estimated_bytes
 from fauna.rowstore.shards.pinned_tables import PinnedTables
-from fauna.rowstore.shards.redo_log import Batch, RedoLog
-from fauna.rowstore.statements import SHARED_LOCK, RemoteStatements, Transaction
+from fauna.rowstore.shards.redo_log import RedoLog
+from fauna.rowstore.statements import EXCLUSIVE, SHARED_LOCK, RemoteStatements, Transaction
 from fauna.rowstore.store import TABLE_LOCKS
 from fauna.shard.shard import Isolation, Params
 
 _SET: Final = "SET STATEMENT "
-_FOR_RECOVERY: Final = {"max_statement_time": 0, "innodb_snapshot_isolation": 0, "innodb_lock_wait_timeout": 50}
+_LOCKS_BY_KEY: Final = tuple([f" LIMIT {UNPAGED}{lock}" for lock in (SHARED_LOCK, EXCLUSIVE)])
+_LOCKED_BYTES_MAX: Final = 1 << 20
 _requests: Final = itertools.count(1)
 
 
@@ -44,6 +49,7 @@ class Whole(Protocol):
     age: int
     numbers: list[RowNumbers]
     pinned: PinnedTables
+    parallel: ParallelReads
 
     @property
     def has_snapshot(self) -> bool: ...
@@ -95,7 +101,7 @@ class _ShardHost:
         return self._store.engine(keeps=keeps)
 
 
-class Branch(Transaction):
+class Branch(LoggedTransaction):
     """A transaction on one shard's primary. The branch of shard 0 also has the savepoints of the temporary tables.
 
     redo     its writes
@@ -107,10 +113,13 @@ class Branch(Transaction):
         super().__init__(host, whole.isolation, whole.lock_wait_timeout_s, alone=whole.alone)
         self.whole = whole
         self.shard = shard
-        self.server: ShardServer = host.server
+        self.server = host.server
         self.numbers = whole.numbers[shard]
         self.redo = RedoLog()
         self.probing = False
+        self._locked: dict[int, dict[str, Page]] = {}  # by table and query
+        self._locked_bytes = 0
+        self._has_locks_in: set[int] = set()  # the tables in which it may have locked rows
         self._label: Label | None = None
         self._is_victim = False
 
@@ -148,7 +157,10 @@ class Branch(Transaction):
 
     def fetch(self, layout: Layout, query: str) -> Sequence[RawRow]:
         if not self.probing:
-            return super().fetch(layout, query)
+            if layout.key and not layout.long and query.endswith(_LOCKS_BY_KEY):
+                return self._locked_row(layout, query)
+            page = self.whole.parallel.page(self, layout, query)
+            return page if page is not None else super().fetch(layout, query)
         self.whole.use(self.shard)
         with self.whole.node.shards.aside(self.shard) as server:
             (reply,) = server.run([f"{self.prefix(layout, innodb_snapshot_isolation=0)}{query} NOWAIT"], Effect.READS)
@@ -156,11 +168,52 @@ class Branch(Transaction):
             raise _Contended
         return ()
 
+    def peek(self, layout: Layout, query: str) -> Sequence[RawRow]:
+        store = self.whole.store
+        # The other connection would skip the branch's own rows.
+        if layout.table.id in self._has_locks_in or self.isolation is Isolation.SERIALIZABLE or store.holds_table_locks:
+            raise CannotPeek
+        self._must_go_on()
+        with self.whole.node.shards.aside(self.shard) as server:
+            text = self.prefix(layout, innodb_snapshot_isolation=0, lock_wait_timeout=0) + query
+            (reply,) = server.run([text], Effect.READS, partial(self._must_be_planned, layout.table))
+        if reply.error is not None:
+            raise CannotPeek
+        return reply.rows
+
+    def _must_be_planned(self, table: Table) -> None:
+        store = self.whole.store
+        if store.is_changing(table) or store.catalog.table_by_id(table.id) is not table:
+            raise CannotPeek
+
+    def _locked_row(self, layout: Layout, query: str) -> Page:
+        """Lock a row by a unique key, once: only this branch can change it then.  Foreign keys look up the same parents often."""
+        page = self._locked.get(layout.table.id, {}).get(query)
+        if page is None:
+            page = super().fetch(layout, query)
+            self._locked_bytes += estimated_bytes(page) + len(query)
+            if self._locked_bytes > _LOCKED_BYTES_MAX:
+                self._locked, self._locked_bytes = {}, 0
+            elif page:
+                self._locked.setdefault(layout.table.id, {})[query] = page
+        return page
+
+    def start_fetch(self, layout: Layout, query: str) -> Callable[[], Page | None]:
+        self._must_go_on()
+        pending = self.whole.pinned.start_using(layout.table, partial(self.start, [self.prefix(layout) + query], Effect.READS))
+
+        def page() -> Page | None:
+            replies = pending()
+            self._must_go_on()
+            return self._checked(layout, replies)[0].rows if replies is not None else None
+
+        return page
+
     def send(self, layout: Layout, statements: Sequence[str], *, strict: bool) -> list[Reply]:
         self.whole.use(self.shard)
+        self._locked.pop(layout.table.id, None)
         replies = super().send(layout, statements, strict=strict)
-        prefix, affected = self.prefix(layout, strict=strict, **_FOR_RECOVERY), sum([reply.affected for reply in replies])
-        self.redo.add(self._applied, Batch(prefix, [*statements], affected))
+        self.log(layout, statements, replies, strict=strict)
         self.whole.must_fit()
         return replies
 
@@ -179,6 +232,8 @@ class Branch(Transaction):
             self._label = Label(self.whole.age, next(_requests), others)
             self.server.on_wait = self._look_for_deadlock
             prefix = f"{_SET}{self._label.comment()} {prefix.removeprefix(_SET)}"
+        if effect is Effect.WRITES or statements[-1].endswith((SHARED_LOCK, EXCLUSIVE, "SKIP LOCKED")):
+            self._has_locks_in.add(layout.table.id)
         try:
             return super().run_on(layout, statements, effect, prefix)
         finally:
@@ -195,14 +250,6 @@ class Branch(Transaction):
     def _request_on(self, layout: Layout, statements: Sequence[str], effect: Effect) -> list[Reply]:
         return self.whole.pinned.using(layout.table, lambda check: self.request(statements, effect, check))
 
-    def control(self, *statements: str, effect: Effect = Effect.READS) -> list[Reply]:
-        """Run statements on the shard's internal tables, inside the branch, and raise the first error."""
-        prefix = f"{_SET}innodb_snapshot_isolation=0, max_statement_time=0, sql_safe_updates=0 FOR "
-        replies = self.request([each if each.startswith("SET ") else prefix + each for each in statements], effect, None)
-        if replies[-1].error is not None:
-            raise replies[-1].error
-        return replies
-
     def restore_after_end(self, statement: str) -> None:
         """Have a statement run after COMMIT or ROLLBACK."""
         self._restoring = [*self._restoring, statement]
@@ -210,9 +257,8 @@ class Branch(Transaction):
     # ── savepoints and the end ──
 
     def rollback_to(self, name: str | None) -> None:
-        applied = self._savepoints[self._position(name)].applied
+        self._locked.clear()
         super().rollback_to(name)
-        self.redo.undo_after(applied)
 
     def commit_or_fail(self) -> None:
         """Commit, or raise the reason why that has failed or may have failed."""
