@@ -14,9 +14,10 @@ from typing import Any, Final
 
 from fauna.errors import error
 from fauna.router.backend.response_parser import PREPARED, ROWS
-from fauna.router.backend.session import Command
+from fauna.router.backend.session import BackendSession, Command
 from fauna.router.backend.session_state import Prepared
 from fauna.router.classify import LOCAL, Route
+from fauna.router.prepared_on_shards import ShardPrepared
 from fauna.router.session import Forward, RouterSession
 from fauna.session.prepared_statement import Home
 from fauna.wire import protocol
@@ -62,7 +63,7 @@ class RouterPrepared:
         statements: RouterSession,
         charsets: ClientCharsets,
         when_ready: Callable[[Route, str, Then], None],
-        forward: Callable[[Route, bytes], None],
+        forward: Callable[[Route, bytes, BackendSession | None], None],
         reply_with: Callable[[Coroutine[Any, Any, bytes | None], Callable[[], None]], None],
     ) -> None:
         self._here = here
@@ -75,9 +76,11 @@ class RouterPrepared:
         self._prepared: dict[int, Prepared] = statements.server.remembered.prepared
         self._on_server: dict[int, _OnServer] = {}
         self._local_routes: dict[int, Route] = {}
+        self._on_shards = ShardPrepared(here, statements, charsets)
         self._last = 0
 
     def forget(self) -> None:
+        self._on_shards.forget()
         self._on_server.clear()
         self._local_routes.clear()
 
@@ -104,6 +107,8 @@ class RouterPrepared:
     def _prepare_locally(self, payload: bytes, route: Route) -> None:
         number = self._statements.session.prepared.next_number
         self._local_routes[number] = replace(route, passes=False) if route.passes else route
+        if route.is_repeatable:
+            self._on_shards.add(number, self._context())
         self._statements.hand_to_session(LOCAL)
         self._here.com_stmt_prepare(payload)
 
@@ -114,9 +119,7 @@ class RouterPrepared:
         session = self._statements.session
         session.status_counters["Com_stmt_prepare"] += 1
         number = self._last = session.prepared.take_number()
-        there, parameters = int.from_bytes(reply[5:9], "little"), int.from_bytes(reply[11:13], "little")
-        state = self._server.remembered
-        self._prepared[number] = Prepared(number, there, command, parameters, state.database, state.parsing_modes)
+        self._server.remembered.add_prepared(number, command, reply)
         self._on_server[number] = statement
         return reply[:5] + number.to_bytes(4, "little") + reply[9:]
 
@@ -133,7 +136,12 @@ class RouterPrepared:
         statement = self._on_server.get(number)
         if statement is None:
             route = self._local_routes.get(number, LOCAL)
-            self._when_ready(route, "", partial(self._locally, route, here, payload))
+            locally = partial(self._locally, route, here, payload)
+            to_shard = self._on_shards.routed(number, payload, self._context())
+            if to_shard is None:
+                self._when_ready(route, "", locally)
+            else:
+                self._when_ready(to_shard[0], to_shard[1], partial(self._execute_on_shard, number, payload, locally))
             return
         self._statements.begin_statement(statement.text)
         route = statement.route if self._passes(statement) else replace(statement.route, passes=False)
@@ -154,7 +162,7 @@ class RouterPrepared:
         if found is not None:
             self._statements.asked("Com_stmt_execute")
             self._statements.passing(statement.route, statement.text)
-            self._forward(statement.route, payload)
+            self._forward(statement.route, payload, None)
             return
         self._statements.hand_to_session(statement.route)
         if not statement.is_local:
@@ -164,6 +172,17 @@ class RouterPrepared:
         for part in prepared.long_data:
             self._here.com_stmt_send_long_data(_with_number(part, number))
         here(prepared.for_local_session(payload))
+
+    def _execute_on_shard(self, number: int, payload: bytes, locally: Then, found: Forward | None) -> None:
+        if found is None or found.server is None:
+            locally(None)
+        elif self._on_shards.is_ready_on(found.server, number):
+            self._statements.begin_statement(found.text)
+            self._statements.asked("Com_stmt_execute")
+            self._statements.passing(found.route, found.text, found.server)
+            self._forward(found.route, payload, found.server)
+        else:
+            self._reply_with(self._on_shards.prepare_on(found.server, number, found.text), partial(locally, None))
 
     def plain_route(self, number: int) -> Route | None:
         """Return the route of a statement whose executions a relay thread may forward."""
@@ -193,18 +212,18 @@ class RouterPrepared:
         number = self._number(payload)
         statement = self._on_server.get(number)
         if statement is not None and not statement.ran_locally:
-            self._forward(route, _with_number(payload, number))
+            self._forward(route, _with_number(payload, number), None)
         else:
             payload = payload if statement is None else _with_number(payload, number)
             self._when_ready(_OF_THE_NODE, "", partial(self._locally, _OF_THE_NODE, here, payload))
 
     def com_stmt_send_long_data(self, payload: bytes) -> None:
         """Handle COM_STMT_SEND_LONG_DATA, which has no reply."""
-        prepared = self._prepared.get(self._number(payload))
-        if prepared is None:
-            self._here.com_stmt_send_long_data(payload)
+        number = self._number(payload)
+        if number in self._on_server:
+            self._prepared[number].keep_long_data(payload)
         else:
-            prepared.keep_long_data(payload)
+            self._here.com_stmt_send_long_data(payload)
 
     def com_stmt_close(self, payload: bytes) -> None:
         """Handle COM_STMT_CLOSE, which has no reply."""
@@ -212,6 +231,7 @@ class RouterPrepared:
         self._local_routes.pop(number, None)
         statement = self._on_server.pop(number, None)
         if statement is None:
+            self._on_shards.close(number)
             self._here.com_stmt_close(payload)
             return
         self._server.close_prepared(number)

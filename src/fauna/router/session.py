@@ -7,7 +7,8 @@ settings and the open transaction; before the local session runs one, it takes b
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
+from functools import partial
 from time import time
 from typing import Final, NamedTuple, cast
 
@@ -112,7 +113,13 @@ class RouterSession:
             return combined([route for route, _ in found]), ";".join([each for _, each in found])
         return self._routed(text, to_any_shard)
 
-    def _routed(self, sent: str, to_any_shard: bool = False) -> tuple[Route, str]:
+    def routed_to(self, text: str, find_shard: Callable[[], int | None]) -> tuple[Route, str]:
+        """Route one execution of a prepared statement, whose arguments decide the shard."""
+        return self._routed(text, True, find_shard)
+
+    def _routed(
+        self, sent: str, to_any_shard: bool = False, find_shard: Callable[[], int | None] | None = None
+    ) -> tuple[Route, str]:
         session = self.session
         flags = session.current_scope().flags
         try:
@@ -123,18 +130,18 @@ class RouterSession:
         if not route.passes:
             return route, sent
         if to_any_shard and session.storage.catalog.slots.shards > 1:
-            route = self._on_its_shard(route, text)
+            route = self._on_its_shard(route, text, find_shard or partial(only_shard, session, text))
         if not self.may_pass(route, text):
             return self._shared.routes.variant(route, passes=False), sent
         return route, Dialect(text, flags, parse_full(text, flags).statement).written() if route.translated else text
 
-    def _on_its_shard(self, route: Route, text: str) -> Route:
+    def _on_its_shard(self, route: Route, text: str, find_shard: Callable[[], int | None]) -> Route:
         """Add the shard to the route of a query that one shard can answer outside a transaction."""
         session, shards = self.session, self._shared.shards
         is_free = session.transactions.autocommit and not (session.transactions.explicit or self._store.holds_table_locks)
         if not (route.is_repeatable and is_free and self.server.is_unconfirmed) or route.locks or len(text) > LONG_BYTES:
             return route
-        shard = only_shard(session, text)
+        shard = find_shard()
         is_reachable = shard is not None and shards.is_up(shard) and (self.is_synced or shards.is_up(0))
         return self._shared.routes.variant(route, shard=shard) if shard is not None and is_reachable else route
 
@@ -306,6 +313,9 @@ class RouterSession:
         if self._answered is not reader:
             self._answered.unread = 0
         return reader
+
+    def on_all_shards(self) -> list[BackendSession]:
+        return [self.server, *self._on_shards.sessions()]
 
     def wants_replica(self, route: Route) -> bool:
         """Tell whether the client has asked for replica reads, and this is a read outside a transaction and without locks."""

@@ -90,6 +90,10 @@ class PreparedStatement:
         """Return whether an execution depends only on its packet, and the client's character set is still the cached one."""
         return kept_for is spoken and not self.long_bytes and self.cursor is None
 
+    @property
+    def has_long_data(self) -> bool:
+        return bool(self._long_data)
+
     def params(self, payload: bytes, charset: Charset, long_bytes_max: int) -> list[Param]:
         """Return the arguments of a COM_STMT_EXECUTE, including long data sent before it."""
         count = self.param_count

@@ -67,12 +67,12 @@ class PreparedStatements:
         self._last = None
 
     def _must_get(self, statement_id: int, caller: str) -> PreparedStatement:
-        statement = self._statements.get(statement_id) or self._find(statement_id)
+        statement = self._statements.get(statement_id) or self.find(statement_id)
         if statement is None:
             raise error("UNKNOWN_STMT_HANDLER", statement_id, caller)
         return statement
 
-    def _find(self, statement_id: int) -> PreparedStatement | None:
+    def find(self, statement_id: int) -> PreparedStatement | None:
         return self._last if statement_id == protocol.LAST_PREPARED else self._statements.get(statement_id)
 
     # --- prepare -----------------------------------------------------------------------------------------------------
@@ -264,7 +264,7 @@ class PreparedStatements:
     def com_stmt_send_long_data(self, payload: bytes) -> None:
         """Buffer long data. This command never has a reply; the next COM_STMT_EXECUTE reports any error."""
         command = commands.ComStmtSendLongData.parse(payload)
-        statement = self._find(command.statement_id)
+        statement = self.find(command.statement_id)
         if statement is not None and command.param_id < statement.param_count:
             statement.add_long_data(command.param_id, command.data, self._reader.payload_bytes_max)
 
@@ -284,7 +284,7 @@ class PreparedStatements:
 
     def com_stmt_close(self, payload: bytes) -> None:
         """Close a statement. This command has no reply."""
-        statement = self._find(commands.ComStmtClose.parse(payload).statement_id)
+        statement = self.find(commands.ComStmtClose.parse(payload).statement_id)
         if statement is None:
             return
         self._session.status_counters["Com_stmt_close"] += 1

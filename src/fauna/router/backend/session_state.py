@@ -100,6 +100,11 @@ class BackendSessionState:
     prepared: dict[int, Prepared] = field(default_factory=dict)
     lost: dict[str, None] = field(default_factory=dict)
 
+    def add_prepared(self, number: int, command: bytes, reply: bytes) -> None:
+        """Record a statement under the client's `number`, given its COM_STMT_PREPARE and the server's reply."""
+        there, parameters = int.from_bytes(reply[5:9], "little"), int.from_bytes(reply[11:13], "little")
+        self.prepared[number] = Prepared(number, there, command, parameters, self.database, self.parsing_modes)
+
     def clear(self) -> None:
         """Reset everything except the database."""
         for each in (self.settings, self.prepared, self.lost):

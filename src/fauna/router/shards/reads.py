@@ -6,18 +6,20 @@ statements in transactions never pass through, because a commit must know the sh
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 
 from fauna.errors import SqlError
 from fauna.parser.normalize import normalize
+from fauna.plan.plan import Plan
 from fauna.plan.query import QueryPlan
 from fauna.plan.steps import OnOneShard, to_read
 from fauna.router.backend.session import BackendSession
 from fauna.router.backend.session_state import BackendSessionState
 from fauna.router.row_link import Link
 from fauna.router.shards.groups import ShardGroups
+from fauna.session.prepared_statement import PreparedStatement
 from fauna.session.state import State
-from fauna.sqltypes import MustMove
+from fauna.sqltypes import MustMove, SqlType, Stored
 
 
 def only_shard(session: State, text: str) -> int | None:
@@ -25,10 +27,20 @@ def only_shard(session: State, text: str) -> int | None:
     scope = session.current_scope()
     normalized = normalize(text, scope.flags)
     plan = session.instance.plans.find(normalized.digest, scope.key, normalized) if normalized is not None else None
-    if normalized is None or not isinstance(plan, QueryPlan) or plan.count is not None:
+    return _shard_of(session, plan, normalized.literals) if normalized is not None else None
+
+
+def only_shard_of_prepared(session: State, statement: PreparedStatement, params: Sequence[tuple[SqlType, Stored]]) -> int | None:
+    """Do the same for an execution, by the statement's plan for arguments of these types."""
+    plan = statement.plans.get((session.current_scope().key, tuple([sql_type for sql_type, _ in params])))
+    return _shard_of(session, plan, [value for _, value in params])
+
+
+def _shard_of(session: State, plan: Plan | None, args: Sequence[Stored]) -> int | None:
+    if not isinstance(plan, QueryPlan) or plan.count is not None:
         return None
     try:
-        step = to_read(plan.distribution, normalized.literals, session.supply, scope.slots.shards)
+        step = to_read(plan.distribution, args, session.supply, session.scope.slots.shards)
     except (SqlError, MustMove):
         return None
     return step.shard if isinstance(step, OnOneShard) else None
@@ -55,6 +67,9 @@ class ShardReaders:
         link.backend.begin_routing()
         link.backend.put_catalog_version(self._first.take_catalog_version())
         return link.backend
+
+    def sessions(self) -> list[BackendSession]:
+        return [link.backend for link in self._links.values()]
 
     def stopper(self, shard: int) -> Callable[[], None]:
         return self._links[shard].stop

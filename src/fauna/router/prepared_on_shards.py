@@ -1,0 +1,82 @@
+"""Prepared queries on a cluster of several shards.
+
+The local session prepares each statement, and plans its first execution. A later execution passes through if that plan names
+one shard for its arguments. The query is prepared on a shard when an execution first belongs there.
+"""
+
+from __future__ import annotations
+
+from functools import partial
+from typing import Any
+
+from fauna.errors import SqlError
+from fauna.router.backend.response_parser import PREPARED
+from fauna.router.backend.session import BackendSession, Command
+from fauna.router.classify import Route
+from fauna.router.session import RouterSession
+from fauna.router.shards.reads import only_shard_of_prepared
+from fauna.session.charset import LONG_BYTES
+from fauna.wire import commands, protocol
+from fauna.wire.client_charsets import ClientCharsets
+from fauna.wire.prepared_statements import PreparedStatements
+
+
+class ShardPrepared:
+    """The queries of one client that the local session has prepared, and that may pass through."""
+
+    def __init__(self, here: PreparedStatements, statements: RouterSession, charsets: ClientCharsets) -> None:
+        self._here = here
+        self._statements = statements
+        self._charsets = charsets
+        self._contexts: dict[int, tuple[Any, ...]] = {}
+
+    def add(self, number: int, context: tuple[Any, ...]) -> None:
+        """Register a statement with the session state in which its text was read."""
+        self._contexts[number] = context
+
+    def routed(self, number: int, payload: bytes, context: tuple[Any, ...]) -> tuple[Route, str] | None:
+        """Return the route and the text for the shard if the execution can pass through: it has no cursor and no long data."""
+        statement, session, charset = self._here.find(number), self._statements.session, self._charsets.client
+        if statement is None or self._contexts.get(number) != context or session.storage.catalog.slots.shards == 1:
+            return None
+        if payload[0] != protocol.COM_STMT_EXECUTE or len(payload) > LONG_BYTES or commands.execute_head(payload)[1]:
+            return None
+        if statement.has_long_data or statement.cursor is not None:
+            return None
+        params = statement.params(payload, charset, 0) if statement.param_count else []
+        prepared = session.prepared.must_get(number, "mysqld_stmt_execute")
+        route, text = self._statements.routed_to(prepared.text, partial(only_shard_of_prepared, session, prepared, params))
+        return (route, text) if route.passes else None
+
+    def is_ready_on(self, server: BackendSession, number: int) -> bool:
+        """Tell whether the shard has the statement. If so, its next execution there carries the client's latest types."""
+        prepared, statement = server.remembered.prepared.get(number), self._here.find(number)
+        if prepared is None or statement is None:
+            return False
+        if prepared.types != statement.types:
+            prepared.types, prepared.told = statement.types, False
+        return True
+
+    async def prepare_on(self, server: BackendSession, number: int, text: str) -> None:
+        """Prepare the statement on a shard, and hand the catalog version back to the current execution, which is planned."""
+        command, version = b"\x16" + self._statements.encoded(text), server.take_catalog_version()
+        try:
+            reply = await server.whole(command, Command(PREPARED))
+        except SqlError:  # the planned execution reports an unreachable shard
+            return
+        finally:
+            self._statements.server.put_catalog_version(version)
+        if reply[4] == 0:
+            server.remembered.add_prepared(number, command, reply)
+        else:
+            self.close(number)
+
+    def close(self, number: int) -> None:
+        """Close the statement on all shards. It no longer passes through."""
+        if self._contexts.pop(number, None) is not None:
+            for server in self._statements.on_all_shards():
+                if number in server.remembered.prepared:
+                    server.close_prepared(number)
+
+    def forget(self) -> None:
+        self._contexts.clear()
