@@ -202,6 +202,11 @@ class Settings:
     )
 
     native: bool = _setting(True, "on/off", "use the compiled C extension; off: use the Python equivalents in the whole process")
+    private_views: bool = _setting(
+        True,
+        "on/off",
+        "keep the changes of concurrent transactions in private views (docs/guide/transactions.md); requires native",
+    )
 
     # backup
     archive_target: str = _setting(

@@ -102,7 +102,9 @@ def _compare_secrets(one: str, other: str) -> int:
 def engine_settings(settings: Settings) -> EngineSettings:
     # The instance's own tables: a transaction that may be prepared replays the statements that write them.
     untracked = frozenset({"auto_increment", "catalog_meta", "catalog_entries"})
-    return EngineSettings(readers_max=settings.reader_connections_max, untracked=untracked, chain=settings.chain)
+    return EngineSettings(
+        readers_max=settings.reader_connections_max, untracked=untracked, chain=settings.chain, views=settings.private_views
+    )
 
 
 def open_directory(path: str | Path, key: KeySource = NO_KEY) -> DataDirectory:

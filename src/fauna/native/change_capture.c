@@ -17,6 +17,7 @@ typedef struct {
   Py_ssize_t head_size;
   int64_t first, last;
   int ordered;
+  Py_ssize_t images_left; /* so many further changes carry their new values */
   Buffer change, out;
 } ChangeCapture;
 
@@ -60,7 +61,8 @@ static int64_t number_of(PyObject *update, PyObject *name) {
   return number;
 }
 
-static int put_change(ChangeCapture *self, PyObject *update, PyObject *op, int64_t rowid) {
+/* Encode a change. `image` receives a reference to the row's new values, or NULL for a DELETE. */
+static int put_change(ChangeCapture *self, PyObject *update, PyObject *op, int64_t rowid, PyObject **image) {
   Buffer *change = &self->change;
   int kind = PyUnicode_CompareWithASCIIString(op, "UPDATE") == 0   ? UPDATE
              : PyUnicode_CompareWithASCIIString(op, "DELETE") == 0 ? DELETE
@@ -77,7 +79,7 @@ static int put_change(ChangeCapture *self, PyObject *update, PyObject *op, int64
   middle = change->size;
   put = put && (new == NULL || put_row(change, new, old, self->unchanged)) && !change->failed;
   Py_XDECREF(old);
-  Py_XDECREF(new);
+  *image = new;
   if (!put) return 0;
   if (kind == UPDATE && change->size - middle == middle - begin &&
       memcmp(change->data + begin, change->data + middle, middle - begin) == 0)
@@ -95,11 +97,12 @@ static int note_row(ChangeCapture *self, PyObject *update) {
   int64_t rowid = mine ? number_of(update, self->name_of_rowid) : 0;
   if (PyErr_Occurred()) return -1;
   if (!mine || rowid != number_of(update, self->name_of_rowid_new)) return 0;
-  PyObject *op = PyObject_GetAttr(update, self->name_of_op), *key = PyLong_FromLongLong(rowid), *change = NULL;
+  PyObject *op = PyObject_GetAttr(update, self->name_of_op), *key = PyLong_FromLongLong(rowid), *change = NULL, *image = NULL;
   size_t size = self->out.size;
   int change_capture = 0;
-  if (op != NULL && key != NULL && put_change(self, update, op, rowid))
-    change = PyTuple_Pack(6, self->table, op, key, key, Py_None, Py_None);
+  if (op != NULL && key != NULL && put_change(self, update, op, rowid, &image))
+    change = PyTuple_Pack(6, self->table, op, key, key, Py_None, self->images_left-- > 0 && image != NULL ? image : Py_None);
+  Py_XDECREF(image);
   if (change != NULL) change_capture = PyList_Append(self->changes, change) == 0;
   Py_XDECREF(op);
   Py_XDECREF(key);
@@ -129,13 +132,14 @@ static PyObject *ChangeCapture_note(PyObject *object, PyObject *update) {
   return PyObject_CallFunctionObjArgs(self->otherwise, update, NULL);
 }
 
-/* begin(table, name): start capturing the rows of this table. `name` is its encoded name. */
+/* begin(table, name, images=0): start capturing the rows of this table. `name` is its encoded name. The first `images`
+   changes carry their new values. */
 static PyObject *ChangeCapture_begin(PyObject *object, PyObject *arguments) {
   ChangeCapture *self = (ChangeCapture *)object;
   PyObject *table;
   const char *name;
-  Py_ssize_t size;
-  if (!PyArg_ParseTuple(arguments, "Uy#", &table, &name, &size)) return NULL;
+  Py_ssize_t size, images = 0;
+  if (!PyArg_ParseTuple(arguments, "Uy#|n", &table, &name, &size, &images)) return NULL;
   char *head = malloc((size_t)size + 1);
   PyObject *changes = PyList_New(0);
   if (head == NULL || changes == NULL) {
@@ -147,6 +151,7 @@ static PyObject *ChangeCapture_begin(PyObject *object, PyObject *arguments) {
   free(self->head);
   self->head = head;
   self->head_size = size;
+  self->images_left = images;
   Py_XDECREF(self->changes);
   self->changes = changes;
   PyObject *before = self->table;

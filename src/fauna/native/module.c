@@ -59,6 +59,7 @@ static int (*const parts[])(PyObject *) = {
     add_log_writes,
     add_change_capture,
     add_plain_replies,
+    add_private_views,
     add_progress,
     add_proxy_threads,
     add_queries,

@@ -49,6 +49,7 @@ int add_inserts(PyObject *module);
 int add_lines(PyObject *module);
 int add_log_writes(PyObject *module);
 int add_change_capture(PyObject *module);
+int add_private_views(PyObject *module);
 int add_progress(PyObject *module);
 int add_queries(PyObject *module);
 int add_stored_arguments(PyObject *module);

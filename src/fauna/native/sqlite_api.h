@@ -85,6 +85,7 @@ enum { SQLITE_UTF8 = 1, SQLITE_DETERMINISTIC = 0x800, SQLITE_INNOCUOUS = 0x20000
 #define sqlite3_stmt_readonly AT(185, int, sqlite3_stmt *)
 #define sqlite3_stmt_status AT(170, int, sqlite3_stmt *, int, int)
 #define sqlite3_trace_v2 AT(214, int, sqlite3 *, unsigned, int (*)(unsigned, void *, void *, void *), void *)
+#define sqlite3_uri_boolean AT(187, int, const char *, const char *, int)
 #define sqlite3_user_data AT(101, void *, sqlite3_context *)
 #define sqlite3_value_blob AT(102, const void *, sqlite3_value *)
 #define sqlite3_value_bytes AT(103, int, sqlite3_value *)
@@ -92,5 +93,7 @@ enum { SQLITE_UTF8 = 1, SQLITE_DETERMINISTIC = 0x800, SQLITE_INNOCUOUS = 0x20000
 #define sqlite3_value_int64 AT(107, int64_t, sqlite3_value *)
 #define sqlite3_value_text AT(109, const unsigned char *, sqlite3_value *)
 #define sqlite3_value_type AT(113, int, sqlite3_value *)
+#define sqlite3_vfs_find AT(141, void *, const char *)
+#define sqlite3_vfs_register AT(142, int, void *, int)
 
 #endif

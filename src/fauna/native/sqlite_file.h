@@ -17,7 +17,12 @@ struct Methods {
   int (*truncate)(File *, int64_t);
   int (*sync)(File *, int);
   int (*size)(File *, int64_t *);
-  void (*others[6])(void);
+  int (*lock)(File *, int);
+  int (*unlock)(File *, int);
+  int (*is_reserved)(File *, int *);
+  int (*control)(File *, int, void *);
+  int (*sector_size)(File *);
+  int (*characteristics)(File *);
 };
 
 /* For sqlite3_file_control, which then gives the file of a database, or that of its log. */

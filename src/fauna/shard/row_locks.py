@@ -4,6 +4,8 @@ A key is a tuple that begins with a table name: (table, rowid) is a row, and (ta
 Locks are exclusive or shared (FOR SHARE, the parent row of a foreign key). Waiters are served in order, and own the key when
 their ticket is done. A deadlock is error 1213.
 
+The key (table,) is an exclusive *table lock*, which blocks all keys of its table. Its waiters do not get it: they try again.
+
 A holder of the write lock that changes rows without locking each of them bars their tables (`bar`): other transactions cannot
 lock rows there until it ends.
 
@@ -15,7 +17,7 @@ from __future__ import annotations
 
 import time
 from collections import deque
-from collections.abc import Hashable, Iterable
+from collections.abc import Hashable, Iterable, Sequence
 from enum import Enum
 from typing import Final
 
@@ -119,6 +121,7 @@ class RowLocks:
         # The owners of keys by table, oldest first: the owner that a waiter queues behind must not depend on memory addresses.
         self._holders: dict[Hashable, dict[Owner, None]] = {}
         self._barred: dict[Hashable, Owner] = {}
+        self._tables: dict[Hashable, Owner] = {}  # the owners of table locks
         self._deadlines: Deadlines[RowTicket] = Deadlines(self._refuse, self._clock, timer=timer)
 
     def __bool__(self) -> bool:
@@ -126,13 +129,17 @@ class RowLocks:
         return bool(self._locks)
 
     def take(self, owner: Owner, keys: Iterable[Key], *, shared: bool = False) -> Key | None:
-        """Lock `keys` in order. Stop at the first that others hold or whose table they have barred, and return it."""
+        """Lock `keys` in order. Stop at the first that others hold or whose table they have barred, and return it.
+
+        If others have locked its table, return the key of that lock."""
         with self._mutex:
             locks = self._locks
             owned = self._of(owner)
-            barred = self._barred
+            barred, tables = self._barred, self._tables
             owners = owned.lock.owners
             for key in keys:
+                if tables and tables.get(key[0], owner) != owner:
+                    return key[:1]
                 if barred and barred.get(key[0], owner) != owner:
                     return key
                 lock = locks.get(key)
@@ -146,14 +153,22 @@ class RowLocks:
                 else:
                     return key
                 self._keys_in(owner, owned, key[0])[key] = None
+                if len(key) == 1:
+                    tables[key[0]] = owner
         return None
+
+    def take_tables(self, owner: Owner, tables: Sequence[str]) -> Key | None:
+        """Lock all of these tables, or lock none and return a key that others hold there. Requires the write lock."""
+        with self._mutex:
+            wanted = [table for table in tables if self._tables.get(table) != owner]
+            return self.held_by_others(owner, wanted) or self.take(owner, [(table,) for table in wanted])
 
     def take_one(self, owner: Owner, key: Key) -> bool:
         """Lock a free key: the fast path of `take`. Return False, having done nothing, if the key may be held."""
         mutex, locks = self._mutex, self._locks
         mutex.acquire()  # `with` is slower under mypyc
         try:
-            if self._barred or key in locks:
+            if self._barred or key in locks or key[0] in self._tables:
                 return False
             owned = self._of(owner)
             locks[key] = owned.lock
@@ -200,7 +215,10 @@ class RowLocks:
     def blocked(self, owner: Owner, keys: Iterable[Key], *, shared: bool = False) -> Key | None:
         """Return the first of `keys` that `take` would not get, without taking any."""
         with self._mutex:
+            tables = self._tables
             for key in keys:
+                if tables and tables.get(key[0], owner) != owner:
+                    return key[:1]
                 lock = self._locks.get(key)
                 if lock is not None and not lock.admits(owner, shared=shared):
                     return key
@@ -255,6 +273,8 @@ class RowLocks:
         """Return a key of `tables` (None: any table) that another owner holds."""
         with self._mutex:
             for table in self._holders if tables is None else tables:
+                if self._tables.get(table, owner) != owner:
+                    return (table,)
                 for other in self._holders.get(table, ()):
                     if other != owner:
                         return next(iter(self._owned[other].tables[table]))
@@ -264,6 +284,7 @@ class RowLocks:
         """Queue for a key that others hold. The ticket may already be done on return. A deadlock is error 1213.
 
         Unless it `takes` the key, the ticket is done when the key is free."""
+        takes = takes and len(key) > 1
         ticket = RowTicket(self, owner, key, shared=shared, deadline_s=self._clock.monotonic_s() + timeout_s, takes=takes)
         with self._mutex:
             lock = self._locks.get(key)
@@ -317,6 +338,8 @@ class RowLocks:
         for table, keys in owned.tables.items():
             holders = self._holders[table]
             del holders[owner]
+            if self._tables and self._tables.get(table) == owner:
+                del self._tables[table]
             if not holders:
                 del self._holders[table]
             for key in keys:

@@ -39,7 +39,18 @@ def connect(path: Path | str, *, flags: int = WRITING, options: str = "", statem
         return image
     if flags & apsw.SQLITE_OPEN_CREATE and not options:
         _keep_from_others(path)
-    connection = apsw.Connection(name, flags=flags, statementcachesize=statements)
+    return _with_key(apsw.Connection(name, flags=flags, statementcachesize=statements), path)
+
+
+def connect_to_view(path: Path, vfs: str, *, statements: int) -> apsw.Connection:
+    """Open a private view of a file in WAL mode. `vfs` is that of `native/private_view.c`."""
+    if _VFS in apsw.vfs_names():
+        vfs = _VFS.replace("unix", vfs)  # the cipher wraps any VFS under this name
+    name, flags = f"file:{quote(str(path))}?private_view=1", apsw.SQLITE_OPEN_READWRITE | apsw.SQLITE_OPEN_URI
+    return _with_key(apsw.Connection(name, flags=flags, vfs=vfs, statementcachesize=statements), path)
+
+
+def _with_key(connection: apsw.Connection, path: Path | str) -> apsw.Connection:
     key = keyring.key_of(path)
     if key is not None:
         try:

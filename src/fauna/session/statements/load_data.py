@@ -23,6 +23,7 @@ from fauna.session.binding import bind, bind_context
 from fauna.session.failures import failed
 from fauna.session.fastpath.bulk_insert import stored_fields
 from fauna.session.statements.loaded_values import ColumnField, variable_reader, variable_type
+from fauna.session.statements.rewindable_file import RewindableFile
 from fauna.shard.engine_errors import NoSuchObject
 from fauna.shard.postponed import Postponed
 from fauna.shard.shard import Transaction
@@ -148,35 +149,22 @@ class _Load:
         return ast.Marker(len(self.targets) + len(self.copies) - 1)
 
     def run(self, pieces: Iterator[bytes]) -> Result:
-        session, replacing = self.session, self.insert.replace
+        """Load the file. A lock wait undoes the statement, which then starts again in this thread."""
+        session = self.session
         session.statement.inline = False  # the file arrives in a thread that may wait
+        file, variables = RewindableFile(pieces), session.variables.save_user_defined()
         try:
-            plan = self._plan()
-            if session.security.audited:
-                hooks.planned(session, plan)
-            pieces = self._hashed_ahead(plan, pieces) if plan.requirements.hashes else pieces
-            plan, transaction = self._locked_with_current(plan)
-            context = session.new_context(storing=True)
-            context.strict = context.null_fails = context.strict and replacing
-            self._warn(plan, context)
-            if plan.sequences:
-                session.sequences_ready(plan.sequences)
-            plan, front = self._plain(plan)
-            rows = self._rows(pieces, context, front)
-            with session.hashes.at_once():
-                run, file = run_plans.run_of(session, transaction, context), [(plan, rows)]
+            while True:
                 try:
-                    counts = run_plans.written(session, plan, run, lambda run: session.executor.insert(run, file, ()))
-                except Postponed as postponed:
-                    postponed.let_go()
-                    raise
-            if counts.generated_id:
-                session.diagnostics.last_insert_id = counts.generated_id
-            session.status_counters["Innodb_rows_inserted"] += counts.records - (0 if replacing else counts.duplicates)
-            counts.insert_id = 0
-            deleted, skipped = (counts.duplicates, 0) if replacing else (0, counts.duplicates)
-            info = f"Records: {counts.records}  Deleted: {deleted}  Skipped: {skipped}  Warnings: {context.warnings_count}"
-            return run_plans.finished(session, counts, info, None)
+                    return self._load(file.from_start())
+                except MustWait as waiting:
+                    if not file.can_rewind:
+                        raise error("LOCK_WAIT_TIMEOUT") from None
+                    ticket = waiting.ticket
+                session.variables.restore_user_defined(variables)
+                session.transactions.pause(retried=True)
+                with contextlib.suppress(SqlError):  # the next attempt reports it
+                    ticket.wait()
         except NoSuchObject:  # other statements are planned again, but the file cannot be read twice
             raise failed(session, error("TABLE_DEF_CHANGED")) from None
         except BaseException as problem:  # noqa: BLE001
@@ -184,6 +172,37 @@ class _Load:
         finally:
             if session.statement.note is not None:
                 hooks.ended(session)
+            file.close()
+            session.transactions.pause()
+
+    def _load(self, pieces: Iterator[bytes]) -> Result:
+        session, replacing = self.session, self.insert.replace
+        plan = self._plan()
+        if session.security.audited:
+            hooks.planned(session, plan)
+        pieces = self._hashed_ahead(plan, pieces) if plan.requirements.hashes else pieces
+        plan, transaction = self._locked_with_current(plan)
+        context = session.new_context(storing=True)
+        context.strict = context.null_fails = context.strict and replacing
+        self._warn(plan, context)
+        if plan.sequences:
+            session.sequences_ready(plan.sequences)
+        plan, front = self._plain(plan)
+        rows = self._rows(pieces, context, front)
+        with session.hashes.at_once():
+            run, file = run_plans.run_of(session, transaction, context), [(plan, rows)]
+            try:
+                counts = run_plans.written(session, plan, run, lambda run: session.executor.insert(run, file, ()))
+            except Postponed as postponed:
+                postponed.let_go()
+                raise
+        if counts.generated_id:
+            session.diagnostics.last_insert_id = counts.generated_id
+        session.status_counters["Innodb_rows_inserted"] += counts.records - (0 if replacing else counts.duplicates)
+        counts.insert_id = 0
+        deleted, skipped = (counts.duplicates, 0) if replacing else (0, counts.duplicates)
+        info = f"Records: {counts.records}  Deleted: {deleted}  Skipped: {skipped}  Warnings: {context.warnings_count}"
+        return run_plans.finished(session, counts, info, None)
 
     def _plan(self) -> InsertPlan:
         plan = bind(self.session, self.insert, self._types())

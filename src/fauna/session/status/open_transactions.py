@@ -84,6 +84,8 @@ def _named(catalog: Catalog, key: tuple[Hashable, ...]) -> tuple[str, str, str |
     if table is None:
         return physical, "PRIMARY", None
     name = f"{quote_name(table.schema)}.{quote_name(table.name)}"
+    if len(key) == 1:
+        return name, "", None
     if len(key) == 2:
         return name, "PRIMARY" if table.primary_key is not None else "GEN_CLUST_INDEX", _number(table, key[1])
     return name, next((index.name for index in table.indexes if index.physical == key[1]), str(key[1])), None

@@ -17,6 +17,7 @@ that begins as a worker offers the lock until it reads something that row locks 
     statements.py            runs reads, locking reads, writes and DDL
     mvcc/snapshot.py         the snapshot and conflict detection
     mvcc/pending_writes.py   the writes, which are in the engine only while the write lock is held
+    mvcc/private_views.py    connections that keep the writes while others commit
     mvcc/savepoints.py       savepoints and statement rollback
     mvcc/row_locks.py        the row locks
     mvcc/lock_waits.py       the current lock wait
@@ -96,10 +97,11 @@ class SqliteBranch:
         self.published: Callable[[], None] | None = None
         self.results = OpenResults(shard.settings, terms.watch)
         self.waiting = Waiting(terms.watch)
-        self.snapshot = Snapshot(shard, self.results, siblings, self.abort, shard.starts if terms.gated else None, terms)
-        self.work = PendingWrites(shard.writer, shard.queue, shard.settings, pausable=pausable, two_phase=terms.two_phase)
+        views, starts = shard.views if terms.gated else None, shard.starts if terms.gated else None
+        self.work = PendingWrites(shard.writer, shard.queue, shard.settings, views, pausable=pausable, two_phase=terms.two_phase)
+        self.snapshot = Snapshot(shard, self.results, siblings, self.abort, starts, terms, self.work)
         owner = siblings if siblings is not None else self.waiting
-        self.rows = TransactionRowLocks(shard.row_locks, owner, shard.writer, self.give_way, pausable=pausable, alone=terms.alone)
+        self.rows = TransactionRowLocks(shard.row_locks, owner, self.work, self.give_way, pausable=pausable, alone=terms.alone)
 
     @property
     def holds_lock(self) -> bool:
@@ -201,6 +203,7 @@ class SqliteBranch:
             self._shard.check_writable()  # again: the sync may have failed while we waited
             work.begin()
         except BaseException as failed:
+            work.drop_view()
             self._shard.writer.rollback()
             self._shard.queue.release()
             if isinstance(failed, SqlError) and work.changes:
@@ -244,8 +247,8 @@ class SqliteBranch:
         if not work.locked or not self.pausable:
             return
         if results.streams and work.has_room_for_many and not rows.keeps_lock:
-            results.read_ahead(self._shard.writer.handle, work.rows_max)
-        is_read = bool(results.streams) and results.reads_from(self._shard.writer.handle)
+            results.read_ahead(work.writer.handle, work.rows_max)
+        is_read = bool(results.streams) and results.reads_from(work.writer.handle)
         if rows.keeps_lock or is_read or not work.can_be_repeated():
             rows.keeps_lock = True
             return
@@ -253,10 +256,42 @@ class SqliteBranch:
             self.snapshot.open()  # the next lock settles it together with those of its siblings
         elif self.snapshot.found_rows and not self.reads_latest and not self.snapshot.queues:
             self.snapshot.pin()
+        if rows.relies_on_write_lock:
+            rows.unbar()  # a bulk insert has locked its rows by now
         work.offer()
 
     def stop_waiting(self) -> None:
         self.waiting.give_up()
+
+    # -- the private view
+
+    def leave_view(self) -> None:
+        """Continue on the shard's writer. An error rolls the transaction back."""
+        work = self.work
+        if work.view is not None:
+            self._not_in_a_function(self.restart_on_writer)
+            self.results.detach_from(work.writer.handle)
+        try:
+            work.leave_view()
+        except BaseException:
+            self.rollback()
+            raise
+
+    def restart_on_writer(self) -> NoReturn:
+        """Undo a statement that a private view cannot run, and raise MustWait so that it runs again on the shard's writer."""
+        self._not_in_a_function(self.restart_on_writer)
+        work = self.work
+        if self.siblings is not None:
+            self.siblings.let_go(self)
+        self.results.detach_from(work.writer.handle)
+        try:
+            work.undo_statement()
+            work.leave_view()
+            work.begin()
+        except BaseException:
+            self.rollback()
+            raise
+        raise MustWait(done_ticket())
 
     # -- workers
 
@@ -305,7 +340,7 @@ class SqliteBranch:
         # A transaction of one statement reads everything again, so its reads need not stay valid.
         if (self.reads_lock or not self.pausable and not self.terms.alone) and snapshot.reads and snapshot.reader is None:
             snapshot.open_all()  # no other commit is possible now, so the reads are still valid
-        self.results.detach_from(self._shard.writer.handle)
+        self.results.detach_from(work.writer.handle)
         work.undo_statement()
         work.unlock()
         snapshot.mixed = None
@@ -342,7 +377,12 @@ class SqliteBranch:
             raise has_ended()
         self.work.take_back()
         self.results.detach()
-        self.work.rollback_to(name)
+        self.work.savepoints.must_exist(name)
+        try:
+            self.work.rollback_to(name)
+        except BaseException:
+            self.rollback()  # a replay has failed
+            raise
 
     def release(self, name: str) -> None:
         if not self.is_open:
@@ -380,9 +420,9 @@ class SqliteBranch:
     def write_failed(self) -> None:
         """Recover from a refused write, with which the engine may have rolled back the whole transaction."""
         work = self.work
-        if self._shard.writer.in_transaction:
+        if work.writer.in_transaction:
             return
-        if self.pausable and not self.rows.keeps_lock:
+        if self.pausable and not self.rows.keeps_lock or work.view is not None:
             work.undo_statement()  # earlier statements are replayed
         elif work.savepoints.wrote:
             _let_go(self)
@@ -418,6 +458,7 @@ class SqliteBranch:
     def recorded(self) -> None:
         if self.results.streams:
             self.results.detach()
+        self.work.drop_view()
         self._is_prepared = True
         self.is_open = False
         self._made = None
@@ -430,6 +471,7 @@ class SqliteBranch:
         if not self.is_open:
             raise has_ended()
         self.lock_wait_timeout_s = COMMIT_WAIT_S
+        self.leave_view()
         self.lock()
         shard, snapshot = self._shard, self.snapshot
         writer = shard.writer
@@ -465,6 +507,7 @@ class SqliteBranch:
     def write_ahead(self) -> None:
         if not self.work.locked:
             return
+        self.leave_view()
         try:
             self._shard.writer.write_ahead()
         except BaseException:
@@ -476,6 +519,8 @@ class SqliteBranch:
             raise has_ended()
         self.lock_wait_timeout_s = COMMIT_WAIT_S
         work = self.work
+        if work.views is not None:
+            self.leave_view()
         if work.changes and self.pausable and not work.locked and not work.offered:
             ticket = self._commit_rows(at_us)
             if ticket is not None:
@@ -547,6 +592,7 @@ def _let_go(branch: SqliteBranch) -> None:
     branch.is_open = False
     branch._made = None
     work, rows = branch.work, branch.rows
+    work.drop_view()
     work.changes = []
     work.savepoints.give_up(0)
     if branch.waiting.ticket is not None:

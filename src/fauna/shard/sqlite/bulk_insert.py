@@ -75,12 +75,23 @@ class BulkInserter:
             raise translate(apsw.FullError("database or disk is full"))
         if count:
             mark = len(change_capture.changes)
-            change_capture.note_many(self._table, found)
+            has_images = _locks_rows(branch, count, len(changes))
+            if has_images:
+                images = writer.shapes.rows(self._table, [change[2] for change in found])
+                found = [(*change[:5], image) for change, image in zip(found, images, strict=True)]
+            change_capture.note_many(self._table, found, has_images=has_images)
             if self._is_sealed and writer.sealer is not None:
                 writer.sealer.captured.capture_inserted(self._table, changes)
             branch.work.savepoints.written()
             branch.snapshot.found_rows = True
-            branch.rows.lock_relied_on()
+            if branch.work.has_outgrown_view:
+                branch.restart_on_writer()
+            if has_images:
+                branch.rows.lock_written(mark, None)
+            else:
+                if branch.pausable:
+                    branch.rows.keep_whole((self._table,))
+                branch.rows.lock_relied_on()
             if branch.pausable and branch.snapshot.checks_writes:
                 branch.snapshot.check_written(mark)
             self.last_rowid = found[-1][2]
@@ -97,6 +108,12 @@ class BulkInserter:
         self._connection.preupdate_hook(work.writer.change_capture.note)
 
 
+def _locks_rows(branch: SqliteBranch, count: int, size: int) -> bool:
+    """Return whether further rows join the write set, so that the transaction need not keep the write lock."""
+    work = branch.work
+    return work.views is not None and branch.pausable and work.writer.change_capture.has_room(count, size)
+
+
 def bulk_inserter(branch: SqliteBranch, sql: str, into: Into) -> BulkInserter | None:
     """Return a bulk inserter for `sql`, or None if the rows must be written one by one."""
     writer, rows, table = branch.work.writer, branch.rows, into.table
@@ -109,7 +126,7 @@ def bulk_inserter(branch: SqliteBranch, sql: str, into: Into) -> BulkInserter | 
     shape = writer.shapes.of(table)
     if shape.computed or shape.has_triggers or shape.rowid < 0 or not set(shape.classes) <= _CLASSES.keys():
         return None
-    if not rows.try_whole(table):
+    if not (rows.have_none({table}) if _locks_rows(branch, 1, 0) else rows.try_whole(table)):
         return None
     places = [into.columns.index(name) if name in into.columns else _OF_ROWID for name in shape.columns]
     if places.count(_OF_ROWID) > (places[shape.rowid] == _OF_ROWID):

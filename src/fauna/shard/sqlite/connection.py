@@ -21,7 +21,7 @@ from fauna.shard.sqlite.mvcc.skip_locked import FreeRows
 from fauna.shard.sqlite.page_caches import PageCache
 from fauna.shard.sqlite.settings import EngineSettings
 from fauna.shard.sqlite.statement_stats import report_all_stats
-from fauna.shard.sqlite_files import connect, spill_to_files
+from fauna.shard.sqlite_files import connect, connect_to_view, spill_to_files
 from fauna.shard.work_meter import WorkMeter, work_meter_of
 from fauna.sqltypes import MustMove
 
@@ -56,6 +56,10 @@ class Mode(IntEnum):
     LATER_WRITE = 2  # the transaction
 
 
+class ViewOutgrown(Exception):
+    """A write in a private view has made changes that the write set cannot hold, so it must run again on the writer."""
+
+
 class Guard:
     """The cancellation guard of one connection, for the inline budget, KILL QUERY and max_statement_time.
 
@@ -66,12 +70,13 @@ class Guard:
     in C fails it with SQLITE_NOMEM instead, and a statement that calls `fauna_tick()` is stopped there by an ordinary error.
 
     interrupted  the progress handler has raised
+    outgrown     the running write is in a private view, and its changes are no longer captured
     stop         the reason for stopping the LATER_WRITE
     """
 
     __slots__ = (
         "_fails_writes", "_limit", "_pending", "_stop_at_s", "_ticked", "_timed_looks", "_value_bytes", "inline", "interrupted",
-        "looks_left", "mode", "overran", "pace", "replaying", "stop", "timed", "watch",
+        "looks_left", "mode", "outgrown", "overran", "pace", "replaying", "stop", "timed", "watch",
     )  # fmt: skip
 
     def __init__(self, connection: apsw.Connection | None = None) -> None:
@@ -83,7 +88,7 @@ class Guard:
         self.watch: Watch | None = None
         self.looks_left = 0
         self.mode = Mode.READ
-        self.overran = False
+        self.overran = self.outgrown = False
         self.timed = False  # timed checks count; they also fire in the engine's own short statements
         self.replaying = False  # earlier changes are being replayed
         self._ticked = False
@@ -107,7 +112,7 @@ class Guard:
         self._ticked = False
         self._timed_looks = 0
         self._pending = self.stop = None
-        self.interrupted = False
+        self.interrupted = self.outgrown = False
 
     def install(self, connection: apsw.Connection, steps: int) -> None:
         """Become the connection's progress handler, which the native module also calls on a timer."""
@@ -121,6 +126,9 @@ class Guard:
     def look(self, by_clock: bool = False) -> bool:
         """Check the statement, as SQLite's progress handler: raising interrupts it, and True fails a write."""
         watch = self.watch
+        if self.outgrown and self.timed and watch is not None and not watch.functions:
+            self.interrupted = True
+            raise ViewOutgrown
         reason: Exception | None = watch.stop_reason() if watch is not None else None
         if by_clock and not self.timed:
             return False
@@ -258,20 +266,27 @@ class Handle:
 
 
 def open_connection(
-    path: Path, configure: Configure, settings: EngineSettings, *, writer: bool, busy: bool = False, versions: Path | None = None
-) -> Handle:
+    path: Path, configure: Configure, settings: EngineSettings, *, writer: bool, busy: bool = False, versions: Path | None = None,
+    view_vfs: str = "",
+) -> Handle:  # fmt: skip
     """Open a connection with the standard settings: WAL, no sync at commit, no automatic checkpoint.
 
-    A `busy` connection serves many sessions, so it caches more statements and pages. For `versions`, see Handle.
+    A `busy` connection serves many sessions, so it caches more statements and pages. For `versions`, see Handle. With
+    `view_vfs`, the connection is a private view.
     """
     flags = apsw.SQLITE_OPEN_READWRITE | (apsw.SQLITE_OPEN_CREATE if writer else 0)
-    connection = connect(path, flags=flags, statements=settings.statement_cache if busy else settings.reader_statement_cache)
+    kept_max = settings.statement_cache if busy else settings.reader_statement_cache
+    if view_vfs:
+        connection = connect_to_view(path, view_vfs, statements=kept_max)
+        connection.set_commit_hook(lambda: True)  # refuses: a commit there would be lost
+    else:
+        connection = connect(path, flags=flags, statements=kept_max)
     try:
         connection.set_busy_timeout(_BUSY_TIMEOUT_MS)
         cache_kib = settings.reader_cache_kib
         if busy:
             cache_kib = settings.writer_cache_kib if writer else settings.inline_cache_kib
-        _set_pragmas(connection, settings, cache_kib, writer=writer)
+        _set_pragmas(connection, settings, cache_kib, writer=writer and not view_vfs)
         guard = Guard(connection)
         connection.create_scalar_function("fauna_tick", guard.tick, 0)
         connection.create_scalar_function("fauna_long", guard.meet_long_row, 0)
@@ -290,9 +305,9 @@ def open_connection(
         library = native.library(connection)
         if library is not None and writer:
             connection.execute("PRAGMA schema_version").fetchall()  # it opens the log
-            library.gather_log_writes(connection)
+            if not view_vfs:
+                library.gather_log_writes(connection)
         elif library is not None:
-            kept_max = settings.statement_cache if busy else settings.reader_statement_cache
             handle.in_c = PacketReader(library, connection, guard, kept_max=kept_max, rows_max=settings.inline_rows)
             handle.read_transaction = library.ReadTransaction(connection)
         return handle

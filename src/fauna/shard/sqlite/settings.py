@@ -30,6 +30,10 @@ class EngineSettings:
                       marked, copied and removed. All of it is replayed whenever others have written
     worker_rows_min   the lowest such limit after SKIP LOCKED, so that other workers need not wait; also the limit
                       for a series of statements that each stay within `write_set_rows_max`
+    views             whether clients' transactions use private views and table locks. Their write set may then have
+                      `images_max` rows and `images_bytes_max` bytes, instead of the limits above
+    views_max         the most views of a shard; further transactions replay their write set on the writer
+    view_rows_min     the smallest write set that gets a view; replaying a smaller one is cheaper
     hidden_rowid      the name of the invisible rowid column
     chain             whether commits are sealed in blocks
     unsealed          tables whose changes are in no block
@@ -59,10 +63,14 @@ class EngineSettings:
     tracked_rows_max: int = 10_000
     prepared_rows_max: int = 2_000_000
     images_max: int = 10_000
+    images_bytes_max: int = 16 << 20
     write_set_rows_max: int = 64
     write_set_bytes_max: int = 1 << 20
     write_set_rows_per_locked: int = 4
     worker_rows_min: int = 2_000
+    views: bool = False
+    views_max: int = 32
+    view_rows_min: int = 4
     hidden_rowid: str = "_rowid"
     chain: bool = True
     unsealed: frozenset[str] = frozenset({"definition_count", "definition_script"})

@@ -37,7 +37,9 @@ from fauna.shard.sqlite.file_format import check_format
 from fauna.shard.sqlite.history.shard_history import ShardHistory
 from fauna.shard.sqlite.history.versions import Versions
 from fauna.shard.sqlite.history.versions_file import versions_file
+from fauna.shard.sqlite.mvcc.private_views import PrivateViews
 from fauna.shard.sqlite.mvcc.recent_commits import CommitWatch, RecentCommits
+from fauna.shard.sqlite.mvcc.view_self_test import tested_vfs
 from fauna.shard.sqlite.mvcc.write_set import Change, EqualKey, binary_equal_key
 from fauna.shard.sqlite.page_caches import PageCache, PageCaches
 from fauna.shard.sqlite.read_transactions import ReadTransactions
@@ -144,6 +146,7 @@ class SqliteShard(ShardParts):
             self.writer, lambda: self.height, self._open_versions, is_there=versions_file(self.path).exists()
         )
         self.pool = ReaderPool(self._open_reader, self.settings)
+        self.views = self._view_pool(callbacks.equal_key)
         self._inline_reader = self._open_reader(busy=True)
         self._reader_threads = ReaderThreads(
             partial(self._open_for_thread, callbacks.collate), self.recent_commits.generation, self.settings
@@ -395,6 +398,8 @@ class SqliteShard(ShardParts):
             self._group.must_sync()
         self._group.close()
         self._reader_threads.close()
+        if self.views is not None:
+            self.views.close()
         self.pool.close()
         self._inline_reader.close()
         if self._committed is not None:
@@ -416,6 +421,19 @@ class SqliteShard(ShardParts):
             raise translate(raised) from None
         self._caches.add(handle.cache)
         return handle
+
+    def _view_pool(self, equal_key: EqualKey) -> PrivateViews | None:
+        library = native.library(self.writer.handle.connection)
+        vfs = tested_vfs(library) if library is not None and self.settings.views else ""
+        if not vfs:
+            return None
+        return PrivateViews(partial(self._open_view, vfs, equal_key), self.writer, self.pool, self.starts, self.settings)
+
+    def _open_view(self, vfs: str, equal_key: EqualKey) -> Writer:
+        versions = versions_file(self.path)
+        handle = open_connection(self.path, self._configure, self.settings, writer=True, versions=versions, view_vfs=vfs)
+        self._caches.add(handle.cache)
+        return Writer(handle, self.recent_commits, self._group, None, self.settings, equal_key, None)
 
     def _open_for_thread(self, collate: Configure) -> apsw.Connection:
         connection = open_for_thread(self.path, collate, self.settings)

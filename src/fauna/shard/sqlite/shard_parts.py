@@ -14,6 +14,7 @@ from fauna.shard.row_locks import RowLocks
 from fauna.shard.shard import Branch, Params, RowOwnership, TransactionOptions
 from fauna.shard.sqlite.fastpath_stream import PacketStream
 from fauna.shard.sqlite.history.shard_history import ShardHistory
+from fauna.shard.sqlite.mvcc.private_views import PrivateViews
 from fauna.shard.sqlite.mvcc.recent_commits import RecentCommits
 from fauna.shard.sqlite.reader_pool import AnyRows, ReaderPool
 from fauna.shard.sqlite.settings import EngineSettings
@@ -36,6 +37,7 @@ class ShardParts:
     starts: StartGate
     row_locks: RowLocks
     writer: Writer
+    views: PrivateViews | None
     pool: ReaderPool
     past: ShardHistory
     prepared: PreparedBranches

@@ -28,7 +28,7 @@ from fauna.shard.shard import FixedColumns, Into, Isolation, MatchCheck, Params,
 from fauna.shard.sqlite.branch import SqliteBranch
 from fauna.shard.sqlite.bulk_insert import MORE, BulkInserter, bulk_inserter
 from fauna.shard.sqlite.compile.conditions import free
-from fauna.shard.sqlite.connection import Mode
+from fauna.shard.sqlite.connection import Mode, ViewOutgrown
 from fauna.shard.sqlite.errors import has_ended
 from fauna.shard.sqlite.fastpath_stream import PacketStream
 from fauna.shard.sqlite.mvcc.mixed_mode import MixedMode
@@ -180,7 +180,7 @@ class SqliteStatements:
                 if not (mixed.may_write(results, each, inline=inline) and mixed.may_lock(results, each, inline=inline)):
                     branch.deadlock()
         if match is None:
-            branch.rows.keep_whole({access.table for access in reads})
+            branch.rows.lock_tables({access.table for access in reads})
         elif len(reads) == len(matches):  # otherwise some are reads of subqueries, which lock nothing
             self._await_named_rows(reads, shared=shared)
         for each in matches:
@@ -220,7 +220,7 @@ class SqliteStatements:
             rowids = {row[0]: None for row in islice(rows, OWNED_KEYS_MAX + 1) if row[0] is not None}
         had = held.locks.count(held.owner)
         if len(rowids) > OWNED_KEYS_MAX or had > OWNED_KEYS_MAX:
-            held.keep_whole({match.table})
+            held.lock_tables({match.table})
             return
         held.lock([(match.table, rowid) for rowid in rowids], shared=shared)
         if not shared and len(rowids) > 1:
@@ -242,7 +242,7 @@ class SqliteStatements:
                 return self._all_rows(sql, params, inline=inline)
             taken = self._take_free(matches, shared=shared, inline=inline)
         if taken is None:  # too many rows to track: wait for all holders
-            held.keep_whole(tables)
+            held.lock_tables(tables)
             return branch.results.query(writer.handle, sql, params, inline=inline)
         if branch.pausable:
             branch.work.make_room(sum(map(len, taken.values())), worker=True)
@@ -304,12 +304,13 @@ class SqliteStatements:
         """Wait for a row without the write lock. Return at once if the holder of the write lock has barred its table."""
         branch, siblings = self.branch, self.branch.siblings
         locks, owner = branch.rows.locks, branch.rows.owner
-        if locks.blocked(owner, (key,)) is None:
+        blocked = locks.blocked(owner, (key,))
+        if blocked is None:
             return
         try:
             if siblings is not None:
                 siblings.let_go(branch)
-            ticket = locks.wait_for(owner, key, branch.lock_wait_timeout_s)
+            ticket = locks.wait_for(owner, blocked, branch.lock_wait_timeout_s)
         except SqlError:
             branch.rollback()
             raise
@@ -395,15 +396,19 @@ class SqliteStatements:
             self._stop_between_rows()  # it is one of a statement's many short writes
         try:
             mode = Mode.LATER_WRITE if lasting else Mode.FIRST_WRITE
-            written = writer.write(sql, params, watch, inline=inline, mode=mode, images_max=work.rows_max + 1)
+            written = writer.write(sql, params, watch, inline=inline, mode=mode, images_max=work.images_max)
+        except ViewOutgrown:
+            branch.restart_on_writer()
         except BaseException as failed:
             branch.write_failed()
             if isinstance(failed, UniqueViolation) and branch.is_open:
                 if branch.pausable or rows.locks:
-                    rows.lock_who_has(writer.standing_in_the_way(sql, params))
+                    rows.lock_who_has(work.writer.standing_in_the_way(sql, params))
                 branch.may_wait_for_rows = branch.pausable or branch.terms.alone
             raise
         work.savepoints.written()
+        if work.has_outgrown_view:
+            branch.restart_on_writer()
         if mixed is not None and not mixed.are_mine(writer.change_capture.changes, mark, writer.change_capture.whole):
             branch.deadlock()
         snapshot.found_rows = True
@@ -426,9 +431,10 @@ class SqliteStatements:
         if isinstance(ticket, RowTicket):
             branch.go_on(ticket)
         blocked = rows.locks.take(rows.owner, keys, shared=True)
-        if blocked is not None:
+        while blocked is not None:
             self._wait_for_row(blocked)
             branch.lock()  # the holder of the write lock has barred the table
+            blocked = rows.locks.take(rows.owner, keys, shared=True)
         if branch.work.locked or branch.has_written:
             branch.lock()
             return bool(branch.results.query(branch.work.writer.handle, sql, params, inline=False).fetch(1))
@@ -500,6 +506,7 @@ class SqliteStatements:
 
     def execute_ddl(self, script: Sequence[tuple[str, Params]], tables: Iterable[str] = ()) -> None:
         branch = self.branch
+        branch.leave_view()
         rows, writer = branch.rows, branch.work.writer
         branch.begin_statement()
         try:
@@ -527,6 +534,7 @@ class SqliteStatements:
 
     def exchange(self, script: Iterable[tuple[str, Params]], tables: Iterable[str]) -> int:
         branch = self.branch
+        branch.leave_view()
         branch.begin_statement()
         guard = branch.work.writer.handle.guard
         changes = 0

@@ -1,6 +1,6 @@
-"""The single write connection, which begins, commits and rolls back, runs writes and replays captured changes.
+"""The write connection, which begins, commits and rolls back, runs writes and replays captured changes.
 
-Only the holder of the write lock uses it.
+A shard has one that commits, and one for each private view. Only the holder of the write lock uses them.
 """
 
 from __future__ import annotations
@@ -49,6 +49,7 @@ class Writer:
     relied_on       rows that the running statement's foreign keys depend on, from fauna_hold(table, rowid)
     left_alone      rows that an UPDATE matched without changing, from fauna_leave(table, rowid); locked like changed rows
     free            the rows that a SKIP LOCKED read may take
+    uncaptured      counts the writes that no list of changed rows describes
     """
 
     def __init__(
@@ -56,12 +57,12 @@ class Writer:
         handle: Handle,
         recent_commits: RecentCommits,
         group: GroupCommit,
-        checkpointer: WalCheckpointer,
+        checkpointer: WalCheckpointer | None,
         settings: EngineSettings,
         equal_key: EqualKey,
         sealer: Sealer | None,
     ) -> None:
-        """Create the writer. With `sealer` None, commits are not sealed in blocks."""
+        """Create the writer. With `sealer` None, commits are not sealed in blocks. A view has no `checkpointer`."""
         self.handle = handle
         self.sealer = sealer
         self.showing = threading.Lock()
@@ -83,13 +84,18 @@ class Writer:
         self._change_capture: Any = None
         if library is not None and sealer is not None:
             self._change_capture = library.ChangeCapture(self._take_many, self._note, apsw.no_change)
-        self._captured_here = 0  # rows of this statement captured in Python, less any extra that it must capture
+        self._captured_here = 0  # rows of this statement captured in Python
         self._overran: set[str] = set()
         self.is_defining = False
         self._has_small_cache = False
-        self._cache_kib = settings.writer_cache_kib
+        self._cache_kib = handle.cache.kib
+        self.uncaptured = 0
+        self._many_images = 0
         self._log_written = False
-        checkpointer.rest = self.rest
+        if checkpointer is not None:
+            checkpointer.rest = self.rest
+        else:
+            self.change_capture.view_guard = handle.guard
         self._connection.set_wal_hook(self._after_commit)
         self._connection.preupdate_hook(self.change_capture.note)
         self._connection.create_scalar_function("fauna_hold", self.relied_on.add, 2)
@@ -144,11 +150,15 @@ class Writer:
         connection = self._connection
         self.change_capture.repeating = guard.replaying = True
         try:
-            done = self._repeat_in_c(changes) if self._rows is not None else 0
-            for table, _, _, _, sql, params in changes[done:] if done else changes:
+            rows = [change for change in changes if change[0] != STATEMENT]
+            done = self._repeat_in_c(rows) if self._rows is not None else 0
+            for _, _, _, _, sql, params in rows[done:] if done else rows:
                 self.do_again(sql, params)
-                if table != STATEMENT and connection.changes() != 1:
+                if connection.changes() != 1:
                     raise error("LOCK_DEADLOCK")
+            for table, _, _, _, sql, params in changes if len(rows) < len(changes) else ():
+                if table == STATEMENT:  # these tables are independent of the rows
+                    self.do_again(sql, params)
         except apsw.ConstraintError:
             raise error("LOCK_DEADLOCK") from None
         except apsw.Error as raised:
@@ -188,6 +198,7 @@ class Writer:
 
     def keep_house(self, script: Iterable[Statement]) -> None:
         """Change the engine's own tables in the open transaction, without capturing or sealing the changes."""
+        self.uncaptured += 1
         self.change_capture.pretending = True
         try:
             for sql, params in script:
@@ -301,6 +312,7 @@ class Writer:
 
     def replaying(self, begins: bool) -> None:
         """Start or end a replay, during which changes are not captured, and triggers and CHECK constraints do nothing."""
+        self.uncaptured += 1
         self.change_capture.pretending = self.handle.guard.replaying = begins
         self.handle.guard.start(None, inline=False)
         self._connection.execute(f"PRAGMA ignore_check_constraints = {int(begins)}", can_cache=False)
@@ -317,6 +329,7 @@ class Writer:
     def defining(self, begins: bool) -> None:
         """Mark the start or end of DDL."""
         self.is_defining = begins
+        self.uncaptured += 1
         if self.sealer is not None:
             self.sealer.captured.defining = begins
 
@@ -329,6 +342,7 @@ class Writer:
     def _after_commit(self, connection: apsw.Connection, database: str, pages: int) -> int:
         """Record, as SQLite's WAL hook, that a commit has written to the log, which now has `pages` pages."""
         self._log_written = True
+        assert self._checkpointer is not None
         self._checkpointer.log_has(pages)
         return apsw.SQLITE_OK
 
@@ -399,7 +413,7 @@ class Writer:
     def _change_many(self, sql: str, params: Params, images_max: int, is_padded: bool) -> list[Any]:
         """Run an UPDATE or DELETE. After the first few rows, `fauna.native` captures the changes."""
         kept = False
-        self._captured_here = min(_MANY_FROM - images_max, 0)
+        self._captured_here, self._many_images = 0, images_max - _MANY_FROM
         self._connection.preupdate_hook(self._change_capture.note)
         try:
             rows = _rows_of(self.handle.execute(sql, params), is_padded)
@@ -417,14 +431,15 @@ class Writer:
             assert self.sealer is not None
             name = self.sealer.captured.plain_name(update.table_name)
             if name:
-                self._change_capture.begin(update.table_name, name)
+                self._change_capture.begin(update.table_name, name, self._many_images)
         elif self._captured_here == 2 * _MANY_FROM:
             self._change_capture.end(True)  # rows of several tables change in turn
 
     def _take_many(self, table: str, changes: list[Change], encoded: bytes, first: int, last: int, ordered: int) -> None:
         """Record changes that `fauna.native` has captured."""
         assert self.sealer is not None
-        self.change_capture.note_many(table, changes)
+        self._many_images -= len(changes)
+        self.change_capture.note_many(table, changes, has_images=self._many_images >= 0)
         self.sealer.captured.capture_many(table, encoded, first, last, ordered=bool(ordered))
 
     def write_through(self) -> None:

@@ -17,6 +17,8 @@ from fauna.shard.sqlite.settings import EngineSettings
 
 ANY: Final = ""
 _NUMBERED: Final = re.compile(r"[a-z]+(\d+)", re.ASCII)
+# The triggers of foreign keys do nothing during a replay.
+_ACTIVE_TRIGGERS: Final = "SELECT 1 FROM sqlite_schema WHERE type = 'trigger' AND name NOT GLOB 'fk*'"
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,7 +93,7 @@ class SealedTables:
         columns = read_columns(self._execute, table).columns
         if self.redefined or not columns or any(column.computed for column in columns) or self.layout(table).without_rowid:
             return None
-        if self._execute(f"SELECT 1 FROM sqlite_schema WHERE type = 'trigger' AND tbl_name = '{table}'").fetchall():
+        if self._execute(f"{_ACTIVE_TRIGGERS} AND tbl_name = '{table}'").fetchall():
             return None
         return f'SELECT {self.layout(table).columns} FROM "{table}" WHERE rowid = ?'
 

@@ -8,18 +8,20 @@ from __future__ import annotations
 
 from array import array
 from collections.abc import Sequence
-from typing import Any
+from typing import Any, Final
 
 import apsw
 
 from fauna.shard.shard import Params
 from fauna.shard.sqlite.chain.captured import NOT_FETCHED, Captured
+from fauna.shard.sqlite.connection import Guard
 from fauna.shard.sqlite.full_text import is_index
 from fauna.shard.sqlite.mvcc.recent_commits import SOMETHING, RecentCommits
-from fauna.shard.sqlite.mvcc.write_set import STATEMENT, Change, TableMetadataCache
+from fauna.shard.sqlite.mvcc.write_set import STATEMENT, Change, TableMetadataCache, size_of
 from fauna.shard.sqlite.settings import EngineSettings
 
 Statement = tuple[str, Params]
+_UNMEASURED_ROWS: Final = 16
 
 
 class CapturedChanges:
@@ -33,6 +35,7 @@ class CapturedChanges:
     pretending  set during work that will be undone or is the engine's own, which is not captured
     repeating   set while known changes are replayed, which are only sealed
     ran_untracked   the table without row locks that the running statement has changed, or ""
+    view_guard  in a private view, the guard that stops a write whose changes cannot be replayed
     """
 
     def __init__(self, shapes: TableMetadataCache, captured: Captured | None, settings: EngineSettings) -> None:
@@ -44,6 +47,9 @@ class CapturedChanges:
         self._tracked_max = settings.tracked_rows_max
         self._prepared_max = settings.prepared_rows_max
         self._images_max = settings.images_max
+        self._bytes_max = settings.images_bytes_max
+        self._bytes = 0  # of the row values, apart from those of the first few changes
+        self.view_guard: Guard | None = None
         self.changes: list[Change] = []
         self.whole: set[str] = set()
         self.many: dict[str, array[int]] = {}
@@ -63,6 +69,21 @@ class CapturedChanges:
         self.whole = set()
         self.complete = True
         self._images = images
+        self._bytes = 0
+
+    @property
+    def is_replayable(self) -> bool:
+        return self.complete and not self.whole
+
+    def has_room(self, rows: int, size: int) -> bool:
+        """Return whether the values of further rows, of `size` bytes in all, would be kept."""
+        fits = len(self.changes) + rows <= min(self._images_max, self._tracked_max) and self._bytes + size <= self._bytes_max
+        return fits and self._images and self.is_replayable
+
+    def _lose_images(self) -> None:
+        self.complete = False
+        if self.view_guard is not None:
+            self.view_guard.outgrown = True
 
     # -- single changes
 
@@ -85,11 +106,14 @@ class CapturedChanges:
                 self.whole.add(SOMETHING)
         elif len(self.changes) >= self._tracked_max:
             self.whole.add(table)
+            self._lose_images()
             if self._many_left:
                 self._note_rowids(table, update.rowid, update.rowid_new)
-        elif self._images and len(self.changes) < self._images_max:
+        elif self._images and len(self.changes) < self._images_max and self._bytes <= self._bytes_max:
             self._note_images(update, table, new)
         else:
+            if self._images:
+                self._lose_images()
             self.changes.append((table, update.op, update.rowid, update.rowid_new, None, None))
 
     def _note_rowids(self, table: str, rowid: int, rowid_new: int) -> None:
@@ -111,14 +135,20 @@ class CapturedChanges:
                 new = update.update if op == "UPDATE" else update.new  # None for a DELETE
             except apsw.RangeError:  # SQLite miscounts the columns of a table that has VIRTUAL ones
                 new = None
-                self.complete = False
+                self._lose_images()
         self.changes.append((table, op, update.rowid, update.rowid_new, None, new))
+        if len(self.changes) > _UNMEASURED_ROWS:
+            self._bytes += size_of(self.changes[-1:])
 
-    def note_many(self, table: str, changes: list[Change]) -> None:
-        """Record changes of many rows whose values will not be needed."""
+    def note_many(self, table: str, changes: list[Change], *, has_images: bool = False) -> None:
+        """Record changes of many rows. `has_images`: they all have their new values."""
+        if has_images and self.has_room(len(changes), 0):
+            self._bytes += size_of(changes)
+            self.changes += changes
+            return
         self.complete = False
         if len(self.changes) + len(changes) <= self._tracked_max:
-            self.changes += changes
+            self.changes += changes if not changes or changes[0][5] is None else [(*each[:5], None) for each in changes]
             return
         self.whole.add(table)
         if self._many_left:
@@ -132,10 +162,12 @@ class CapturedChanges:
 
     # -- the whole transaction
 
-    def freeze(self) -> list[Change]:
-        """Return the changes so far in replayable form."""
-        self.changes = [self._shapes.freeze(change) for change in self.changes]
-        return self.changes
+    def freeze(self, start: int = 0) -> list[Change]:
+        """Return the changes so far in replayable form, which those before `start` have already."""
+        changes = self.changes
+        for index in range(start, len(changes)):
+            changes[index] = self._shapes.freeze(changes[index])
+        return changes
 
     def statements(self) -> tuple[list[Statement], list[Statement]]:
         """Return the statements that ran on tables without row locks, and those that ran on counters."""

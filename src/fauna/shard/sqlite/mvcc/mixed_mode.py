@@ -21,25 +21,29 @@ from fauna.shard.shard import MatchCheck, Params, TableAccess
 from fauna.shard.sqlite.columns import read_columns
 from fauna.shard.sqlite.connection import Handle
 from fauna.shard.sqlite.errors import translate
-from fauna.shard.sqlite.full_text import silence_triggers
+from fauna.shard.sqlite.mvcc.pending_writes import PendingWrites
+from fauna.shard.sqlite.mvcc.row_copy import replace_rows
 from fauna.shard.sqlite.mvcc.write_set import Change
 from fauna.shard.sqlite.open_results import OpenResults
-from fauna.shard.sqlite.reader_pool import AnyRows
+from fauna.shard.sqlite.reader_pool import AnyRows, run_inline
 from fauna.sqltypes import MustMove, Row
 
 if TYPE_CHECKING:
     from fauna.shard.sqlite.shard_parts import ShardParts
 
 _PRETEND = "fauna_pretend"
+_INLINE_ROWS_MAX = 256  # that are restored on the event loop
 
 
 class MixedMode:
-    __slots__ = ("_changed", "_reader", "_shard", "_written")
+    __slots__ = ("_changed", "_reader", "_shard", "_work", "_written")
 
     def __init__(
-        self, shard: ShardParts, reader: Handle, changed: dict[str, set[int] | None], written: set[str] | None = None
-    ) -> None:
+        self, shard: ShardParts, work: PendingWrites, reader: Handle, changed: dict[str, set[int] | None],
+        written: set[str] | None = None,
+    ) -> None:  # fmt: skip
         self._shard = shard
+        self._work = work
         self._reader = reader
         self._changed = changed
         self._written = written if written is not None else set()
@@ -53,10 +57,11 @@ class MixedMode:
         if place is Place.SNAPSHOT:
             return results.query(self._reader, sql, params, inline=inline)
         if place is Place.LATEST:
-            return results.query(self._shard.writer.handle, sql, params, inline=inline)
-        if inline:
+            return results.query(self._work.writer.handle, sql, params, inline=inline)
+        changed = {table for table in tables if table in self._changed}
+        if inline and sum([len(self._changed[table] or ()) for table in changed]) > _INLINE_ROWS_MAX:
             raise MustMove
-        rows = self._pretend(results, sql, params, {table for table in tables if table in self._changed})
+        rows = self._pretend(results, sql, params, changed, inline=inline)
         return MemoryRows(rows) if rows is not None else None
 
     def may_write(self, results: OpenResults, match: MatchCheck, *, inline: bool) -> bool:
@@ -67,7 +72,7 @@ class MixedMode:
         """Return whether others have changed none of the rows that match now."""
         if match.table not in self._changed:
             return True
-        return self._none_changed(results, self._shard.writer.handle, match, inline=inline)
+        return self._none_changed(results, self._work.writer.handle, match, inline=inline)
 
     def are_mine(self, changes: Sequence[Change], start: int, whole: set[str]) -> bool:
         """Return whether others have changed none of the rows just written."""
@@ -94,34 +99,35 @@ class MixedMode:
 
     # -- simulated reads
 
-    def _pretend(self, results: OpenResults, sql: str, params: Params, tables: set[str]) -> list[Row] | None:
+    def _pretend(self, results: OpenResults, sql: str, params: Params, tables: set[str], *, inline: bool) -> list[Row] | None:
         """Return the query's rows at the snapshot plus this transaction's writes, or None if they cannot be determined."""
-        writer = self._shard.writer
+        writer = self._work.writer
         rows_max = self._shard.settings.mixed_read_rows_max
         if any(rowids is None or len(rowids) > rows_max for rowids in (self._changed[table] for table in tables)):
             return None
         if not writer.change_capture.whole.isdisjoint(tables):
             return None  # its own rows are too many to tell from those of others
-        connection = writer.handle.connection
-        self._reader.guard.start(None, inline=False)
+        self._reader.guard.start(None, inline=inline)
         writer.savepoint(_PRETEND)
         writer.change_capture.pretending = True
         writer.handle.guard.replaying = True
-        silence_triggers(connection)
         try:
             for table in tables:
                 self._put_back(table)
-            writer.handle.guard.start(results.watch, inline=False)
+            writer.handle.guard.start(results.watch, inline=inline)
+            if inline:
+                return run_inline(writer.handle, sql, params, self._shard.settings.inline_rows).rows
             rows: list[Row] = list(islice(self._run(writer.handle, sql, params), rows_max + 1))
             return rows if len(rows) <= rows_max else None
         except apsw.ConstraintError:
             return None  # this transaction reused the unique key of a row that others removed
         except apsw.Error as raised:
+            if inline and isinstance(raised, apsw.TooBigError):
+                raise MustMove from None
             raise translate(raised) from None
         finally:
             writer.rollback_to(_PRETEND, len(writer.change_capture.changes))
             writer.release(_PRETEND)
-            connection.config(apsw.SQLITE_DBCONFIG_ENABLE_TRIGGER, 1)
             writer.handle.guard.replaying = False
             writer.change_capture.pretending = False
 
@@ -136,21 +142,22 @@ class MixedMode:
 
     def _put_back(self, table: str) -> None:
         """Restore the rows that others have changed, except those that this transaction has overwritten since."""
-        changed, writer = self._changed[table], self._shard.writer
+        changed, writer = self._changed[table], self._work.writer
         assert changed is not None
         written = changed & {rowid for change in writer.change_capture.changes if change[0] == table for rowid in change[2:4]}
         unwritten = changed - written
         overwritten = self._snapshot_rowids(table, written) if written else written
+        replace_rows(self._reader, writer, table, unwritten, unwritten - overwritten)
+        if written <= overwritten:
+            return
         connection = writer.handle.connection
         columns = _columns(self._reader.connection, table)
         names = ", ".join(f'"{column}"' for column in columns)
         marks = ", ".join("?" * len(columns))
-        connection.executemany(f'DELETE FROM "{table}" WHERE rowid = ?', [(rowid,) for rowid in unwritten])
         # A row whose rowid has been reused gets a new one, after all others have theirs.
-        for rowid in [*(unwritten - overwritten), *(written - overwritten)]:
+        for rowid in written - overwritten:
             for row in self._reader.connection.execute(f'SELECT {names} FROM "{table}" WHERE rowid = ?', (rowid,)):
-                values = (None, *row[1:]) if rowid in written else row
-                connection.execute(f'INSERT INTO "{table}" ({names}) VALUES ({marks})', values)
+                connection.execute(f'INSERT INTO "{table}" ({names}) VALUES ({marks})', (None, *row[1:]))
 
     def _snapshot_rowids(self, table: str, written: set[int]) -> set[int]:
         """Map the rowids of written rows to those of the same rows in the snapshot, by their keys.
@@ -164,7 +171,7 @@ class MixedMode:
         key_of, found = f'SELECT {names} FROM "{table}" WHERE rowid = ?', set()
         for rowid in written:
             committed = self._shard.read_latest(key_of, (rowid,), inline=False, watch=None)
-            for values in (*committed, *self._shard.writer.handle.connection.execute(key_of, (rowid,))):
+            for values in (*committed, *self._work.writer.handle.connection.execute(key_of, (rowid,))):
                 found.update([row[0] for row in snapshot.execute(f'SELECT rowid FROM "{table}" WHERE {equal}', values)])
         return found
 

@@ -3,6 +3,9 @@
 While the transaction holds the write lock, its changes are in the writer's engine transaction. Between statements it offers
 the lock. If another transaction takes it, the engine rolls the changes back and only the *write set* remains: statements that
 replay them (`write_set.py`). They are replayed with the next statement or the commit.
+
+A transaction that was displaced in this way continues in a private view (`private_views.py`), if it can have one. Its changes
+stay there while others write, and are replayed on the writer only for the commit.
 """
 
 from __future__ import annotations
@@ -13,6 +16,7 @@ from typing import Final
 
 from fauna.shard.row_locks import Key
 from fauna.shard.shard import TableAccess
+from fauna.shard.sqlite.mvcc.private_views import PrivateView, PrivateViews
 from fauna.shard.sqlite.mvcc.savepoints import Savepoints
 from fauna.shard.sqlite.mvcc.write_set import Change, size_of
 from fauna.shard.sqlite.settings import EngineSettings
@@ -25,6 +29,7 @@ _BATCH_BYTES_TIMES: Final = 16  # queue jobs are copied with their payloads
 _GRACE_TIMES: Final = 6
 _GRACE_FROM_ROWS: Final = 16
 _GRACE_MAX_S: Final = 0.1
+_INLINE_ROWS_MAX: Final = 500  # of a write set that is committed on the event loop
 
 
 class PendingWrites:
@@ -36,18 +41,28 @@ class PendingWrites:
     base        the number of changes when the statement began
     rows_max    the most changes with which others can still write between its statements; small statements may exceed it
     savepoints  its rollback points
+    writer      the connection for its statements: that of `view`, or else the shard's
+    views       the shard's pool, if the transaction may use private views
 
     `before_unlock` frees what the running statement holds on the writer's connection.
     """
 
     __slots__ = (
         "_every_row", "_grace_ends_s", "_pausable", "_queue", "_repeated_s", "_settings", "writer", "base", "before_unlock",
-        "changes", "locked", "offered", "rows_max", "savepoints", "_bytes", "_counted",
+        "changes", "locked", "offered", "rows_max", "savepoints", "_bytes", "_counted", "view", "views", "_displaced",
+        "_needs_writer", "_shard_writer",
     )  # fmt: skip
 
-    def __init__(self, writer: Writer, queue: WriteQueue, settings: EngineSettings, *, pausable: bool, two_phase: bool) -> None:
+    def __init__(
+        self, writer: Writer, queue: WriteQueue, settings: EngineSettings, views: PrivateViews | None, *, pausable: bool,
+        two_phase: bool,
+    ) -> None:  # fmt: skip
         """Create an empty write set. `pausable`: others may write between statements. `two_phase`: it may be prepared."""
-        self.writer = writer
+        self.writer = self._shard_writer = writer
+        self.views = views
+        self.view: PrivateView | None = None
+        self._displaced = False
+        self._needs_writer = False
         self._queue = queue
         self._settings = settings
         self._pausable = pausable
@@ -66,11 +81,69 @@ class PendingWrites:
 
     def begin(self) -> None:
         """Begin the engine transaction and replay the write set. Requires the write lock."""
-        if len(self.changes) > (_GRACE_FROM_ROWS if self.has_room_for_many else max(self.rows_max, _GRACE_FROM_ROWS)):
+        views = self.views
+        if views is not None and self._displaced:
+            if self.view is not None and self._resume(views, self.view):
+                return
+            self.drop_view()
+            if len(self.changes) >= self._settings.view_rows_min and not self._needs_writer:
+                self._use(views.take())
+        grace_from = _GRACE_FROM_ROWS if self.has_room_for_many else max(self.rows_max, _GRACE_FROM_ROWS)
+        if len(self.changes) > grace_from and self.view is None:
             self._repeated_s = time.monotonic()
         self.savepoints.begin(self.changes, images=self._pausable or self._every_row, every_row=self._every_row)
         self.changes = []
         self.base = len(self.writer.change_capture.changes)
+
+    # -- the private view
+
+    def _use(self, view: PrivateView | None) -> None:
+        self.view = view
+        self.writer = self.savepoints.writer = view.writer if view is not None else self._shard_writer
+
+    def _resume(self, views: PrivateViews, view: PrivateView) -> bool:
+        """Bring the view up to date with the commits of others and with deferred row writes, if that is possible."""
+        if not views.catch_up(view):
+            return False
+        changes, captured = self.changes, view.writer.change_capture
+        if len(changes) > view.applied:
+            captured.changes = []
+            view.writer.repeat(changes[view.applied :])
+        captured.changes, self.changes = changes, []
+        self.base = len(changes)
+        self.savepoints.resume()
+        return True
+
+    def _suspend(self, view: PrivateView) -> None:
+        """Take the write set from the view, which keeps the changes."""
+        self.savepoints.suspend()
+        self.changes = view.writer.change_capture.freeze(view.applied)
+        view.applied = len(self.changes)
+        self.savepoints.give_up(view.applied)
+
+    def drop_view(self) -> None:
+        """Give the view back, if there is one. No result may be reading from it."""
+        view = self.view
+        if view is not None and self.views is not None:
+            self._use(None)
+            self.views.give(view)
+
+    def leave_view(self) -> None:
+        """Use the shard's writer from now on. Under the write lock, the changes and savepoints move there at once."""
+        self._needs_writer = True
+        if self.view is None or not self.locked:
+            self.drop_view()
+            return
+        base, self.changes = self.base, self.writer.change_capture.freeze()
+        self.drop_view()
+        self.begin()
+        self.base = base
+
+    @property
+    def has_outgrown_view(self) -> bool:
+        return self.view is not None and not self.writer.change_capture.is_replayable
+
+    # -- statements
 
     def unlock(self) -> None:
         """Stop using the writer's connection. The caller then releases or offers the write lock."""
@@ -85,10 +158,17 @@ class PendingWrites:
 
     def rollback_to(self, name: str) -> None:
         """Go back to a savepoint."""
-        kept = self.savepoints.rollback_to(name)
-        if not self.locked:
+        view = self.view
+        replays = view is not None and self.locked and not self.savepoints.is_in_engine(name)
+        if view is not None and replays:
+            self._suspend(view)
+        kept = self.base = self.savepoints.rollback_to(name)
+        if replays or not self.locked:
             del self.changes[kept:]
-        self.base = kept
+            if view is not None and kept < view.applied:
+                self.drop_view()
+        if replays:
+            self.begin()
 
     # -- the write lock between two statements
 
@@ -102,6 +182,11 @@ class PendingWrites:
     def has_room_for_many(self) -> bool:
         return self.rows_max > self._settings.write_set_rows_max
 
+    @property
+    def images_max(self) -> int:
+        """Return the number of rows whose values a statement must capture."""
+        return self._settings.images_max if self.views is not None and self._pausable else self.rows_max + 1
+
     def become_pausable(self) -> None:
         """Allow others to write between statements. Requires the write lock, and that nothing has been written."""
         self._pausable = True
@@ -111,6 +196,10 @@ class PendingWrites:
         """Offer the write lock to others at the end of a statement."""
         self.base = len(self.writer.change_capture.changes)
         self.unlock()
+        if self.view is not None:
+            self._suspend(self.view)
+            self._queue.release()
+            return
         self.offered = True
         grace_s = self._grace_s() if self._repeated_s or self._grace_ends_s else 0.0
         if grace_s > 0:
@@ -139,14 +228,18 @@ class PendingWrites:
         The owner's thread sees `offered` set until this is done, and so asks the queue, which makes it wait.
         """
         self.undo_statement()
+        self._displaced = True
         self.offered = False
 
     def undo_statement(self) -> None:
         """Roll back the engine transaction, keeping the changes of earlier statements as the write set."""
+        if self.before_unlock is not None:
+            self.before_unlock()
         writer = self.writer
         del writer.change_capture.changes[self.base :]
         self.changes = writer.change_capture.freeze() if self._pausable else []
         writer.rollback()
+        self.drop_view()
         self.savepoints.give_up(len(self.changes))
 
     def frozen(self) -> list[Change]:
@@ -161,9 +254,12 @@ class PendingWrites:
         """Return whether the write set is complete and small enough to replay. Call this once, at the end of a statement."""
         captured, settings = self.writer.change_capture, self._settings
         count, batch_bytes_max = len(captured.changes), settings.write_set_bytes_max * _BATCH_BYTES_TIMES
-        if captured.whole or not captured.complete:
+        if not captured.is_replayable:
             return False
         start, self._counted = min(self._counted, self.base), count
+        if self.views is not None:
+            self._bytes += size_of(captured.changes[start:])
+            return self._bytes <= settings.images_bytes_max
         if count > self.rows_max:  # a series of small statements may grow as large as a worker's batch
             if count > settings.worker_rows_min or count - start > settings.write_set_rows_max or self._bytes > batch_bytes_max:
                 return False
@@ -206,7 +302,9 @@ class PendingWrites:
     @property
     def is_large(self) -> bool:
         """Return whether the commit takes long."""
-        return (self.locked or self.offered) and self.writer.is_large
+        if (self.locked or self.offered) and self.writer.is_large:
+            return True
+        return self.views is not None and (self.base > _INLINE_ROWS_MAX or self._bytes > self._settings.write_set_bytes_max)
 
     def has_written(self, reads: Sequence[TableAccess]) -> bool:
         """Return whether the transaction may have written what `reads` covers. Valid only while the write lock is not held."""

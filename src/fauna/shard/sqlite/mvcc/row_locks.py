@@ -14,8 +14,8 @@ from fauna.shard.deadlocks import Owner
 from fauna.shard.row_locks import Key, RowLocks
 from fauna.shard.sqlite.errors import has_ended
 from fauna.shard.sqlite.mvcc.matched_rows import MatchedRows
+from fauna.shard.sqlite.mvcc.pending_writes import PendingWrites
 from fauna.shard.sqlite.mvcc.write_set import STATEMENT, Change
-from fauna.shard.sqlite.writer import Writer
 
 OWNED_KEYS_MAX: Final = 10_000
 """The most keys that a transaction locks; beyond that it keeps the write lock instead."""
@@ -38,13 +38,15 @@ class TransactionRowLocks:
     keeps_lock   row locks do not cover its work, so it keeps the write lock until it ends
     """
 
-    __slots__ = ("_alone", "_barred", "_give_way", "_pausable", "_sole", "_writer", "keeps_lock", "locks", "owner")
+    __slots__ = ("_alone", "_barred", "_give_way", "_pausable", "_sole", "_work", "keeps_lock", "locks", "owner")
 
-    def __init__(self, locks: RowLocks, owner: Owner, writer: Writer, give_way: GiveWay, *, pausable: bool, alone: bool) -> None:
+    def __init__(
+        self, locks: RowLocks, owner: Owner, work: PendingWrites, give_way: GiveWay, *, pausable: bool, alone: bool
+    ) -> None:
         """Start without locks. `pausable`: others may write between statements. `alone`: it is a single statement."""
         self.locks = locks
         self.owner = owner
-        self._writer = writer
+        self._work = work
         self._give_way = give_way
         self._pausable = pausable
         self._alone = alone
@@ -112,18 +114,28 @@ class TransactionRowLocks:
         self.have_whole(tables)
         self.keeps_lock = True
 
+    def lock_tables(self, tables: Set[str]) -> None:
+        """Keep others from changing these tables until the end: by table locks if possible, or else by the write lock."""
+        if self._work.views is None or not self._pausable or not tables:
+            self.keep_whole(tables)
+            return
+        blocked = self.locks.take_tables(self.owner, sorted(tables))
+        if blocked is not None:
+            self._give_way(blocked)
+
     def end(self) -> None:
         """Break the reference cycle, so that the finished transaction can be freed."""
         self._give_way = _is_over
 
     # -- what a statement has written
 
-    def lock_written(self, mark: int, was_used: Callable[[str, int], bool]) -> None:
+    def lock_written(self, mark: int, was_used: Callable[[str, int], bool] | None) -> None:
         """Lock the statement's changes from `mark` on and the rows that it relies on, or undo it and wait for their holder.
 
-        `was_used` returns whether a rowid belonged to a row that others have deleted since the snapshot.
+        `was_used` returns whether a rowid belonged to a row that others have deleted since the snapshot. With None,
+        new rows keep their rowids.
         """
-        writer = self._writer
+        writer = self._work.writer
         if writer.change_capture.whole:  # first, because these tables need no individual row locks
             self.have_whole(writer.change_capture.whole)
         tables = {change[0] for change in writer.change_capture.changes[mark:]}
@@ -135,8 +147,8 @@ class TransactionRowLocks:
 
     def lock_relied_on(self) -> None:
         """Lock what the statement relies on."""
-        if self._writer.relied_on:
-            self._lock_met(self._writer.relied_on, shared=True)
+        if self._work.writer.relied_on:
+            self._lock_met(self._work.writer.relied_on, shared=True)
 
     def lock_who_has(self, keys: Sequence[Key]) -> None:
         """Share-lock the rows that caused a duplicate key, since the client now knows of them.
@@ -166,16 +178,16 @@ class TransactionRowLocks:
         self.keep_whole(tables)
         return False
 
-    def _keys_written(self, mark: int, was_used: Callable[[str, int], bool]) -> list[Key]:
+    def _keys_written(self, mark: int, was_used: Callable[[str, int], bool] | None) -> list[Key]:
         """Return the keys of the rows changed from `mark` on, and their values in unique keys."""
-        locks, writer = self.locks, self._writer
+        locks, writer = self.locks, self._work.writer
         changes = writer.change_capture.changes
         keys: list[Key] = []
         for index in range(mark, len(changes)):
             change = changes[index]
             if change[0] == STATEMENT:
                 continue
-            if change[1] == "INSERT":
+            if change[1] == "INSERT" and was_used is not None:
                 self._find_free_rowid(index, was_used)
                 change = changes[index]
             keys.append((change[0], change[2]))
@@ -191,7 +203,7 @@ class TransactionRowLocks:
     def _add_unique_keys(self, change: Change, keys: list[Key]) -> None:
         if change[5] is None:
             return
-        values = self._writer.shapes.key_values(change)
+        values = self._work.writer.shapes.key_values(change)
         if values is None:
             self.keeps_lock = True
         else:
@@ -199,12 +211,12 @@ class TransactionRowLocks:
 
     def _find_free_rowid(self, index: int, was_used: Callable[[str, int], bool]) -> None:
         """Renumber a new row whose hidden rowid identifies another row: an uncommitted one, or one in the snapshot."""
-        locks, writer = self.locks, self._writer
+        locks, writer = self.locks, self._work.writer
         table, _, given = writer.change_capture.changes[index][:3]
         if not writer.shapes.of(table).hidden:
             return
         rowid = given
-        while locks.blocked(self.owner, [(table, rowid)]) is not None or was_used(table, rowid):
+        while locks.blocked(self.owner, [(table, rowid)]) == (table, rowid) or was_used(table, rowid):
             rowid += 1
         if rowid != given:
             writer.give_new_rowid(table, index, rowid)

@@ -16,24 +16,26 @@ from fauna.shard.sqlite.writer import Writer
 class _Point:
     """A rollback point. `mark` is the number of changes before it.
 
-    `name` is the client's name, or "" for a statement's savepoint and for one whose name was reused.
+    `name` is the client's name, or "" for a statement's savepoint and for one whose name was reused. `in_engine`
+    is False for a point that was set before a private view was resumed.
     """
 
-    __slots__ = ("mark", "name", "physical")
+    __slots__ = ("in_engine", "mark", "name", "physical")
 
     def __init__(self, name: str, physical: str) -> None:
         self.name = name
         self.physical = physical
         self.mark = 0
+        self.in_engine = False
 
 
 class Savepoints:
     """The savepoints of a transaction. Those set before its first write are passed to SQLite by `begin`."""
 
-    __slots__ = ("_begun", "_dirty", "_every_row", "_images", "_points", "_serial", "_writer", "kept", "statements", "wrote")
+    __slots__ = ("_begun", "_dirty", "_every_row", "_images", "_points", "_serial", "kept", "statements", "writer", "wrote")
 
     def __init__(self, writer: Writer) -> None:
-        self._writer = writer
+        self.writer = writer
         self._points: list[_Point] = []
         self.statements: list[_Point | None] = []  # running statements; None: uses the last point
         self._serial = 0
@@ -45,19 +47,45 @@ class Savepoints:
 
     def begin(self, changes: Sequence[Change] = (), *, images: bool = False, every_row: bool = False) -> None:
         """Begin or restart the engine transaction: replay the frozen `changes`, and set each savepoint at its position."""
-        self._writer.begin(images=images, every_row=every_row)
+        self.writer.begin(images=images, every_row=every_row)
         self._images, self._every_row = images, every_row
         self._begun = True
         done = 0
         for point in self._points:
             if point.mark > done:
-                self._writer.repeat(changes[done : point.mark])
+                self.writer.repeat(changes[done : point.mark])
                 done = point.mark
-            point.mark = self._writer.savepoint(point.physical)
+            self._set_in_engine(point)
         if done < len(changes):
-            self._writer.repeat(changes[done:])
+            self.writer.repeat(changes[done:])
         self._dirty = len(changes) > (self._points[-1].mark if self._points else 0)
         self.wrote = bool(changes)
+
+    def suspend(self) -> None:
+        """Remove the savepoints from a private view: rolling back to one would also undo the rows that it imports later."""
+        self._release_from(0)
+
+    def resume(self) -> None:
+        """Continue in a suspended view, which has all changes and no savepoint."""
+        self._begun = self._dirty = self.wrote = True
+
+    def must_exist(self, name: str) -> None:
+        self._index(name)
+
+    def is_in_engine(self, name: str) -> bool:
+        return self._points[self._index(name)].in_engine
+
+    def _set_in_engine(self, point: _Point) -> None:
+        point.mark = self.writer.savepoint(point.physical)
+        point.in_engine = True
+
+    def _release_from(self, index: int) -> None:
+        """Release the engine's savepoints for the points from `index` on."""
+        found = [point for point in self._points[index:] if point.in_engine]
+        if found:
+            self.writer.release(found[0].physical)
+        for point in found:
+            point.in_engine = False
 
     def give_up(self, kept: int) -> None:
         """Record that the engine transaction was rolled back, to restart with `kept` changes. Statement savepoints are
@@ -73,7 +101,7 @@ class Savepoints:
     def note_images(self) -> None:
         """Start capturing row values. Nothing must have changed yet."""
         self._images = True
-        self._writer.change_capture.begin(images=True, every_row=self._every_row)
+        self.writer.change_capture.begin(images=True, every_row=self._every_row)
 
     def written(self) -> None:
         self._dirty = self.wrote = True
@@ -91,8 +119,8 @@ class Savepoints:
         # SQLite visits every savepoint for each page that it writes, so release unreachable ones where possible.
         while self._points and not self._points[-1].name and self._points[-1] not in self.statements:
             out_of_reach = self._points.pop()
-            if self._begun:
-                self._writer.release(out_of_reach.physical)
+            if self._begun and out_of_reach.in_engine:
+                self.writer.release(out_of_reach.physical)
                 self._dirty = self.wrote
         self._push(name)
 
@@ -108,7 +136,7 @@ class Savepoints:
     def release(self, name: str) -> None:
         index = self._index(name)
         if self._begun:
-            self._writer.release(self._points[index].physical)
+            self._release_from(index)
             self._dirty = self.wrote
         del self._points[index:]
 
@@ -124,7 +152,7 @@ class Savepoints:
         if not keep and self._dirty:
             self._undo_since_last_point()
         if own is not None:
-            self._writer.release(own.physical)
+            self.writer.release(own.physical)
             self._points.remove(own)
             self._dirty = True
 
@@ -132,18 +160,18 @@ class Savepoints:
         if self._points:
             self._go_back_to(self._points[-1])
         else:
-            self._writer.rollback()
+            self.writer.rollback()
             self.begin(images=self._images, every_row=self._every_row)
 
     def _go_back_to(self, point: _Point) -> None:
-        self._writer.rollback_to(point.physical, point.mark)
+        self.writer.rollback_to(point.physical, point.mark)
         self._dirty = False
 
     def _push(self, name: str) -> _Point:
         self._serial += 1
         point = _Point(name, f"fauna_{self._serial}")
         if self._begun:
-            point.mark = self._writer.savepoint(point.physical)
+            self._set_in_engine(point)
             self._dirty = False
         else:
             point.mark = self.kept

@@ -26,6 +26,7 @@ from fauna.shard.shard import Isolation, MatchCheck, Siblings, TableAccess, Tran
 from fauna.shard.sqlite.connection import Handle
 from fauna.shard.sqlite.errors import translate
 from fauna.shard.sqlite.mvcc.mixed_mode import MixedMode
+from fauna.shard.sqlite.mvcc.pending_writes import PendingWrites
 from fauna.shard.sqlite.mvcc.recent_commits import RecentCommits
 from fauna.shard.sqlite.open_results import OpenResults
 from fauna.shard.start_gate import StartGate
@@ -58,11 +59,12 @@ class Snapshot:
     __slots__ = (
         "_changed", "_changed_to", "_pinned", "_position", "_results", "_abort", "_shard", "_siblings", "found_rows", "mixed",
         "_overwrites", "conditions", "provisional", "queues", "reader", "_reads", "_read_later", "_starts", "bodies", "retired",
+        "_work",
     )  # fmt: skip
 
     def __init__(
         self, shard: ShardParts, results: OpenResults, siblings: Siblings | None, abort: Callable[[str], object],
-        starts: StartGate | None, terms: TransactionOptions,
+        starts: StartGate | None, terms: TransactionOptions, work: PendingWrites,
     ) -> None:  # fmt: skip
         """Create an unopened snapshot.
 
@@ -70,6 +72,7 @@ class Snapshot:
         error, and `starts` is the gate that the transaction passed, if any.
         """
         self._shard = shard
+        self._work = work
         self._results = results
         self._siblings = siblings
         self._abort = abort
@@ -299,14 +302,14 @@ class Snapshot:
             self.close()
         else:
             assert self.reader is not None
-            self.mixed = MixedMode(self._shard, self.reader, changed)
+            self.mixed = MixedMode(self._shard, self._work, self.reader, changed)
 
     def mix(self, reads: Sequence[TableAccess]) -> MixedMode | None:
         """Return the mixed mode for reading the snapshot under the write lock, or None if the latest state is equivalent."""
         changed = self.changed_by_others()
         if not changed:
             return None
-        writer = self._shard.writer
+        writer = self._work.writer
         written = {change[0] for change in writer.change_capture.changes} | writer.change_capture.whole
         tables = [access.table for access in reads]
         if place_of(tables, written, changed) is Place.BOTH:
@@ -315,7 +318,7 @@ class Snapshot:
             if not stays and self._moved():
                 return None
         assert self.reader is not None
-        return MixedMode(self._shard, self.reader, changed, written)
+        return MixedMode(self._shard, self._work, self.reader, changed, written)
 
     # -- rows that are written or locked, while the snapshot may move
 
@@ -324,7 +327,7 @@ class Snapshot:
         changed = self.changed_by_others()
         if match.table in changed:
             assert self.reader is not None
-            mixed = MixedMode(self._shard, self.reader, changed)
+            mixed = MixedMode(self._shard, self._work, self.reader, changed)
             if not mixed.may_write(self._results, match, inline=inline):
                 self.must_move()
 
@@ -351,7 +354,7 @@ class Snapshot:
         changed = self.changed_by_others()
         if not changed:
             return
-        writer = self._shard.writer
+        writer = self._work.writer
         for change in writer.change_capture.changes[mark:]:
             if is_changed(change[0], change[2], changed) or is_changed(change[0], change[3], changed):
                 self.must_move()

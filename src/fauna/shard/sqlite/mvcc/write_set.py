@@ -55,6 +55,7 @@ class TableMetadata:
     classes   the declared type of each column
     has_triggers   triggers may act on an insert. Foreign key and partition triggers only read, and those of full-text and
                    spatial indexes write uncaptured tables, so they do not count
+    written   the select list that gives the parameters of `insert`
     """
 
     columns: tuple[str, ...]
@@ -64,6 +65,7 @@ class TableMetadata:
     keys: tuple[UniqueKey, ...] | None
     classes: tuple[str, ...] = ()
     has_triggers: bool = False
+    written: str = ""
 
     def insert(self, table: str) -> str:
         names = [f'"{name}"' for i, name in enumerate(self.columns) if i not in self.computed]
@@ -183,6 +185,11 @@ class TableMetadataCache:
         found = {row[0]: row[1:] for row in self._handle.connection.execute(sql, (json.dumps(rowids),))}
         return [found.get(rowid) for rowid in rowids]
 
+    def insert_of(self, table: str) -> str:
+        """Return the table's `TableMetadata.insert`."""
+        self.of(table)
+        return self._inserts[table]
+
     def insertion(self, table: str, rowid: int, values: Sequence[Stored]) -> tuple[str, Sequence[Stored]]:
         """Return the statement that inserts the values returned by `row`."""
         shape = self._shapes.get(table) or self.of(table)
@@ -195,7 +202,7 @@ class TableMetadataCache:
             return change
         shape = self.of(table)
         if op == "INSERT":
-            params = [value for i, value in enumerate(new) if i not in shape.computed]
+            params = [value for i, value in enumerate(new) if i not in shape.computed] if shape.computed else list(new)
             if shape.rowid < 0:
                 params.append(rowid)
             return table, op, rowid, rowid_new, self._inserts[table], params
@@ -216,7 +223,9 @@ class TableMetadataCache:
         rowid = columns.index(found.rowid) if found.rowid else -1
         hidden = found.rowid == self._hidden_rowid
         classes = tuple([column.declared for column in found.columns])
-        return TableMetadata(columns, computed, rowid, hidden, self._unique_keys(table), classes, self._has_triggers(table))
+        written = ", ".join([f'"{name}"' for i, name in enumerate(columns) if i not in computed] + ["rowid"] * (rowid < 0))
+        keys = self._unique_keys(table)
+        return TableMetadata(columns, computed, rowid, hidden, keys, classes, self._has_triggers(table), written)
 
     def _has_triggers(self, table: str) -> bool:
         sql = "SELECT 1 FROM sqlite_schema WHERE type = 'trigger' AND tbl_name = ? AND name NOT GLOB 'fk*'"
