@@ -65,6 +65,10 @@ class ReadSet:
         self._everything = True
         self._tables.clear()
 
+    def tables(self) -> list[str] | None:
+        """Return the tables that were read, or None if any table may have been."""
+        return None if self._everything else list(self._tables)
+
     def touched_by(self, changed: Changed) -> bool:
         """Return whether a change may overlap the read set."""
         if self._everything:

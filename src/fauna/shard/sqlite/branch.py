@@ -8,7 +8,8 @@
                       that nothing that was read has changed (otherwise error 1213)
 
 The write lock is held only briefly, except at SERIALIZABLE and by large transactions. Between statements (`pause`) a
-transaction offers it, and row locks protect its rows.
+transaction offers it, and row locks protect its rows. With private views, a SERIALIZABLE transaction offers it too if it
+can have table locks on all tables that it has used.
 
 A *worker* is a transaction that has used SKIP LOCKED, and other workers must not wait for it. It may change more rows and
 still offer the write lock, and it takes rows in their current versions, whatever its snapshot. At SERIALIZABLE, a transaction
@@ -26,6 +27,7 @@ that begins as a worker offers the lock until it reads something that row locks 
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterator, Sequence, Set
 from contextlib import contextmanager
 from functools import partial
@@ -54,6 +56,7 @@ if TYPE_CHECKING:
     from fauna.shard.sqlite.shard_parts import ShardParts
 
 _DEADLOCK: Final = 1213
+_TABLE: Final = re.compile(r"\b[ti](\d+)", re.ASCII)  # a physical table, or one of its indexes
 
 
 class SqliteBranch:
@@ -61,6 +64,7 @@ class SqliteBranch:
 
     pausable            others may write between its statements
     reads_lock          it is pausable at SERIALIZABLE: it reads under the write lock, which it then keeps
+    used_tables         if not None, it keeps table locks instead: on these tables, which its statements name, and on its reads
     placed              the row ownership version that routed its rows, or an older one
     may_wait_for_rows   the rows found under the write lock are in its read set
     takes_awaited       it gets the lock of a row that it has waited for. Two DDL statements would pass that lock back and forth
@@ -69,7 +73,7 @@ class SqliteBranch:
     __slots__ = (
         "_is_prepared", "_shard", "_statements", "is_open", "lock_wait_timeout_s", "may_wait_for_rows", "pausable",
         "_made", "placed", "published", "reads_latest", "reads_lock", "results", "rows", "siblings", "snapshot", "terms",
-        "waiting", "work", "takes_awaited",
+        "waiting", "work", "takes_awaited", "used_tables",
     )  # fmt: skip
 
     spans_shards = False
@@ -88,6 +92,7 @@ class SqliteBranch:
         self.reads_latest = terms.isolation <= Isolation.READ_COMMITTED
         self.pausable = pausable = not terms.alone and terms.isolation < Isolation.SERIALIZABLE
         self.reads_lock = False
+        self.used_tables: set[str] | None = None
         self.is_open = True
         self._is_prepared = False
         self._made: Statements | None = None
@@ -212,6 +217,9 @@ class SqliteBranch:
         work.locked = True
         if self.snapshot.reader is not None and (self.reads_lock or not self.pausable):
             self.snapshot.settle(self.terms.isolation)
+        if not self.pausable and work.views is not None:
+            self._become_pausable()
+            self.used_tables = set()
 
     def _queue_up(self) -> LockTicket:
         """Queue for the write lock. A cycle through the siblings' write locks is no deadlock: they yield, and the statement
@@ -242,14 +250,16 @@ class SqliteBranch:
     def pause(self) -> None:
         """Let others write until the client's next statement."""
         work, rows, results = self.work, self.rows, self.results
-        if self.snapshot.retired and not self.snapshot.bodies:
+        if self.snapshot.retired and not self.work.bodies:
             self.snapshot.release_retired()
+        if work.retired and not work.bodies:
+            self.release_retired_views()
         if not work.locked or not self.pausable:
             return
         if results.streams and work.has_room_for_many and not rows.keeps_lock:
             results.read_ahead(work.writer.handle, work.rows_max)
         is_read = bool(results.streams) and results.reads_from(work.writer.handle)
-        if rows.keeps_lock or is_read or not work.can_be_repeated():
+        if rows.keeps_lock or is_read or not work.can_be_repeated() or not self._lock_used_tables():
             rows.keeps_lock = True
             return
         if self.reads_lock:
@@ -262,6 +272,37 @@ class SqliteBranch:
 
     def stop_waiting(self) -> None:
         self.waiting.give_up()
+
+    # -- SERIALIZABLE
+
+    def _become_pausable(self) -> None:
+        self.pausable = self.reads_lock = True
+        self.work.become_pausable()
+        self.rows.become_pausable()
+
+    def use_tables_of(self, sql: str) -> None:
+        """Take the write lock, and add the statement's tables to `used_tables` once others have no table lock on them.
+
+        The tables come from the text because callers do not declare what the subqueries of a write read.
+        """
+        self.lock()
+        used, rows = self.used_tables, self.rows
+        assert used is not None
+        tables = {f"t{number}" for number in _TABLE.findall(sql)} - used
+        if tables and not rows.keeps_lock:
+            blocked = rows.locks.blocked(rows.owner, [(table,) for table in sorted(tables)])
+            if blocked is not None:
+                self.work.begin_statement()
+                self.give_way(blocked)
+        used.update(tables)
+
+    def _lock_used_tables(self) -> bool:
+        """Protect everything that was read by table locks. Return False if only the write lock can protect it."""
+        if self.used_tables is None:
+            return True
+        reads = self.snapshot.reads
+        read = reads.tables() if reads is not None else []
+        return read is not None and self.rows.locks.take_tables(self.rows.owner, sorted(self.used_tables.union(read))) is None
 
     # -- the private view
 
@@ -276,6 +317,11 @@ class SqliteBranch:
         except BaseException:
             self.rollback()
             raise
+
+    def release_retired_views(self) -> None:
+        for view in self.work.retired:
+            self.results.detach_from(view.writer.handle)
+        self.work.release_retired()
 
     def restart_on_writer(self) -> NoReturn:
         """Undo a statement that a private view cannot run, and raise MustWait so that it runs again on the shard's writer."""
@@ -303,12 +349,11 @@ class SqliteBranch:
         """Prepare to skip locked rows of these tables. Requires the write lock."""
         work, rows, snapshot = self.work, self.rows, self.snapshot
         snapshot.queues = snapshot.queues.union(tables)
-        if self.pausable or self.terms.alone or work.savepoints.statements:
+        if self.pausable and self.used_tables is None or self.used_tables or self.terms.alone or work.savepoints.statements:
             return
         if work.is_empty and self.may_wait_for_rows and not snapshot.reads and not rows.relies_on_write_lock:
-            self.pausable = self.reads_lock = True
-            work.become_pausable()
-            rows.become_pausable()
+            self._become_pausable()
+            self.used_tables = None
 
     def rely_on(self, reads: Sequence[TableAccess]) -> None:
         """Record the reads of a write or lock, under the write lock. At SERIALIZABLE their matches must not change, except
@@ -324,7 +369,8 @@ class SqliteBranch:
         if reads:
             self.lock()
             self.snapshot.remember(reads)
-            self.keep_lock()
+            if self.used_tables is None:
+                self.keep_lock()
 
     # -- lock conflicts
 
@@ -405,11 +451,11 @@ class SqliteBranch:
         if reader is not None:
             reader.renew_cursor()
         streams, results.streams = results.streams, []  # they cannot be detached in the middle of a read
-        self.snapshot.bodies += 1
+        self.work.bodies += 1
         try:
             yield
         finally:
-            self.snapshot.bodies -= 1
+            self.work.bodies -= 1
             results.streams = [*streams, *results.streams]
 
     def end_statement(self, *, keep: bool) -> None:
@@ -593,6 +639,8 @@ def _let_go(branch: SqliteBranch) -> None:
     branch._made = None
     work, rows = branch.work, branch.rows
     work.drop_view()
+    if work.retired:
+        branch.release_retired_views()
     work.changes = []
     work.savepoints.give_up(0)
     if branch.waiting.ticket is not None:

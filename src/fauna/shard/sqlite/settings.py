@@ -34,6 +34,7 @@ class EngineSettings:
                       `images_max` rows and `images_bytes_max` bytes, instead of the limits above
     views_max         the most views of a shard; further transactions replay their write set on the writer
     view_rows_min     the smallest write set that gets a view; replaying a smaller one is cheaper
+    import_rows_min   the smallest write set whose view imports the commits of others, instead of being rebased
     hidden_rowid      the name of the invisible rowid column
     chain             whether commits are sealed in blocks
     unsealed          tables whose changes are in no block
@@ -71,6 +72,7 @@ class EngineSettings:
     views: bool = False
     views_max: int = 32
     view_rows_min: int = 4
+    import_rows_min: int = 32
     hidden_rowid: str = "_rowid"
     chain: bool = True
     unsealed: frozenset[str] = frozenset({"definition_count", "definition_script"})

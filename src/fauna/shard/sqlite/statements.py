@@ -19,7 +19,7 @@ from fauna.errors import SqlError
 from fauna.ir.operations import Free
 from fauna.result.packets import PacketForm, PacketQuery, Packets
 from fauna.shard.conflict import is_changed
-from fauna.shard.engine_errors import EngineError, UniqueViolation
+from fauna.shard.engine_errors import EngineError, RaisedByTrigger, UniqueViolation
 from fauna.shard.interrupt import Watch
 from fauna.shard.keyed_change import CHANGED, LEFT, MATCHED, MISSED, KeyedChange
 from fauna.shard.memory_rows import MemoryRows
@@ -63,6 +63,8 @@ class SqliteStatements:
         work, snapshot = branch.work, branch.snapshot
         if not branch.is_open:
             raise has_ended()
+        if branch.used_tables is not None:
+            branch.use_tables_of(sql)
         if branch.reads_lock and reads:
             branch.read_locked(reads)
             return branch.results.query(work.writer.handle, sql, params, inline=inline)
@@ -168,6 +170,8 @@ class SqliteStatements:
             match = replace(_by_number(match), also=tuple([_by_number(each) for each in match.also]))
         if match is not None and match.skips_locked:
             branch.become_worker({each.table for each in (match, *match.also)})
+        if branch.used_tables is not None:
+            branch.use_tables_of(sql)
         branch.rely_on(reads)
         if match is not None and match.looks and not match.skips_locked:
             return branch.results.query(branch.work.writer.handle, sql, params, inline=inline)
@@ -281,7 +285,7 @@ class SqliteStatements:
         if work.locked or work.offered or not branch.pausable or rows.keeps_lock or isinstance(ticket, LockTicket):
             return None
         shard = self._shard
-        if len(work.changes) >= work.rows_max or rows.locks.count(rows.owner) >= OWNED_KEYS_MAX:
+        if branch.used_tables is not None or len(work.changes) >= work.rows_max or rows.locks.count(rows.owner) >= OWNED_KEYS_MAX:
             return None
         if not branch.is_open:
             raise has_ended()
@@ -389,6 +393,8 @@ class SqliteStatements:
     def _write(self, sql: str, params: Params, watch: Watch | None, *, inline: bool) -> Written:
         branch = self.branch
         work, rows, snapshot = branch.work, branch.rows, branch.snapshot
+        if branch.used_tables is not None:
+            branch.use_tables_of(sql)
         writer = work.writer
         mixed, mark = snapshot.mixed, len(writer.change_capture.changes)
         lasting = work.savepoints.wrote and not (branch.pausable and not rows.keeps_lock and mark == work.base)
@@ -405,6 +411,8 @@ class SqliteStatements:
                 if branch.pausable or rows.locks:
                     rows.lock_who_has(work.writer.standing_in_the_way(sql, params))
                 branch.may_wait_for_rows = branch.pausable or branch.terms.alone
+            if isinstance(failed, RaisedByTrigger) and branch.used_tables is not None:
+                branch.keep_lock()  # a foreign key has told the client about a table that the statement does not name
             raise
         work.savepoints.written()
         if work.has_outgrown_view:
@@ -435,6 +443,8 @@ class SqliteStatements:
             self._wait_for_row(blocked)
             branch.lock()  # the holder of the write lock has barred the table
             blocked = rows.locks.take(rows.owner, keys, shared=True)
+        if branch.used_tables is not None:
+            branch.use_tables_of(sql)
         if branch.work.locked or branch.has_written:
             branch.lock()
             return bool(branch.results.query(branch.work.writer.handle, sql, params, inline=False).fetch(1))

@@ -43,6 +43,8 @@ class PendingWrites:
     savepoints  its rollback points
     writer      the connection for its statements: that of `view`, or else the shard's
     views       the shard's pool, if the transaction may use private views
+    bodies      the number of running functions and triggers, whose calling statement may be reading from the view
+    retired     views that were dropped inside such a body; they go back to the pool after the statement
 
     `before_unlock` frees what the running statement holds on the writer's connection.
     """
@@ -50,7 +52,7 @@ class PendingWrites:
     __slots__ = (
         "_every_row", "_grace_ends_s", "_pausable", "_queue", "_repeated_s", "_settings", "writer", "base", "before_unlock",
         "changes", "locked", "offered", "rows_max", "savepoints", "_bytes", "_counted", "view", "views", "_displaced",
-        "_needs_writer", "_shard_writer",
+        "_needs_writer", "_shard_writer", "bodies", "retired",
     )  # fmt: skip
 
     def __init__(
@@ -61,6 +63,8 @@ class PendingWrites:
         self.writer = self._shard_writer = writer
         self.views = views
         self.view: PrivateView | None = None
+        self.bodies = 0
+        self.retired: tuple[PrivateView, ...] = ()
         self._displaced = False
         self._needs_writer = False
         self._queue = queue
@@ -123,9 +127,16 @@ class PendingWrites:
 
     def drop_view(self) -> None:
         """Give the view back, if there is one. No result may be reading from it."""
-        view = self.view
-        if view is not None and self.views is not None:
+        if self.view is not None:
+            self.retired += (self.view,)
             self._use(None)
+            if not self.bodies:
+                self.release_retired()
+
+    def release_retired(self) -> None:
+        retired, self.retired = self.retired, ()
+        for view in retired:
+            assert self.views is not None
             self.views.give(view)
 
     def leave_view(self) -> None:

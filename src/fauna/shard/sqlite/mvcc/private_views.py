@@ -31,7 +31,6 @@ from fauna.shard.start_gate import StartGate
 _LOG: Final = logging.getLogger(__name__)
 _FAILURES: Final = (apsw.Error, FaunaError, EngineError)
 _IMPORT_COST: Final = 4  # of one row, in replayed changes
-_IMPORTS_FROM_ROWS: Final = 32  # a smaller write set is always replayed
 
 
 class PrivateView:
@@ -63,7 +62,7 @@ class PrivateViews:
         self._writer = writer
         self._readers = readers
         self._starts = starts
-        self._views_max = settings.views_max
+        self._settings = settings
         self._library: Any = native.compiled()
         self._lock = threading.RLock()  # reentrant: the garbage collector may end a transaction while it is held
         self._idle: list[PrivateView] = []
@@ -75,7 +74,7 @@ class PrivateViews:
     def take(self) -> PrivateView | None:
         """Return an empty view of the latest state, or None if none is available. Requires the write lock."""
         with self._lock:
-            if self._closed or self._in_use >= self._views_max:
+            if self._closed or self._in_use >= self._settings.views_max:
                 return None
             self._in_use += 1
             view = self._idle.pop() if self._idle else None
@@ -144,7 +143,7 @@ class PrivateViews:
         writer = self._writer
         if view.position == writer.recent_commits.position:
             return True
-        commits = writer.recent_commits.since(view.position) if view.applied >= _IMPORTS_FROM_ROWS else None
+        commits = writer.recent_commits.since(view.position) if view.applied >= self._settings.import_rows_min else None
         if commits is None or view.uncaptured != writer.uncaptured:
             return False
         changed: dict[str, set[int] | None] = {}

@@ -52,14 +52,12 @@ class Snapshot:
     conditions  those conditions that came before the first plain read
     provisional  it was opened for these conditions, and nothing has been read from it
     queues      tables read with SKIP LOCKED, whose results depend on timing regardless of the snapshot
-    bodies      the number of running functions and triggers, whose calling statement may be reading from `reader`
-    retired     connections of snapshots that were closed inside such a body; they go back to the pool after the statement
+    retired     connections of snapshots that were closed in a function or trigger; they go back to the pool after the statement
     """
 
     __slots__ = (
         "_changed", "_changed_to", "_pinned", "_position", "_results", "_abort", "_shard", "_siblings", "found_rows", "mixed",
-        "_overwrites", "conditions", "provisional", "queues", "reader", "_reads", "_read_later", "_starts", "bodies", "retired",
-        "_work",
+        "_overwrites", "conditions", "provisional", "queues", "reader", "_reads", "_read_later", "_starts", "_work", "retired",
     )  # fmt: skip
 
     def __init__(
@@ -79,7 +77,6 @@ class Snapshot:
         self._overwrites = terms.overwrites
         self._starts = starts
         self.reader: Handle | None = None
-        self.bodies = 0
         self.retired: tuple[Handle, ...] = ()
         self._reads: ReadSet | None = None
         self._read_later: list[tuple[PacketQuery, bytes]] = []  # added to `reads` on demand
@@ -158,7 +155,7 @@ class Snapshot:
                 self._starts.snapshot_closed()
             if self._results.streams:
                 self._results.detach()
-            if self.bodies:
+            if self._work.bodies:
                 self.retired += (reader,)
             else:
                 self._give_back(reader)
