@@ -133,7 +133,9 @@ def database(shards: int, clients: int, **limits: Any) -> Iterator[list[Session]
     with tempfile.TemporaryDirectory(prefix="fauna-interleavings-") as directory:
         with patch.object(engine, "engine_settings", return_value=replace(engine.engine_settings(settings), **limits)):
             node = Instance.open(Path(directory, "data"), settings)
-        sessions = [Session(node, ClientInfo(n + 1, "root", "localhost", None, False, False, True, 45, {})) for n in range(clients)]
+        sessions = [
+            Session(node, ClientInfo(n + 1, "root", "localhost", None, False, False, True, 45, {})) for n in range(clients)
+        ]
         try:
             run_on(sessions[0], "CREATE DATABASE d")
             for session in sessions:

@@ -27,6 +27,7 @@ from fauna.shard.scratch import ScratchPool
 from fauna.shard.sqlite.compile.statements import SqliteDialect
 from fauna.shard.sqlite.connection import Configure
 from fauna.shard.sqlite.library import must_be_usable, must_encrypt
+from fauna.shard.sqlite.narrowed_writes import among_rowids as among_rowids  # noqa: PLC0414 (exported)
 from fauna.shard.sqlite.new_rows import insert_while_new as insert_while_new  # noqa: PLC0414 (exported)
 from fauna.shard.sqlite.scratch import SqliteScratch
 from fauna.shard.sqlite.settings import EngineSettings

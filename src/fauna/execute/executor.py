@@ -26,7 +26,7 @@ class RowsMoved(NoSuchObject):
         super().__init__("rows have moved to other shards")
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True)  # not frozen, for speed
 class Locking:
     """The locking mode for the rows that a query reads.
 

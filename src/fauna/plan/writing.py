@@ -212,6 +212,7 @@ class UpdatePlan:
 
     auto      position of the AUTO_INCREMENT column among the assignments, or -1
     preview   selects rowid and new values of `preview_columns` (lower case), to find what broke a unique key
+    is_row_local  subqueries aside, a row's match depends on that row alone, and the statement has no other effects
     """
 
     table: Table
@@ -229,6 +230,7 @@ class UpdatePlan:
     route: Route | None = None
     notes: tuple[tuple[str, ...], ...] = ()
     locks: tuple[InnerLock, ...] = ()
+    is_row_local: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -309,6 +311,7 @@ class DeletePlan:
     spread: Spread = ""
     route: Route | None = None
     locks: tuple[InnerLock, ...] = ()
+    is_row_local: bool = False  # as in `UpdatePlan`
 
 
 @dataclass(frozen=True, slots=True)

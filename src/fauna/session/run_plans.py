@@ -58,7 +58,11 @@ def run(session: State, plan: Plan, args: Args, forms: PacketForms | None = None
         return result
     if isinstance(plan, InsertPlan):
         return insert(session, [(plan, (args,))])
-    return change(session, plan, args)
+    try:
+        return change(session, plan, args)
+    except MustMove:
+        session.transactions.moved = plan
+        raise
 
 
 # ── queries ──────────────────────────────────────────────────────────────────────────────────────────────────────
@@ -416,6 +420,8 @@ def change(session: State, plan: ChangePlan, args: Args) -> Result:
         must_not_be_used(session, plan)
     if plan.requirements.calls:
         begin_calls(session, plan)
+    if session.transactions.moved is not None:
+        plan = _after_move(session, plan, args)
     transaction = writable(session, plan)
     named = session.transactions.explicit and isinstance(plan, (UpdatePlan, DeletePlan)) and plan.point is not None
     step = None if named else _lock(session, transaction, plan, args)
@@ -444,6 +450,16 @@ def change(session: State, plan: ChangePlan, args: Args) -> Result:
     if context.insert_id is not None:
         session.diagnostics.last_insert_id = counts.insert_id = context.insert_id
     return finished(session, counts, info, None)
+
+
+def _after_move(session: State, plan: ChangePlan, args: Args) -> ChangePlan:
+    """Return the plan to run for a statement that may have left the event loop because its search is long."""
+    moved, session.transactions.moved = session.transactions.moved, None
+    if moved is not plan or session.statement.inline or not isinstance(plan, (UpdatePlan, DeletePlan)) or plan.point is not None:
+        return plan
+    from fauna.session.unlocked_search import narrowed
+
+    return narrowed(session, plan, args, lambda: _lock(session, writable(session, plan), plan, args))
 
 
 def _lock(session: State, transaction: Transaction, plan: InsertPlan | ChangePlan, args: Args) -> WriteOnShards:

@@ -118,6 +118,7 @@ class Transactions:
     within            the number of running function and trigger bodies, whose statements are parts of one statement
     part              that enclosing statement has begun
     besides           extra statements that commit with the transaction
+    moved             the plan of an UPDATE or DELETE that has just proved too long for the event loop
     remote            on a query node, the row store that begins the transactions
     """
 
@@ -133,6 +134,7 @@ class Transactions:
         "explicit",
         "heavy",
         "last_commit",
+        "moved",
         "next",
         "opened",
         "part",
@@ -164,6 +166,7 @@ class Transactions:
         self.remote: RowStore | None = None
         self.within = 0
         self.part = False
+        self.moved: object = None
 
     @property
     def locked(self) -> Transaction | None:

@@ -33,7 +33,8 @@ class Isolation(IntEnum):
     SERIALIZABLE = 3
 
 
-@dataclass(frozen=True, slots=True)
+# The classes of which each statement creates instances are immutable by convention: `frozen` triples the cost of creating one.
+@dataclass(slots=True, unsafe_hash=True)
 class TableAccess:
     """The part of a table that a query may read: an inclusive rowid range, where None means unbounded."""
 
@@ -46,7 +47,7 @@ class TableAccess:
         return self.low is not None and self.low == self.high
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True, unsafe_hash=True)
 class MatchCheck:
     """The target rows of a write or locking read: `sql` selects their rowids in `table`.
 
@@ -88,7 +89,7 @@ class Into:
     columns: tuple[str, ...]
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(slots=True, unsafe_hash=True)
 class Written:
     """The result of a write. `changes` counts affected rows, without those of triggers; `rows` come from RETURNING."""
 

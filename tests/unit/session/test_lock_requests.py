@@ -10,7 +10,7 @@ from fauna.settings import Settings
 from fauna.sqltypes import MustWait
 from tests.unit.session.running import run_on
 
-ROWS = 5000  # a transaction that changes so many rows keeps the write locks of its shards
+ROWS = 50_000  # a transaction that changes so many rows keeps the write locks of its shards
 
 
 @pytest.fixture(params=[1, 4], ids=["one shard", "four shards"])

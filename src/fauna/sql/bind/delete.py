@@ -28,6 +28,7 @@ from fauna.sql.bind.target_rows import condition, differs_by_copy, place_of_rows
 from fauna.sql.bind.target_table import reject_system_table, reject_virtual_table, table_sources
 from fauna.sql.bind.triggers import matching_alone, meets_triggers
 from fauna.sql.bind.view_writes import ViewMerger, WrittenTable, among_writable, derived_sources
+from fauna.sql.bind.volatile import any_volatile
 from fauna.sql.distribute.place import spread_of
 from fauna.sql.distribute.query import distribute
 from fauna.sql.distribute.references import children_of
@@ -75,7 +76,10 @@ def bind_delete(context: BindContext, statement: ast.Delete) -> Plan:
         apart = apart or statement.ignore and bool(context.catalog.references_to(source.table.schema, source.table.name))
         if not apart and not children_of(context.compiler, context.catalog, source.table):
             route = route_to(context, source, where)
-            return DeletePlan(source.table, written, match, reads, returning, statement.ignore, point, spread=spread, route=route)
+            return DeletePlan(
+                source.table, written, match, reads, returning, statement.ignore, point, spread=spread, route=route,
+                is_row_local=not returned and locks_found_alone(context, [source]) and not any_volatile([where]),
+            )  # fmt: skip
     order, limit = turns(queries, scope, statement)
     order = views.substituted(order) or chosen[0].order(limited=limit is not None)
     check_conditions(context, BoundSelect((), source, order_by=order, limit=limit, ctes=ctes))

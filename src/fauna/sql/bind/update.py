@@ -271,6 +271,7 @@ def _direct_update(
         spread=spread_of(context.catalog, table),
         route=route_to(context, source, where),
         notes=tuple(context.notes),
+        is_row_local=locks_found_alone(context, [source]) and not any_volatile([where, *[value for _, value in sets]]),
     )
 
 

@@ -1,0 +1,201 @@
+"""Private views and table locks: what other writers wait for, and what a view sees and commits."""
+
+from __future__ import annotations
+
+import logging
+from types import ModuleType
+
+import pytest
+
+from fauna import native
+from fauna.session import unlocked_search
+from fauna.shard.sqlite.mvcc import view_self_test
+from fauna.sqltypes import MustWait
+from tests.generators.interleavings import answer, check, database
+from tests.unit.session.running import run_on
+
+pytestmark = pytest.mark.skipif(native.compiled() is None, reason="the C extension is not compiled")
+SHARDS = pytest.mark.parametrize("shards", [1, 4])
+ELSEWHERE = "UPDATE other SET n = n + 1"
+
+
+def script(session, *statements):
+    for sql in statements:
+        found = answer(session, sql)
+        assert not isinstance(found, str), f"{sql}: {found}"
+    return found
+
+
+def create(session, rows=1000):
+    for table, count in (("t", rows), ("u", 10), ("other", 8)):
+        script(
+            session,
+            f"CREATE TABLE {table} (id INT PRIMARY KEY, n INT, name VARCHAR(20) UNIQUE)",
+            f"INSERT INTO {table} SELECT seq, 0, NULL FROM seq_1_to_{count}",
+        )
+
+
+def enter_view(first, second):
+    script(first, "SET tx_isolation = 'READ-COMMITTED'", "BEGIN", "UPDATE t SET n = 1 WHERE id <= 500")
+    script(second, ELSEWHERE)
+    script(first, "UPDATE t SET n = 2 WHERE id <= 100")
+    assert first.transactions.current.writer(0).branch.work.view is not None
+
+
+def assert_intact(session):
+    assert {row[0] for row in answer(session, "CALL fauna.verify()")} == {"ok"}
+    assert not session.storage.starts.snapshots
+
+
+@pytest.fixture
+def pair():
+    with database(1, 2, reader_cache_kib=16) as sessions:
+        create(sessions[0])
+        yield sessions
+
+
+@SHARDS
+@pytest.mark.parametrize("serial", [False, True])
+def test_random_interleavings(shards, serial):
+    assert check(1, shards, 600, serial=serial).rebases
+
+
+@pytest.mark.long
+@SHARDS
+@pytest.mark.parametrize("seed", range(2, 20))
+def test_many_random_interleavings(shards, seed):
+    check(seed, shards, 2000, serial=seed % 3 == 0)
+
+
+@SHARDS
+def test_a_large_transaction_locks_only_its_rows(shards):
+    with database(shards, 2) as (first, second):
+        create(first)
+        script(first, "BEGIN", "UPDATE t SET n = 1 WHERE id > 1", "INSERT INTO t SELECT seq, 1, seq FROM seq_1001_to_1500")
+        script(second, ELSEWHERE, "UPDATE t SET n = 1 WHERE id = 1", "INSERT INTO t VALUES (0, 1, '0')")
+        with pytest.raises(MustWait):
+            answer(second, "INSERT INTO t VALUES (-1, 1, '1400')")
+        script(first, "DELETE FROM t WHERE id > 1450", "COMMIT")
+        assert answer(second, "INSERT INTO t VALUES (-1, 1, '1400')") == "ERROR 1062"
+        assert answer(second, "SELECT COUNT(*) FROM t WHERE n = 1") == [(1451,)]
+        assert_intact(first)
+
+
+@SHARDS
+def test_joins_and_serializable_lock_only_their_tables(shards):
+    with database(shards, 2) as (first, second):
+        create(first, 20)
+        for level, sql in (
+            ("REPEATABLE READ", "UPDATE t JOIN u USING (id) SET t.n = u.n + 1"),
+            ("READ COMMITTED", "UPDATE t SET n = (SELECT COUNT(*) FROM u) WHERE id = 5"),
+            ("SERIALIZABLE", "INSERT INTO t VALUES (0, (SELECT SUM(n) FROM u), NULL)"),
+        ):
+            script(first, f"SET TRANSACTION ISOLATION LEVEL {level}", "BEGIN", sql)
+            script(second, ELSEWHERE)
+            with pytest.raises(MustWait):
+                answer(second, "UPDATE u SET n = n + 1")
+            script(first, "COMMIT")
+            assert answer(second, "UPDATE u SET n = n + 1") == 10
+
+
+def test_a_view_imports_commits_instead_of_replaying(pair):
+    first, second = pair
+    enter_view(first, second)
+    views = first.storage.shards[0].views
+    for n in range(1, 21):
+        script(second, f"UPDATE t SET n = 7, name = '{n}' WHERE id = {900 + n}")
+        assert answer(first, "SELECT COUNT(*) FROM t WHERE n > 0") == [(500 + n,)]
+        assert answer(first, f"UPDATE t SET name = '{n}' WHERE id = 1") == "ERROR 1062"
+    assert (views.rebases, views.imports) == (1, 20)
+
+
+@pytest.mark.parametrize(
+    ("sql", "query", "count"),
+    [
+        ("INSERT INTO t SELECT seq, 9, NULL FROM seq_2001_to_14000", "SELECT COUNT(*) FROM t WHERE n = 9", 12_000),
+        ("UPDATE large SET n = n + 1", "SELECT COUNT(*) FROM large WHERE n = 1", 15_000),
+        ("INSERT INTO derived (n) VALUES (1), (2)", "SELECT COUNT(*) FROM derived WHERE twice > n", 2),
+        ("SELECT fill(n) FROM t WHERE id = 1", "SELECT COUNT(*) FROM large WHERE n = 2", 15_000),
+        ("CREATE TEMPORARY TABLE mine SELECT * FROM t WHERE n = 2", "SELECT COUNT(*) FROM mine", 100),
+    ],
+)
+def test_a_statement_that_a_view_cannot_hold_runs_once_on_the_writer(pair, sql, query, count):
+    first, second = pair
+    script(
+        first,
+        "CREATE TABLE large SELECT 0 AS n FROM seq_1_to_15000",
+        "CREATE TABLE derived (twice INT AS (2 * n) VIRTUAL, n INT)",
+        "CREATE FUNCTION fill(x INT) RETURNS INT BEGIN UPDATE large SET n = n + x; RETURN x; END",
+    )
+    enter_view(first, second)
+    script(first, sql, "COMMIT")
+    assert answer(first, query) == [(count,)]
+    assert answer(second, "SELECT n, COUNT(*) FROM t WHERE n IN (1, 2) GROUP BY n") == [(1, 400), (2, 100)]
+    assert_intact(first)
+
+
+def test_a_view_follows_ddl_and_full_text_indexes(pair):
+    first, second = pair
+    enter_view(first, second)
+    script(first, "SAVEPOINT s")
+    script(second, "ALTER TABLE u ADD extra INT DEFAULT 4")
+    script(first, "UPDATE u SET extra = extra + 1 WHERE id = 1", "COMMIT")
+    assert answer(second, "SELECT extra FROM u WHERE id < 3") == [(4,), (5,)]
+    script(second, "UPDATE t SET n = 0", "ALTER TABLE t ADD FULLTEXT words (name)")
+    enter_view(first, second)
+    script(first, "UPDATE t SET name = 'green lamp' WHERE id = 1")
+    script(second, "UPDATE t SET name = 'brown lamp' WHERE id = 999")
+    for session in pair:
+        assert answer(session, "SELECT id FROM t WHERE MATCH (name) AGAINST ('lamp' IN BOOLEAN MODE)") == [(1,), (999,)]
+        script(session, "COMMIT")
+    assert_intact(first)
+
+
+def test_a_view_survives_a_growing_log_and_checkpoints(pair):
+    first, second = pair
+    script(second, "CREATE TABLE padding (data LONGBLOB)")
+    enter_view(first, second)
+    for n in range(1, 5):  # the WAL index has a region for every 16 MB
+        run_on(second, "INSERT INTO padding VALUES (REPEAT('x', 9000000))")
+        run_on(second, f"UPDATE t SET n = 1 WHERE id = {900 + n}")
+        first.storage.shards[0]._checkpointer.checkpoint()
+        assert run_on(first, "UPDATE t SET n = n + 1 WHERE n > 0").affected_rows == 500 + n
+    run_on(first, "COMMIT")
+    assert_intact(first)
+
+
+def test_load_data_restarts_with_its_whole_file(pair):
+    first, second = pair
+    enter_view(first, second)
+    request = first.execute("LOAD DATA LOCAL INFILE 'rows' INTO TABLE t (id, n)", inline=False)
+    assert request.load(f"{n}\t9\n".encode() for n in range(2000, 14_000)).affected_rows == 12_000
+    assert script(first, "COMMIT", "SELECT COUNT(*) FROM t WHERE n > 0") == [(12_500,)]
+
+
+def test_a_failed_self_test_turns_views_off(pair, caplog):
+    broken = ModuleType("broken")
+    broken.private_view_vfs, broken.rebase_view = native.compiled().private_view_vfs, lambda connection: True
+    with caplog.at_level(logging.WARNING):
+        assert view_self_test.tested_vfs(broken) == ""
+    assert "self-test failed" in caplog.text
+
+
+@SHARDS
+def test_others_write_during_a_long_search(shards, monkeypatch):
+    search, searches = unlocked_search._search, []
+
+    def search_and_interfere(*arguments):
+        searches.append(search(*arguments))
+        script(second, "UPDATE t SET n = 5 WHERE id = 1", "UPDATE t SET n = 0 WHERE id = 2", "REPLACE INTO t VALUES (0, 5, '')")
+        return set(searches[-1])
+
+    with database(shards, 2, inline_steps=500) as (first, second):
+        create(first, 2000)
+        monkeypatch.setattr(unlocked_search, "_search", search_and_interfere)
+        for begin, sql in (("DO 0", "UPDATE t SET n = 6 WHERE n = 5 OR n = 4"), ("BEGIN", "DELETE FROM t WHERE n = 5")):
+            script(first, "UPDATE t SET n = 5 WHERE id IN (2, 3)", begin)
+            assert answer(first, sql) == 3
+            assert script(first, "COMMIT", "SELECT id FROM t WHERE id < 4 AND n <> 6") == [(2,)]
+        assert searches == [{2, 3}] * 2
+        script(first, "UPDATE t SET name = 'x' WHERE id = 2000")
+        assert answer(first, "UPDATE t SET n = 1 WHERE id > 0 AND name + 0 = 77") == "ERROR 1292"
