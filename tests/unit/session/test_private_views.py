@@ -187,7 +187,7 @@ def test_others_write_during_a_long_search(shards, monkeypatch):
     def search_and_interfere(*arguments):
         searches.append(search(*arguments))
         script(second, "UPDATE t SET n = 5 WHERE id = 1", "UPDATE t SET n = 0 WHERE id = 2", "REPLACE INTO t VALUES (0, 5, '')")
-        return set(searches[-1])
+        return searches[-1] and set(searches[-1])
 
     with database(shards, 2, inline_steps=500) as (first, second):
         create(first, 2000)

@@ -442,7 +442,7 @@ class SqliteStatements:
         while blocked is not None:
             self._wait_for_row(blocked)
             branch.lock()  # the holder of the write lock has barred the table
-            blocked = rows.locks.take(rows.owner, keys, shared=True)
+            blocked = rows.locks.blocked(rows.owner, keys, shared=True)
         if branch.used_tables is not None:
             branch.use_tables_of(sql)
         if branch.work.locked or branch.has_written:

@@ -29,6 +29,7 @@ _BATCH_BYTES_TIMES: Final = 16  # queue jobs are copied with their payloads
 _GRACE_TIMES: Final = 6
 _GRACE_FROM_ROWS: Final = 16
 _GRACE_MAX_S: Final = 0.1
+_SEARCHED_ROWS_MAX: Final = 256  # a read is compared with a larger write set by tables, not by rows
 _INLINE_ROWS_MAX: Final = 500  # of a write set that is committed on the event loop
 
 
@@ -52,7 +53,7 @@ class PendingWrites:
     __slots__ = (
         "_every_row", "_grace_ends_s", "_pausable", "_queue", "_repeated_s", "_settings", "writer", "base", "before_unlock",
         "changes", "locked", "offered", "rows_max", "savepoints", "_bytes", "_counted", "view", "views", "_displaced",
-        "_needs_writer", "_shard_writer", "bodies", "retired",
+        "_needs_writer", "_shard_writer", "bodies", "retired", "_tables", "_tables_to",
     )  # fmt: skip
 
     def __init__(
@@ -65,6 +66,8 @@ class PendingWrites:
         self.view: PrivateView | None = None
         self.bodies = 0
         self.retired: tuple[PrivateView, ...] = ()
+        self._tables: frozenset[str] = frozenset()  # of the first `_tables_to` changes, or more
+        self._tables_to = 0
         self._displaced = False
         self._needs_writer = False
         self._queue = queue
@@ -174,6 +177,7 @@ class PendingWrites:
         if view is not None and replays:
             self._suspend(view)
         kept = self.base = self.savepoints.rollback_to(name)
+        self._tables_to = min(self._tables_to, kept)
         if replays or not self.locked:
             del self.changes[kept:]
             if view is not None and kept < view.applied:
@@ -288,6 +292,7 @@ class PendingWrites:
     def take_back_latest(self) -> None:
         """Remove the change that was added last."""
         self.changes.pop()
+        self._tables_to = 0
         self.savepoints.kept = self.base = len(self.changes)
 
     def done_to(self, key: Key) -> str:
@@ -319,13 +324,17 @@ class PendingWrites:
 
     def has_written(self, reads: Sequence[TableAccess]) -> bool:
         """Return whether the transaction may have written what `reads` covers. Valid only while the write lock is not held."""
-        changes: Sequence[Change] | None = None
         if self.offered:
-            changes = self._queue.while_offered(self._give_up, self.writer.change_capture.changes.copy)
-        if changes is None:
-            changes = self.changes
-        if not changes:
-            return False
+            found = self._queue.while_offered(self._give_up, lambda: self._overlaps(self.writer.change_capture.changes, reads))
+            if found is not None:
+                return found
+        return bool(self.changes) and self._overlaps(self.changes, reads)
+
+    def _overlaps(self, changes: list[Change], reads: Sequence[TableAccess]) -> bool:
+        if len(changes) > _SEARCHED_ROWS_MAX:
+            self._tables = self._tables.union([change[0] for change in changes[self._tables_to :]])
+            self._tables_to = len(changes)
+            return any(access.table in self._tables for access in reads)
         for table, low, high in ((access.table, access.low, access.high) for access in reads):
             for change in changes:
                 if change[0] == table and (low is None or low <= change[3]) and (high is None or change[2] <= high):

@@ -256,6 +256,8 @@ class Snapshot:
 
     def may_move(self) -> bool:
         """Return whether nothing that was read from the snapshot has changed."""
+        if self.reader is None:
+            return True  # its reads, if any, were made under the write lock that it still holds
         if self.provisional:
             return not self._pinned and not self._has_phantoms()
         return not self._pinned and (self.reads is None or not self.reads.touched_by(self.changed_by_others()))
