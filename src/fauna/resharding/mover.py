@@ -306,6 +306,8 @@ class Mover:
         if not candidates.read_small(catalog):
             raise _Redefined
         self._none_is_prepared(catalog, moving)
+        # Any key waits for a table lock, which would not cover the slots on their new shard.
+        transaction.writer(moving.source).claim([(table.physical, "slots") for table in spread_tables(catalog)])
         moved = 0
         for table, move, rowids in candidates.rows_of(catalog, moving.slots):
             moved += _move_rows(transaction, moving, spread_keys(COMPILER, catalog, table), table, move, rowids)

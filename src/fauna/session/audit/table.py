@@ -111,7 +111,7 @@ def _change(storage: Storage, shard: int, sql: str, rows: Sequence[Sequence[Any]
     try:
         writer = transaction.writer(shard)
         waited(writer.branch.lock)
-        writer.write_many(sql, rows)
+        waited(lambda: writer.write_many(sql, rows))
         waited(transaction.commit).wait()
     except BaseException:
         transaction.rollback()
