@@ -32,7 +32,7 @@ from fauna.shard.engine_errors import (
     EngineError,
     UniqueViolation,
 )
-from fauna.shard.shard import Into, MatchCheck, Statements, TableAccess, Written
+from fauna.shard.shard import Into, MatchCheck, Rows, Statements, TableAccess, Written
 from fauna.sql.runtime.narrow import NarrowOverflow
 from fauna.sqltypes import UINT64_MAX, MustMove, Row, Stored, from_unsigned
 
@@ -70,9 +70,9 @@ def _evaluated(run: Run, plan: InsertPlan, program: RowProgram, args: Args) -> R
     return list(run.read(program.evaluate, program.distribution, args, reads, guards_target(run, plan, reads), run.inline))[0]
 
 
-def _queried(run: Run, plan: InsertPlan, args: Args) -> Iterator[Row]:
+def _queried(run: Run, plan: InsertPlan, args: Args, opened: list[Rows]) -> Iterator[Row]:
     assert plan.selected is not None
-    for row in selected_rows(run, plan, plan.selected, args):
+    for row in selected_rows(run, plan, plan.selected, args, opened):
         yield row[1:]
 
 
@@ -619,11 +619,12 @@ def insert(run: Run, plans: Sequence[tuple[InsertPlan, Iterable[Args]]], tail: A
         inserter.in_turn = any(each.requirements.calls or any(row.reads_target for row in each.rows) for each, _ in plans)
     run.transaction.begin_statement()
     kept = False
+    opened: list[Rows] = []
     try:
         if isinstance(first, BulkRows):
             rows, inserter.is_bulk = first.stored(run), True
         else:
-            rows = _queried(run, plan, tail) if plan.selected is not None else _rows(run, plans)
+            rows = _queried(run, plan, tail, opened) if plan.selected is not None else _rows(run, plans)
         if hashes is not None and not hashes.alone:
             rows = inserter.hashed(rows, hashes)
         inserter.insert_all(rows)
@@ -633,6 +634,8 @@ def insert(run: Run, plans: Sequence[tuple[InsertPlan, Iterable[Args]]], tail: A
         inserter.numbering.take_back()
         raise
     finally:
+        for source in opened:  # an unfinished result would make the transaction keep the write lock
+            source.close()
         run.transaction.end_statement(keep=kept)
     return counts
 

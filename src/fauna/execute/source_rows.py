@@ -20,11 +20,12 @@ def guards_target(run: Run, plan: InsertPlan, reads: Sequence[TableAccess]) -> b
     return run.is_repeatable_read and any(each.table == plan.table.physical and not each.is_one_row for each in reads)
 
 
-def selected_rows(run: Run, plan: InsertPlan, selected: SelectedRows, args: Args) -> Iterable[Row]:
+def selected_rows(run: Run, plan: InsertPlan, selected: SelectedRows, args: Args, opened: list[Rows]) -> Iterable[Row]:
     """Return the rows of INSERT … SELECT, all read beforehand if writing them could disturb the query.
 
     A transaction with a fixed snapshot and conflict checks copies from that snapshot.  If the query reads the target, the
-    latest rows must give the same result; otherwise the transaction ends with error 1213."""
+    latest rows must give the same result; otherwise the transaction ends with error 1213.  A result that is
+    still open is added to `opened`, for the caller to close."""
     reads = selected.reads(args, run.supply)
 
     def read(lock: bool) -> Rows:
@@ -40,7 +41,10 @@ def selected_rows(run: Run, plan: InsertPlan, selected: SelectedRows, args: Args
         return latest
     rows = read(guards)
     buffered = selected.reads_target or plan.place or plan.upsert or plan.replacement or plan.ignore or plan.triggered
-    return RowBuffer(rows.fetch) if buffered else rows
+    if buffered:
+        return RowBuffer(rows.fetch)
+    opened.append(rows)
+    return rows
 
 
 def _check_against_snapshot(run: Run, reads: Sequence[TableAccess], latest: RowBuffer, read_snapshot: Callable[[], Rows]) -> None:

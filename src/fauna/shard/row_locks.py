@@ -163,6 +163,10 @@ class RowLocks:
             wanted = [table for table in tables if self._tables.get(table) != owner]
             return self.held_by_others(owner, wanted) or self.take(owner, [(table,) for table in wanted])
 
+    def is_table_locked(self, owner: Owner, table: str) -> bool:
+        """Return whether another owner has the table's lock. While the caller holds the write lock, none can take it."""
+        return self._tables.get(table, owner) != owner
+
     def take_one(self, owner: Owner, key: Key) -> bool:
         """Lock a free key: the fast path of `take`. Return False, having done nothing, if the key may be held."""
         mutex, locks = self._mutex, self._locks

@@ -98,6 +98,23 @@ def test_joins_and_serializable_lock_only_their_tables(shards):
             assert answer(second, "UPDATE u SET n = n + 1") == 10
 
 
+def test_results_and_failed_copies_do_not_keep_the_write_lock(pair):
+    first, second = pair
+    enter_view(first, second)
+    assert len(answer(first, "SELECT * FROM t")) == 1000
+    assert answer(first, "INSERT INTO u SELECT seq, 0, NULL FROM seq_1_to_50000") == "ERROR 1062"
+    script(second, ELSEWHERE)
+
+
+def test_a_locking_read_waits_for_the_new_rows_of_a_locked_table(pair):
+    first, second = pair
+    script(first, "BEGIN", "INSERT INTO u SELECT MAX(id) + 1, 5, NULL FROM u")
+    with pytest.raises(MustWait):
+        answer(second, "SELECT id FROM u WHERE n = 5 FOR UPDATE")
+    script(first, "COMMIT")
+    assert answer(second, "SELECT id FROM u WHERE n = 5 FOR UPDATE") == [(11,)]
+
+
 def test_a_view_imports_commits_instead_of_replaying(pair):
     first, second = pair
     enter_view(first, second)

@@ -256,8 +256,8 @@ class SqliteBranch:
             self.release_retired_views()
         if not work.locked or not self.pausable:
             return
-        if results.streams and work.has_room_for_many and not rows.keeps_lock:
-            results.read_ahead(work.writer.handle, work.rows_max)
+        if results.streams and (work.has_room_for_many or work.views is not None) and not rows.keeps_lock:
+            results.read_ahead(work.writer.handle, work.images_max)
         is_read = bool(results.streams) and results.reads_from(work.writer.handle)
         if rows.keeps_lock or is_read or not work.can_be_repeated() or not self._lock_used_tables():
             rows.keeps_lock = True
@@ -286,14 +286,12 @@ class SqliteBranch:
         The tables come from the text because callers do not declare what the subqueries of a write read.
         """
         self.lock()
-        used, rows = self.used_tables, self.rows
+        used = self.used_tables
         assert used is not None
         tables = {f"t{number}" for number in _TABLE.findall(sql)} - used
-        if tables and not rows.keeps_lock:
-            blocked = rows.locks.blocked(rows.owner, [(table,) for table in sorted(tables)])
-            if blocked is not None:
-                self.work.begin_statement()
-                self.give_way(blocked)
+        for table in sorted(tables):
+            self.work.begin_statement()
+            self.rows.await_table(table)
         used.update(tables)
 
     def _lock_used_tables(self) -> bool:

@@ -58,6 +58,8 @@ class BulkInserter:
         writer.handle.guard.start(None, inline=False)
         if writer.relied_on:
             writer.relied_on.clear()
+        if writer.left_alone:
+            writer.left_alone.clear()
         self._connection.preupdate_hook(None)
         try:
             count, changes, ended = self._insert.write(rows, found, ROWS_MAX)

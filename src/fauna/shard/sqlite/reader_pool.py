@@ -40,7 +40,7 @@ class StreamRows:
         self._buffer: Iterator[Row] = iter(first)
         self._cursor: apsw.Cursor | None = cursor
         self._finish = finish
-        self._failed: FaunaError | None = None
+        self._failed: Exception | None = None
 
     def __iter__(self) -> Iterator[Row]:
         return self
@@ -98,11 +98,11 @@ class StreamRows:
         self._buffer = iter(rows)
 
     def read_ahead(self, rows_max: int) -> None:
-        """Read up to `rows_max` more rows into memory, which frees the connection if they are the last."""
+        """Read up to `rows_max` more rows into memory, or fewer large ones, which frees the connection if they are the last."""
         rows = list(self._buffer)
         try:
-            rows += self._read(rows_max)
-        except FaunaError as failed:
+            rows += self._read_batch(rows_max)
+        except Exception as failed:  # noqa: BLE001 (raised again for the reader of the rows)
             self._failed = failed
         self._buffer = iter(rows)
 

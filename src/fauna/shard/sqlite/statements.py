@@ -172,6 +172,8 @@ class SqliteStatements:
             branch.become_worker({each.table for each in (match, *match.also)})
         if branch.used_tables is not None:
             branch.use_tables_of(sql)
+        for each in (match, *match.also) if match is not None else ():
+            branch.rows.await_table(each.table)
         branch.rely_on(reads)
         if match is not None and match.looks and not match.skips_locked:
             return branch.results.query(branch.work.writer.handle, sql, params, inline=inline)
@@ -362,6 +364,7 @@ class SqliteStatements:
             branch.results.detach()
         work.begin_statement()
         if match is not None:
+            branch.rows.await_table(match.table)
             if branch.reads_lock:
                 return self._write_and_rely(sql, params, match.table, inline=inline)
             if branch.terms.isolation is Isolation.SERIALIZABLE:

@@ -123,6 +123,11 @@ class TransactionRowLocks:
         if blocked is not None:
             self._give_way(blocked)
 
+    def await_table(self, table: str) -> None:
+        """Wait for another transaction's lock on a table before searching it, because its new rows may match."""
+        if self.locks.is_table_locked(self.owner, table) and not self.keeps_lock:
+            self._give_way((table,))
+
     def end(self) -> None:
         """Break the reference cycle, so that the finished transaction can be freed."""
         self._give_way = _is_over
