@@ -165,7 +165,7 @@ class _Load:
                 session.transactions.pause(retried=True)
                 with contextlib.suppress(SqlError):  # the next attempt reports it
                     ticket.wait()
-        except NoSuchObject:  # other statements are planned again, but the file cannot be read twice
+        except NoSuchObject:  # other statements are planned again, but the fields were matched to the old columns
             raise failed(session, error("TABLE_DEF_CHANGED")) from None
         except BaseException as problem:  # noqa: BLE001
             raise failed(session, problem) from None

@@ -307,7 +307,7 @@ class SqliteBranch:
     def leave_view(self) -> None:
         """Continue on the shard's writer. An error rolls the transaction back."""
         work = self.work
-        if work.view is not None:
+        if work.view is not None and work.locked:
             self._not_in_a_function(self.restart_on_writer)
             self.results.detach_from(work.writer.handle)
         try:

@@ -148,7 +148,9 @@ class CapturedChanges:
             return
         self.complete = False
         if len(self.changes) + len(changes) <= self._tracked_max:
-            self.changes += changes if not changes or changes[0][5] is None else [(*each[:5], None) for each in changes]
+            if changes and changes[0][5] is not None:
+                changes = [(table, change[1], change[2], change[3], None, None) for change in changes]
+            self.changes += changes
             return
         self.whole.add(table)
         if self._many_left:

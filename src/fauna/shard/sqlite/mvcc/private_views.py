@@ -29,7 +29,7 @@ from fauna.shard.sqlite.writer import Writer
 from fauna.shard.start_gate import StartGate
 
 _LOG: Final = logging.getLogger(__name__)
-_FAILURES: Final = (apsw.Error, FaunaError, EngineError)
+_FAILURES: Final[tuple[type[Exception], ...]] = (apsw.Error, FaunaError, EngineError)
 _IMPORT_COST: Final = 4  # of one row, in replayed changes
 
 
