@@ -27,6 +27,7 @@ from fauna.shard.scratch import ScratchPool
 from fauna.shard.sqlite.compile.statements import SqliteDialect
 from fauna.shard.sqlite.connection import Configure
 from fauna.shard.sqlite.library import must_be_usable, must_encrypt
+from fauna.shard.sqlite.narrowed_writes import among_rowids as among_rowids  # noqa: PLC0414 (exported)
 from fauna.shard.sqlite.new_rows import insert_while_new as insert_while_new  # noqa: PLC0414 (exported)
 from fauna.shard.sqlite.scratch import SqliteScratch
 from fauna.shard.sqlite.settings import EngineSettings
@@ -103,7 +104,9 @@ def _compare_secrets(one: str, other: str) -> int:
 def engine_settings(settings: Settings) -> EngineSettings:
     # The instance's own tables: a transaction that may be prepared replays the statements that write them.
     untracked = frozenset({"auto_increment", "catalog_meta", "catalog_entries"})
-    return EngineSettings(readers_max=settings.reader_connections_max, untracked=untracked, chain=settings.chain)
+    return EngineSettings(
+        readers_max=settings.reader_connections_max, untracked=untracked, chain=settings.chain, views=settings.private_views
+    )
 
 
 def open_directory(path: str | Path, key: KeySource = NO_KEY) -> DataDirectory:

@@ -8,7 +8,8 @@
                       that nothing that was read has changed (otherwise error 1213)
 
 The write lock is held only briefly, except at SERIALIZABLE and by large transactions. Between statements (`pause`) a
-transaction offers it, and row locks protect its rows.
+transaction offers it, and row locks protect its rows. With private views, a SERIALIZABLE transaction offers it too if it
+can have table locks on all tables that it has used.
 
 A *worker* is a transaction that has used SKIP LOCKED, and other workers must not wait for it. It may change more rows and
 still offer the write lock, and it takes rows in their current versions, whatever its snapshot. At SERIALIZABLE, a transaction
@@ -17,6 +18,7 @@ that begins as a worker offers the lock until it reads something that row locks 
     statements.py            runs reads, locking reads, writes and DDL
     mvcc/snapshot.py         the snapshot and conflict detection
     mvcc/pending_writes.py   the writes, which are in the engine only while the write lock is held
+    mvcc/private_views.py    connections that keep the writes while others commit
     mvcc/savepoints.py       savepoints and statement rollback
     mvcc/row_locks.py        the row locks
     mvcc/lock_waits.py       the current lock wait
@@ -25,6 +27,7 @@ that begins as a worker offers the lock until it reads something that row locks 
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterator, Sequence, Set
 from contextlib import contextmanager
 from functools import partial
@@ -53,6 +56,7 @@ if TYPE_CHECKING:
     from fauna.shard.sqlite.shard_parts import ShardParts
 
 _DEADLOCK: Final = 1213
+_TABLE: Final = re.compile(r"\b[ti](\d+)", re.ASCII)  # a physical table, or one of its indexes
 
 
 class SqliteBranch:
@@ -60,6 +64,7 @@ class SqliteBranch:
 
     pausable            others may write between its statements
     reads_lock          it is pausable at SERIALIZABLE: it reads under the write lock, which it then keeps
+    used_tables         if not None, it keeps table locks instead: on these tables, which its statements name, and on its reads
     placed              the row ownership version that routed its rows, or an older one
     may_wait_for_rows   the rows found under the write lock are in its read set
     takes_awaited       it gets the lock of a row that it has waited for. Two DDL statements would pass that lock back and forth
@@ -68,7 +73,7 @@ class SqliteBranch:
     __slots__ = (
         "_is_prepared", "_shard", "_statements", "is_open", "lock_wait_timeout_s", "may_wait_for_rows", "pausable",
         "_made", "placed", "published", "reads_latest", "reads_lock", "results", "rows", "siblings", "snapshot", "terms",
-        "waiting", "work", "takes_awaited",
+        "waiting", "work", "takes_awaited", "used_tables",
     )  # fmt: skip
 
     spans_shards = False
@@ -87,6 +92,7 @@ class SqliteBranch:
         self.reads_latest = terms.isolation <= Isolation.READ_COMMITTED
         self.pausable = pausable = not terms.alone and terms.isolation < Isolation.SERIALIZABLE
         self.reads_lock = False
+        self.used_tables: set[str] | None = None
         self.is_open = True
         self._is_prepared = False
         self._made: Statements | None = None
@@ -96,10 +102,11 @@ class SqliteBranch:
         self.published: Callable[[], None] | None = None
         self.results = OpenResults(shard.settings, terms.watch)
         self.waiting = Waiting(terms.watch)
-        self.snapshot = Snapshot(shard, self.results, siblings, self.abort, shard.starts if terms.gated else None, terms)
-        self.work = PendingWrites(shard.writer, shard.queue, shard.settings, pausable=pausable, two_phase=terms.two_phase)
+        views, starts = shard.views if terms.gated else None, shard.starts if terms.gated else None
+        self.work = PendingWrites(shard.writer, shard.queue, shard.settings, views, pausable=pausable, two_phase=terms.two_phase)
+        self.snapshot = Snapshot(shard, self.results, siblings, self.abort, starts, terms, self.work)
         owner = siblings if siblings is not None else self.waiting
-        self.rows = TransactionRowLocks(shard.row_locks, owner, shard.writer, self.give_way, pausable=pausable, alone=terms.alone)
+        self.rows = TransactionRowLocks(shard.row_locks, owner, self.work, self.give_way, pausable=pausable, alone=terms.alone)
 
     @property
     def holds_lock(self) -> bool:
@@ -201,6 +208,7 @@ class SqliteBranch:
             self._shard.check_writable()  # again: the sync may have failed while we waited
             work.begin()
         except BaseException as failed:
+            work.drop_view()
             self._shard.writer.rollback()
             self._shard.queue.release()
             if isinstance(failed, SqlError) and work.changes:
@@ -209,6 +217,9 @@ class SqliteBranch:
         work.locked = True
         if self.snapshot.reader is not None and (self.reads_lock or not self.pausable):
             self.snapshot.settle(self.terms.isolation)
+        if not self.pausable and work.views is not None:
+            self._become_pausable()
+            self.used_tables = set()
 
     def _queue_up(self) -> LockTicket:
         """Queue for the write lock. A cycle through the siblings' write locks is no deadlock: they yield, and the statement
@@ -239,24 +250,92 @@ class SqliteBranch:
     def pause(self) -> None:
         """Let others write until the client's next statement."""
         work, rows, results = self.work, self.rows, self.results
-        if self.snapshot.retired and not self.snapshot.bodies:
+        if self.snapshot.retired and not self.work.bodies:
             self.snapshot.release_retired()
+        if work.retired and not work.bodies:
+            self.release_retired_views()
         if not work.locked or not self.pausable:
             return
-        if results.streams and work.has_room_for_many and not rows.keeps_lock:
-            results.read_ahead(self._shard.writer.handle, work.rows_max)
-        is_read = bool(results.streams) and results.reads_from(self._shard.writer.handle)
-        if rows.keeps_lock or is_read or not work.can_be_repeated():
+        if results.streams and (work.has_room_for_many or work.views is not None) and not rows.keeps_lock:
+            results.read_ahead(work.writer.handle, work.images_max)
+        is_read = bool(results.streams) and results.reads_from(work.writer.handle)
+        if rows.keeps_lock or is_read or not work.can_be_repeated() or not self._lock_used_tables():
             rows.keeps_lock = True
             return
         if self.reads_lock:
             self.snapshot.open()  # the next lock settles it together with those of its siblings
         elif self.snapshot.found_rows and not self.reads_latest and not self.snapshot.queues:
             self.snapshot.pin()
+        if rows.relies_on_write_lock:
+            rows.unbar()  # a bulk insert has locked its rows by now
         work.offer()
 
     def stop_waiting(self) -> None:
         self.waiting.give_up()
+
+    # -- SERIALIZABLE
+
+    def _become_pausable(self) -> None:
+        self.pausable = self.reads_lock = True
+        self.work.become_pausable()
+        self.rows.become_pausable()
+
+    def use_tables_of(self, sql: str) -> None:
+        """Take the write lock, and add the statement's tables to `used_tables` once others have no table lock on them.
+
+        The tables come from the text because callers do not declare what the subqueries of a write read.
+        """
+        self.lock()
+        used = self.used_tables
+        assert used is not None
+        tables = {f"t{number}" for number in _TABLE.findall(sql)} - used
+        for table in sorted(tables):
+            self.work.begin_statement()
+            self.rows.await_table(table)
+        used.update(tables)
+
+    def _lock_used_tables(self) -> bool:
+        """Protect everything that was read by table locks. Return False if only the write lock can protect it."""
+        if self.used_tables is None:
+            return True
+        reads = self.snapshot.reads
+        read = reads.tables() if reads is not None else []
+        return read is not None and self.rows.locks.take_tables(self.rows.owner, sorted(self.used_tables.union(read))) is None
+
+    # -- the private view
+
+    def leave_view(self) -> None:
+        """Continue on the shard's writer. An error rolls the transaction back."""
+        work = self.work
+        if work.view is not None and work.locked:
+            self._not_in_a_function(self.restart_on_writer)
+            self.results.detach_from(work.writer.handle)
+        try:
+            work.leave_view()
+        except BaseException:
+            self.rollback()
+            raise
+
+    def release_retired_views(self) -> None:
+        for view in self.work.retired:
+            self.results.detach_from(view.writer.handle)
+        self.work.release_retired()
+
+    def restart_on_writer(self) -> NoReturn:
+        """Undo a statement that a private view cannot run, and raise MustWait so that it runs again on the shard's writer."""
+        self._not_in_a_function(self.restart_on_writer)
+        work = self.work
+        if self.siblings is not None:
+            self.siblings.let_go(self)
+        self.results.detach_from(work.writer.handle)
+        try:
+            work.undo_statement()
+            work.leave_view()
+            work.begin()
+        except BaseException:
+            self.rollback()
+            raise
+        raise MustWait(done_ticket())
 
     # -- workers
 
@@ -268,12 +347,11 @@ class SqliteBranch:
         """Prepare to skip locked rows of these tables. Requires the write lock."""
         work, rows, snapshot = self.work, self.rows, self.snapshot
         snapshot.queues = snapshot.queues.union(tables)
-        if self.pausable or self.terms.alone or work.savepoints.statements:
+        if self.pausable and self.used_tables is None or self.used_tables or self.terms.alone or work.savepoints.statements:
             return
         if work.is_empty and self.may_wait_for_rows and not snapshot.reads and not rows.relies_on_write_lock:
-            self.pausable = self.reads_lock = True
-            work.become_pausable()
-            rows.become_pausable()
+            self._become_pausable()
+            self.used_tables = None
 
     def rely_on(self, reads: Sequence[TableAccess]) -> None:
         """Record the reads of a write or lock, under the write lock. At SERIALIZABLE their matches must not change, except
@@ -289,7 +367,8 @@ class SqliteBranch:
         if reads:
             self.lock()
             self.snapshot.remember(reads)
-            self.keep_lock()
+            if self.used_tables is None:
+                self.keep_lock()
 
     # -- lock conflicts
 
@@ -305,7 +384,7 @@ class SqliteBranch:
         # A transaction of one statement reads everything again, so its reads need not stay valid.
         if (self.reads_lock or not self.pausable and not self.terms.alone) and snapshot.reads and snapshot.reader is None:
             snapshot.open_all()  # no other commit is possible now, so the reads are still valid
-        self.results.detach_from(self._shard.writer.handle)
+        self.results.detach_from(work.writer.handle)
         work.undo_statement()
         work.unlock()
         snapshot.mixed = None
@@ -342,7 +421,12 @@ class SqliteBranch:
             raise has_ended()
         self.work.take_back()
         self.results.detach()
-        self.work.rollback_to(name)
+        self.work.savepoints.must_exist(name)
+        try:
+            self.work.rollback_to(name)
+        except BaseException:
+            self.rollback()  # a replay has failed
+            raise
 
     def release(self, name: str) -> None:
         if not self.is_open:
@@ -365,11 +449,11 @@ class SqliteBranch:
         if reader is not None:
             reader.renew_cursor()
         streams, results.streams = results.streams, []  # they cannot be detached in the middle of a read
-        self.snapshot.bodies += 1
+        self.work.bodies += 1
         try:
             yield
         finally:
-            self.snapshot.bodies -= 1
+            self.work.bodies -= 1
             results.streams = [*streams, *results.streams]
 
     def end_statement(self, *, keep: bool) -> None:
@@ -380,9 +464,9 @@ class SqliteBranch:
     def write_failed(self) -> None:
         """Recover from a refused write, with which the engine may have rolled back the whole transaction."""
         work = self.work
-        if self._shard.writer.in_transaction:
+        if work.writer.in_transaction:
             return
-        if self.pausable and not self.rows.keeps_lock:
+        if self.pausable and not self.rows.keeps_lock or work.view is not None:
             work.undo_statement()  # earlier statements are replayed
         elif work.savepoints.wrote:
             _let_go(self)
@@ -418,6 +502,7 @@ class SqliteBranch:
     def recorded(self) -> None:
         if self.results.streams:
             self.results.detach()
+        self.work.drop_view()
         self._is_prepared = True
         self.is_open = False
         self._made = None
@@ -430,6 +515,7 @@ class SqliteBranch:
         if not self.is_open:
             raise has_ended()
         self.lock_wait_timeout_s = COMMIT_WAIT_S
+        self.leave_view()
         self.lock()
         shard, snapshot = self._shard, self.snapshot
         writer = shard.writer
@@ -465,6 +551,7 @@ class SqliteBranch:
     def write_ahead(self) -> None:
         if not self.work.locked:
             return
+        self.leave_view()
         try:
             self._shard.writer.write_ahead()
         except BaseException:
@@ -476,6 +563,8 @@ class SqliteBranch:
             raise has_ended()
         self.lock_wait_timeout_s = COMMIT_WAIT_S
         work = self.work
+        if work.views is not None:
+            self.leave_view()
         if work.changes and self.pausable and not work.locked and not work.offered:
             ticket = self._commit_rows(at_us)
             if ticket is not None:
@@ -547,6 +636,9 @@ def _let_go(branch: SqliteBranch) -> None:
     branch.is_open = False
     branch._made = None
     work, rows = branch.work, branch.rows
+    work.drop_view()
+    if work.retired:
+        branch.release_retired_views()
     work.changes = []
     work.savepoints.give_up(0)
     if branch.waiting.ticket is not None:

@@ -19,7 +19,7 @@ from fauna.errors import SqlError
 from fauna.ir.operations import Free
 from fauna.result.packets import PacketForm, PacketQuery, Packets
 from fauna.shard.conflict import is_changed
-from fauna.shard.engine_errors import EngineError, UniqueViolation
+from fauna.shard.engine_errors import EngineError, RaisedByTrigger, UniqueViolation
 from fauna.shard.interrupt import Watch
 from fauna.shard.keyed_change import CHANGED, LEFT, MATCHED, MISSED, KeyedChange
 from fauna.shard.memory_rows import MemoryRows
@@ -29,7 +29,7 @@ from fauna.shard.sqlite.added_columns import without_needless_scan
 from fauna.shard.sqlite.branch import SqliteBranch
 from fauna.shard.sqlite.bulk_insert import MORE, BulkInserter, bulk_inserter
 from fauna.shard.sqlite.compile.conditions import free
-from fauna.shard.sqlite.connection import Mode
+from fauna.shard.sqlite.connection import Mode, ViewOutgrown
 from fauna.shard.sqlite.errors import has_ended
 from fauna.shard.sqlite.fastpath_stream import PacketStream
 from fauna.shard.sqlite.mvcc.mixed_mode import MixedMode
@@ -64,6 +64,8 @@ class SqliteStatements:
         work, snapshot = branch.work, branch.snapshot
         if not branch.is_open:
             raise has_ended()
+        if branch.used_tables is not None:
+            branch.use_tables_of(sql)
         if branch.reads_lock and reads:
             branch.read_locked(reads)
             return branch.results.query(work.writer.handle, sql, params, inline=inline)
@@ -169,6 +171,10 @@ class SqliteStatements:
             match = replace(_by_number(match), also=tuple([_by_number(each) for each in match.also]))
         if match is not None and match.skips_locked:
             branch.become_worker({each.table for each in (match, *match.also)})
+        if branch.used_tables is not None:
+            branch.use_tables_of(sql)
+        for each in (match, *match.also) if match is not None else ():
+            branch.rows.await_table(each.table)
         branch.rely_on(reads)
         if match is not None and match.looks and not match.skips_locked:
             return branch.results.query(branch.work.writer.handle, sql, params, inline=inline)
@@ -181,7 +187,7 @@ class SqliteStatements:
                 if not (mixed.may_write(results, each, inline=inline) and mixed.may_lock(results, each, inline=inline)):
                     branch.deadlock()
         if match is None:
-            branch.rows.keep_whole({access.table for access in reads})
+            branch.rows.lock_tables({access.table for access in reads})
         elif len(reads) == len(matches):  # otherwise some are reads of subqueries, which lock nothing
             self._await_named_rows(reads, shared=shared)
         for each in matches:
@@ -221,7 +227,7 @@ class SqliteStatements:
             rowids = {row[0]: None for row in islice(rows, OWNED_KEYS_MAX + 1) if row[0] is not None}
         had = held.locks.count(held.owner)
         if len(rowids) > OWNED_KEYS_MAX or had > OWNED_KEYS_MAX:
-            held.keep_whole({match.table})
+            held.lock_tables({match.table})
             return
         held.lock([(match.table, rowid) for rowid in rowids], shared=shared)
         if not shared and len(rowids) > 1:
@@ -243,7 +249,7 @@ class SqliteStatements:
                 return self._all_rows(sql, params, inline=inline)
             taken = self._take_free(matches, shared=shared, inline=inline)
         if taken is None:  # too many rows to track: wait for all holders
-            held.keep_whole(tables)
+            held.lock_tables(tables)
             return branch.results.query(writer.handle, sql, params, inline=inline)
         if branch.pausable:
             branch.work.make_room(sum(map(len, taken.values())), worker=True)
@@ -282,7 +288,7 @@ class SqliteStatements:
         if work.locked or work.offered or not branch.pausable or rows.keeps_lock or isinstance(ticket, LockTicket):
             return None
         shard = self._shard
-        if len(work.changes) >= work.rows_max or rows.locks.count(rows.owner) >= OWNED_KEYS_MAX:
+        if branch.used_tables is not None or len(work.changes) >= work.rows_max or rows.locks.count(rows.owner) >= OWNED_KEYS_MAX:
             return None
         if not branch.is_open:
             raise has_ended()
@@ -305,12 +311,13 @@ class SqliteStatements:
         """Wait for a row without the write lock. Return at once if the holder of the write lock has barred its table."""
         branch, siblings = self.branch, self.branch.siblings
         locks, owner = branch.rows.locks, branch.rows.owner
-        if locks.blocked(owner, (key,)) is None:
+        blocked = locks.blocked(owner, (key,))
+        if blocked is None:
             return
         try:
             if siblings is not None:
                 siblings.let_go(branch)
-            ticket = locks.wait_for(owner, key, branch.lock_wait_timeout_s)
+            ticket = locks.wait_for(owner, blocked, branch.lock_wait_timeout_s)
         except SqlError:
             branch.rollback()
             raise
@@ -358,6 +365,7 @@ class SqliteStatements:
             branch.results.detach()
         work.begin_statement()
         if match is not None:
+            branch.rows.await_table(match.table)
             if branch.reads_lock:
                 return self._write_and_rely(sql, params, match.table, inline=inline)
             if branch.terms.isolation is Isolation.SERIALIZABLE:
@@ -389,6 +397,8 @@ class SqliteStatements:
     def _write(self, sql: str, params: Params, watch: Watch | None, *, inline: bool) -> Written:
         branch = self.branch
         work, rows, snapshot = branch.work, branch.rows, branch.snapshot
+        if branch.used_tables is not None:
+            branch.use_tables_of(sql)
         writer = work.writer
         mixed, mark = snapshot.mixed, len(writer.change_capture.changes)
         lasting = work.savepoints.wrote and not (branch.pausable and not rows.keeps_lock and mark == work.base)
@@ -396,15 +406,21 @@ class SqliteStatements:
             self._stop_between_rows()  # it is one of a statement's many short writes
         try:
             mode = Mode.LATER_WRITE if lasting else Mode.FIRST_WRITE
-            written = writer.write(sql, params, watch, inline=inline, mode=mode, images_max=work.rows_max + 1)
+            written = writer.write(sql, params, watch, inline=inline, mode=mode, images_max=work.images_max)
+        except ViewOutgrown:
+            branch.restart_on_writer()
         except BaseException as failed:
             branch.write_failed()
             if isinstance(failed, UniqueViolation) and branch.is_open:
                 if branch.pausable or rows.locks:
-                    rows.lock_who_has(writer.standing_in_the_way(sql, params))
+                    rows.lock_who_has(work.writer.standing_in_the_way(sql, params))
                 branch.may_wait_for_rows = branch.pausable or branch.terms.alone
+            if isinstance(failed, RaisedByTrigger) and branch.used_tables is not None:
+                branch.keep_lock()  # a foreign key has told the client about a table that the statement does not name
             raise
         work.savepoints.written()
+        if work.has_outgrown_view:
+            branch.restart_on_writer()
         if mixed is not None and not mixed.are_mine(writer.change_capture.changes, mark, writer.change_capture.whole):
             branch.deadlock()
         snapshot.found_rows = True
@@ -427,9 +443,12 @@ class SqliteStatements:
         if isinstance(ticket, RowTicket):
             branch.go_on(ticket)
         blocked = rows.locks.take(rows.owner, keys, shared=True)
-        if blocked is not None:
+        while blocked is not None:
             self._wait_for_row(blocked)
             branch.lock()  # the holder of the write lock has barred the table
+            blocked = rows.locks.blocked(rows.owner, keys, shared=True)
+        if branch.used_tables is not None:
+            branch.use_tables_of(sql)
         if branch.work.locked or branch.has_written:
             branch.lock()
             return bool(branch.results.query(branch.work.writer.handle, sql, params, inline=False).fetch(1))
@@ -501,6 +520,7 @@ class SqliteStatements:
 
     def execute_ddl(self, script: Sequence[tuple[str, Params]], tables: Iterable[str] = ()) -> None:
         branch = self.branch
+        branch.leave_view()
         rows, writer = branch.rows, branch.work.writer
         branch.begin_statement()
         try:
@@ -531,6 +551,7 @@ class SqliteStatements:
 
     def exchange(self, script: Iterable[tuple[str, Params]], tables: Iterable[str]) -> int:
         branch = self.branch
+        branch.leave_view()
         branch.begin_statement()
         guard = branch.work.writer.handle.guard
         changes = 0

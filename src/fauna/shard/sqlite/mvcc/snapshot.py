@@ -26,6 +26,7 @@ from fauna.shard.shard import Isolation, MatchCheck, Siblings, TableAccess, Tran
 from fauna.shard.sqlite.connection import Handle
 from fauna.shard.sqlite.errors import translate
 from fauna.shard.sqlite.mvcc.mixed_mode import MixedMode
+from fauna.shard.sqlite.mvcc.pending_writes import PendingWrites
 from fauna.shard.sqlite.mvcc.recent_commits import RecentCommits
 from fauna.shard.sqlite.open_results import OpenResults
 from fauna.shard.start_gate import StartGate
@@ -51,18 +52,17 @@ class Snapshot:
     conditions  those conditions that came before the first plain read
     provisional  it was opened for these conditions, and nothing has been read from it
     queues      tables read with SKIP LOCKED, whose results depend on timing regardless of the snapshot
-    bodies      the number of running functions and triggers, whose calling statement may be reading from `reader`
-    retired     connections of snapshots that were closed inside such a body; they go back to the pool after the statement
+    retired     connections of snapshots that were closed in a function or trigger; they go back to the pool after the statement
     """
 
     __slots__ = (
         "_changed", "_changed_to", "_pinned", "_position", "_results", "_abort", "_shard", "_siblings", "found_rows", "mixed",
-        "_overwrites", "conditions", "provisional", "queues", "reader", "_reads", "_read_later", "_starts", "bodies", "retired",
+        "_overwrites", "conditions", "provisional", "queues", "reader", "_reads", "_read_later", "_starts", "_work", "retired",
     )  # fmt: skip
 
     def __init__(
         self, shard: ShardParts, results: OpenResults, siblings: Siblings | None, abort: Callable[[str], object],
-        starts: StartGate | None, terms: TransactionOptions,
+        starts: StartGate | None, terms: TransactionOptions, work: PendingWrites,
     ) -> None:  # fmt: skip
         """Create an unopened snapshot.
 
@@ -70,13 +70,13 @@ class Snapshot:
         error, and `starts` is the gate that the transaction passed, if any.
         """
         self._shard = shard
+        self._work = work
         self._results = results
         self._siblings = siblings
         self._abort = abort
         self._overwrites = terms.overwrites
         self._starts = starts
         self.reader: Handle | None = None
-        self.bodies = 0
         self.retired: tuple[Handle, ...] = ()
         self._reads: ReadSet | None = None
         self._read_later: list[tuple[PacketQuery, bytes]] = []  # added to `reads` on demand
@@ -155,7 +155,7 @@ class Snapshot:
                 self._starts.snapshot_closed()
             if self._results.streams:
                 self._results.detach()
-            if self.bodies:
+            if self._work.bodies:
                 self.retired += (reader,)
             else:
                 self._give_back(reader)
@@ -256,6 +256,8 @@ class Snapshot:
 
     def may_move(self) -> bool:
         """Return whether nothing that was read from the snapshot has changed."""
+        if self.reader is None:
+            return True  # its reads, if any, were made under the write lock that it still holds
         if self.provisional:
             return not self._pinned and not self._has_phantoms()
         return not self._pinned and (self.reads is None or not self.reads.touched_by(self.changed_by_others()))
@@ -299,14 +301,14 @@ class Snapshot:
             self.close()
         else:
             assert self.reader is not None
-            self.mixed = MixedMode(self._shard, self.reader, changed)
+            self.mixed = MixedMode(self._shard, self._work, self.reader, changed)
 
     def mix(self, reads: Sequence[TableAccess]) -> MixedMode | None:
         """Return the mixed mode for reading the snapshot under the write lock, or None if the latest state is equivalent."""
         changed = self.changed_by_others()
         if not changed:
             return None
-        writer = self._shard.writer
+        writer = self._work.writer
         written = {change[0] for change in writer.change_capture.changes} | writer.change_capture.whole
         tables = [access.table for access in reads]
         if place_of(tables, written, changed) is Place.BOTH:
@@ -315,7 +317,7 @@ class Snapshot:
             if not stays and self._moved():
                 return None
         assert self.reader is not None
-        return MixedMode(self._shard, self.reader, changed, written)
+        return MixedMode(self._shard, self._work, self.reader, changed, written)
 
     # -- rows that are written or locked, while the snapshot may move
 
@@ -324,7 +326,7 @@ class Snapshot:
         changed = self.changed_by_others()
         if match.table in changed:
             assert self.reader is not None
-            mixed = MixedMode(self._shard, self.reader, changed)
+            mixed = MixedMode(self._shard, self._work, self.reader, changed)
             if not mixed.may_write(self._results, match, inline=inline):
                 self.must_move()
 
@@ -351,7 +353,7 @@ class Snapshot:
         changed = self.changed_by_others()
         if not changed:
             return
-        writer = self._shard.writer
+        writer = self._work.writer
         for change in writer.change_capture.changes[mark:]:
             if is_changed(change[0], change[2], changed) or is_changed(change[0], change[3], changed):
                 self.must_move()
