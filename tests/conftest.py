@@ -120,6 +120,7 @@ def pytest_configure(config: pytest.Config) -> None:
     old = stale()
     if old:
         raise pytest.UsageError(f"compiled before {old[0].name} changed: run `make install` (or tools/compile.py --remove)")
+    os.environ.setdefault("FAUNADB_CLUSTER_CHAIN", "off")  # a test that needs ledgers gives --chain on
     paths = os.environ.get("PYTHONPATH", "").split(os.pathsep)
     if STARTUP not in paths:
         os.environ["PYTHONPATH"] = os.pathsep.join(filter(None, [*paths, STARTUP]))

@@ -325,6 +325,8 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
     "INCORRECT_VALUE": (1292, "22007", "Incorrect {} value: '{}' for column `{}`.`{}`.`{}` at row {}"),
     "ROWS_HAVE_CHANGED": (1020, "HY000", "Record has changed since transaction '{}': {}"),
     "NO_SUCH_TRANSACTION": (1397, "XAE04", "XAER_NOTA: Unknown transaction '{}'; fauna.transactions lists them"),
+    "NO_LEDGER": (1429, "HY000", "No ledger of shard {} has the history up to {} UTC ({})"),
+    "LEDGER_LOST": (1429, "HY000", "The ledger of {} has failed ({}); repeat the statement"),
     "WRONG_SYSTEM_TIME": (1525, "HY000", "Incorrect SYSTEM_TIME value: '{}' ({})"),
     "WRONG_VALUE": (1292, "22007", "Incorrect {} value: '{}'"),
     "INVALID_ON_UPDATE": (1294, "HY000", "Invalid ON UPDATE clause for '{}' column"),

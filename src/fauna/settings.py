@@ -33,6 +33,7 @@ CONFIG_FILE: Final = "faunadb.toml"
 # FAUNADB_ environment variables that are not server settings.
 _ENV_OTHER: Final = frozenset(
     {"FAUNADB_CONFIG", "FAUNADB_PASSWORD", "FAUNADB_PASSWORD_FILE", "FAUNADB_HISTORY", "FAUNADB_NEW_ENCRYPT_KEY"}
+    | {"FAUNADB_CLUSTER_CHAIN"}
 )
 # The secrets that `load` reads from the file in the setting NAME_file.
 _PASSWORDS: Final = ("root_password", "backup_passphrase")

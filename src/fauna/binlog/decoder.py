@@ -11,7 +11,7 @@ from uuid import UUID
 import zstandard
 
 from fauna.binlog.cursor import DAMAGE, EVENT_BYTES_MAX, BinlogError, Cursor, inflate
-from fauna.binlog.events import Begin, Commit, Event, Heartbeat, Operation, Prepare, Rows
+from fauna.binlog.events import Annotation, Begin, Commit, Event, Heartbeat, Operation, Prepare, Rows
 from fauna.binlog.gtid import Gtid
 from fauna.binlog.query import read_query
 from fauna.binlog.table_map import TableMap, read_table_map
@@ -19,7 +19,7 @@ from fauna.binlog.table_map import TableMap, read_table_map
 HEADER: Final = struct.Struct("<IBII4xH")  # time, type, server id, size, flags
 _THREAD_SPECIFIC: Final = 4
 _QUERY, _ROTATE, _FORMAT, _XID, _TABLE_MAP, _MYSQL_GTID, _XA_PREPARE, _PAYLOAD = 2, 4, 15, 16, 19, 33, 38, 40
-_MARIADB_GTID, _COMPRESSED_QUERY = 162, 165
+_ANNOTATION, _MARIADB_GTID, _COMPRESSED_QUERY = 160, 162, 165
 _HEARTBEATS: Final = (27, 41)
 _OPERATIONS: Final[tuple[Operation, ...]] = ("INSERT", "UPDATE", "DELETE")
 # The operation, whether the header has a part of variable size, and whether the images are compressed.
@@ -48,7 +48,8 @@ _COMPRESSION_FIELD, _ZSTD = 2, b"\0"
 class Decoder:
     """The decoder of one stream of events, which must be given in order."""
 
-    def __init__(self, is_mariadb: bool) -> None:
+    def __init__(self, is_mariadb: bool, *, annotated: bool = False) -> None:
+        self._annotated = annotated
         self._is_mariadb = is_mariadb
         self._has_checksums = False
         self._tables: dict[int, TableMap] = {}  # those of the current statement
@@ -105,6 +106,8 @@ class Decoder:
             return query
         if code == _XA_PREPARE:
             return Prepare(one_phase=bool(body[0]))
+        if code == _ANNOTATION and self._annotated:
+            return Annotation(body)
         if code in _WITHOUT_DATA:
             return None
         raise BinlogError(_REFUSED.get(code, f"the binlog event type {code} is not supported"))

@@ -48,6 +48,13 @@ class Prepare:
     one_phase: bool
 
 
+@dataclass(slots=True)
+class Annotation:
+    """The statement whose row changes follow. MariaDB sends it only on request."""
+
+    text: bytes
+
+
 class Commit:
     """The end of a transaction."""
 
@@ -56,4 +63,4 @@ class Heartbeat:
     """The server's sign that it has had nothing to send for a while."""
 
 
-Event = Begin | Query | Rows | Prepare | Commit | Heartbeat
+Event = Begin | Query | Rows | Annotation | Prepare | Commit | Heartbeat

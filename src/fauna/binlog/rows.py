@@ -39,16 +39,22 @@ class LayoutMismatch(BinlogError):
 
 
 class RowDecoder:
-    """The decoder of one table's images. `columns` must match the logged ones; the rows omit the generated columns."""
+    """The decoder of one table's images. `columns` must match the logged ones; the rows omit the generated columns.
 
-    def __init__(self, table: TableMap, columns: Sequence[Column]) -> None:
+    Without `columns`, `wanted` has a column or None for each logged one. Without both, all are returned, with strings as bytes.
+    """
+
+    def __init__(self, table: TableMap, columns: Sequence[Column] | None, wanted: Sequence[Column | None] = ()) -> None:
         self._name = f"{table.database}.{table.name}"
         self._forms: BoundedCache[int, _Form] = BoundedCache(_FORMS_MAX)
         try:
             logged = read_columns(table)
-            difference = _difference(logged, columns)
-            wanted = [] if difference else [None if column.generated else column for column in columns]
-            self._readers = [(reader(each, column), column is not None) for each, column in zip_longest(logged, wanted)]
+            difference = _difference(logged, columns) if columns is not None else ""
+            if columns is not None and not difference:
+                wanted = [None if column.generated else column for column in columns]
+            self._readers = [
+                (reader(each, column), column is not None or not wanted) for each, column in zip_longest(logged, wanted)
+            ]
         except (BinlogError, *DAMAGE) as problem:
             raise BinlogError(f"the columns of {self._name} cannot be read: {problem}") from None
         if difference:
@@ -89,12 +95,12 @@ def _difference(logged: Sequence[LoggedColumn], columns: Sequence[Column]) -> st
     if len(logged) < len(columns) or not all(_INDEX_COLUMN.fullmatch(each.name) for each in logged[len(columns) :]):
         return f"the binlog has {len(logged)} columns instead of {len(columns)}"
     for each, column in zip(logged, columns, strict=False):
-        if each.name.lower() != column.name.lower() or not _has_type(each, column):
+        if each.name.lower() != column.name.lower() or not has_type(each, column):
             return f"the column {column.name} has another name, type or collation in the binlog"
     return ""
 
 
-def _has_type(logged: LoggedColumn, column: Column) -> bool:
+def has_type(logged: LoggedColumn, column: Column) -> bool:
     kind, held = logged.type, column.sql_type
     if column.declared in BYTES_IN:
         return kind is Type.CHAR and logged.size == BYTES_IN[column.declared]

@@ -15,24 +15,25 @@ from fauna.link.server_link import ServerLink
 HEARTBEAT_NS: Final = 250_000_000
 _BINLOG_DUMP, _BINLOG_DUMP_GTID = 0x12, 0x1E
 _FIRST_OFFSET: Final = 4
+_SEND_ANNOTATIONS: Final = 2
 _THROUGH_GTID: Final = 4
 _UNDERSTANDS_GTIDS: Final = 4
 
 
-def raw_events(link: ServerLink, position: Position, is_mariadb: bool) -> Iterator[bytes]:
+def raw_events(link: ServerLink, position: Position, is_mariadb: bool, *, annotated: bool = False) -> Iterator[bytes]:
     """Yield the undecoded events after `position`, without end. The link can only be closed afterwards."""
     server_id = 1 << 31 | secrets.randbits(31)  # a server disconnects any other replica with the same id
     for role in ("master", "source"):
         link.run(f"SET @{role}_binlog_checksum = @@global.binlog_checksum, @{role}_heartbeat_period = {HEARTBEAT_NS}")
     if is_mariadb:
         link.run(f"SET @mariadb_slave_capability = {_UNDERSTANDS_GTIDS}, @slave_connect_state = '{position}'")
-        return link.replies(_BINLOG_DUMP, struct.pack("<IHI", _FIRST_OFFSET, 0, server_id))
+        return link.replies(_BINLOG_DUMP, struct.pack("<IHI", _FIRST_OFFSET, _SEND_ANNOTATIONS * annotated, server_id))
     known = position.encoded()
     return link.replies(_BINLOG_DUMP_GTID, struct.pack("<HIIQI", _THROUGH_GTID, server_id, 0, _FIRST_OFFSET, len(known)) + known)
 
 
-def events(link: ServerLink, position: Position, is_mariadb: bool) -> Iterator[Event]:
+def events(link: ServerLink, position: Position, is_mariadb: bool, *, annotated: bool = False) -> Iterator[Event]:
     """Yield the decoded events after `position`, like `raw_events`."""
-    decoder = Decoder(is_mariadb)
-    for data in raw_events(link, position, is_mariadb):
+    decoder = Decoder(is_mariadb, annotated=annotated)
+    for data in raw_events(link, position, is_mariadb, annotated=annotated):
         yield from decoder.decode(data)

@@ -34,11 +34,14 @@ class Checkpoints:
     directory   the data directory
     database    the database's name
     sources     returns the chains of all shards; [] if the database has none
+    key         returns the signing key, if that is not the directory's
     """
 
     def __init__(
-        self, directory: Path, database: str, sources: Callable[[], Sequence[ChainSource]], clock: Clock | None = None
-    ) -> None:
+        self, directory: Path, database: str, sources: Callable[[], Sequence[ChainSource]], clock: Clock | None = None,
+        key: Callable[[], Ed25519PrivateKey] | None = None,
+    ) -> None:  # fmt: skip
+        self._load_key = key or (lambda: load_or_make(directory))
         self.database = database
         self._directory = directory
         self.sources = sources
@@ -85,7 +88,7 @@ class Checkpoints:
 
     def _must_have_key(self) -> Ed25519PrivateKey:
         if self._key is None:
-            self._key = load_or_make(self._directory)
+            self._key = self._load_key()
         return self._key
 
     def _must_have_kept(self) -> deque[Checkpoint]:

@@ -39,6 +39,8 @@ SCHEMA: Final = 6
 PRUNED: Final = 7
 """The stored placeholder for a change that retention has removed: text table, then the change's 32-byte leaf hash."""
 KINDS: Final = ("", "INSERT", "UPDATE", "DELETE", "REWRITE", "RESET", "SCHEMA", "PRUNED")
+RESHARDING: Final = "resharding"
+"""The author of a cluster's blocks that only move rows between shards. An account's name would contain '@'."""
 
 _BYTE: Final = [bytes([i]) for i in range(256)]
 _DOUBLE: Final = struct.Struct(">d")

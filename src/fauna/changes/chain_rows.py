@@ -21,6 +21,7 @@ from fauna.chain.encoding import Header, block_hash, decode_header
 from fauna.changes.event import DDL
 from fauna.changes.position import Position
 from fauna.changes.reader import ChangeSource
+from fauna.changes.transaction_events import by_transaction
 from fauna.clock import shown
 from fauna.shard.reading_blocks import Blocks
 from fauna.sql.fauna_schema import COLUMNS, GTRID_COLLATION, STREAMED
@@ -110,11 +111,11 @@ def _grouped(chains: _Chains, bounds: Bounds, until_us: int) -> Iterator[list[He
     group: list[Header] = []
     for header, _ in heapq.merge(*streams, key=lambda each: (each[0].time_us, each[0].shard)):
         if group and group[0].time_us != header.time_us:
-            yield group
+            yield from by_transaction(group)
             group = []
         group.append(header)
     if group:
-        yield group
+        yield from by_transaction(group)
 
 
 def _transactions(chains: _Chains, bounds: Bounds, until_us: int) -> Iterator[Row]:

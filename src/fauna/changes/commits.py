@@ -14,11 +14,11 @@ from typing import Final
 from fauna.bounded_cache import BoundedCache
 from fauna.catalog.placement import SINGLE_SHARD, placement_of
 from fauna.catalog.schema import Table
-from fauna.chain.encoding import RESET, SCHEMA, Header, decode_header, read_text
+from fauna.chain.encoding import RESET, RESHARDING, SCHEMA, Header, decode_header, read_text
 from fauna.changes import table_definitions
 from fauna.changes.reader import ChangeSource
 from fauna.changes.table_definitions import TableDefinitions
-from fauna.changes.transaction_events import resets_of, table_changes
+from fauna.changes.transaction_events import by_transaction, resets_of, table_changes
 from fauna.shard.reading_blocks import Blocks
 
 _BATCH: Final = 256
@@ -67,7 +67,7 @@ def _latest(chains: Sequence[Blocks], floors: Sequence[int], heights: Sequence[i
     for chain, floor, height in zip(chains, floors, heights, strict=True):
         for header in map(decode_header, chain.headers(max(floor, height - _BATCH) + 1, height)):
             by_time.setdefault(header.time_us, []).append(header)
-    return [by_time[time_us] for time_us in sorted(by_time)[-_BATCH:]]
+    return [group for time_us in sorted(by_time)[-_BATCH:] for group in by_transaction(by_time[time_us])]
 
 
 def _summaries(source: ChangeSource, chains: Sequence[Blocks], heights: list[int], batch: list[list[Header]]) -> list[Summary]:
@@ -97,7 +97,7 @@ def _tables(
         changes, emptied = table_changes(before, after)
         emptied += [table for name, table in after.tables.items() if name in resets]
         found = {table.id: TableSummary(table, 0, True) for table in [*[each.table for each in changes], *emptied]}
-    if len(headers) > 1 and not headers[0].user:  # the server has moved rows between shards
+    if len(headers) > 1 and not headers[0].user or headers[0].user == RESHARDING:  # the server has moved rows between shards
         return tuple(found.values())
     for header in headers:
         for name, rows in _counts(chains[header.shard], header).items():

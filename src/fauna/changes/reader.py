@@ -15,6 +15,7 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from functools import partial
 from typing import Final, Protocol
+from weakref import WeakSet
 
 from fauna.bounded_cache import BoundedCache
 from fauna.catalog.placement import SINGLE_SHARD
@@ -84,6 +85,11 @@ class ChangeSource:
         self.columns = columns
         self.growth = growth
         self._catalog = catalog
+        self.readers: WeakSet[ChangeReader] = WeakSet()
+        self.forget()
+
+    def forget(self) -> None:
+        """Discard what is cached of the chains."""
         self._known: BoundedCache[tuple[int, ...], TableDefinitions] = BoundedCache(_DEFINITIONS_MAX)
 
     def open(
@@ -179,8 +185,10 @@ class ChangeReader:
             self._open_chains()
             self._settle()
             wanted = self._begin(begin)
-            self._at = self._begun = wanted
             self._whole = whole and wanted != position_of.BEGINNING
+            self._at = self._begun = wanted = wanted if self._whole else max(wanted, Position(source.past.begins_us))
+            self._must_be_complete()
+            source.readers.add(self)
             for chain in self._chains:
                 chain.place(wanted.time_us)
             self._check_known(wanted, begin or "")
@@ -203,6 +211,11 @@ class ChangeReader:
             now = shown(self._source.clock.now_us())
             raise error("WRONG_POSITION", begin, f"{shown(found.time_us)} is in the future: the current time is {now} UTC")
         return found
+
+    def _must_be_complete(self) -> None:
+        begins_us = self._source.past.begins_us
+        if self._at.time_us < begins_us:
+            raise error("WRONG_POSITION", self._begin_text, f"the history begins at {shown(begins_us)} UTC; use 'start' or 'now'")
 
     def _block_time(self, block: BlockName, text: str) -> int:
         if block.shard >= len(self._chains):
@@ -336,6 +349,8 @@ class ChangeReader:
         """Wait until all commits up to now are visible and durable."""
         now = self._source.past.now_us()
         self._source.past.settle(now)
+        if self._settled_us:
+            self._must_be_complete()
         if len(self._source.shards()) > len(self._chains):
             self._open_chains()
         for chain in self._chains:
@@ -390,6 +405,7 @@ class ChangeReader:
 
     def close(self) -> None:
         """Close the reader's connections."""
+        self._source.readers.discard(self)
         self._telling = None
         chains, self._chains = self._chains, []
         for chain in chains:

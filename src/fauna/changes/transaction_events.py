@@ -23,6 +23,7 @@ from fauna.chain.encoding import (
     INSERT,
     PRUNED,
     RESET,
+    RESHARDING,
     REWRITE,
     UPDATE,
     Change,
@@ -111,12 +112,13 @@ class TransactionEvents:
     def told(self) -> Iterator[Told]:
         """Yield the transaction's events in order."""
         of_table: dict[str, int] = {}
-        name = self._parts[0].header.transaction
+        groups = by_transaction([part.header for part in self._parts])
+        names = {header.shard: group[0].transaction for group in groups for header in group}
         number = 0
         for each in self._unnumbered():
             number += 1
             place = of_table[each.table.physical] = of_table.get(each.table.physical, 0) + 1
-            yield replace(each, number=number, of_table=place, transaction=name)
+            yield replace(each, number=number, of_table=place, transaction=names[each.header.shard])
 
     def _unnumbered(self) -> Iterator[Told]:
         yield from self._ddl()
@@ -162,7 +164,7 @@ class TransactionEvents:
     def _rows(self, part: Part) -> Iterator[tuple[Change, Table, RowShape]]:
         """Yield the row changes of user tables."""
         shard = part.header.shard
-        for encoded in part.changes():
+        for encoded in part.changes() if part.header.user != RESHARDING else ():
             change = decode_change(encoded)
             if change.kind not in _OPS:
                 continue
@@ -217,6 +219,16 @@ class TransactionEvents:
             op = events.DELETE if net.after is None else events.CREATE if net.before is None else events.UPDATE
             row_id = shape.row_id(net.after or net.before or b"")
             yield Told(op, shape.table, header, shape=shape, row_id=row_id, before=net.before or b"", after=net.after or b"")
+
+
+def by_transaction(headers: list[Header]) -> list[list[Header]]:
+    """Group the blocks of one time. On a cluster, unrelated commits on different shards may have the same microsecond."""
+    if len(headers) == 1 or any(header.schema == header.height for header in headers):
+        return [headers]
+    groups: dict[str, list[Header]] = {}
+    for header in headers:
+        groups.setdefault(header.transaction, []).append(header)
+    return list(groups.values())
 
 
 def _net(netting: Netting, part: int, change: Change, shape: RowShape) -> None:

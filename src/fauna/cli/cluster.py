@@ -132,6 +132,7 @@ def _configure_up(action: argparse.ArgumentParser) -> None:
     action.add_argument(
         "--nodes", type=int, default=3, metavar="N", help="number of data nodes per shard, each with a MariaDB server [3]"
     )
+    action.add_argument("--chain", choices=("on", "off"), help="keep the history of all commits; remembered [on]")
     action.add_argument("--coordinator", choices=list(SERVICES), help="coordination service [whichever is installed]")
     action.add_argument("--port", type=int, default=0, metavar="P", help="port for clients [any free port]")
     action.add_argument(
@@ -172,7 +173,7 @@ def _up(args: argparse.Namespace) -> int:
     password = given or (new_password() if is_new else "")
     if password and not given:
         print(f"root's password is {password}  (shown once; change it with SET PASSWORD)", flush=True)
-    start(cluster, password, _steps())
+    start(cluster.with_chain(args.chain), password, _steps())
     print(f"ready for connections on 127.0.0.1:{cluster.port}, data in {cluster.directory}", flush=True)
     return 0
 
@@ -197,7 +198,7 @@ def _up_from_backup(args: argparse.Namespace) -> int:
     if args.shards not in (None, shards):
         raise StartError(f"the backup's number of shards is {shards}, not {args.shards}", "omit --shards")
     tell, progress = _steps(), Progress("restore", quiet=not sys.stderr.isatty())
-    cluster = LocalCluster.make(args.data, 1, args.coordinator or "", args.port, shards)
+    cluster = LocalCluster.make(args.data, 1, args.coordinator or "", args.port, shards).with_chain(args.chain)
     try:
         fill(cluster, args.from_backup, secret, at_us, progress_watcher(progress))
     finally:

@@ -84,6 +84,12 @@ def configure(parser: argparse.ArgumentParser) -> None:
         help="run a non-voting replica: it serves reads, but never acknowledges commits or becomes primary",
     )
     parser.add_argument(
+        "--chain",
+        choices=("on", "off"),
+        default=os.environ.get("FAUNADB_CLUSTER_CHAIN", "on"),
+        help="keep the history of all commits; use one value on all data nodes [FAUNADB_CLUSTER_CHAIN, or on]",
+    )
+    parser.add_argument(
         "--log-format",
         choices=("text", "json"),
         default=os.environ.get("FAUNADB_LOG_FORMAT", "text"),
@@ -114,6 +120,9 @@ def run(args: argparse.Namespace) -> int:
     from fauna.coordinator.addresses import reach_coordinator
 
     start_logging(logging.INFO, "%(asctime)s %(levelname)s %(message)s", args.log_format)
+    os.environ["FAUNADB_LOG_FORMAT"] = args.log_format  # for the ledger process
+    if args.chain not in ("on", "off"):
+        raise StartError(f"FAUNADB_CLUSTER_CHAIN must be on or off, not '{args.chain}'")
     background.supervise()
     options = NodeOptions(
         args.name,
@@ -127,6 +136,7 @@ def run(args: argparse.Namespace) -> int:
         bootstraps=args.found,
         placement=Placement(args.shard, args.shards, args.spare),
         advertised=_advertised(args),
+        chain=args.chain == "on",
     )
     options.placement.check()  # local problems first: the coordinator may take seconds to fail
     server_context(args.certificates)

@@ -385,6 +385,10 @@ class Agent:
 
     # ── coordinator and peers ──
 
+    def seen_group(self) -> Group | None:
+        """Return the group as last read. Any thread may call this."""
+        return self._watcher.seen[0]
+
     def _led_group(self) -> Group | None:
         """Return the group if this node is its open primary."""
         group = self._watcher.seen[0]

@@ -12,6 +12,7 @@ from typing import Final
 import uvloop
 
 from fauna.cluster.agent import Agent
+from fauna.cluster.chain.supervisor import LedgerSupervisor
 from fauna.cluster.consistency.inspector import Inspector
 from fauna.cluster.enrollment import Placement, Restored, enroll
 from fauna.cluster.failover.fence import FenceState
@@ -42,6 +43,7 @@ class NodeOptions:
     advertised  the host at which other nodes reach this one, if not `host`
     port        the proxy's port; the MariaDB server uses the next one
     bootstraps  recreate the group from this node's data, because the coordinator has lost it
+    chain       run a ledger
     """
 
     name: str
@@ -55,6 +57,7 @@ class NodeOptions:
     bootstraps: bool = False
     placement: Placement = field(default_factory=Placement)
     advertised: str = ""
+    chain: bool = False
 
 
 class DataNode:
@@ -79,6 +82,7 @@ class DataNode:
             not options.reader,
             options.certificates,
             shard,
+            options.chain,
         )
         server = Server(place)
         host = options.advertised or options.host
@@ -96,6 +100,11 @@ class DataNode:
             fence_state, self._answer, self.agent.handlers.copy, kill, lambda: server.process.socket,
             partial(stored_catalog_version, server.sql), self._threads,
         )  # fmt: skip
+        self._ledger: LedgerSupervisor | None = None
+        if options.chain:
+            self._ledger = ledger = LedgerSupervisor(options.name, server, fence_state, self.agent.seen_group)
+            self._proxy.ledger_socket = ledger.socket
+            self.agent.handlers.ledger_status = lambda: ledger.status
         self._loop = uvloop.new_event_loop()
 
     def run(self) -> None:
@@ -107,9 +116,13 @@ class DataNode:
         self.agent.dismiss_sessions = lambda: self._call(self._proxy.dismiss_sessions)
         self.agent.is_quiet = lambda: self._proxy.quiet
         self.agent.end_sessions = lambda: self._call(self._proxy.end_sessions)
+        if self._ledger is not None:
+            self._ledger.start()
         try:
             self.agent.run()
         finally:
+            if self._ledger is not None:
+                self._ledger.close()
             self._call(self._proxy.close)
             self._loop.call_soon_threadsafe(self._loop.stop)
             serving.join()

@@ -63,6 +63,12 @@ class AgentMonitor(Monitor):
         yield counter("node_role_changes", "Role changes of the node.", {kind: changes.get(kind, 0) for kind in KINDS}, "kind")
         if status["lag_ms"] is not None:
             yield gauge("node_replication_lag_seconds", "Replication lag; absent while not replicating.", status["lag_ms"] / 1000)
+        if (ledger := status.get("ledger")) is not None:
+            yield gauge("node_ledger_up", "Whether the node's ledger is following the binlog.", not ledger["problem"])
+            if "height" in ledger:
+                yield gauge("node_ledger_lag_seconds", "How far the ledger is behind its server.", ledger["lag_ms"] / 1000)
+                yield gauge("node_ledger_height", "The number of blocks in the node's chain.", ledger["height"])
+                yield gauge("node_ledger_copying_tables", "Tables that wait for a copy to the chain.", ledger["copying"])
 
 
 class MonitoringPort:

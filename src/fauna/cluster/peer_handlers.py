@@ -101,6 +101,7 @@ class PeerHandlers:
         changed: Callable[[str, str, str], None],
     ) -> None:
         self._server = server
+        self.ledger_status: Callable[[], Reply | None] = lambda: None
         self._fence_state = fence_state
         self._promises = promises
         self._is_primary = is_primary
@@ -147,6 +148,7 @@ class PeerHandlers:
             "faunadb": VERSION,
             "mariadb": None,
             "free_bytes": self._server.free_bytes(),
+            "ledger": self.ledger_status(),
         }
         if process.running:
             try:

@@ -18,9 +18,13 @@ _KEEP_ROWS: Final = (
 )  # fmt: skip
 
 
+def keeps_every_row(statement: ast.AlterTable) -> bool:
+    return not statement.ignore and all(isinstance(action, _KEEP_ROWS) for action in statement.actions)
+
+
 def keeps_rows(statement: ast.AlterTable, old: Table, new: Table) -> bool:
     """Return whether every row stays, with its old values and with constants in new columns."""
-    if statement.ignore or not all(isinstance(action, _KEEP_ROWS) for action in statement.actions):
+    if not keeps_every_row(statement):
         return False
     origins: dict[str, Column | None] = dict(old.by_name)
     for action in statement.actions:
@@ -32,7 +36,7 @@ def keeps_rows(statement: ast.AlterTable, old: Table, new: Table) -> bool:
             origins[action.column.name.lower()] = old.column(action.old_name)
         elif isinstance(action, ast.RenameColumn):
             origins[action.new_name.lower()] = old.column(action.old_name)
-    return all(column.generated or _is_predictable(origins.get(column.name.lower()), column) for column in new.columns)
+    return all(column.generated or is_predictable(origins.get(column.name.lower()), column) for column in new.columns)
 
 
 def has_interacting_actions(statement: ast.AlterTable) -> bool:
@@ -58,7 +62,7 @@ def _fills_json(column: ast.ColumnDef) -> bool:
     return column.type.name.upper() == "JSON" and (column.nullable is False or column.default_text.upper() not in ("", "NULL"))
 
 
-def _is_predictable(old: Column | None, new: Column) -> bool:
+def is_predictable(old: Column | None, new: Column) -> bool:
     if old is None:
         depends_on_zone = new.sql_type.kind is Kind.TIMESTAMP and new.default is not None
         return not (new.default_expr or new.auto_increment or depends_on_zone)

@@ -74,7 +74,7 @@ class Applier:
             self._end()
         elif isinstance(event, Prepare):
             self._prepare(event)
-        else:
+        elif isinstance(event, Query):
             self._query(event, self.group)
 
     def close(self) -> None:

@@ -28,7 +28,7 @@ _BATCH_BYTES: Final = 4 << 20
 _TAKE: Final = "DELETE FROM ours WHERE digest = ?1 AND id = (SELECT min(id) FROM ours WHERE digest = ?1)"
 
 
-def _selection(column: Column) -> tuple[str, Convert]:
+def selection(column: Column) -> tuple[str, Convert]:
     """Return a column's SELECT expression and decoder. Text is decoded as in the binlog, so that both give equal values."""
     if column.declared in TEXTUAL:
         spelled = compared(column.declared, quiet=True)
@@ -41,7 +41,7 @@ def _selection(column: Column) -> tuple[str, Convert]:
 
 def source_batches(source: Source, table: Table) -> Iterator[list[Row]]:
     """Yield the source's rows as stored values, in bounded batches."""
-    selected, decoders = zip(*[_selection(column) for column in written_columns(table)], strict=True)
+    selected, decoders = zip(*[selection(column) for column in written_columns(table)], strict=True)
     batch: list[Row] = []
     size = 0
     for raw in source.link.raw_rows(f"SELECT {', '.join(selected)} FROM {qualified((table.schema, table.name))}", stored=True):

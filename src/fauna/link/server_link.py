@@ -69,7 +69,8 @@ class _Prepared:
 class ServerLink:
     """A connection to a server."""
 
-    def __init__(self, address: Address) -> None:
+    def __init__(self, address: Address, *, unix_socket: str | None = None) -> None:
+        self._unix_socket = unix_socket
         self._address = address
         self._guard = Guard()
         self._prepared: OrderedDict[str, _Prepared] = OrderedDict()
@@ -80,7 +81,7 @@ class ServerLink:
 
     def _begin(self) -> None:
         """Open a new connection and reset the per-connection state."""
-        self._connection = _connect(self._address)
+        self._connection = _connect_to(self._address, self._unix_socket) if self._unix_socket else _connect(self._address)
         self._decoders = self._connection.decoders
         self._prepared.clear()
         if self._address.read != "primary":
@@ -450,13 +451,13 @@ def _connect(address: Address) -> Any:
     raise unreachable
 
 
-def _connect_to(address: Address) -> Any:
+def _connect_to(address: Address, unix_socket: str | None = None) -> Any:
     try:
-        return _connect_with(address, address.tls_mode)
+        return _connect_with(address, address.tls_mode, unix_socket)
     except pymysql.err.Error as problem:
         if problem.args and problem.args[0] == _SECURE_TRANSPORT_REQUIRED and not address.tls:
             try:
-                return _connect_with(address, "require")
+                return _connect_with(address, "require", unix_socket)
             except pymysql.err.Error as again:
                 raise _translated(again) from None
         raise _translated(problem) from None
@@ -470,7 +471,7 @@ def _connect_to(address: Address) -> Any:
         ) from None
 
 
-def _connect_with(address: Address, tls: str) -> Any:
+def _connect_with(address: Address, tls: str, unix_socket: str | None = None) -> Any:
     options: dict[str, Any] = {"ssl_disabled": True} if tls == "off" else {}
     if tls == "require":
         options = {"ssl": {"verify_mode": "none"}}
@@ -485,7 +486,7 @@ def _connect_with(address: Address, tls: str) -> Any:
         database=address.database and _bytes(address.database), auth_plugin_map=dict.fromkeys(_TELLING, _must_be_inside_tls),
         connect_timeout=address.connect_timeout, read_timeout=address.read_timeout,
         charset="utf8mb4", autocommit=None, local_infile=address.local_infile, client_flag=flags, program_name="fauna",
-        **options,
+        unix_socket=unix_socket, **options,
     )  # fmt: skip
     if tls in ("require", "verify") and not connection._secure:
         connection.close()

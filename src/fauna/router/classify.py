@@ -73,7 +73,8 @@ _SHOWN_ELSEWHERE: Final = {
 }  # fmt: skip
 _PROCEDURES: Final = frozenset({
     "shred", "create_token", "revoke_token", "tokens", "shards_add", "shards_move", "shards_split", "shards_remove",
-    "shards_status", "shards_stop",
+    "shards_status", "shards_stop", "verify", "changes", "history", "commits", "prune", "checkpoint", "checkpoint_key",
+    "proof", "block_proof", "change_proof", "consistency",
 })  # fmt: skip
 _OF_ROWS: Final = (ast.QueryStatement, ast.Insert, ast.Update, ast.Delete, ast.LoadData)
 _OF_TRANSACTIONS: Final = (ast.StartTransaction, ast.Commit, ast.Rollback, ast.Savepoint, ast.ReleaseSavepoint)
@@ -115,11 +116,8 @@ def _must_be_supported(statement: ast.Statement, used: StatementReferences, data
     if isinstance(statement, ast.CallProcedure) and (database, *statement.name)[-2].lower() == "fauna":
         if statement.name[-1].lower() not in _PROCEDURES:
             raise unsupported(f"CALL fauna.{statement.name[-1]} on a cluster")
-    if any(
-        (schema or database).lower() == "fauna" and name.lower() not in ("statements", "shards")
-        for schema, name in used.relations
-    ):
-        raise unsupported("the database fauna on a cluster")
+    if any((schema or database).lower() == "fauna" and name.lower() in ("audit", "follower") for schema, name in used.relations):
+        raise unsupported("fauna.audit and fauna.follower on a cluster")
 
 
 def _of_write(statement: ast.Statement, route: Route) -> Route:

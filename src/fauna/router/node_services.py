@@ -6,6 +6,8 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from fauna.access.acl import Name
+from fauna.router.chain.services import ClusterChain
+from fauna.router.chain.version_tables import VersionTables
 from fauna.router.metadata.global_variables import GroupSettings
 from fauna.router.row_link import RowLink
 from fauna.router.shards.groups import ShardGroups
@@ -25,11 +27,13 @@ class NodeServices:
 
     def __init__(self, instance: Instance, shards: ShardGroups, settings: GroupSettings, mover: ClusterMover) -> None:
         self.mover = mover
+        self.chain = ClusterChain(instance, shards, shards.tls)
+        self.chain.install()
         self._instance = instance
         self._first = shards.groups[0].target
         self._shards = shards
         self._settings = settings
-        self._engines = Engines(instance.configure, lambda: shards.count > 1)
+        self._engines = Engines(instance.configure, lambda: shards.count > 1, VersionTables(self.chain.past).declare)
 
     def open_store(self, session: State) -> RowStore:
         assert session.instance.cluster is not None

@@ -79,6 +79,8 @@ class CommandOffloader:
             return None
         self._learn()
         found = [*map(self._of_prepared, self._numbers), *map(self._of_text, self._texts.values())]
+        if server.backend is not None and server.backend.keeps_chain:  # a relay thread stamps no commits
+            found = [None if each is None or each[1].command.writes else each for each in found]
         offloaded = [each for each in found if each is not None]
         texts = [self._prepared.text_by_number(each[0].number) for each in offloaded if each[0].number]
         texts += [text for text, each in zip(self._texts.values(), found[len(self._numbers) :], strict=True) if each]

@@ -21,7 +21,7 @@ _OF_THE_SERVER: Final = frozenset({
     "MASTER_POS_WAIT", "MASTER_GTID_WAIT", "BINLOG_GTID_POS", "WSREP_LAST_WRITTEN_GTID", "WSREP_LAST_SEEN_GTID",
     "WSREP_SYNC_WAIT_UPTO_GTID", "LOAD_FILE",
 })  # fmt: skip
-_STATE_NODES: Final = (ast.SystemVariable, ast.UserVariable, ast.AssignVariable, ast.NextValue, ast.SetValue)
+_STATE_NODES: Final = (ast.SystemVariable, ast.UserVariable, ast.AssignVariable, ast.NextValue, ast.SetValue, ast.SystemTime)
 
 
 class StatementReferences:
@@ -62,8 +62,6 @@ class StatementReferences:
                 self.functions[node.schema, node.name] = None
         elif isinstance(node, ast.Locking):
             self.locks = True
-        elif isinstance(node, ast.SystemTime):
-            self.refused = "FOR SYSTEM_TIME"
         elif isinstance(node, _STATE_NODES) or isinstance(node, ast.Select) and node.into_variables:
             self._has_state = True
 

@@ -54,24 +54,26 @@ class Link:
 
     def run(self, statements: Sequence[str], effect: Effect, check: Callable[[], None] | None = None) -> list[Reply]:
         try:
-            data, deprecate_eof, assigned = self._bridge.wait_for(lambda: self._exchange(statements, effect, check), self.on_wait)
+            data, deprecate_eof, own = self._bridge.wait_for(lambda: self._exchange(statements, effect, check), self.on_wait)
         except SqlError as problem:
             raise naming_shard(problem, self._target.name()) from None
         replies = replies_of(data, deprecate_eof)
-        if assigned and replies[0].error is not None:
-            raise replies[0].error
-        return replies[assigned:]
+        if len(replies) <= own and replies[-1].error is not None:
+            raise replies[-1].error
+        return replies[own:]
 
     def _wanted_settings(self) -> Mapping[str, str]:
         return self._fixed
 
     async def _exchange(
         self, statements: Sequence[str], effect: Effect, check: Callable[[], None] | None
-    ) -> tuple[bytes, bool, bool]:
+    ) -> tuple[bytes, bool, int]:
         backend, attempt = self.backend, 0
         current = backend.remembered.settings
         changes = {name: assignment for name, assignment in self._wanted_settings().items() if current.get(name) != assignment}
-        texts = [f"SET {', '.join(changes.values())}", *statements] if changes else statements
+        stamp = backend.take_stamp() if effect is Effect.COMMITS else ""
+        own = [f"SET {', '.join(changes.values())}"] * bool(changes) + [stamp] * bool(stamp)
+        texts = [*own, *statements]
         payload = b"\x03" + ";".join(texts).encode("utf-8", "surrogateescape")
         while True:
             if backend.ended:
@@ -91,7 +93,7 @@ class Link:
         if backend.killed:  # the statement may have committed without a replica's acknowledgement
             backend.killed = False
             await self._target.kills.acknowledged()
-        return data, deprecate_eof, bool(changes)
+        return data, deprecate_eof, len(own)
 
     def stop(self) -> None:
         """Stop the running statement on the data node.  Any thread may call this."""
@@ -117,6 +119,10 @@ class Link:
         return state in self.backend.remembered.lost
 
     @property
+    def author(self) -> str | None:
+        return self.backend.author if self._target.pool.keeps_chain else None
+
+    @property
     def aborts(self) -> int:
         return self.backend.aborts
 
@@ -139,6 +145,7 @@ class RowLink(Link):
     def __init__(self, target: Target, session: State) -> None:
         super().__init__(target, {})
         self.settings = SharedSettings(session)
+        self.backend.author = f"{session.client.user}@{session.client.host}"
         self.has_written = False
         self._watch = session.watch
 

@@ -109,6 +109,8 @@ class RouterSession:
             found = [self._routed(each) for each in texts]
             if not all(route.passes for route, _ in found):
                 return LOCAL, text
+            if self._link.author is not None and any(route.command is not READ for route, _ in found):
+                return LOCAL, text  # each commit needs its own stamp
             return combined([route for route, _ in found]), ";".join([each for _, each in found])
         return self._routed(text, to_any_shard)
 
@@ -156,6 +158,8 @@ class RouterSession:
         if route.controls and (self._store.holds_table_locks or values["completion_type"] != "NO_CHAIN"):
             return False
         if values["plan_all_statements"] or values["insert_id"] or values["rand_seed1"] or values["rand_seed2"]:
+            return False
+        if values["system_versioning_asof"] != "DEFAULT" and route.relations:
             return False
         if self._refused and self._refused == self._link.settings.for_pass_through() or values["character_set_results"] in _WIDE:
             return False

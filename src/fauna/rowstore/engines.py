@@ -23,6 +23,8 @@ _IN_KEYS: Final = re.compile(r"\bIN \(SELECT (?:(?!\bFROM\b).)* FROM json_each\(
 _STEPS: Final = 20_000
 _IDLE_MAX: Final = 32
 _TABLES_MAX: Final = 2_000
+Declare = Callable[["Engine", str], None]
+"""A function that creates the further virtual tables that a statement names, and lists them in `Engine.other_tables`."""
 
 
 class Engine:
@@ -31,7 +33,9 @@ class Engine:
     running  the rows of the running statements; a stored function's statement follows its caller's
     """
 
-    def __init__(self, configure: Configure, is_sharded: Callable[[], bool]) -> None:
+    def __init__(self, configure: Configure, is_sharded: Callable[[], bool], declare: Declare) -> None:
+        self._declare = declare
+        self.other_tables: set[str] = set()
         self._is_sharded = is_sharded
         self.connection = connection = connect_to_scratch()
         connection.config(apsw.SQLITE_DBCONFIG_DQS_DML, 0)
@@ -56,6 +60,7 @@ class Engine:
         # apsw fails on an empty list, which only a query can produce.
         has_keys = "json_each(" in sql and "[]" not in params
         self._has_only_lists = _IN_QUERY.search(_IN_KEYS.sub("", sql) if has_keys else sql) is None
+        self._declare(self, sql)
         for number in TABLE_NAME.findall(sql):
             table = find(int(number))
             if table is not None:
@@ -79,7 +84,7 @@ class Engine:
     @property
     def is_worn(self) -> bool:
         """Tell whether the connection has accumulated too many virtual tables, most of which may have been dropped."""
-        return len(self._layouts) + self._replaced > _TABLES_MAX
+        return len(self._layouts) + len(self.other_tables) + self._replaced > _TABLES_MAX
 
     def close(self) -> None:
         self.connection.close(True)
@@ -88,7 +93,8 @@ class Engine:
 class Engines:
     """The idle connections of a query node. Any thread may use the pool."""
 
-    def __init__(self, configure: Configure, is_sharded: Callable[[], bool]) -> None:
+    def __init__(self, configure: Configure, is_sharded: Callable[[], bool], declare: Declare = lambda *_: None) -> None:
+        self._declare = declare
         self._is_sharded = is_sharded
         self._configure = configure
         self._idle: list[Engine] = []
@@ -97,7 +103,7 @@ class Engines:
         try:
             return self._idle.pop()
         except IndexError:
-            return Engine(self._configure, self._is_sharded)
+            return Engine(self._configure, self._is_sharded, self._declare)
 
     def give(self, engine: Engine) -> None:
         if len(self._idle) < _IDLE_MAX and not engine.is_worn:

@@ -265,6 +265,7 @@ class _Execution:
 
     def __init__(self, transaction: Transaction, sql: str, locks: _Locks, *, batches_inserts: bool = False) -> None:
         self._transaction = transaction
+        self.shard: int = getattr(transaction, "shard", 0)
         self._locks = locks
         self._writes = transaction.writes
         self._fetcher = Fetcher(self._ask, transaction.numbers, _first_page_rows(transaction, sql, locks))

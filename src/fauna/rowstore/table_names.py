@@ -11,7 +11,7 @@ TABLE_NAME: Final = re.compile(r"\bt([0-9]{1,19})\b")
 
 def names_tables(sql: str) -> bool:
     """Return False if an engine statement certainly uses no table."""
-    return TABLE_NAME.search(sql) is not None
+    return TABLE_NAME.search(sql) is not None or " hist.h" in sql
 
 
 def calls_routines(sql: str) -> bool:

@@ -60,7 +60,7 @@ class Codec:
     def __init__(self, column: Column, *, zoned: bool = False) -> None:
         """zoned: statements run in the session's time zone instead of UTC."""
         self.column = column
-        self._type = held = _held_type(column)
+        self._type = held = held_type(column)
         self.name = quote_name(column.name)
         self.selected = _selected(self.name, held)
         self.decode = _decoder(held)
@@ -107,7 +107,7 @@ class Codec:
         return isinstance(value, int) and _is_integer_of(value, held)
 
 
-def _held_type(column: Column) -> SqlType:
+def held_type(column: Column) -> SqlType:
     if not column.is_encrypted:
         return column.sql_type
     return _FOLDED_CIPHERTEXT if column.is_folded else _CIPHERTEXT

@@ -91,8 +91,7 @@ class _Backend(Backend):
             await host_name
 
     def change_source(self, user: str, host: str) -> VisibleChanges | None:
-        """Return None: a query node's own chain holds only its accounts."""
-        return None
+        return super().change_source(user, host) if self._pool.keeps_chain else None
 
 
 def serve(settings: Settings, coordinator: Coordinator, name: str, tls: ssl.SSLContext | None) -> int:
@@ -136,7 +135,8 @@ async def _serve(
     status = PrimaryStatus(control, instance.sessions.counters)
     shared = Shared(Routes(), PassThrough(), kills, replicas, status, set(), shards)
     mover = ClusterMover(shards, catalog.changing_slots)
-    instance.node = NodeServices(instance, shards, globals_, mover)
+    instance.node = services = NodeServices(instance, shards, globals_, mover)
+    catalog.publisher.await_copies = services.chain.await_copies
 
     def commands_of(connection: Connection, session: Session, capabilities: int) -> RouterCommands:
         there = capabilities & _TAKEN_ON | CLIENT_MULTI_STATEMENTS | CLIENT_MULTI_RESULTS
@@ -168,7 +168,7 @@ async def _serve(
     presence = Registration(
         coordinator, name, address, lambda: (len(instance.sessions), instance.variables.values["max_connections"])
     )
-    works = [presence.run(), watch.run(), catalog.run(), mover.run()]
+    works = [presence.run(), watch.run(), catalog.run(), mover.run(), services.chain.watch()]
     going_on = [background.start_task(work, getattr(work, "__qualname__", "of the query node")) for work in works]
     where = describe_ports(settings.host, server, web)
     print(f"faunadb {SERVER_VERSION}: ready for connections on {where}, query node {name}", flush=True)

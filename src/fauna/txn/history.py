@@ -48,6 +48,11 @@ class Past:
         self._seen = 0
         self._catalogs: BoundedCache[int, Catalog] = BoundedCache(_CATALOGS_MAX)  # by start time
 
+    @property
+    def begins_us(self) -> int:
+        """The time before which commits may be missing from the chains; 0 if they have all."""
+        return 0
+
     def check(self, time_us: int) -> None:
         """Raise error 1525 for a time before the first block or in the future."""
         if not self._first_us:
@@ -72,7 +77,7 @@ class Past:
         """Raise error 1525 if retention has removed the table's history at that time."""
         kept_us = self.kept_from(table_id)
         if time_us < kept_us:
-            raise error("WRONG_SYSTEM_TIME", shown(time_us), f"the history of this table is kept only from {shown(kept_us)} UTC")
+            raise not_kept(time_us, kept_us)
 
     def now_us(self) -> int:
         """Return a time that is not before any commit so far."""
@@ -183,6 +188,10 @@ class Past:
         for shard in others:
             shard.past.versions.have_tables(layouts, first.past.versions.definitions)
         return layouts
+
+
+def not_kept(time_us: int, kept_us: int) -> SqlError:
+    return error("WRONG_SYSTEM_TIME", shown(time_us), f"the history of this table is kept only from {shown(kept_us)} UTC")
 
 
 class Indexer:

@@ -147,6 +147,19 @@ class LocalCluster:
 
         return replace(self, programs=tuple(without_count(program) for program in self.programs if program.shard != shard))
 
+    def with_chain(self, value: str | None) -> LocalCluster:
+        """Store the data nodes' option --chain, if one is given. It applies from their next start."""
+        if value is None:
+            return self
+
+        def changed(program: Program) -> Program:
+            others = [each for each in program.command if each not in program.chain_option]
+            return replace(program, command=(*others, f"--chain={value}")) if program.kind == "data" else program
+
+        cluster = replace(self, programs=tuple(map(changed, self.programs)))
+        cluster.save()
+        return cluster
+
     def _with_node(self, *options: str) -> LocalCluster:
         numbers = [int(path.name.removeprefix("node")) for path in (self.directory / CERTIFICATES).glob("node*")]
         name = f"node{max(numbers, default=0) + 1}"
@@ -154,7 +167,7 @@ class LocalCluster:
         return self._with(Program(name, "data", (
             *_faunadb("node"), "--name", name, "--data", "data", "--cluster", str(self.coordinator),
             "--certificates", self._certify(name), "--port", str(port), "--http-port", str(port + 2),
-            *options,
+            *options, *{each for program in self.programs for each in program.chain_option},
         ), port))  # fmt: skip
 
     def without(self, name: str) -> LocalCluster:

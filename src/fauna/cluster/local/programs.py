@@ -38,6 +38,10 @@ class Program:
         return int(self.command[self.command.index("--http-port") + 1]) if "--http-port" in self.command else None
 
     @property
+    def chain_option(self) -> tuple[str, ...]:
+        return tuple([each for each in self.command if each.startswith("--chain=")])
+
+    @property
     def shard(self) -> int | None:
         """Return the shard of a data node."""
         if self.kind != "data":

@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Final
 
 from fauna.cluster.mariadb.run_as import RunAs
-from fauna.cluster.mariadb.settings import FILE_NAME, defaults, must_be_safe, options
+from fauna.cluster.mariadb.settings import FILE_NAME, FOR_CHAIN, defaults, must_be_safe, options
 from fauna.cluster.prerequisites import explained
 from fauna.cluster.proxy.server_login import USER
 from fauna.errors import StartError
@@ -54,6 +54,7 @@ class Place:
     acknowledges: bool
     certificates: Path | None
     domain: int = 0
+    has_ledger: bool = False
 
     @property
     def data(self) -> Path:
@@ -159,7 +160,7 @@ class ServerProcess:
             f"--bind-address={place.host}", f"--port={place.port}", f"--server-id={place.server_id}",
             f"--gtid-domain-id={place.domain}",
             *([f"--init-file={seen(first)}"] if first.exists() else ()),
-            *self._tls(), *defaults(own), *options(acknowledges=place.acknowledges),
+            *self._tls(), *defaults(own), *options(acknowledges=place.acknowledges), *FOR_CHAIN * place.has_ledger,
         ]  # fmt: skip
 
     def _tls(self) -> list[str]:

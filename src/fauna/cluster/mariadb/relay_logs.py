@@ -10,9 +10,10 @@ import contextlib
 import os
 import subprocess
 import tempfile
-from collections.abc import Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
+from fauna.cluster.chain.stamp import stamps_in
 from fauna.cluster.failover.gtid import furthest, position_of
 from fauna.cluster.mariadb.process import ServerProcess
 from fauna.cluster.mariadb.run_as import client_environment
@@ -63,9 +64,26 @@ def _replay(process: ServerProcess, position: str, files: Sequence[str], options
         )  # fmt: skip
         assert read.stdout is not None and apply.stdin is not None
         with contextlib.suppress(BrokenPipeError), read.stdout, apply.stdin:  # the client's exit status reports a failure
-            apply.stdin.writelines(line for line in read.stdout if line != _INCIDENT)
+            apply.stdin.writelines(_replayed(read.stdout))
         unread, unapplied = read.wait(), apply.wait()
         errors.seek(0)
         trouble = errors.read()
     if unapplied or (unread and _NOTHING_NEW not in trouble):
         raise ServerFailed(f"the received changes cannot be applied: {trouble[-400:].decode('utf-8', 'replace').strip()}")
+
+
+def _replayed(lines: Iterable[bytes]) -> Iterator[bytes]:
+    """Yield the output of mariadb-binlog for the client. A stamp in an annotation, which is not replayed, becomes a savepoint."""
+    savepoints: list[bytes] = []
+    follows_header = False
+    for line in lines:
+        if follows_header:
+            savepoints += [f"{stamp.savepoint()}/*!*/;\n".encode() for stamp in stamps_in(line.removeprefix(b"#Q> "))]
+        elif line.startswith(b"START TRANSACTION"):
+            savepoints = []
+        elif line.startswith((b"COMMIT", b"SAVEPOINT ")):
+            yield from savepoints
+            savepoints = []
+        follows_header = line.endswith(b"\tAnnotate_rows:\n") and not line.startswith(b"#Q>")
+        if line != _INCIDENT:
+            yield line

@@ -48,6 +48,11 @@ DEFAULTS: Final[Mapping[str, str]] = {
     "slave_parallel_mode": "optimistic",
     "max_user_connections": "100000",  # MariaDB refuses to change this at run time if it starts as 0
 }
+FOR_CHAIN: Final = (
+    "--binlog-annotate-row-events=ON", "--replicate-annotate-row-events=ON", "--expire-logs-days=0",
+    "--binlog-expire-logs-seconds=0",
+)  # fmt: skip
+"""The options of a node with a ledger: annotations carry commit stamps, and the agent purges the binlogs itself."""
 _SYNONYMS: Final = {"expire_logs_days": "binlog_expire_logs_seconds", "slave_parallel_workers": "slave_parallel_threads"}
 _NETWORK: Final = "the agent sets it, because all access goes through the agent's proxy"
 _ROLE: Final = "the agent decides which server is primary and which are replicas"
@@ -84,6 +89,18 @@ def defaults(file: Path) -> list[str]:
     own = [name for name, value, _ in _settings_in(file) if (name, value) != ("max_user_connections", "0")]
     overridden = {_SYNONYMS.get(known, known) for known in (*DEFAULTS, *_SYNONYMS) if any(_means(name, known) for name in own)}
     return [f"--loose-{name.replace('_', '-')}={value}" for name, value in DEFAULTS.items() if name not in overridden]
+
+
+def binlog_expiry_s(file: Path) -> float:
+    """Return the configured age at which binlogs expire; 0 means never."""
+    expiry_s = float(DEFAULTS["binlog_expire_logs_seconds"])
+    for name, value, where in _settings_in(file):
+        for known, unit_s in (("binlog_expire_logs_seconds", 1), ("expire_logs_days", 24 * 3600)):
+            if _means(name, known):
+                if not re.fullmatch(r"\d*\.?\d+", value):
+                    raise StartError(f"{where}: {known} must be a plain number")
+                expiry_s = float(value) * unit_s
+    return expiry_s
 
 
 def _settings_in(file: Path) -> Iterator[tuple[str, str, str]]:

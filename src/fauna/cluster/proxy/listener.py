@@ -14,6 +14,7 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import Executor, ThreadPoolExecutor
 from typing import Any, Final, cast
 
+from fauna.cluster.chain.tunnel import open_tunnel
 from fauna.cluster.failover.fence import FenceState
 from fauna.cluster.proxy.keepalive import enable_keepalive
 from fauna.cluster.proxy.server_login import log_in
@@ -39,6 +40,7 @@ class Proxy:
     kill            kills the statement on a server connection; called in a thread
     server_socket   returns the path of the server's socket
     stored_version  returns the catalog version that the server has; called in a thread
+    ledger_socket   the path of the ledger's socket, or '' if the node keeps no chain
     """
 
     def __init__(
@@ -52,6 +54,7 @@ class Proxy:
         threads: Executor,
     ) -> None:
         self.fence_state = fence_state
+        self.ledger_socket = ""
         self.ask = ask
         self.copy = copy
         self.threads = threads
@@ -86,7 +89,8 @@ class Proxy:
             session.end()
             raise
         answer = {"capabilities": login.capabilities, "connection": login.connection, "version": login.version,
-                  "role": "primary" if self.fence_state.is_primary else "replica", "commands": takes_commands}  # fmt: skip
+                  "role": "primary" if self.fence_state.is_primary else "replica", "commands": takes_commands,
+                  "chain": bool(self.ledger_socket)}  # fmt: skip
         session.start(client, _line(answer))
 
     async def _read_stored_version(self, epoch: int) -> None:
@@ -150,6 +154,10 @@ class ProxyConnection(asyncio.Protocol):
             hello = json.loads(self._line)
             if "copy" in hello or "backup" in hello:
                 await self._send_copy(hello)
+                return
+            if "ledger" in hello:
+                self._proxy.fence_state.check_shard(int(hello["shard"]))
+                await open_tunnel(self.transport, self._proxy.ledger_socket)
                 return
             if "ask" not in hello and "status" not in hello:
                 await self._proxy.admit(self.transport, hello)

@@ -198,8 +198,6 @@ def create_table(table: Table, options: ast.TableOptions, *, if_not_exists: bool
 
 def table_options(table: Table) -> dict[str, str]:
     """Return the table options that the catalog records, by name."""
-    if table.retention:
-        raise unsupported("SYSTEM_VERSIONING_RETENTION on a cluster")
     return {
         "CHARSET": f"DEFAULT {charset_clause(table.collation)}",
         "ROW_FORMAT": f"ROW_FORMAT={table.row_format if table.row_format in _ROW_FORMATS else 'DEFAULT'}",

@@ -66,6 +66,7 @@ class BackendConnection(asyncio.Protocol):
     open           the connection can take a command
     database       its default database
     used           it has served a session and must be reset before the next
+    keeps_chain    the node has a ledger, so commits must be stamped
     owner          the session that uses it; notified when it closes, like `reader`
     address        the proxy's address
     reading        reads the last owner's `outcome`; the next user of the connection waits for it
@@ -81,6 +82,7 @@ class BackendConnection(asyncio.Protocol):
         self.open = False
         self.database: str | None = None
         self.used = False
+        self.keeps_chain = False
         self.on_lost: Callable[[BackendConnection], None] = _nobody
         self.end = ResponseParser(True)
         self.reader: Reader | None = None
@@ -164,6 +166,7 @@ class BackendConnection(asyncio.Protocol):
             self.capabilities = int(answer["capabilities"])
             self.connection_id = int(answer["connection"])
             self._takes_commands = bool(answer.get("commands"))
+            self.keeps_chain = bool(answer.get("chain"))
             if rest:
                 raise ValueError
         except BackendRefused as refused:

@@ -75,6 +75,7 @@ class Pool:
         self.current = True
         self.is_closed = False
         self.written = 0
+        self.keeps_chain: bool | None = None  # whether the primary has a ledger; None before the first connection
         self.threads = RelayThreads()
         self.catalog = CatalogVersion(lambda: self.connect(0), wait_s)
         self.throttle = Throttle(lambda: primary.group.throttle if primary.group is not None else 0, primary.changed)
@@ -329,6 +330,7 @@ class Pool:
         hello = {"node": self._node, "epoch": group.epoch, "catalog": group.catalog, "capabilities": capabilities}
         hello |= {"shard": self._primary.shard} if self._primary.shard else {}
         backend = await self._reached(address, hello, group.epoch)
+        self.keeps_chain = backend.keeps_chain
         if backend.open:
             self._made.add(backend)
             backend.on_lost = self._forget

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable, Sequence, Sized
-from time import monotonic
+from time import monotonic, time_ns
 from typing import TYPE_CHECKING, Final, NamedTuple, Protocol
 
 from fauna import native
+from fauna.cluster.chain.stamp import CommitStamp
 from fauna.cluster.failover.fence import NOT_DONE
 from fauna.cluster.proxy.protocol import UNCHECKED
 from fauna.errors import SqlError, error
@@ -15,7 +16,7 @@ from fauna.result.offload import OffloadedSocket
 from fauna.router.backend.catalog_version import CatalogVersion, StaleCatalog
 from fauna.router.backend.connection import NOT_FORWARDED, BackendConnection
 from fauna.router.backend.key_errors import OF_KEYS, with_last
-from fauna.router.backend.response_parser import DONE, FILE_WANTED, FIRST
+from fauna.router.backend.response_parser import DONE, FILE_WANTED, FIRST, PREPARED
 from fauna.router.backend.session_state import BackendSessionState, Prepared
 from fauna.router.backend.throttle import Throttle, WritePace
 from fauna.router.relay_threads import Left, Relayed, RelayThreads
@@ -31,6 +32,8 @@ _ROLLED_BACK: Final = frozenset({_RECORD_HAS_CHANGED, 1206, 1213})
 _TRANS_CACHE_FULL: Final = 1197
 _CONFIRM_S_MAX: Final = 1.0
 _COM_STMT_RESET: Final = b"\x1a"
+_COM_QUERY: Final = b"\x03"
+_COM_STMT_CLOSE: Final = b"\x19"
 _NAMING: Final = OF_KEYS
 _OF_PREPARED: Final = frozenset({0x17, 0x1A, 0x1C, 0xFA})  # COM_STMT_EXECUTE, RESET, FETCH, BULK_EXECUTE
 
@@ -133,6 +136,7 @@ class BackendSession:
     position    on a replica, the position that it has waited for
     pace        the time that its writes have taken, for the throttle
     telling     rewrites an error that names tables for the client
+    author      the account that its commits are stamped with
     aborts      the number of rolled-back transactions that have been reported
     unread      the flags of the `outcome` that is still on the connection
     leaving     is called before the session gives up a connection with an unread outcome, or after it has lost one
@@ -145,6 +149,9 @@ class BackendSession:
         self.recent = False
         self.killed = False
         self.position = ""
+        self.author = ""
+        self._needs_stamp = False  # the open transaction has written
+        self._is_stamping = False  # the reply that is being read precedes the command's own
         self.pace = WritePace()
         self.telling: Callable[[bytes, int], bytes] = _everything
         self.aborts = self.unread = 0
@@ -293,8 +300,53 @@ class BackendSession:
         self._send(backend)
 
     def _send(self, backend: BackendConnection) -> None:
-        """Send the command, translating the client's id of a prepared statement."""
+        """Send the command, with a commit stamp (`cluster.chain.stamp`) if it may commit changes."""
         payload, command = self._payload, self._command
+        self._is_stamping = False
+        if not backend.keeps_chain:
+            self._send_command(backend, payload)
+            return
+        savepoint = self.take_stamp() if command.commits else ""
+        self._needs_stamp = command.writes or self._needs_stamp and self.in_transaction
+        if savepoint:
+            self._is_stamping = True
+            backend.send(_COM_QUERY + savepoint.encode(), self, FIRST)
+        elif not command.writes or command.uncommitted or self.in_transaction or not self.status & AUTOCOMMIT:
+            self._send_command(backend, payload)
+        elif payload[0] in _OF_PREPARED:  # only its text can carry the stamp, so it is prepared again
+            self._is_stamping = True
+            backend.send(self._stamped(self._prepared.command), self, PREPARED)
+        else:
+            self._send_command(backend, self._stamped(payload))
+
+    def take_stamp(self) -> str:
+        """Return the statement that the caller must run before COMMIT, or ''."""
+        is_needed, self._needs_stamp = self._needs_stamp and self.in_transaction, False
+        return CommitStamp(time_ns() // 1000, self.author).savepoint() if is_needed else ""
+
+    def _stamped(self, payload: bytes) -> bytes:
+        return payload[:1] + CommitStamp(time_ns() // 1000, self.author).comment().encode() + payload[1:]
+
+    def _after_stamping(self, backend: BackendConnection) -> None:
+        """Send the command itself. If stamping has failed, the command reports the cause or commits with an inexact time."""
+        backend.reader, self._is_stamping = None, False
+        if backend.end.error == NOT_DONE:
+            self._run_elsewhere(backend)
+            return
+        if not (self._command.commits or backend.end.error):
+            prepared = self._prepared
+            backend.tell(_COM_STMT_CLOSE + prepared.there.to_bytes(4, "little"))
+            prepared.there, prepared.told = backend.end.statement_id, False
+        if self.killed and not self._command.commits:
+            self.killed = False
+            self._backends.wake()
+            self.refused(error("QUERY_INTERRUPTED"))
+        else:
+            self._send_command(backend, self._payload)
+
+    def _send_command(self, backend: BackendConnection, payload: bytes) -> None:
+        """Send the command, translating the client's id of a prepared statement."""
+        command = self._command
         if payload[0] in _OF_PREPARED:
             prepared = self._prepared
             for part in prepared.long_data:
@@ -426,6 +478,10 @@ class BackendSession:
     def reply(self, data: bytes, verdict: int) -> None:
         backend = self.backend
         assert backend is not None
+        if self._is_stamping:
+            if verdict == DONE:
+                self._after_stamping(backend)
+            return
         if (backend.proxy_version or self._stale is not None) and self._discards(backend, verdict):
             return
         if verdict == DONE:
@@ -515,7 +571,7 @@ class BackendSession:
         """Send COM_STMT_CLOSE, which has no reply."""
         prepared = self.remembered.prepared.pop(number)
         if self.backend is not None and self.backend.open:
-            self.backend.tell(b"\x19" + prepared.there.to_bytes(4, "little"))
+            self.backend.tell(_COM_STMT_CLOSE + prepared.there.to_bytes(4, "little"))
 
     def send_file(self, packet: bytes) -> None:
         """Forward a packet of the requested file."""

@@ -20,6 +20,7 @@ from fauna.errors import FaunaError, SqlError, error
 from fauna.parser import ast
 from fauna.router.backend.connection import BackendClosed
 from fauna.router.backend.pool import Pool
+from fauna.router.chain.publisher import Publisher
 from fauna.router.metadata import migration
 from fauna.router.metadata.accounts import GroupAccounts
 from fauna.router.metadata.catalog_cache import CatalogCache
@@ -68,6 +69,7 @@ class GroupCatalog:
         self._keys = GroupKeys(self._for_keys, self.cache.refresh)
         self._connection = shards.groups[0].ddl
         self._intents = ShardedIntents(self.stored, self.cache, self._ask, self._adopt, shards)
+        self._intents.publisher = self.publisher = Publisher(shards)
         self._ddl = ClusterDdl(self.cache, self._intents, self._connection, self._ask, self._must_allow_ddl)
 
     # ── for sessions ──
@@ -120,7 +122,8 @@ class GroupCatalog:
             if scheduler != (scheduler := self._instance.variables.values["event_scheduler"]):
                 self._instance.event_runs.changed()
             header = self.cache.loaded.header
-            is_done = not header.intent and header.old_log is None or await asyncio.to_thread(self._tend)
+            is_outdated = self.publisher.is_needed and await asyncio.to_thread(self.publisher.is_outdated)
+            is_done = not (header.intent or is_outdated) and header.old_log is None or await asyncio.to_thread(self._tend)
             await asyncio.sleep(_TEND_S if is_done else _TEND_AGAIN_S)
 
     def _tend(self) -> bool:
@@ -131,6 +134,7 @@ class GroupCatalog:
                 is_locked = True
                 self._intents.recover(runner)
                 self._migrate(runner)
+                self.publisher.publish()
         except (BackendClosed, Conflict, FaunaError) as problem:
             if is_locked:
                 log.warning("The stored catalog could not be brought up to date; this is tried again: %s", problem)

@@ -178,14 +178,17 @@ class ClusterDdl:
         if intent.script.is_empty and not intent.entries:
             return replace(work.plan, affected_rows=self._affected(runner, work, Applied()))
         settings = _settings(session) | {"time_zone": quote_text(self._zone(work))}
-        try:
-            applied = self._intents.apply(runner, work.seen, intent, settings, session.watch.stop_reason, work.alteration)
-        except SqlError as problem:
-            if work.refusal is not None and problem.errno in (_SYNTAX, work.refusal.errno):
-                raise work.refusal from None
-            raise
-        finally:
-            self._cache.refresh()
+        with self._intents.publisher.defining(f"{session.client.user}@{session.client.host}"):
+            try:
+                applied = self._intents.apply(runner, work.seen, intent, settings, session.watch.stop_reason, work.alteration)
+            except SqlError as problem:
+                if work.refusal is not None and problem.errno in (_SYNTAX, work.refusal.errno):
+                    raise work.refusal from None
+                raise
+            finally:
+                self._cache.refresh()
+        if intent.script.main is not None and intent.script.main.text.startswith("ALTER"):
+            self._intents.publisher.await_copies()
         for warning in applied.warnings:
             session.diagnostics.context.add(warning)
         return replace(work.plan, affected_rows=self._affected(runner, work, applied))

@@ -25,6 +25,7 @@ from fauna.ddl.mariadb.shards import Alteration
 from fauna.errors import STOPPED, SqlError
 from fauna.plan.context import Warning_
 from fauna.router.backend.text_rows import Row
+from fauna.router.chain.publisher import Publisher
 from fauna.router.metadata.catalog_cache import CatalogCache, Loaded
 from fauna.router.metadata.catalog_store import CatalogStore
 from fauna.router.metadata.ddl_connection import Runner, Stop
@@ -85,6 +86,7 @@ class Intents:
     """The execution and recovery of intents.  The caller holds the DDL lock on `runner`."""
 
     def __init__(self, stored: CatalogStore, cache: CatalogCache, ask: Ask, adopt: Adopt) -> None:
+        self.publisher: Publisher
         self._stored = stored
         self._cache = cache
         self._ask = ask
@@ -97,6 +99,7 @@ class Intents:
         script, id_ = intent.script, secrets.randbits(62) + 1
         if script.is_empty:
             self._stored.commit(seen.header, intent.entries, intent.next_id)
+            self.publisher.publish(store.with_entries(seen.catalog, intent.entries), seen.catalog)
             return Applied()
         if not script.prepare:
             intent = replace(intent, shown=self._digest(script.watched))
@@ -171,6 +174,7 @@ class Intents:
                 database, name = step.creates
                 after, refused = after.without_relation(database, name) if name else after.without_database(database), problem
         after = self._adopt(after, intent.adopted) if intent.adopted else after
+        self.publisher.publish(after)  # while the tables are still closed
         self._stored.complete(id_, store.changed_entries(before, after), after.next_id)
         return refused
 

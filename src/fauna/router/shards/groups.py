@@ -87,6 +87,7 @@ class ShardGroups:
     def __init__(self, coordinator: Coordinator, node: str, tls: ssl.SSLContext | None, instance: Instance) -> None:
         self.groups: list[ShardGroup] = []
         self.coordination = Coordination(self)
+        self.tls = tls
         self.bridge = LoopBridge()
         self.cache: CatalogCache
         self._coordinator = coordinator

@@ -27,6 +27,7 @@ from fauna.catalog.placement import placement_of
 from fauna.catalog.schema import Catalog, Table
 from fauna.catalog.slot_map import SlotMap
 from fauna.catalog.sqlite import store
+from fauna.cluster.chain.schema import MOVING
 from fauna.ddl.mariadb.script import Name, Script, Step
 from fauna.ddl.mariadb.shards import Alteration, Method, definitions_for_new_shard, for_several_shards
 from fauna.errors import SqlError, error
@@ -254,6 +255,7 @@ class ShardedIntents(Intents):
     def _finish_slots(self, runners: Sequence[Runner], id_: int, intent: Intent) -> int:
         before = self._cache.loaded.catalog
         moves = Goal("", store.with_entries(before, intent.entries).slots).left(before.slots)
+        self.publisher.publish(phase=MOVING, count=len(runners))
         moved = sum([SlotRows(self._shards, before).move(*shards, slots) for shards, slots in moves.items()])
         self._finish(runners[0], id_, intent)
         self._publish(runners[: store.with_entries(before, intent.entries).slots.shards])

@@ -169,14 +169,14 @@ def _find_row(session: State, table: Table, args: Args) -> dict[int, _Row]:
     chain = session.instance.chain
     if session.remote is not None:
         _add_current(session.remote, table, columns, given, found[lineage(table)])
-    elif chain is not None:
+    if chain is not None and chain.is_kept:
         with contextlib.suppress(SqlError):  # the row is not in the retained history
-            row_history(session.storage.shards, chain.past, table.schema, table.name, args, Secrets(look, find))
+            row_history(chain.shards(), chain.past, table.schema, table.name, args, Secrets(look, find))
     return found
 
 
 def _add_current(store: RowStore, table: Table, key: Sequence[Column], given: Sequence[Stored], row: _Row) -> None:
-    """Add what a cluster, which keeps no history, knows of the row: its stored primary key and its current values."""
+    """Add what a cluster's servers know of the row: its stored primary key and its current values."""
     selected = [column.physical for column in (*key, *[each for each in table.columns if each.is_encrypted])]
     condition = " AND ".join([f"{column.physical} = ?" for column in key])
     for stored in store.query(table, f"SELECT {', '.join(selected)} FROM {table.physical} WHERE {condition}", given):

@@ -224,7 +224,7 @@ def _prune(session: State) -> Result:
         raise unsupported("fauna.prune() of a database without a chain")
     session.must_be_writable(local=True)
     session.transactions.must_be_ordinary()
-    found = chain.retention.prune(stop=lambda: session.watch.stop_reason() is not None, watch=session.watch)
+    found = chain.prune_now(session.watch)
     reason = session.watch.stop_reason()
     if reason is not None:
         raise reason  # pruned history stays pruned: each batch is a separate transaction

@@ -95,7 +95,7 @@ def find_orphan(session: State, transaction: Transaction, table: Table, key: For
 
 
 def find_duplicate(session: State, transaction: Transaction, catalog: Catalog, table: Table, key: CrossShardKey) -> None:
-    if not has_rows(transaction, table, len(session.storage.shards)):
+    if not has_rows(transaction, table, session.storage.catalog.slots.shards):
         return
     index = index_of(table, key)
     violation = Violation("unique", table, index=index)
@@ -127,8 +127,9 @@ def _fetch(
     rowid = table.rowid_column.physical if table.rowid_column is not None else "_rowid_"
     kinds = [f"{c.physical} {column_class(c)}{column_collation(c)}" for c in chosen]
     scratch.make(name, [f"{rowid} INTEGER PRIMARY KEY", *kinds])
-    given = ", ".join(["_rowid_", *[column.physical for column in chosen]])
-    for shard in range(len(session.storage.shards) if spread_of(session.storage.catalog, table) == "HASH" else 1):
+    has_ids = session.remote is None or table.rowid_column is not None  # a row store numbers each shard's rows from 1
+    given = ", ".join(["_rowid_" if has_ids else "NULL", *[column.physical for column in chosen]])
+    for shard in range(session.storage.catalog.slots.shards if spread_of(session.storage.catalog, table) == "HASH" else 1):
         rows = transaction.writer(shard).query(f"SELECT {given} FROM {table.physical}", (), (), inline=False)
         while batch := rows.fetch(_BATCH_ROWS):
             scratch.add(name, batch)

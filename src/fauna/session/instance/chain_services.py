@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 import os
+from collections.abc import Callable, Sequence
 
 from fauna.changes.reader import ChangeSource
 from fauna.execute.engine import stored_columns
 from fauna.follow.consistent_cut import Cuts
 from fauna.follow.file_copies import FileCopies
+from fauna.shard.chained import ChainedShard
+from fauna.shard.interrupt import Watch
 from fauna.txn.history import Indexer, Past
-from fauna.txn.retention import Pruner, Retention
+from fauna.txn.retention import PrunedTable, Pruner, Retention
 from fauna.txn.storage import Storage
 
 
@@ -22,6 +25,7 @@ class ChainServices:
 
     def __init__(self, storage: Storage, past: Past) -> None:
         self.past = past
+        self.shards: Callable[[], Sequence[ChainedShard]] = lambda: storage.shards
         self.retention = Retention(lambda: storage.shards, lambda: storage.catalog, storage.clock)
         self.changes = ChangeSource(
             lambda: storage.shards, past, storage.clock, storage.growth, lambda: storage.catalog, stored_columns(),
@@ -33,6 +37,14 @@ class ChainServices:
         self._storage = storage
         self._indexer: Indexer | None = None
         self._pruner: Pruner | None = None
+
+    @property
+    def is_kept(self) -> bool:
+        """Whether commits are being sealed. A cluster's data nodes decide that."""
+        return True
+
+    def prune_now(self, watch: Watch) -> list[PrunedTable]:
+        return self.retention.prune(stop=lambda: watch.stop_reason() is not None, watch=watch)
 
     def index(self) -> None:
         """Start indexing blocks into row versions while the shards are idle."""

@@ -161,7 +161,7 @@ class Instance:
 
     @property
     def past(self) -> Past | None:
-        return self.chain.past if self.chain is not None and self.node is None else None
+        return self.chain.past if self.chain is not None else None
 
     @property
     def is_read_only(self) -> bool:

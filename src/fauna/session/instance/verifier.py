@@ -19,6 +19,7 @@ class Verifier:
 
     def __init__(self, directory: Path) -> None:
         self._directory = directory
+        self.run: Callable[[str, Callable[[], bool]], Report] = self._of_directory  # a query node replaces it
         self._turn = threading.Lock()
 
     def verify(self, table: str = "", stop: Callable[[], bool] = lambda: False) -> Report:
@@ -26,11 +27,14 @@ class Verifier:
 
         This is slow but blocks no other session.  It raises `verification.findings.Stopped` when `stop` returns true.
         """
-        from fauna.verification.verify import Request, verify
-
         if not self._turn.acquire(blocking=False):
             raise error("UNKNOWN_ERROR", "another verification is running; wait until it has finished")
         try:
-            return verify(self._directory, configure, Request(table), at_rest=False, stop=stop)
+            return self.run(table, stop)
         finally:
             self._turn.release()
+
+    def _of_directory(self, table: str, stop: Callable[[], bool]) -> Report:
+        from fauna.verification.verify import Request, verify
+
+        return verify(self._directory, configure, Request(table), at_rest=False, stop=stop)

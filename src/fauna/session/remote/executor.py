@@ -9,7 +9,7 @@ from itertools import chain
 from typing import TYPE_CHECKING, Final, TypeVar, cast
 
 from fauna.catalog.schema import Table
-from fauna.errors import SqlError, unsupported
+from fauna.errors import SqlError
 from fauna.execute import scatter_gather
 from fauna.execute.bulk_insert import BulkRows
 from fauna.execute.executor import Executor, Locking, RowsMoved
@@ -92,7 +92,10 @@ class RemoteRows:
             return buffered(chain.from_iterable(iter(partial(rows.fetch, scatter_gather.BATCH_ROWS), [])))
 
     def read_past(self, step: ReadStep, statement: ShardStatement, args: Args, *, inline: bool) -> Rows:
-        raise unsupported("FOR SYSTEM_TIME on a cluster")
+        if inline:
+            raise MustMove
+        with self._store.reading(None, None if calls_routines(statement.sql) else ()) as reading:  # sealed rows need no snapshot
+            return self._rows(step, statement, args, lambda shard, sql, params: reading.reader(shard).query(sql, params, (), inline=False))
 
     def lock(self, transaction: Transaction, step: WriteOnShards) -> None:
         if self._session.statement.inline:

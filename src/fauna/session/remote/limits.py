@@ -15,7 +15,6 @@ STEERING: Final = frozenset({
 _OF_ONE_NODE: Final = ("server_audit_", "init_connect", "max_prepared_stmt_count")
 _REFUSED: Final[dict[type, str]] = {
     **dict.fromkeys((ast.XaStart, ast.XaEnd, ast.XaPrepare, ast.XaCommit, ast.XaRollback, ast.XaRecover), "XA"),
-    **dict.fromkeys((ast.FlashbackTable, ast.FlashbackTransaction), "FLASHBACK"),
 }
 
 
@@ -32,7 +31,7 @@ def must_run_on_cluster(statement: ast.Statement) -> None:
 
 def must_be_settable(name: str, *, of_server: bool) -> None:
     """Raise error 1235 for a variable, given by its main name, that a client of a cluster may not set."""
-    if name in STEERING or name.startswith(("gtid_", "binlog_", "rpl_", "wsrep_")):
+    if name in STEERING - {"system_versioning_asof"} or name.startswith(("gtid_", "binlog_", "rpl_", "wsrep_")):
         raise unsupported(f"SET {name} on a cluster")
     if of_server and name.startswith(_OF_ONE_NODE):
         raise unsupported(f"SET GLOBAL {name} on a cluster")

@@ -15,9 +15,10 @@ that contains DDL.
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
-from contextlib import closing
-from dataclasses import dataclass
-from typing import TYPE_CHECKING, Final
+from contextlib import closing, contextmanager
+from dataclasses import dataclass, replace
+from itertools import islice
+from typing import TYPE_CHECKING, Any, Final, cast
 
 from fauna.access.privileges import ANY_OF_ROWS, RequiredPrivilege
 from fauna.catalog.foreign_keys import is_self_reference
@@ -25,9 +26,9 @@ from fauna.catalog.lineage import lineage
 from fauna.catalog.placement import placement_of
 from fauna.catalog.schema import Table, is_reserved
 from fauna.catalog.sqlite.encrypted_columns import key_columns
+from fauna.catalog.sqlite.row_versions import ROW_END, Layout
 from fauna.catalog.sqlite.row_versions import SCHEMA as VERSIONS
-from fauna.catalog.sqlite.row_versions import Layout
-from fauna.chain.encoding import DELETE, INSERT, UPDATE, Change
+from fauna.chain.encoding import DELETE, INSERT, RESHARDING, UPDATE, Change
 from fauna.clock import shown
 from fauna.errors import SqlError, error, unsupported
 from fauna.execute.engine import COMPILER
@@ -41,12 +42,14 @@ from fauna.session.evaluation import evaluate
 from fauna.session.privileges.check import must_hold
 from fauna.session.privileges.row_visibility import must_read_past, must_see_all
 from fauna.session.statements.flashback_preview import COLUMNS, LISTED, Difference, Preview, encoded
+from fauna.shard.chained import ChainedShard
 from fauna.shard.shard import Params, Transaction
 from fauna.sql.distribute.place import found_place, spread_keys, spread_of
-from fauna.sqltypes import MustWait, Stored
+from fauna.sqltypes import MustWait, Row, Stored
 from fauna.txn.history import Past
 
 if TYPE_CHECKING:
+    from fauna.session.remote.flashback import ShardRows
     from fauna.session.state import State
 
 _NAMED_MAX: Final = 10
@@ -83,7 +86,8 @@ def _begin(session: State, mode: ast.FlashbackMode) -> Transaction:
         ended = session.transactions.commit()
         if ended is not None:
             ended.wait()
-    transaction = session.transactions.for_writing()
+    with _on_cluster(session, transaction_isolation="REPEATABLE-READ"):  # there, locks on rows and gaps replace the write lock
+        transaction = session.transactions.for_writing()
     transaction.lock()
     return transaction
 
@@ -92,6 +96,11 @@ def _past(session: State) -> Past:
     if session.instance.past is None:
         raise unsupported("FLASHBACK: this database has no chain")
     return session.instance.past
+
+
+def _chained(session: State) -> Sequence[ChainedShard]:
+    assert session.instance.chain is not None
+    return session.instance.chain.shards()
 
 
 def _previewed(mode: ast.FlashbackMode, differences: Iterable[Difference]) -> Preview | None:
@@ -143,6 +152,8 @@ def _table(session: State, transaction: Transaction, name: ast.TableName, time_u
     if catalog.slots.owners != storage.catalog.slots.owners and spread_of(storage.catalog, now):
         raise unsupported(f"FLASHBACK TABLE to a time before rows of {schema}.{name.name} moved to other shards")
     layout = _layout(past.layouts(then.id), time_us)
+    if session.remote is not None and layout is not None:
+        return _table_on_cluster(session, transaction, now, layout, time_us, mode)
     preview = _previewed(mode, _differences(session, transaction, now, layout, time_us) if layout is not None else ())
     changes = 0
     for shard in range(len(storage.shards)):
@@ -210,7 +221,7 @@ def _differences(session: State, transaction: Transaction, table: Table, layout:
 
 def _distinct_shards(session: State, table: Table) -> range:
     """Return the shards that together hold each row of the table once."""
-    return range(1 if placement_of(table).kind == "BROADCAST" else len(session.storage.shards))
+    return range(1 if placement_of(table).kind == "BROADCAST" else session.storage.catalog.slots.shards)
 
 
 def _back(table: Table, layout: Layout, time_us: int) -> list[tuple[str, Params]]:
@@ -247,6 +258,7 @@ class _Undo:
     columns: tuple[str, ...]
     expected: tuple[Stored, ...] | None
     wanted: tuple[Stored, ...] | None
+    remote: ShardRows | None = None
 
 
 def transaction(session: State, statement: ast.FlashbackTransaction) -> Result:
@@ -256,6 +268,8 @@ def transaction(session: State, statement: ast.FlashbackTransaction) -> Result:
         for table in {undo.table.id: undo.table for undo in undone}.values():
             must_hold(session, [RequiredPrivilege(privilege, table.schema, table.name) for privilege in ANY_OF_ROWS])
         must_see_all(session, [undo.table for undo in undone], "FLASHBACK")
+        if session.remote is not None:
+            undone = _by_key(session, own, undone)
         conflicts = [undo for undo in undone if _row(own, undo) != encoded(undo.expected)]
         if conflicts and not statement.mode.dry_run:
             raise error("ROWS_HAVE_CHANGED", statement.name, _named(session, conflicts))
@@ -263,7 +277,8 @@ def transaction(session: State, statement: ast.FlashbackTransaction) -> Result:
         preview = _previewed(statement.mode, (_difference(own, undo) for undo in distinct))
         if conflicts:
             return _end(session, 0, preview)
-        for shard in sorted({undo.shard for undo in undone}):
+        _exchange_on_cluster(session, undone)
+        for shard in sorted({undo.shard for undo in undone if undo.remote is None}):
             here = [undo for undo in undone if undo.shard == shard]
             tables = {undo.table.physical for undo in here}
             own.writer(shard).exchange([*_removals(here), *_insertions(here)], tables)
@@ -287,11 +302,14 @@ def _undone(session: State, name: str) -> list[_Undo]:
     past.catch_up(past.now_us())  # learn the current layouts
     found = False
     undone: list[_Undo] = []
-    for shard in session.storage.shards:
+    for shard in _chained(session):
+        layouts: dict[int, Sequence[Layout]] = {}
         for height in shard.chain.blocks_of(name):
-            found = True
+            found, header = True, shard.chain.header(height)
+            if session.remote is not None and header is not None and header.user == RESHARDING:
+                raise unsupported(f"FLASHBACK TRANSACTION '{name}', which moved rows between shards")
             for change, time_us in shard.chain.changes_of(height):
-                undo = _undo(session, shard.number, change, time_us, name)
+                undo = _undo(session, shard.number, change, time_us, name, layouts)
                 if undo is not None:
                     undone.append(undo)
                 if len(undone) > _CHANGES_MAX:
@@ -301,7 +319,9 @@ def _undone(session: State, name: str) -> list[_Undo]:
     return undone[::-1]
 
 
-def _undo(session: State, shard: int, change: Change, time_us: int, name: str) -> _Undo | None:
+def _undo(
+    session: State, shard: int, change: Change, time_us: int, name: str, known: dict[int, Sequence[Layout]]
+) -> _Undo | None:
     storage = session.storage
     if change.table in _SYSTEM_TABLES:
         return None
@@ -313,7 +333,12 @@ def _undo(session: State, shard: int, change: Change, time_us: int, name: str) -
         return None  # sequences are not restored
     if table is not None and is_reserved(table.schema):
         return None  # audit records stay
-    layouts = _past(session).layouts(table.id) if table is not None else ()
+    if table is not None and table.id not in known:
+        known[table.id] = _chained(session)[shard if session.remote is not None else 0].past.versions.layouts(table.physical)
+        if session.remote is not None:  # a block in or next to a gap may hold copied rows, or lack changes
+            for instant_us in (time_us - 1, time_us):
+                _past(session).check_kept(table.id, instant_us)
+    layouts = known[table.id] if table is not None else ()
     if table is None or not layouts or layouts[-1].row_start > time_us:
         raise unsupported(f"FLASHBACK TRANSACTION '{name}': the definition of a table that it changed has been altered since")
     columns = layouts[-1].columns
@@ -334,6 +359,8 @@ def _home(session: State, table: Table, columns: Sequence[str], row: Sequence[St
 
 def _row(transaction: Transaction, undo: _Undo) -> bytes:
     """Return the encoded current row, or b'' if it does not exist."""
+    if undo.remote is not None:
+        return encoded(undo.remote.current(undo.expected or undo.wanted or ()))
     columns = ", ".join(undo.columns)
     sql = f"SELECT {columns} FROM {undo.table.physical} WHERE _rowid_ = ?1"
     rows = transaction.writer(undo.shard).query(sql, (undo.key,), (), inline=False).fetch(1)
@@ -368,6 +395,72 @@ def _named(session: State, conflicts: Sequence[_Undo]) -> str:
         shown.append(f"{undo.table.schema}.{undo.table.name}({what})")
     more = f" and {len(conflicts) - _NAMED_MAX} more" if len(conflicts) > _NAMED_MAX else ""
     return ", ".join(shown) + more
+
+
+# ── on a cluster ──
+
+
+@contextmanager
+def _on_cluster(session: State, **settings: object) -> Iterator[None]:
+    """Override session variables that the row store reads."""
+    values = session.variables.values
+    before = {name: values[name] for name in settings}
+    values.update(settings if session.remote is not None else {})
+    try:
+        yield
+    finally:
+        values.update(before)
+
+
+def _table_on_cluster(
+    session: State, transaction: Transaction, table: Table, layout: Layout, time_us: int, mode: ast.FlashbackMode
+) -> Result:
+    from fauna.session.remote.flashback import ShardRows  # a standalone server never needs that module
+
+    undone: list[_Undo] = []
+    at = layout.columns.index(_matching(table, layout, time_us)[0])
+    for shard in range(1 if placement_of(table).kind == "SINGLE" else session.storage.catalog.slots.shards):
+        rows = ShardRows(transaction, shard, table, layout.columns)
+        versions: Any = _chained(session)[shard if shard in _distinct_shards(session, table) else 0].past.versions
+        then = versions.scan(layout.table, layout.columns, [(ROW_END, ">", time_us)], time_us)
+        for now, was in islice(rows.differences(row[:-3] for row in then), _CHANGES_MAX + 1):
+            undone.append(_Undo(table, shard, cast(Any, now or was)[at], layout.columns, now, was, rows))
+        if len(undone) > _CHANGES_MAX:
+            raise unsupported(f"FLASHBACK TABLE of more than {_CHANGES_MAX} changed rows on a cluster")
+    distinct = [undo for undo in undone if undo.shard in _distinct_shards(session, table)]
+    forms = ((undo.key, encoded(undo.expected), encoded(undo.wanted)) for undo in distinct)
+    preview = _previewed(mode, (Difference(table, layout.columns, key, now, was, now) for key, now, was in forms))
+    _exchange_on_cluster(session, undone)
+    _check(session, transaction, [table])
+    return _end(session, sum([(undo.expected is not None) + (undo.wanted is not None) for undo in undone]), preview)
+
+
+def _by_key(session: State, transaction: Transaction, undone: Sequence[_Undo]) -> list[_Undo]:
+    """Combine the changes of each key, on every shard that has the row now."""
+    from fauna.session.remote.flashback import ShardRows
+
+    tables: dict[tuple[int, int], tuple[ShardRows, tuple[str, ...]]] = {}
+    found: dict[tuple[int, int, Row], _Undo] = {}
+    for undo in undone:
+        is_copied = placement_of(undo.table).kind == "BROADCAST"
+        for shard in range(session.storage.catalog.slots.shards) if is_copied else (undo.shard,):
+            if (place := (shard, undo.table.id)) not in tables:
+                tables[place] = ShardRows(transaction, shard, undo.table, undo.columns), undo.columns
+            rows, columns = tables[place]
+            for is_wanted, logged in enumerate((undo.expected, undo.wanted)):
+                if logged is not None:
+                    row = rows.comparable(tuple([logged[undo.columns.index(name)] for name in columns]))
+                    key = *place, rows.key(row)
+                    known = found.get(key) or _Undo(undo.table, shard, undo.key, columns, None, None, rows)
+                    found[key] = replace(known, wanted=row) if is_wanted else replace(known, expected=row)
+    return list(found.values())
+
+
+def _exchange_on_cluster(session: State, undone: Sequence[_Undo]) -> None:
+    with _on_cluster(session, foreign_key_checks=False):
+        for rows in dict.fromkeys([undo.remote for undo in undone if undo.remote is not None]):
+            here = [undo for undo in undone if undo.remote is rows]
+            rows.exchange([each.expected for each in here if each.expected], [each.wanted for each in here if each.wanted])
 
 
 # ── constraint checks ──

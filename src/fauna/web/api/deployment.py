@@ -90,7 +90,9 @@ class Deployment(Protocol):
     kind: Literal["embedded", "server", "cluster", "remote"]
     mysql: MysqlAddress | None
     data: str | None
-    lacks: Mapping[str, str]
+
+    @property
+    def lacks(self) -> Mapping[str, str]: ...
     series: Series
 
     async def with_password(self, user: str, password: str, request: Request) -> Identity:

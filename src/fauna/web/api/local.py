@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import time
 from collections.abc import Awaitable, Callable, Iterator, Mapping, Sequence
+from contextlib import suppress
 from functools import partial
 from typing import Any, Final, Literal, Protocol
 
@@ -21,6 +22,7 @@ from fauna.serving.blocking_calls import BlockingCalls
 from fauna.session.client_info import ClientInfo
 from fauna.session.instance.instance import Instance
 from fauna.session.privileges.account_rules import is_expired
+from fauna.shard.chained import ChainedShard
 from fauna.sqltypes import BYTES, OWN_FORMS, Kind, ResultColumn
 from fauna.web import query
 from fauna.web.api.deployment import LOOKED_BACK, Cells, Identity, Outcome, SessionState, Value
@@ -72,11 +74,13 @@ class LocalDeployment:
         )
         self.mysql = MysqlAddress(*mysql) if mysql else None
         self.data = None if mysql else str(instance.settings.data)
-        self.lacks: Mapping[str, str] = {}
-        if cluster is not None:
-            self.lacks = dict.fromkeys(_CHAIN_FEATURES, "A query node keeps no chain of the cluster's commits.")
-        elif instance.chain is None:
-            self.lacks = dict.fromkeys(_CHAIN_FEATURES, "This database was created with the setting chain off.")
+
+    @property
+    def lacks(self) -> Mapping[str, str]:
+        chain = self._instance.chain
+        if chain is None:
+            return dict.fromkeys(_CHAIN_FEATURES, "This database was created with the setting chain off.")
+        return {} if chain.is_kept else dict.fromkeys(_CHAIN_FEATURES, "The cluster's data nodes run with --chain off.")
 
     # ── logins ──
 
@@ -152,16 +156,21 @@ class LocalDeployment:
         )  # fmt: skip
 
     async def heights(self) -> Mapping[int, int]:
-        heads = {} if self.lacks else {shard.number: shard.height for shard in self._instance.storage.shards}
+        heads = {shard.number: shard.height for shard in self._shards()}
         if heads != self._heads:
-            self._heights = {**self._heights, **await asyncio.to_thread(self._of_accounts, self._heads, heads)}
-            self._heads = heads
+            with suppress(SqlError):  # a cluster's ledgers may be down
+                self._heights = {**self._heights, **await asyncio.to_thread(self._of_accounts, self._heads, heads)}
+                self._heads = heads
         return self._heights
+
+    def _shards(self) -> Sequence[ChainedShard]:
+        chain = self._instance.chain
+        return chain.shards() if chain is not None and chain.is_kept else ()
 
     def _of_accounts(self, before: Mapping[int, int], heads: Mapping[int, int]) -> dict[int, int]:
         found = {}
         for number, head in heads.items():
-            chain = self._instance.storage.shards[number].chain
+            chain = self._shards()[number].chain
             for height in range(head, max(before.get(number, 0), head - LOOKED_BACK), -1):
                 header = chain.header(height)
                 if header is not None and header.user:

@@ -1,0 +1,51 @@
+"""The internal tables through which everything that a ledger needs reaches it in binlog order. Pure.
+
+chain_clock     one row. An update is a *tick*, which closes a time: no later commit gets that time or an earlier one
+chain_catalog   one row: the GTID position at which the chain starts, and the digest of the catalog that the ledgers have
+chain_key       on shard 0, the key that signs checkpoints
+chain_messages  always empty: a message is inserted and deleted in one transaction
+"""
+
+from __future__ import annotations
+
+import secrets
+import zlib
+from collections.abc import Iterable, Iterator
+from typing import Any, Final
+
+from fauna.cluster.chain.requests import decoded, encoded
+
+CLOCK: Final = "fauna_cluster.chain_clock"
+CATALOG: Final = "fauna_cluster.chain_catalog"
+MESSAGES: Final = "fauna_cluster.chain_messages"
+SIGNING_KEY: Final = "fauna_cluster.chain_key"
+DEFINITIONS: Final = {
+    SIGNING_KEY: "(id INT PRIMARY KEY, secret BINARY(32) NOT NULL)",
+    CLOCK: "(id INT PRIMARY KEY, closed BIGINT NOT NULL, ticks BIGINT NOT NULL)",
+    CATALOG: "(id INT PRIMARY KEY, start TEXT NOT NULL, digest TEXT NOT NULL, phase TEXT NOT NULL)",
+    MESSAGES: "(id BIGINT PRIMARY KEY, part LONGBLOB NOT NULL)",
+}
+FIRST_ROWS: Final = {CLOCK: "(1, 0, 0)", CATALOG: "(1, '', '', '')"}
+DEFINING: Final = "defining"
+"""The phase from the start of a DDL statement until its catalog is published."""
+MOVING: Final = "moving"
+"""The phase in which resharding moves rows, while clients cannot write."""
+_PART_BYTES: Final = 256 << 10
+
+
+def tick(time_us: int) -> str:
+    """Return the statement that closes a time. It waits for commits across shards, and later ones wait behind it."""
+    update = f"UPDATE {CLOCK} SET closed = GREATEST(closed, {time_us}), ticks = ticks + 1 WHERE id = 1"
+    return f"SET STATEMENT innodb_lock_wait_timeout = 1, lock_wait_timeout = 1, innodb_snapshot_isolation = 0 FOR {update}"
+
+
+def sending(message: dict[str, Any]) -> Iterator[str]:
+    """Yield the statements that log a message. They must run in one transaction."""
+    data, number = zlib.compress(encoded(message), 1), secrets.randbits(62)
+    for start in range(0, len(data), _PART_BYTES):
+        yield f"INSERT INTO {MESSAGES} VALUES ({number}, X'{data[start : start + _PART_BYTES].hex()}')"
+        yield f"DELETE FROM {MESSAGES} WHERE id = {number}"
+
+
+def message_in(parts: Iterable[bytes]) -> dict[str, Any]:
+    return dict(decoded(zlib.decompress(b"".join(parts))))

@@ -1,0 +1,49 @@
+"""Commit stamps: the time and author that a query node adds to a transaction, and that reach every binlog. Pure.
+
+A stamp is the name of a savepoint, or for an autocommit statement a leading comment, which MariaDB logs with the rows.
+Clients can write neither: their comments are removed, and their savepoints are renamed.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator
+from typing import Final, NamedTuple
+
+_PREFIX: Final = "fauna_stamp"
+_FIELDS: Final = rf"{_PREFIX}_(\d{{1,18}})_((?:[0-9a-f]{{2}})*)(?:_((?:[0-9a-f]{{2}})+)_(\d+(?:x\d+)*)_(\d+))?"
+_COMMENT: Final = re.compile(rf"/\*{_FIELDS}\*/".encode())
+_SAVEPOINT: Final = re.compile(rf"SAVEPOINT [`\"]?{_FIELDS}".encode())
+
+
+class CommitStamp(NamedTuple):
+    """A stamp. Only a transaction on several shards has the last three fields.
+
+    after  the number of a GTID on this shard; no transaction between that one and this one conflicts with this one
+    """
+
+    time_us: int = 0
+    user: str = ""
+    gtrid: str = ""
+    shards: tuple[int, ...] = ()
+    after: int = 0
+
+    def _text(self) -> str:
+        text = f"{_PREFIX}_{self.time_us}_{self.user.encode('utf-8', 'replace').hex()}"
+        return f"{text}_{self.gtrid.encode().hex()}_{'x'.join(map(str, self.shards))}_{self.after}" if self.gtrid else text
+
+    def comment(self) -> str:
+        return f"/*{self._text()}*/"
+
+    def savepoint(self) -> str:
+        return f"SAVEPOINT {self._text()}"
+
+
+def stamps_in(statement: bytes) -> Iterator[CommitStamp]:
+    """Yield the stamps with which a logged statement begins."""
+    found = _SAVEPOINT.match(statement) or _COMMENT.match(statement)
+    while found is not None:
+        time_us, user, gtrid, shards, after = [each.decode() for each in found.groups(b"")]
+        user, gtrid = [bytes.fromhex(each).decode(errors="replace") for each in (user, gtrid)]
+        yield CommitStamp(int(time_us), user, gtrid, tuple([int(each) for each in shards.split("x") if each]), int(after or 0))
+        found = _COMMENT.match(statement, found.end())

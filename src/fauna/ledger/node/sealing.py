@@ -1,0 +1,88 @@
+"""The sealing of a window: each of its transactions becomes one block."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from typing import Any, Final
+
+from fauna.binlog.events import Rows
+from fauna.binlog.query import Query
+from fauna.catalog.schema import Table
+from fauna.chain.encoding import RESHARDING
+from fauna.cluster.chain.schema import MOVING, message_in
+from fauna.cluster.chain.stamp import CommitStamp
+from fauna.ledger.node.commit_times import in_time_order
+from fauna.ledger.node.definitions import CatalogChange
+from fauna.ledger.node.logged_ddl import ALTERED, combined, effects_of
+from fauna.ledger.node.row_changes import RowChanges
+from fauna.ledger.node.store import ALL_TABLES, Store
+from fauna.ledger.node.windows import Group, Window
+
+_UNSTAMPED_US: Final = 30_000_000  # how far apart the commits of one transaction's shards may be
+_APART: Final = "a transaction has no common commit time on its shards; check the clocks and releases of the nodes"
+
+
+class WindowSealer:
+    def __init__(self, store: Store, node: str) -> None:
+        self._store, self._state = store, store.state
+        self._rows = RowChanges(store, node)
+
+    def seal(self, window: Window) -> None:
+        store, state, groups = self._store, self._state, window.groups
+        ordered = in_time_order([each.number for each in groups], [each.stamp for each in groups], state.floor_us)
+        for place, time_us in ordered[state.done :]:
+            group, self._rows.time_us = groups[place], time_us
+            stamp = group.stamp._replace(time_us=time_us)
+            if state.phase == MOVING:
+                stamp = stamp._replace(user=RESHARDING)
+            self._note_gap(group, time_us)
+            self._apply(window.items(group))
+            state.done += 1
+            store.commit(stamp if store.shard.height else CommitStamp(time_us))
+        state.position, state.done, state.closed_us = str(window.position), 0, max(state.closed_us, window.closed_us)
+        state.floor_us = max(state.closed_us, ordered[-1][1] if ordered else state.floor_us)
+        store.commit(CommitStamp())
+        store.publish()
+
+    def _note_gap(self, group: Group, time_us: int) -> None:
+        if group.stamp.gtrid and time_us != group.stamp.time_us:
+            self._store.add_gap(ALL_TABLES, group.stamp.time_us, _APART, time_us)
+        elif group.is_partial and not group.stamp.gtrid:
+            self._store.add_gap(ALL_TABLES, time_us - _UNSTAMPED_US, _APART, time_us + _UNSTAMPED_US)
+
+    def _apply(self, items: Iterable[Rows | Query | bytes]) -> None:
+        parts = []
+        for item in items:
+            if isinstance(item, Rows):
+                self._rows.apply(item)
+            elif isinstance(item, Query):
+                self._note_ddl(item)
+            else:
+                parts.append(item)
+        if parts:
+            self._take_message(message_in(parts))
+
+    def _note_ddl(self, query: Query) -> None:
+        store, state = self._store, self._state
+        for name, effect in sorted(effects_of(query, store.catalog).items()):
+            table = store.catalog.relation(*name.split("\0"))
+            if state.phase:
+                state.effects[name] = combined(state.effects.get(name), effect)
+            if not isinstance(table, Table) or self._rows.form_of(table) is None:
+                continue
+            if not state.phase:  # no catalog is going to follow
+                self._rows.request_copy(table)
+            elif effect != ALTERED:
+                store.add_gap(table.id, self._rows.time_us, "a DDL statement was changing the table")
+
+    def _take_message(self, message: dict[str, Any]) -> None:
+        if "rows" in message:
+            self._rows.take_copied(message)
+            return
+        if "entries" in message:
+            CatalogChange(self._store, self._rows, message).install()
+        self._state.phase = message["phase"]
+        if self._state.phase == MOVING:
+            self._store.add_gap(ALL_TABLES, self._rows.time_us, "rows were moving between shards")
+        else:
+            self._store.end_gap(ALL_TABLES, self._rows.time_us)

@@ -1,0 +1,137 @@
+"""The file of a data node's ledger: an embedded shard, with the ledger's state in tables that are not sealed."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Iterable
+from contextlib import ExitStack
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any, Final
+
+from fauna.catalog.schema import Catalog
+from fauna.catalog.sqlite import store
+from fauna.catalog.sqlite.row_versions import CURRENT
+from fauna.clock import HybridClock
+from fauna.cluster.chain.stamp import CommitStamp
+from fauna.execute.engine import open_directory, shard_opener
+from fauna.plan.context import StatementContext, this_thread
+from fauna.settings import Settings
+from fauna.shard.identity import identify
+from fauna.shard.shard import Branch, Params, Statements, locked
+from fauna.shard.sqlite.chain.block_sealer import Stamp
+from fauna.txn.retention import Retention
+
+ALL_TABLES: Final = 0
+FORMAT: Final = 1
+_CREATE: Final = (
+    "CREATE TABLE IF NOT EXISTS fauna_gaps (table_id INTEGER, start_us INTEGER, end_us INTEGER, reason TEXT)",
+    "CREATE INDEX IF NOT EXISTS fauna_gaps_by_end ON fauna_gaps (table_id, end_us)",
+    "CREATE TABLE IF NOT EXISTS fauna_unconfirmed (table_id INTEGER, row INTEGER, UNIQUE (table_id, row))",
+    "CREATE TABLE IF NOT EXISTS fauna_overwritten (node TEXT, name TEXT, key TEXT, time_us INTEGER)",
+)
+
+
+@dataclass
+class State:
+    """The state that is stored with each block. Tables are named by their physical names, or by `tables.key_of`.
+
+    start, position  the GTID positions of the chain's start and of the last sealed window's end
+    closed_us        every commit up to this time is sealed; `floor_us` is also above all blocks up to `position`
+    done             the number of the next window's transactions that are sealed
+    begins_us        the time before which the cluster's history is incomplete
+    phase            see `cluster.chain.schema`
+    effects          what DDL has done to each name since the last catalog; `written` has the names written since then
+    copying          the tables that need a copy, each with the time that identifies the valid attempt
+    """
+
+    start: str
+    position: str
+    format: int = FORMAT
+    closed_us: int = 0
+    floor_us: int = 0
+    done: int = 0
+    begins_us: int = 0
+    phase: str = ""
+    effects: dict[str, str] = field(default_factory=dict)
+    written: dict[str, bool] = field(default_factory=dict)
+    copying: dict[str, int] = field(default_factory=dict)
+
+
+class Store:
+    """The open file. One thread writes it, and after an exception it can only be closed.
+
+    committed  the state and the catalog as of the last window's end, for other threads
+    """
+
+    def __init__(self, path: Path, cluster: str, number: int, start: str) -> None:
+        """Open the file, or create one for the chain that begins at `start`."""
+        self._branch: Branch | None = None
+        with ExitStack() as opened:
+            directory, clock = open_directory(path), HybridClock()
+            opened.callback(directory.close)
+            self.shard = shard = shard_opener(directory, Settings(data=path), clock)(number)
+            opened.callback(shard.close)
+            identify(shard, cluster, number)
+            self.state = State(**json.loads(shard.noted("ledger", json.dumps(vars(State(start, start))))))
+            self.catalog = Catalog()
+            if shard.height:
+                self.catalog = store.load(self.query(store.LOAD_META)[0], self.query(store.LOAD_ENTRIES))
+            self.define([(each, ()) for each in _CREATE])
+            self.commit(CommitStamp())
+            self.publish()
+            self.retention = Retention(lambda: [shard], lambda: self.committed[1], clock)
+            self._opened = opened.pop_all()
+
+    def close(self) -> None:
+        if self._branch is not None:
+            self._branch.rollback()
+        self._opened.close()
+
+    def query(self, sql: str, *params: Any) -> list[Any]:
+        """Read the committed rows. Any thread may call this."""
+        return list(self.shard.autocommit_query(sql, params, inline=False))
+
+    def publish(self) -> None:
+        self.committed = State(**json.loads(json.dumps(vars(self.state)))), self.catalog
+
+    # ── the open transaction, which begins on first use ──
+
+    @property
+    def _writer(self) -> Statements:
+        if self._branch is None:
+            this_thread.context = StatementContext(strict=False, foreign_key_checks=False)
+            self._branch = locked(self.shard)
+        return self._branch.statements
+
+    def read(self, sql: str, *params: Any) -> list[Any]:
+        return list(self._writer.query(sql, params, (), inline=False))
+
+    def write(self, sql: str, *params: Any) -> int:
+        """Run a statement, and return the rowid of the row that it has inserted."""
+        return self._writer.write(sql, params).last_rowid
+
+    def define(self, script: Iterable[tuple[str, Params]]) -> None:
+        self._writer.execute_ddl(list(script), ())
+
+    def commit(self, stamp: CommitStamp) -> None:
+        """Commit without waiting for the disk."""
+        self.write("UPDATE fauna_meta SET value = ?1 WHERE key = 'ledger'", json.dumps(vars(self.state)))
+        branch, self._branch = self._branch, None
+        assert branch is not None
+        try:
+            self.shard.writer.commit(Stamp(stamp.time_us, stamp.user, stamp.gtrid, stamp.shards))
+        finally:
+            branch.rollback()  # only releases the locks
+
+    # ── gaps ──
+
+    def add_gap(self, table_id: int, start_us: int, reason: str, end_us: int = CURRENT) -> None:
+        if end_us != CURRENT or not self.read("SELECT 1 FROM fauna_gaps WHERE table_id = ?1 AND end_us = ?2", table_id, CURRENT):
+            self.write("INSERT INTO fauna_gaps VALUES (?1, ?2, ?3, ?4)", table_id, start_us, end_us, reason)
+
+    def end_gap(self, table_id: int, end_us: int) -> None:
+        self.write("UPDATE fauna_gaps SET end_us = ?1 WHERE table_id = ?2 AND end_us = ?3", end_us, table_id, CURRENT)
+
+    def cancel_gap(self, table_id: int) -> None:
+        self.write("DELETE FROM fauna_gaps WHERE table_id = ?1 AND end_us = ?2", table_id, CURRENT)

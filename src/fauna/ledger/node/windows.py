@@ -1,0 +1,174 @@
+"""Windows: the transactions between two ticks, which wait in a temporary file until they can be sealed.
+
+A tick keeps its row locked until a replica has acknowledged it. The next tick therefore proves that no failover can undo it.
+"""
+
+from __future__ import annotations
+
+import pickle
+import tempfile
+import time
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any, Final
+
+from fauna.binlog.events import Annotation, Begin, Commit, Event, Rows
+from fauna.binlog.gtid import Position
+from fauna.binlog.query import Query
+from fauna.binlog.rows import RowDecoder
+from fauna.binlog.table_map import TableMap
+from fauna.bounded_cache import BoundedCache
+from fauna.catalog.mariadb import SHARED
+from fauna.catalog.schema import is_reserved
+from fauna.cluster.chain.stamp import CommitStamp, stamps_in
+from fauna.ledger.errors import CannotFollow
+
+_IN_MEMORY_BYTES: Final = 4 << 20
+_GROUPS_MAX: Final = 50_000  # then a heartbeat ends the window, because the primary's ledger does not tick
+_READ: Final = frozenset({"chain_clock", "chain_messages", "pulse", "redo", "decisions"})
+
+
+@dataclass(slots=True)
+class Group:
+    """A transaction or a DDL statement, with the offsets of its items in the window's file.
+
+    is_partial  it is one shard's part of a transaction, whether or not its stamp says so
+    """
+
+    number: int
+    start: int
+    end: int = 0
+    stamp: CommitStamp = field(default_factory=CommitStamp)
+    is_partial: bool = False
+
+
+class Window:
+    """A window. An item is a row event, a DDL statement, or a part of a message.
+
+    position, closed_us, ended_by  the end: the position, the closed time, and the table whose row was written
+    """
+
+    def __init__(self, directory: Path) -> None:
+        self.groups: list[Group] = []
+        self.position, self.closed_us, self.ended_by = Position(), 0, ""
+        self.file = tempfile.SpooledTemporaryFile(_IN_MEMORY_BYTES, dir=str(directory))
+
+    def items(self, group: Group) -> Iterator[Rows | Query | bytes]:
+        self.file.seek(group.start)
+        while self.file.tell() < group.end:
+            yield pickle.load(self.file)  # from this process's own unnamed file
+
+
+class WindowReader:
+    """The reader of the events that follow the end of a window.
+
+    latest_us  the time of the latest transaction that has been read
+    """
+
+    def __init__(self, position: Position, directory: Path) -> None:
+        self.position, self.latest_us = position, 0
+        self._directory = directory
+        self._open = Window(directory)
+        self._ended: list[Window] = []
+        self._begin: Begin | None = None
+        self._group = Group(0, 0)
+        self._internal: list[tuple[str, str, tuple[Any, ...]]] = []
+        self._savepoints: dict[bytes, int] = {}
+        self._prepared: dict[bytes, CommitStamp] = {}  # by gtrid, while they have redo rows
+        self._pulse_us = 0
+        self._decoders: BoundedCache[TableMap, RowDecoder] = BoundedCache(64)
+
+    @property
+    def has_pending(self) -> bool:
+        """Whether transactions wait for a tick. Any thread may ask."""
+        return any(window.groups for window in (self._open, *self._ended))
+
+    def close(self) -> None:
+        for window in (self._open, *self._ended):
+            window.file.close()
+
+    def read(self, event: Event) -> list[Window]:
+        """Take the next event, and return the windows that can be sealed now."""
+        if isinstance(event, Begin):
+            if event.is_xa:
+                raise CannotFollow("the binlog has an XA transaction that bypassed the query nodes")
+            self._begin, self._group = event, Group(event.gtid.number, self._open.file.tell())
+            self._internal, self._savepoints = [], {}
+        elif isinstance(event, Annotation):
+            self._take_stamps(event.text)
+        elif isinstance(event, Rows):
+            self._take_rows(event)
+        elif isinstance(event, Commit) or isinstance(event, Query) and self._take_query(event):
+            return self._end_group()
+        return []
+
+    def _take_stamps(self, statement: bytes) -> None:
+        for stamp in stamps_in(statement):
+            if stamp.gtrid or not self._group.stamp.gtrid:
+                self._group.stamp = stamp
+
+    def _take_rows(self, event: Rows) -> None:
+        table = event.table
+        if table.database != SHARED:
+            if not is_reserved(table.database):
+                pickle.dump(event, self._open.file)
+        elif table.name in _READ:
+            decoder = self._decoders.get(table) or self._decoders.put(table, RowDecoder(table, None))
+            rows = list(decoder.images(event))
+            for row in rows[1::2] if event.operation == "UPDATE" else rows:
+                self._internal.append((table.name, event.operation, () if table.name == "chain_messages" else row[:2]))
+                if (table.name, event.operation) == ("chain_messages", "INSERT"):
+                    pickle.dump(row[1], self._open.file)
+
+    def _take_query(self, query: Query) -> bool:
+        """Return whether the statement ends its group."""
+        text, file = query.text, self._open.file
+        if text.startswith(b"SAVEPOINT "):
+            self._take_stamps(text)
+            self._savepoints[text.removeprefix(b"SAVEPOINT ").strip(b'`"').lower()] = file.tell()
+        elif text.startswith(b"ROLLBACK"):
+            file.seek(self._savepoints.get(text.removeprefix(b"ROLLBACK TO ").strip(b'`"').lower(), self._group.start))
+        elif text not in (b"BEGIN", b"COMMIT"):
+            pickle.dump(query, file)
+        return text in (b"COMMIT", b"ROLLBACK") or self._begin is not None and self._begin.standalone
+
+    def _end_group(self) -> list[Window]:
+        assert self._begin is not None
+        group, window, ready = self._group, self._open, []
+        self.position, group.end = self.position.after(self._begin.gtid), window.file.tell()
+        for table, operation, row in self._internal:
+            if table == "chain_clock":
+                ready += self._end_window(table, row[1])
+            elif table == "pulse":
+                self._pulse_us = row[1] // 1000
+                ready += self._end_window(table, 0) if len(window.groups) > _GROUPS_MAX else []
+            else:
+                self._follow_commit(group, table, operation, row)
+        if group.end > group.start:
+            self.latest_us = max(self.latest_us, group.stamp.time_us or time.time_ns() // 1000)
+            group.stamp = group.stamp if group.stamp.time_us else CommitStamp(self._pulse_us)
+            window.groups.append(group)
+        return ready
+
+    def _follow_commit(self, group: Group, table: str, operation: str, row: tuple[Any, ...]) -> None:
+        """Keep track of commits across shards. A branch that recovery repeats has the stamp of its redo rows."""
+        if table == "chain_messages":  # a copy may hold rows that an orphan no longer locks
+            self._prepared = {gtrid: stamp._replace(after=group.number) for gtrid, stamp in self._prepared.items()}
+            return
+        group.is_partial = True
+        if (table, operation) == ("redo", "INSERT") and group.stamp.gtrid:
+            self._prepared[row[0]] = group.stamp
+        elif (table, operation) == ("redo", "DELETE"):
+            prepared = self._prepared.pop(row[0], group.stamp)
+            group.stamp = group.stamp if group.stamp.gtrid else prepared
+
+    def _end_window(self, table: str, closed_us: int) -> list[Window]:
+        """End the open window unless an orphan may still commit in it, and return the windows that this commit confirms."""
+        count = max([place + 1 for place, each in enumerate(self._ended) if each.ended_by == table], default=0)
+        ready, self._ended = self._ended[:count], self._ended[count:]
+        if not self._prepared:
+            window, self._open, self._pulse_us = self._open, Window(self._directory), 0
+            window.position, window.closed_us, window.ended_by = self.position, closed_us, table
+            self._ended.append(window)
+        return ready

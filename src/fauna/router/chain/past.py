@@ -1,0 +1,106 @@
+"""The past of a cluster. A read waits until all shards have sealed its time, and is refused where one has no exact history."""
+
+from __future__ import annotations
+
+import threading
+from collections.abc import Callable, Sequence
+from typing import Any, Final, cast
+
+from fauna.bounded_cache import BoundedCache
+from fauna.catalog.schema import Catalog
+from fauna.catalog.sqlite import store
+from fauna.catalog.sqlite.row_versions import CURRENT, Layout
+from fauna.clock import HybridClock, shown
+from fauna.errors import error, unsupported
+from fauna.router.chain.ledgers import Stop, never
+from fauna.router.chain.remote_shard import RemoteShard
+from fauna.txn.history import Past, not_kept
+
+_TIMES_CACHED: Final = 256
+_NO_HISTORY: Final = "the history of a table that only MariaDB understands, or that has no key, on a cluster"
+
+
+class ClusterPast(Past):
+    def __init__(self, shards: Callable[[], Sequence[RemoteShard]], clock: HybridClock) -> None:
+        super().__init__(cast(Any, shards), clock, lambda: None)
+        self.shards = shards
+        self._of_thread = threading.local()
+        self.forget()
+
+    def forget(self) -> None:
+        """Discard what is cached of a chain that has ended."""
+        self._starts_at: BoundedCache[int, int] = BoundedCache(_TIMES_CACHED)
+
+    @property
+    def until_us(self) -> int:
+        """The closed time as of which this thread's statement reads the versions of all shards."""
+        return int(getattr(self._of_thread, "until_us", 0)) or min([shard.ledgers.closed_us for shard in self.shards()])
+
+    @property
+    def begins_us(self) -> int:
+        return max([shard.ledgers.begins_us for shard in self.shards()])
+
+    def is_ready(self, time_us: int) -> bool:
+        """Return False: every read asks other nodes, which the event loop cannot wait for."""
+        return False
+
+    def check(self, time_us: int) -> None:
+        self.catch_up(time_us)
+
+    def catch_up(self, time_us: int, stop_reason: Stop = never) -> None:
+        if not self._clock.has_come(time_us):
+            now = shown(self._clock.now_us())
+            raise error("WRONG_SYSTEM_TIME", shown(time_us), f"the time is in the future: the current time is {now} UTC")
+        self.settle(time_us, stop_reason)
+        if time_us < self.begins_us:
+            raise error("WRONG_SYSTEM_TIME", shown(time_us), f"the history begins at {shown(self.begins_us)} UTC")
+
+    def settle(self, time_us: int, stop: Stop = never) -> None:
+        everywhere = [shard.ledgers for shard in self.shards()]
+        for ledgers in everywhere:
+            if ledgers.closed_us <= max(time_us - 1, 0) and ledgers.refresh(stop=stop)["closed_us"] < time_us:
+                ledgers.close_time(time_us)
+        for ledgers in everywhere:
+            if ledgers.closed_us < time_us:
+                ledgers.refresh(time_us, stop)
+        self._of_thread.until_us = min([ledgers.closed_us for ledgers in everywhere])
+
+    def catalog_at(self, time_us: int) -> Catalog:
+        self.catch_up(time_us)
+        first = self.shards()[0]
+        start = self._starts_at.get(time_us) or self._starts_at.put(time_us, first.ledgers.call("catalog_start", time_us))
+        return self._catalogs.get(start) or self._catalogs.put(start, store.load(*first.past.catalogs.rows_at(start)))
+
+    def layouts(self, table_id: int) -> Sequence[Layout]:
+        first, name = self.shards()[0], f"t{table_id}"
+        layouts = first.past.versions.layouts(name)
+        if not layouts:  # PREPARE binds the present catalog, which may not be sealed yet
+            self.settle(self.now_us())
+            layouts = first.past.versions.layouts(name)
+        if not layouts:
+            raise unsupported(_NO_HISTORY)
+        return layouts
+
+    def kept_from(self, table_id: int) -> int:
+        return int(max([shard.ledgers.call("coverage", table_id, 0)[1] for shard in self.shards()]))
+
+    def check_kept(self, table_id: int, time_us: int) -> None:
+        """Raise error 1525 unless every shard has the table's exact rows at that time, under the same definition."""
+        catalog = self.catalog_at(time_us)
+        if catalog.table_by_id(table_id) is None:  # a cached plan for another time
+            return
+        found = [self.coverage(shard, table_id, time_us) for shard in self.shards()[: catalog.slots.shards]]
+        if not found[0][0]:
+            raise unsupported(_NO_HISTORY)
+        if time_us < (kept_us := max([kept_us for _, kept_us in found])):
+            raise not_kept(time_us, kept_us)
+        if len({table for table, _ in found}) > 1:
+            raise error("WRONG_SYSTEM_TIME", shown(time_us), "a DDL statement was changing the table; use another time")
+
+    def coverage(self, shard: RemoteShard, table_id: int, time_us: int) -> tuple[str, int]:
+        """Return the shard's version table and the start of its retained history; raise error 1525 in a gap."""
+        table, kept_us, gaps = shard.ledgers.call("coverage", table_id, time_us)
+        for start_us, end_us, reason in gaps:
+            period = f"since {shown(start_us)}" if end_us == CURRENT else f"from {shown(start_us)} to {shown(end_us)}"
+            raise error("WRONG_SYSTEM_TIME", shown(time_us), f"the history has a gap {period} UTC: {reason}")
+        return table, kept_us

@@ -1,0 +1,152 @@
+"""The chain services of a query node, which replace those of its own database."""
+
+from __future__ import annotations
+
+import asyncio
+import secrets
+import ssl
+import threading
+import time
+from collections.abc import Sequence
+from contextlib import suppress
+from functools import partial
+from typing import Any, Final, cast
+
+from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
+
+from fauna.chain.checkpoints import Checkpoints
+from fauna.changes.reader import ChangeSource
+from fauna.cluster.chain.schema import SIGNING_KEY
+from fauna.cluster.peer_client import Unreachable
+from fauna.errors import SqlError, error
+from fauna.execute.engine import stored_columns
+from fauna.router.chain.ledgers import ShardLedgers
+from fauna.router.chain.past import ClusterPast
+from fauna.router.chain.remote_shard import RemoteProofs, RemoteShard
+from fauna.router.chain.verification import verify
+from fauna.router.shards.groups import ShardGroups
+from fauna.rowstore.server import Effect, ask
+from fauna.session.instance.chain_services import ChainServices
+from fauna.session.instance.instance import Instance, started_witness
+from fauna.shard.interrupt import Watch
+from fauna.txn.retention import PrunedTable
+
+_POLL_S: Final = 0.1
+_WATCHED_S: Final = 5.0  # after the last use of the chain
+_COPY_WAIT_S: Final = 2.0
+
+
+class ClusterChain(ChainServices):
+    """The services. Those for followers remain the local database's, and a cluster refuses their procedures."""
+
+    past: ClusterPast
+
+    def __init__(self, instance: Instance, groups: ShardGroups, tls: ssl.SSLContext | None) -> None:
+        self._instance, self._groups, self._tls = instance, groups, tls
+        self._remote: dict[int, RemoteShard] = {}
+        self._announced: dict[int, int] = {}
+        self._lock = threading.Lock()
+        self._used_s = float("-inf")
+        super().__init__(instance.storage, ClusterPast(self._shards, instance.storage.clock))
+        self.shards = cast(Any, self._shards)
+
+    def install(self) -> None:
+        """Become the instance's chain. The cluster's id must be known."""
+        instance, storage, group = self._instance, self._instance.storage, self._groups.groups[0].primary.group
+        assert group is not None
+        for replaced in (instance.witness, instance.chain, instance.chain and instance.chain.changes, self.changes):
+            if replaced is not None:
+                replaced.close()
+        self.changes = ChangeSource(
+            self.shards, self.past, storage.clock, storage.growth, lambda: storage.catalog, stored_columns(), group.cluster
+        )
+        instance.chain = self
+        instance.verifier.run = partial(verify, self.past)
+        instance.checkpoints = Checkpoints(storage.directory.path, group.cluster, self._for_proofs, key=self._signing_key)
+        if instance.witness is not None:
+            instance.witness = started_witness(instance.settings, instance.checkpoints)
+
+    @property
+    def is_kept(self) -> bool:
+        return bool(self._groups.groups[0].pool.keeps_chain)
+
+    def _shards(self) -> Sequence[RemoteShard]:
+        self._used_s = time.monotonic()
+        return self._current()
+
+    def _current(self) -> Sequence[RemoteShard]:
+        groups = self._groups.groups[: self._groups.count]
+        with self._lock:
+            for group in groups:
+                known = self._remote.get(group.shard)
+                if known is None or known.ledgers.group is not group:
+                    self._remote[group.shard] = RemoteShard(ShardLedgers(self._groups, group, self._tls, self._forget))
+            return [self._remote[group.shard] for group in groups]
+
+    def _forget(self) -> None:
+        self.past.forget()
+        self.changes.forget()
+
+    def _for_proofs(self) -> Sequence[RemoteProofs]:
+        now_us = self.past.now_us()
+        self.past.settle(now_us)
+        return [RemoteProofs(shard.ledgers, now_us) for shard in self._shards()]
+
+    def _signing_key(self) -> Ed25519PrivateKey:
+        """Return the key with which all query nodes sign checkpoints."""
+        self._shards()[0].ledgers.must_have_chain()
+        with self._groups.aside(0) as server:
+            insert = f"INSERT IGNORE INTO {SIGNING_KEY} VALUES (1, X'{secrets.token_hex(32)}')"
+            rows = ask(server, insert, f"SELECT secret FROM {SIGNING_KEY} LOCK IN SHARE MODE", effect=Effect.AUTOCOMMITS)[1].rows
+        return Ed25519PrivateKey.from_private_bytes(rows[0][0] or b"")
+
+    def prune_now(self, watch: Watch) -> list[PrunedTable]:
+        """Prune on every node, and report each shard's table once."""
+        self.past.settle(self.past.now_us(), watch.stop_reason)
+        found: dict[object, PrunedTable] = {}
+        for ledgers in [shard.ledgers for shard in self._shards()]:
+            for member in ledgers.members():
+                try:
+                    found |= {tuple(each[:3]): PrunedTable(*each) for each in ledgers.at(member, "prune", stop=watch.stop_reason)}
+                except Unreachable as problem:
+                    raise error("LEDGER_LOST", member, problem) from None
+        return list(found.values())
+
+    def await_copies(self) -> None:
+        """Wait briefly for table copies, so that the client's next statement is not in a gap. A ledger may hang meanwhile."""
+        deadline_s, now_us = time.monotonic() + _COPY_WAIT_S, self.past.now_us
+
+        def wait() -> None:
+            with suppress(SqlError):
+                for ledgers in [shard.ledgers for shard in self._current()]:
+                    while time.monotonic() < deadline_s:
+                        ledgers.close_time(time_us := now_us())
+                        if not ledgers.refresh(time_us, wait_s=0)["copying"]:
+                            break
+                        time.sleep(_POLL_S / 5)
+
+        if self.is_kept:
+            waiting = threading.Thread(target=wait, name="fauna-await-copies", daemon=True)
+            waiting.start()
+            waiting.join(_COPY_WAIT_S)
+
+    async def watch(self) -> None:
+        """Tell waiting change streams of new commits, until cancelled."""
+        while True:
+            await asyncio.sleep(_POLL_S if self.is_kept else _WATCHED_S)
+            if self.is_kept and (self.changes.readers or time.monotonic() < self._used_s + _WATCHED_S):
+                await self._groups.in_thread(self._poll)
+
+    def _poll(self) -> None:
+        for ledgers in [shard.ledgers for shard in self._current()]:
+            try:
+                ledgers.refresh(wait_s=0)
+            except SqlError:  # the streams ask again, and report the error if it lasts
+                ledgers.latest_us = self.past.now_us()
+            if ledgers.latest_us != self._announced.get(ledgers.number):
+                self._announced[ledgers.number] = ledgers.latest_us
+                self._instance.storage.growth.happened()
+
+    def close(self) -> None:
+        for shard in self._remote.values():
+            shard.ledgers.close()

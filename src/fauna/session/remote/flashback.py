@@ -1,0 +1,105 @@
+"""The rows that FLASHBACK reads and writes on a cluster. They are found by MariaDB's key, because row ids are the ledgers' own."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import closing
+from typing import Any, Final, cast
+
+from fauna.catalog.schema import Table
+from fauna.catalog.sqlite.columns import ROWID
+from fauna.chain.encoding import decode_row, encode_row
+from fauna.errors import unsupported
+from fauna.rowstore.fetching import PAGE_ROWS_MAX, Fetcher
+from fauna.rowstore.layout import Key, Layout, row_key_of, rowid_of
+from fauna.rowstore.scans import plan_scan
+from fauna.rowstore.statements import EXCLUSIVE
+from fauna.rowstore.store import StoreTransaction
+from fauna.shard.shard import Transaction
+from fauna.shard.sqlite_files import connect_to_scratch
+from fauna.sqltypes import Row, Stored
+
+_REQUEST_CHARACTERS: Final = 1 << 18
+
+
+class ShardRows:
+    """A table's rows on one shard. A row has the `columns` of the table's versions; an id that MariaDB lacks is 0."""
+
+    def __init__(self, transaction: Transaction, shard: int, table: Table, columns: Sequence[str]) -> None:
+        if any(trigger.native for trigger in table.triggers):
+            raise unsupported(f"FLASHBACK of {table.name}, which has a trigger that only MariaDB understands")
+        self._branch = cast(StoreTransaction, transaction).reader(shard).branch
+        self._layout = layout = Layout(table, sharded=True)
+        positions = {column.physical: at for at, column in enumerate(table.columns)} | {ROWID: layout.width}
+        self._positions = [positions[name] for name in columns]
+        self._fetched = [at for at in self._positions if at < len(layout.codecs)]
+
+    def _values(self, row: Row) -> dict[int, Any]:
+        values: dict[int, Any] = dict(zip(self._positions, row, strict=True))
+        if self._layout.table.row_key:
+            values[self._layout.width] = row_key_of(values[self._layout.width])
+        return values
+
+    def _row(self, positions: Sequence[int], fetched: Iterable[Stored]) -> Row:
+        values = dict(zip(positions, fetched, strict=True))
+        values[self._layout.width] = rowid_of(values[self._layout.width]) if self._layout.table.row_key else 0
+        return tuple([values[at] for at in self._positions])
+
+    def comparable(self, version: Row) -> Row:
+        """Return a row of the ledger as `current` would."""
+        return tuple([value if at in self._fetched else 0 for at, value in zip(self._positions, version, strict=True)])
+
+    def key(self, row: Row) -> Key:
+        values = self._values(row)
+        return tuple([values[at] for at in self._layout.key])
+
+    def current(self, row: Row) -> Row | None:
+        """Lock and return the row that has exactly this row's key."""
+        layout, lock = self._layout, self._branch.before_scan(EXCLUSIVE)
+        query = f"SELECT {layout.selected(self._fetched)} FROM {layout.name} WHERE {layout.row_condition(self.key(row))} LIMIT 1"
+        for raw in self._branch.fetch(layout, query + lock):
+            pairs = zip(self._fetched, raw, strict=True)
+            found = self._row(self._fetched, [None if each is None else layout.codecs[at].decode(each) for at, each in pairs])
+            if self.key(found) == self.key(row):
+                return found
+        return None
+
+    def differences(self, versions: Iterable[Row]) -> Iterator[tuple[Row | None, Row | None]]:
+        """Lock all rows, and yield the current and the earlier form of each that differs from these versions."""
+        layout, branch = self._layout, self._branch
+        scan = plan_scan(layout, [], [], [at for at in self._fetched if at < layout.width])
+        with closing(connect_to_scratch()) as connection:
+            scratch: Any = connection
+            scratch.execute("BEGIN; CREATE TABLE earlier (key BLOB PRIMARY KEY, row BLOB)")
+            rows = ((encode_row(self.key(row)), encode_row(self.comparable(row))) for row in versions)
+            scratch.executemany("INSERT INTO earlier VALUES (?, ?)", rows)
+            for fetched in Fetcher(branch.fetch, branch.numbers, PAGE_ROWS_MAX).rows(
+                layout, scan, (), branch.before_scan(EXCLUSIVE)
+            ):
+                row = self._row(scan.fetched, fetched)
+                found = scratch.execute(
+                    "DELETE FROM earlier WHERE key = ? RETURNING row", (encode_row(self.key(row)),)
+                ).fetchall()
+                earlier = decode_row(found[0][0])[0] if found else None
+                if earlier != row:
+                    yield row, earlier
+            for (data,) in scratch.execute("SELECT row FROM earlier ORDER BY key"):
+                yield None, decode_row(data)[0]
+
+    def exchange(self, removed: Sequence[Row], added: Sequence[Row]) -> None:
+        layout = self._layout
+        self._send(layout.delete(self.key(row)) for row in removed)
+        self._send(layout.insert([layout.row_text(cast(Any, self._values(row)))]) for row in added)
+        if self._branch.notes_keys:
+            raise unsupported("FLASHBACK while rows are moving between shards")
+
+    def _send(self, statements: Iterable[str]) -> None:
+        batch, size = [], 0
+        for statement in statements:
+            batch.append(statement)
+            size += len(statement)
+            if size > _REQUEST_CHARACTERS:
+                self._branch.send(self._layout, batch, strict=False)
+                batch, size = [], 0
+        if batch:
+            self._branch.send(self._layout, batch, strict=False)

@@ -1,0 +1,1 @@
+"""The chain of a cluster, on real data nodes."""

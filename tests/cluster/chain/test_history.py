@@ -1,0 +1,163 @@
+"""Everything that reads the chain, through a query node."""
+
+from __future__ import annotations
+
+import json
+from concurrent.futures import ThreadPoolExecutor
+
+import pytest
+
+from fauna.chain import checkpoint, proof
+from fauna.link.address import Address
+from fauna.link.server_link import ServerLink
+from tests.cluster.chain.support import Timeline, behind_the_back, events, now, problems, rows
+from tests.harness.local_cluster import until
+from tests.router.shards.support import errno, run
+
+pytestmark = pytest.mark.timeout(300)
+SIX = "VALUES (1, 1), (2, 2), (3, 3), (4, 4), (5, 5), (6, 6)"
+
+
+def copied(client) -> None:
+    """Wait until no table is being copied to the chain."""
+    until(lambda: not any("copied" in what for *_, what in problems(client)), "a copy has not ended")
+
+
+def test_every_state_is_read_back(client):
+    timeline = Timeline(client)
+    timeline.run(
+        "CREATE TABLE p (name VARCHAR(9) PRIMARY KEY, n DECIMAL(30, 2), twice DOUBLE AS (n * 2) STORED, up TEXT AS (n + 1))",
+        "CREATE TABLE c (id INT PRIMARY KEY, p VARCHAR(9), FOREIGN KEY (p) REFERENCES p (name) ON DELETE CASCADE ON UPDATE CASCADE)",
+        "CREATE TABLE g (c INT, at TIMESTAMP(3) NULL, FOREIGN KEY (c) REFERENCES c (id) ON DELETE SET NULL)",
+        "INSERT INTO p (name, n) VALUES ('a', 1), ('b', 2), ('c', 3);; INSERT INTO c VALUES (1, 'A'), (2, 'b'), (3, 'b')",
+        "INSERT INTO g VALUES (1, '2020-01-01 10:00:00.5'), (2, NULL), (2, NULL)",
+        "UPDATE p SET name = 'z' WHERE name = 'a'",
+        "BEGIN;; DELETE FROM p WHERE name = 'b';; SAVEPOINT s;; DELETE FROM p;; ROLLBACK TO s;; COMMIT",
+        "SET autocommit = 0;; DELETE FROM g WHERE c IS NULL LIMIT 1;; SET autocommit = 1",
+        "BEGIN;; REPLACE INTO p (name, n) VALUES ('z', 9);; BEGIN;; DELETE FROM p;; ROLLBACK",
+        "CREATE VIEW v AS SELECT COUNT(*) FROM p JOIN g",
+    )
+    timeline.check()
+    assert problems(client) == []
+
+
+def test_history_follows_ddl(client):
+    timeline = Timeline(client)
+    timeline.run(
+        f"CREATE TABLE t (id INT PRIMARY KEY, n INT);; INSERT INTO t {SIX}",
+        "ALTER TABLE t ADD s VARCHAR(5) NOT NULL DEFAULT '1.5';; UPDATE t SET s = '2.50' WHERE id = 2",
+        "ALTER TABLE t DROP n, ADD e ENUM('x', 'y') NOT NULL FIRST",
+        "CREATE TABLE u AS SELECT id FROM t WHERE id > 3",
+        "RENAME TABLE t TO x, u TO t, x TO u",
+        "TRUNCATE t",
+        "DROP TABLE t",
+    )
+    run(client, "ALTER TABLE u MODIFY s DECIMAL(3, 0), ADD r CHAR(36) DEFAULT (UUID())")
+    copied(client)
+    timeline.run("DO 0", "DELETE FROM u WHERE id = 1")
+    timeline.check()
+    assert problems(client) == []
+
+
+def test_each_kind_of_commit_has_its_time_and_author(cluster, client):
+    run(client, "CREATE TABLE t (id INT PRIMARY KEY, n INT)", "CREATE OR REPLACE USER ann", "GRANT ALL ON shop.* TO ann")
+    link = ServerLink(Address(port=cluster.port, user="ann", database="shop", multi_statements=True))
+    ways = [
+        lambda n: link.run(f"/*fauna_stamp_1_626f62*/INSERT INTO t VALUES ({n}, 0)"),
+        lambda n: link.run("INSERT INTO t VALUES (?, ?)", (n, 0)),
+        lambda n: [link.run("BEGIN"), link.run("INSERT INTO t VALUES (?, ?)", (n, 0)), link.run("COMMIT")],
+        lambda n: link.run(f"INSERT INTO t VALUES ({n}, @unset)"),
+        lambda n: link.run(f"BEGIN; INSERT INTO t VALUES ({n}, 0); COMMIT"),
+    ]
+    times = [now(client)]
+    for number in range(len(ways) * 30):  # often enough for a relay thread to take the connection
+        ways[number // 30](number)
+        times.append(now(client))
+    link.close()
+    starts = run(client, "SELECT CAST(row_start AS CHAR) FROM t FOR SYSTEM_TIME ALL ORDER BY id")
+    assert [n for n, (start,) in enumerate(starts) if times[n] < f"'{start}'" <= times[n + 1]] == [*range(len(times) - 1)]
+    assert run(client, f"SELECT user, COUNT(*) FROM fauna.transactions WHERE time > {times[0]} GROUP BY 1") == [("ann@localhost", 150)]
+
+
+def test_queries_of_the_past(client):
+    run(client, "CREATE TABLE t (id INT PRIMARY KEY, s VARCHAR(9))")
+    run(client, f"INSERT INTO t VALUES {', '.join([f'({n}, {chr(65 + n % 20)!r})' for n in range(2000)])}", "SET @then = NOW(6)")
+    run(client, "UPDATE t SET s = LOWER(s)", "DELETE FROM t WHERE id >= 200")
+    was = "t FOR SYSTEM_TIME AS OF @then"
+    assert run(client, f"SELECT COUNT(*) FROM t n LEFT JOIN {was} w ON w.s = n.s") == [(20_000,)]
+    assert run(client, f"SELECT COUNT(*) FROM {was} WHERE s = 'a ' AND id NOT IN (SELECT id FROM t)") == [(90,)]
+    assert run(client, "SELECT s FROM t FOR SYSTEM_TIME ALL WHERE id = 1 ORDER BY row_start") == [("B",), ("b",)]
+    assert [row[0] for row in run(client, "CALL fauna.history('t', 300)")] == ["DELETE", "UPDATE", "INSERT"]
+    assert run(client, "SET system_versioning_asof = @then", "SELECT s FROM t WHERE id = 300") == [("A",)]
+    run(client, "SET system_versioning_asof = DEFAULT", f"INSERT INTO t SELECT * FROM {was} WHERE id = 300")
+    assert run(client, "PREPARE p FROM 'SELECT COUNT(*) FROM t FOR SYSTEM_TIME AS OF ?'", "EXECUTE p USING NOW(6)") == [(201,)]
+    for time in ("NOW() + INTERVAL 1 DAY", "'2001-01-01'"):
+        assert errno(client, f"SELECT * FROM t FOR SYSTEM_TIME AS OF {time}") == 1525
+
+
+def test_privileges_policies_and_ciphers_apply(cluster, client):
+    run(
+        client, "CREATE TABLE t (id INT PRIMARY KEY, card VARCHAR(20) ENCRYPTED, mail VARCHAR(20) ENCRYPTED DETERMINISTIC)",
+        "CREATE TABLE hidden (id INT)", "CREATE OR REPLACE USER bob", "GRANT SELECT ON shop.t TO bob",
+    )  # fmt: skip
+    begin = now(client)
+    run(client, "INSERT INTO t VALUES (1, 'plain-4111', 'A@x'), (2, 'plain-4222', 'b@x')")
+    then = f"FOR SYSTEM_TIME AS OF {now(client)}"
+    run(client, "DELETE FROM t", "ALTER TABLE t ENABLE ROW LEVEL SECURITY", "CREATE POLICY first ON t USING (id = 1)")
+    assert run(client, f"SELECT card FROM t {then} WHERE mail = 'a@X'") == [("plain-4111",)]
+    with cluster.connect(user="bob", password="", database="shop") as bob:
+        assert run(bob, f"SELECT id, card FROM t {then}") == [(1, "<secret>")]
+        assert [each["key"] for each in events(bob, begin, "shop.t") if each["op"] != "ddl"] == [{"id": 1}] * 2
+        refused = [f"SELECT * FROM hidden {then}", "SELECT * FROM fauna.changes", "CALL fauna.history('t', 2)"]
+        assert [errno(bob, each) for each in refused] == [1142, 1142, 1032]
+    assert not any(b"plain-4" in file.read_bytes() for file in cluster.directory.glob("*/data/ledger/*"))
+    run(client, "CALL fauna.shred('t', 2)")
+    assert rows(client, f"SELECT id, card FROM t {then}") == [(1, "plain-4111"), (2, None)]
+
+
+@pytest.mark.parametrize("key", ["id INT PRIMARY KEY", "id VARCHAR(3) PRIMARY KEY", "id INT"])
+def test_flashback(client, key):
+    run(client, f"CREATE TABLE t ({key}, n INT UNIQUE)", f"INSERT INTO t {SIX}", "SET @then = NOW(6)")
+    run(client, "CREATE TABLE c (n INT, FOREIGN KEY (n) REFERENCES t (n) ON DELETE CASCADE)", "INSERT INTO c VALUES (1), (2)")
+    before = rows(client, "SELECT * FROM t")
+    run(client, "BEGIN", "UPDATE t SET id = 9 WHERE n = 1", "DELETE FROM t WHERE n > 1", "INSERT INTO t VALUES (3, 7)", "COMMIT")
+    [(name,)] = run(client, "SELECT gtrid FROM fauna.transactions ORDER BY time DESC LIMIT 1")
+    run(client, f"FLASHBACK TRANSACTION '{name}' DRY RUN", f"FLASHBACK TRANSACTION '{name}'")
+    assert (rows(client, "SELECT * FROM t"), rows(client, "SELECT * FROM c")) == (before, [(1,), (2,)])
+    assert errno(client, f"FLASHBACK TRANSACTION '{name}'") == 1020
+    run(client, "UPDATE t SET id = id + 10", "INSERT INTO t VALUES (8, 8)", "INSERT INTO c VALUES (8)")
+    assert errno(client, "FLASHBACK TABLE t TO TIMESTAMP @then") == 1452
+    run(client, "DELETE FROM c WHERE n = 8", "FLASHBACK TABLE t TO TIMESTAMP @then")
+    assert (rows(client, "SELECT * FROM t"), rows(client, "SELECT * FROM c")) == (before, [(1,), (2,)])
+
+
+def test_a_waiting_stream_gets_a_transaction_that_can_be_proved(cluster, client):
+    run(client, "CREATE TABLE t (id INT PRIMARY KEY, n INT)")
+    [(earlier,)], begin = run(client, "CALL fauna.checkpoint()"), now(client)
+    with cluster.connect() as other, ThreadPoolExecutor(1) as thread:
+        [(position, _)] = run(other, f"CALL fauna.changes({begin}, 10, 0)")
+        waiting = thread.submit(run, other, f"CALL fauna.changes('{position}', 10, 50000)")
+        run(client, f"INSERT INTO t {SIX}")
+        found = waiting.result()
+    assert len(found) == 6 and len({json.loads(event)["source"]["txId"] for _, event in found}) == 1
+    for position, _ in found:
+        [(made, signed)] = run(client, f"CALL fauna.change_proof('{position}')")
+        proof.parse(made).verify(checkpoint.parse(signed))
+    assert run(client, f"CALL fauna.consistency({client.escape(earlier)})") and run(client, "CALL fauna.commits(3)")
+
+
+def test_retention(client):
+    run(client, "CREATE TABLE t (id INT PRIMARY KEY, n INT) SYSTEM_VERSIONING_RETENTION = '1 second'", f"INSERT INTO t {SIX}")
+    run(client, "SET @then = NOW(6)", "UPDATE t SET n = 0")
+    until(lambda: run(client, "SELECT MAX(row_start) < NOW(6) - INTERVAL 1 SECOND FROM t FOR SYSTEM_TIME ALL")[0][0], "it is young")
+    run(client, "CALL fauna.prune()")
+    assert errno(client, "SELECT * FROM t FOR SYSTEM_TIME AS OF @then") == 1525
+    assert run(client, "SELECT SUM(n), COUNT(*) FROM t FOR SYSTEM_TIME ALL") == [(0, 6)] and problems(client) == []
+
+
+def test_verify_names_rows_that_were_changed_without_the_binlog(cluster, client):
+    run(client, "CREATE TABLE t (id INT PRIMARY KEY, n INT) BROADCAST", f"INSERT INTO t {SIX}")
+    assert problems(client) == []
+    with behind_the_back(cluster, "node2") as server:
+        run(server, "USE shop", "UPDATE t SET n = 0 WHERE id = 2", "DELETE FROM t WHERE id = 3", "INSERT INTO t VALUES (7, 7)")
+    assert sorted([(table, key, what[:5]) for table, key, what in problems(client)]) == [("shop.t", f"id={n}", "node2") for n in (2, 3, 7)]
