@@ -39,7 +39,7 @@ from dataclasses import asdict
 from pathlib import Path
 from typing import Final
 
-from fauna.cli import cluster_shards
+from fauna.cli import cluster_import, cluster_shards
 from fauna.cli.backup_options import TO_TIME_HELP, add_secret, time_us_of
 from fauna.cli.cluster_target import cluster_target_of
 from fauna.cluster.local.local_cluster import AUTHORITY, FILE_NAME, SERVICES, LocalCluster
@@ -79,6 +79,8 @@ def configure(parser: argparse.ArgumentParser) -> None:
             )
         if name in cluster_shards.ACTIONS:
             cluster_shards.configure(action, name)
+        if name == "import":
+            cluster_import.configure(action)
         if name in _OF_SHARD:
             action.add_argument("--shard", type=int, metavar="K", help=_OF_SHARD[name])
         if name == "certificates":
@@ -113,7 +115,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
             action.add_argument("--dead", action="store_true", help="remove a node that is down and will never come back")
 
 
-_ANYWHERE: Final = ("status", "switchover", "remove-node", "resume", "check", "upgrade", *cluster_shards.ACTIONS)
+_ANYWHERE: Final = ("status", "switchover", "remove-node", "resume", "check", "upgrade", "import", *cluster_shards.ACTIONS)
 _OF_SHARD: Final = {
     **dict.fromkeys(("kill", "pause"), "the shard whose `primary` is meant [0]"),
     "switchover": "the shard that gets another primary [that of NAME, or 0]",
@@ -448,6 +450,7 @@ _ACTIONS: Final[dict[str, tuple[Callable[[argparse.Namespace], int], str]]] = {
     "add-node": (_add_node, "add a data node"),
     "remove-node": (_remove_node, "remove a data node permanently"),
     **{name: (cluster_shards.run, about) for name, about in cluster_shards.ACTIONS.items()},
+    "import": (cluster_import.run, cluster_import.ABOUT),
     "check": (_check, "report risks to the data or to the next failover"),
     "certificates": (_certificates, "generate TLS certificates for the nodes"),
     "down": (_down, "stop the cluster and keep its data"),

@@ -43,19 +43,23 @@ def configure(action: argparse.ArgumentParser, name: str) -> None:
     if name == "move":
         action.add_argument("slots", metavar="SLOTS", help="hash slots from 0 to 16383, such as 0-99,200")
         action.add_argument("--to", type=int, required=True, metavar="SHARD", help="the destination shard")
+    add_login(action)
+    action.add_argument("--json", action="store_true", help="print one JSON document when done")
+
+
+def add_login(action: argparse.ArgumentParser) -> None:
     action.add_argument("--uri", help="mysql://user@host:port of a query node [one of the cluster's]")
     action.add_argument("--user", "-u", help="account that moves the rows [root]")
     action.add_argument(
         "--password", "-p", nargs="?", const="", help="its password [FAUNADB_PASSWORD or FAUNADB_ROOT_PASSWORD, or a prompt]"
     )
-    action.add_argument("--json", action="store_true", help="print one JSON document when done")
 
 
 def run(args: argparse.Namespace) -> int:
     target = cluster_target_of(args)
     if args.cluster and getattr(args, "nodes", None) is not None:
         raise StartError("--nodes applies only to a cluster on this machine", "start the new nodes with faunadb node --spare")
-    with contextlib.closing(_connect(args)) as link, contextlib.closing(target.coordinator.open()) as coordinator:
+    with contextlib.closing(connect(args)) as link, contextlib.closing(target.coordinator.open()) as coordinator:
         resharding = _Resharding(args, link, coordinator)
         steps: dict[str, Callable[[], Progress]] = {
             "add-shard": resharding.add, "split": resharding.split, "move": resharding.move, "remove-shard": resharding.remove,
@@ -65,7 +69,7 @@ def run(args: argparse.Namespace) -> int:
     return 1 if found["state"] == "stopped" else 0
 
 
-def _connect(args: argparse.Namespace) -> Link:
+def connect(args: argparse.Namespace) -> Link:
     """Log in at a query node. This comes first, so that a wrong password changes nothing."""
     from fauna.cli.sql import connector
     from fauna.link.address import options_of

@@ -58,11 +58,11 @@ def programs(source: Snapshot, left_out: list[str]) -> Iterator[Program]:
 def _triggers(source: Snapshot, schema: str, left_out: list[str]) -> Iterator[Program]:
     """Rebuild each head, which may name the database.  The body is SHOW CREATE's: information_schema drops its escapes."""
     rows = source.link.run(
-        "SELECT trigger_name, action_timing, event_manipulation, event_object_table, sql_mode "
+        "SELECT trigger_name, action_timing, event_manipulation, event_object_table, sql_mode, definer "
         f"FROM information_schema.triggers WHERE trigger_schema = {schema} ORDER BY event_object_table, action_order"
     ).rows
     for row in list(rows):
-        name, time, event, table, mode = [part.decode() if isinstance(part, bytes) else str(part) for part in row]
+        name, time, event, table, mode, definer = [part.decode() if isinstance(part, bytes) else str(part) for part in row]
         try:
             shown = source.shown("TRIGGER", name, 2)
         except HiddenDefinition as hidden:
@@ -73,5 +73,6 @@ def _triggers(source: Snapshot, schema: str, left_out: list[str]) -> Iterator[Pr
             left_out.append(f"the trigger {name}: its definition has no FOR EACH ROW")
             continue
         body = shown[head.end() :]
-        text = f"CREATE TRIGGER {quote_name(name)} {time} {event} ON {quote_name(table)} FOR EACH ROW {body}"
+        create = f"CREATE {source.definer_clause(definer)}TRIGGER"
+        text = f"{create} {quote_name(name)} {time} {event} ON {quote_name(table)} FOR EACH ROW {body}"
         yield Program("the trigger", name, text, mode, source.shown("TRIGGER", name, 4), source.shown("TRIGGER", name, 5))

@@ -156,6 +156,10 @@ class Snapshot:
         """Return `shown` without the DEFINER clause, so that the account that runs the statement becomes the definer."""
         return _DEFINER.sub("", self.shown(what, name, place), count=1)
 
+    def definer_clause(self, definer: str) -> str:
+        """Return the DEFINER clause for a statement that is rebuilt: none, as in `definition`."""
+        return ""
+
     def table_definition(self, table: str, notes: list[str]) -> str:
         """Return a CREATE TABLE that the server's own kind and MySQL 8 accept; add what may be inexact to `notes`."""
         doubts: list[str] = []

@@ -92,10 +92,10 @@ def _bring(link: Link, old: Snapshot, report: Report, progress: Callable[[float,
 
         _create_table(link, old, name, sequences, report)
         report.left_out += old.unconvertible(name)
-        report.tables.append(_copy_rows(link, old, name, report, told, stable=sizes[name][1] in _TRANSACTIONAL))
+        report.tables.append(copy_rows(link, old, name, report, told, stable=sizes[name][1] in _TRANSACTIONAL))
         done += sizes[name][0]
     collation = value_of(link, "SELECT @@collation_connection") or ""
-    _bring_programs(link, old, report)
+    bring_programs(link, old, report)
     views = _bring_views(link, old, [name for name, kind in objects.items() if kind == "VIEW"], report)
     _set_collation(link, collation)
     if views:
@@ -185,7 +185,7 @@ def _spatial_notes(old: Snapshot, table: str) -> list[str]:
     ]
 
 
-def _copy_rows(link: Link, old: Snapshot, name: str, report: Report, progress: Callable[[int], None], *, stable: bool) -> Table:
+def copy_rows(link: Link, old: Snapshot, name: str, report: Report, progress: Callable[[int], None], *, stable: bool) -> Table:
     """Copy and verify a table's rows.  `stable` means that the table is transactional, so a second read finds the same rows."""
     columns = sorted(_columns(link, old, name), key=lambda column: column.generated)
     stored = [column for column in columns if not column.generated]
@@ -194,7 +194,7 @@ def _copy_rows(link: Link, old: Snapshot, name: str, report: Report, progress: C
     set_modes(link)
     try:
         with old.rows(name, columns) as rows:
-            for table.rows in insert(link, head, _literals(read.passing(rows), stored)):
+            for table.rows in insert(link, head, literals(read.passing(rows), stored)):
                 progress(table.rows)
     except RefusedRow as row:
         raise InterfaceError(0, f"{report.source}, {name}, row {row.place}: {row.problem.message}; nothing is imported") from None
@@ -241,7 +241,7 @@ def _verify(written: Checksums, read: Checksums, count: int, table: str, report:
     raise InterfaceError(0, f"{report.source}, {table}: {problem}; nothing is imported")
 
 
-def _literals(rows: Iterator[tuple[Any, ...]], columns: list[Column]) -> Iterator[Row]:
+def literals(rows: Iterator[tuple[Any, ...]], columns: list[Column]) -> Iterator[Row]:
     """Yield the literals of `columns`, with which each row begins."""
     writers = [_floating if column.is_floating else _number if column.is_number else _literal for column in columns]
     for number, row in enumerate(rows, 1):
@@ -261,7 +261,7 @@ def _literal(value: str | bytes) -> str:
     return f"X'{value.hex()}'" if isinstance(value, bytes) else quote_plain(value)
 
 
-def _bring_programs(link: Link, old: Snapshot, report: Report) -> None:
+def bring_programs(link: Link, old: Snapshot, report: Report) -> None:
     """Copy the functions, procedures, triggers and events.  The importing account becomes their definer."""
     before = value_of(link, "SELECT @@sql_mode") or "", value_of(link, "SELECT @@time_zone") or "SYSTEM"
     for program in programs(old, report.left_out):

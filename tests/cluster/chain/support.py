@@ -62,7 +62,9 @@ def behind_the_back(cluster, node: str):
     """Connect to a node's MariaDB server, without the binlog."""
     directory = os.open(cluster.directory / node / "data" / "mariadb", os.O_RDONLY)
     try:
-        with pymysql.connect(unix_socket=f"/proc/self/fd/{directory}/socket", user="root", autocommit=True, ssl_disabled=True) as own:
+        with pymysql.connect(
+            unix_socket=f"/proc/self/fd/{directory}/socket", user="root", autocommit=True, ssl_disabled=True
+        ) as own:
             run(own, "SET sql_log_bin = 0")
             yield own
     finally:

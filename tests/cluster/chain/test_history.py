@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from fauna.chain import checkpoint, proof
+from fauna.chain import proof
 from fauna.link.address import Address
 from fauna.link.server_link import ServerLink
 from tests.cluster.chain.support import Timeline, behind_the_back, events, now, problems, rows
@@ -60,8 +60,13 @@ def test_history_follows_ddl(client):
 
 
 def test_each_kind_of_commit_has_its_time_and_author(cluster, client):
-    run(client, "CREATE TABLE t (id INT PRIMARY KEY, n INT)", "CREATE OR REPLACE USER ann", "GRANT ALL ON shop.* TO ann")
-    link = ServerLink(Address(port=cluster.port, user="ann", database="shop", multi_statements=True))
+    run(
+        client,
+        "CREATE TABLE t (id INT PRIMARY KEY, n INT)",
+        "CREATE OR REPLACE USER ann IDENTIFIED BY 'secret'",
+        "GRANT ALL ON shop.* TO ann",
+    )
+    link = ServerLink(Address(port=cluster.port, user="ann", password="secret", database="shop", multi_statements=True))
     ways = [
         lambda n: link.run(f"/*fauna_stamp_1_626f62*/INSERT INTO t VALUES ({n}, 0)"),
         lambda n: link.run("INSERT INTO t VALUES (?, ?)", (n, 0)),
@@ -76,7 +81,9 @@ def test_each_kind_of_commit_has_its_time_and_author(cluster, client):
     link.close()
     starts = run(client, "SELECT CAST(row_start AS CHAR) FROM t FOR SYSTEM_TIME ALL ORDER BY id")
     assert [n for n, (start,) in enumerate(starts) if times[n] < f"'{start}'" <= times[n + 1]] == [*range(len(times) - 1)]
-    assert run(client, f"SELECT user, COUNT(*) FROM fauna.transactions WHERE time > {times[0]} GROUP BY 1") == [("ann@localhost", 150)]
+    assert run(client, f"SELECT user, COUNT(*) FROM fauna.transactions WHERE time > {times[0]} GROUP BY 1") == [
+        ("ann@localhost", 150)
+    ]
 
 
 def test_queries_of_the_past(client):
@@ -98,14 +105,14 @@ def test_queries_of_the_past(client):
 def test_privileges_policies_and_ciphers_apply(cluster, client):
     run(
         client, "CREATE TABLE t (id INT PRIMARY KEY, card VARCHAR(20) ENCRYPTED, mail VARCHAR(20) ENCRYPTED DETERMINISTIC)",
-        "CREATE TABLE hidden (id INT)", "CREATE OR REPLACE USER bob", "GRANT SELECT ON shop.t TO bob",
+        "CREATE TABLE hidden (id INT)", "CREATE OR REPLACE USER bob IDENTIFIED BY 'secret'", "GRANT SELECT ON shop.t TO bob",
     )  # fmt: skip
     begin = now(client)
     run(client, "INSERT INTO t VALUES (1, 'plain-4111', 'A@x'), (2, 'plain-4222', 'b@x')")
     then = f"FOR SYSTEM_TIME AS OF {now(client)}"
     run(client, "DELETE FROM t", "ALTER TABLE t ENABLE ROW LEVEL SECURITY", "CREATE POLICY first ON t USING (id = 1)")
     assert run(client, f"SELECT card FROM t {then} WHERE mail = 'a@X'") == [("plain-4111",)]
-    with cluster.connect(user="bob", password="", database="shop") as bob:
+    with cluster.connect(user="bob", password="secret", database="shop") as bob:
         assert run(bob, f"SELECT id, card FROM t {then}") == [(1, "<secret>")]
         assert [each["key"] for each in events(bob, begin, "shop.t") if each["op"] != "ddl"] == [{"id": 1}] * 2
         refused = [f"SELECT * FROM hidden {then}", "SELECT * FROM fauna.changes", "CALL fauna.history('t', 2)"]
@@ -142,14 +149,16 @@ def test_a_waiting_stream_gets_a_transaction_that_can_be_proved(cluster, client)
     assert len(found) == 6 and len({json.loads(event)["source"]["txId"] for _, event in found}) == 1
     for position, _ in found:
         [(made, signed)] = run(client, f"CALL fauna.change_proof('{position}')")
-        proof.parse(made).verify(checkpoint.parse(signed))
+        proof.verify_proof(made, signed)
     assert run(client, f"CALL fauna.consistency({client.escape(earlier)})") and run(client, "CALL fauna.commits(3)")
 
 
 def test_retention(client):
     run(client, "CREATE TABLE t (id INT PRIMARY KEY, n INT) SYSTEM_VERSIONING_RETENTION = '1 second'", f"INSERT INTO t {SIX}")
     run(client, "SET @then = NOW(6)", "UPDATE t SET n = 0")
-    until(lambda: run(client, "SELECT MAX(row_start) < NOW(6) - INTERVAL 1 SECOND FROM t FOR SYSTEM_TIME ALL")[0][0], "it is young")
+    until(
+        lambda: run(client, "SELECT MAX(row_start) < NOW(6) - INTERVAL 1 SECOND FROM t FOR SYSTEM_TIME ALL")[0][0], "it is young"
+    )
     run(client, "CALL fauna.prune()")
     assert errno(client, "SELECT * FROM t FOR SYSTEM_TIME AS OF @then") == 1525
     assert run(client, "SELECT SUM(n), COUNT(*) FROM t FOR SYSTEM_TIME ALL") == [(0, 6)] and problems(client) == []
@@ -160,4 +169,6 @@ def test_verify_names_rows_that_were_changed_without_the_binlog(cluster, client)
     assert problems(client) == []
     with behind_the_back(cluster, "node2") as server:
         run(server, "USE shop", "UPDATE t SET n = 0 WHERE id = 2", "DELETE FROM t WHERE id = 3", "INSERT INTO t VALUES (7, 7)")
-    assert sorted([(table, key, what[:5]) for table, key, what in problems(client)]) == [("shop.t", f"id={n}", "node2") for n in (2, 3, 7)]
+    assert sorted([(table, key, what[:5]) for table, key, what in problems(client)]) == [
+        ("shop.t", f"id={n}", "node2") for n in (2, 3, 7)
+    ]

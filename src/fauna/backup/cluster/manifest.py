@@ -16,6 +16,8 @@ FULL: Final = "full"
 CHANGES: Final = "changes"
 _SHARDED_FORMAT: Final = 2  # a release that knows only one shard refuses it
 
+_CLOSING_US: Final = 600_000_000  # in which a time is normally closed, even after a failover
+
 
 @dataclass(frozen=True, slots=True)
 class File:
@@ -81,6 +83,24 @@ class GroupBackup:
         """Return the last restore point in the second of `at_us`, or the last of all for None."""
         found = [point for point in self.points if at_us is None or point.at_us // 1_000_000 == at_us // 1_000_000]
         return found[-1] if found else None
+
+    def point_after(self, at_us: int) -> RestorePoint | None:
+        """Return the next restore point, if the same replica groups had the rows from an earlier point until then."""
+        for earlier, later in zip(self.points, self.points[1:], strict=False):
+            if earlier.at_us < at_us < later.at_us and earlier.groups == later.groups:
+                return later
+        return None
+
+    def since_copy(self, at_us: int, group: str) -> Sequence[Taken]:
+        """Return a group's newest copy that is not later, and the changes after it until well past that time."""
+        runs = self.runs_of(group)
+        copies = [taken for taken in runs if taken.kind == FULL and taken.at_us <= at_us]
+        found = copies[-1:]
+        for taken in _changes_after(copies[-1], runs) if copies else ():
+            found.append(taken)
+            if taken.at_us > at_us + _CLOSING_US:
+                break
+        return found
 
     def until_point(self, point: RestorePoint, shard: int) -> Sequence[Taken]:
         """Return the runs needed to restore a shard to a point."""

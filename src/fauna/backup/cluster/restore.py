@@ -9,15 +9,18 @@ from bisect import bisect
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
+from itertools import groupby
 from pathlib import Path
-from typing import Final
+from typing import Any, Final
 
 from fauna.backup.cluster.manifest import CHANGES, File, GroupBackup, Taken, read
+from fauna.backup.cluster.moment import Moment
 from fauna.backup.container import FileReader
 from fauna.backup.errors import BackupError, Damaged
 from fauna.backup.manifest import shown_utc
 from fauna.backup.progress import Step, Watcher
 from fauna.backup.secrets import Key, Secret
+from fauna.cluster.chain.schema import CATALOG, CLOCK
 from fauna.cluster.enrollment import Restored
 from fauna.cluster.failover.gtid import furthest, position_of
 from fauna.cluster.local.ports import free_ports
@@ -27,6 +30,7 @@ from fauna.cluster.mariadb.relay_logs import apply_logs
 from fauna.cluster.mariadb.server import Server
 from fauna.directories import sync_directory
 from fauna.progress import shown_bytes
+from fauna.rowstore.shards.schema import REDO
 
 PARTIAL: Final = ".partial"
 _BINLOGS: Final = "binlogs"
@@ -37,7 +41,8 @@ def restore(
 ) -> Taken:
     """Restore into `directory`, which must be absent or empty, and return the last run that was used.
 
-    `at_us` is the time to restore, to the second; None restores everything. A backup of several shards needs `shard`.
+    `at_us` is the time to restore; None restores everything. A backup of several shards needs `shard`. A whole second means its
+    end, or its restore point. Any other time is restored exactly if the cluster kept a chain.
     Raise BackupError if that is impossible, or Damaged with the name of an altered file.
     """
     backup, key = read(source, secret)
@@ -50,13 +55,18 @@ def restore(
         runs, stop = backup.until_point(point, shard), [f"--stop-position={point.gtids[shard]}"]
     else:
         runs, stop = backup.until(at_us), [f"--stop-datetime={_next_second(at_us)}"] if at_us is not None else []
+    exact, covers = _runs_to_moment(backup, at_us, shard), bool(runs)
+    if exact and not (covers and runs[0] == exact[0]):
+        runs, covers = exact, False
+    if not runs:
+        raise BackupError(f"'{source}' has no copy of shard {shard} from before that time")
     last = runs[-1] if point is None else replace(runs[-1], gtid=point.gtids[shard], at_us=point.at_us)
     if directory.exists() and any(directory.iterdir()):
         raise BackupError(f"'{directory}' is not empty: use a new directory")
     partial = directory.with_name(directory.name + PARTIAL)
     shutil.rmtree(partial, ignore_errors=True)
     partial.mkdir(mode=0o700, parents=True)
-    _must_have_room(partial, runs)
+    _must_have_room(partial, exact or runs)
     server = Server(
         Place(partial.absolute(), "127.0.0.1", free_ports(1)[0], 1, acknowledges=True, certificates=None, domain=shard)
     )
@@ -64,10 +74,17 @@ def restore(
         replace_with(server.process, content(source, runs[0].files[0], key, watcher))
         server.start(is_primary=True)
         _must_be_whole(server)
-        for run in runs[1:]:
-            _apply(server, source, run, key, stop, watcher)
-        if point is not None and position_of(*server.sql.positions()) != position_of(last.gtid):
-            raise BackupError(f"the binlog of shard {shard} in '{source}' lacks the restore point {last.gtid}")
+        if exact and at_us is not None and (phase := _chain_phase(server)) is not None:
+            with _binlogs(server, source, exact[1:], key, watcher) as files:
+                last = replace(exact[-1], gtid=_apply_until(server, files, at_us, phase), at_us=at_us)
+        elif not covers:
+            raise _not_covered(source, backup, at_us)
+        else:
+            for run in runs[1:]:
+                with _binlogs(server, source, [run], key, watcher) as files:
+                    _apply(server, furthest(*server.sql.positions()), files, *stop)
+            if point is not None and position_of(*server.sql.positions()) != position_of(last.gtid):
+                raise BackupError(f"the binlog of shard {shard} in '{source}' lacks the restore point {last.gtid}")
         _forget_group(server)
         server.process.stop()
     except BaseException:
@@ -88,6 +105,21 @@ def shards_at(source: Path, backup: GroupBackup, at_us: int | None) -> int:
         return len(point.groups)
     if backup.until(at_us):
         return 1
+    if at_us is not None and (point := backup.point_after(at_us)) is not None:
+        return len(point.groups)
+    raise _not_covered(source, backup, at_us)
+
+
+def _runs_to_moment(backup: GroupBackup, at_us: int | None, shard: int) -> Sequence[Taken]:
+    """Return the runs from which the chain's commit times restore `at_us`; none if it names a second or a restore point."""
+    if at_us is None or not at_us % 1_000_000 and (backup.point_at(at_us) or backup.until(at_us)):
+        return ()
+    if (point := backup.point_after(at_us)) is not None:
+        return backup.since_copy(at_us, point.groups[shard])
+    return backup.since_copy(at_us, "") if backup.point_at(at_us) is None else ()
+
+
+def _not_covered(source: Path, backup: GroupBackup, at_us: int | None) -> BackupError:
     covered = []
     if runs := backup.runs_of(""):
         covered.append(f"the backup covers {shown_utc(runs[0].at_us)} to {shown_utc(runs[-1].at_us)}")
@@ -95,7 +127,8 @@ def shards_at(source: Path, backup: GroupBackup, at_us: int | None) -> int:
         after = bisect(times, at_us or 0)
         nearest = " or ".join(map(shown_utc, times[max(after - 1, 0) : after + 1]))
         covered.append(f"several shards can be restored only to the time of a backup, such as {nearest}")
-    raise BackupError(f"'{source}' does not cover that time: {'; '.join(covered)}")
+        covered.append("with the chain on, also to a time between two backups of the same shards")
+    return BackupError(f"'{source}' does not cover that time: {'; '.join(covered)}")
 
 
 def _must_have_room(directory: Path, runs: Sequence[Taken]) -> None:
@@ -124,22 +157,51 @@ def _must_be_whole(server: Server) -> None:
             raise Damaged(f"the copy's table {row['Table']} is damaged: {row['Msg_text']}; take another backup with --full")
 
 
-def _apply(server: Server, source: Path, run: Taken, key: Key | None, stop: Sequence[str], watcher: Watcher) -> None:
-    """Apply a `CHANGES` run, starting at the server's current position. stop: mariadb-binlog's options for the end."""
-    process = server.process
-    directory = process.place.directory / _BINLOGS
+@contextlib.contextmanager
+def _binlogs(server: Server, source: Path, runs: Sequence[Taken], key: Key | None, watcher: Watcher) -> Iterator[list[Path]]:
+    """Unpack the files of `CHANGES` runs where the server's programs can read them."""
+    assert all(run.kind == CHANGES for run in runs)
+    directory = server.process.place.directory / _BINLOGS
     directory.mkdir(mode=0o700)
-    names = []
-    for file in run.files:
-        assert run.kind == CHANGES
-        path = directory / Path(file.file).stem
+    files = {directory / f"{run.number}-{Path(file.file).stem}": file for run in runs for file in run.files}
+    for path, file in files.items():
         with path.open("wb") as binlog:
-            for chunk in content(source, file, key, watcher):
-                binlog.write(chunk)
-        names.append(process.run_as.seen(path))
-    process.run_as.own(directory)
-    apply_logs(process, furthest(*server.sql.positions()), names, *stop)
+            binlog.writelines(content(source, file, key, watcher))
+    server.process.run_as.own(directory)
+    yield list(files)
     shutil.rmtree(directory)
+
+
+def _apply(server: Server, position: str, files: Sequence[Path], *stop: str) -> None:
+    """Apply the files of one run from a position on. stop: mariadb-binlog's options for the end."""
+    apply_logs(server.process, position, [server.process.run_as.seen(path) for path in files], *stop)
+
+
+def _internal_rows(server: Server, table: str, columns: str) -> list[dict[str, Any]]:
+    database, name = table.split(".")
+    exists = server.sql.run(f"SHOW TABLES IN {database} LIKE '{name}'", answer_s_max=60.0)
+    return server.sql.run(f"SELECT {columns} FROM {table}", answer_s_max=60.0) if exists else []
+
+
+def _chain_phase(server: Server) -> str | None:
+    """Return the phase of the server's chain, or None if it has none."""
+    return next((row["phase"] for row in _internal_rows(server, CATALOG, "start, phase") if row["start"]), None)
+
+
+def _apply_until(server: Server, files: Sequence[Path], at_us: int, phase: str) -> str:
+    """Apply the transactions committed up to a time, discard those that were only prepared, and return the position."""
+    moment = Moment(at_us, furthest(*server.sql.positions()), phase)
+    for start, stop in moment.ranges(files, server.process.place.directory):
+        for _, of_run in groupby(files, lambda path: path.name.partition("-")[0]):  # runs overlap
+            if position_of(position := furthest(start, *server.sql.positions())) < position_of(stop):
+                _apply(server, position, list(of_run), f"--stop-position={stop}")
+        if position_of(*server.sql.positions()) != position_of(stop):
+            raise BackupError(f"the binlog could not be applied up to {stop}")
+    if prepared := {row["gtrid"] for row in _internal_rows(server, REDO, "gtrid")}:
+        if not prepared <= moment.later or not all(gtrid[:1].isdigit() for gtrid in prepared):
+            raise BackupError("an XA transaction or an interrupted commit was undecided at that time; choose another time")
+        server.sql.run("SET sql_log_bin = 0", f"DELETE FROM {REDO}")
+    return furthest(*server.sql.positions())
 
 
 def _next_second(at_us: int) -> str:
@@ -156,5 +218,9 @@ def _forget_group(server: Server) -> None:
         "DELETE FROM fauna_cluster.epochs", "DELETE FROM fauna_cluster.pulse", "STOP SLAVE", "RESET SLAVE ALL", "RESET MASTER",
         "SET GLOBAL gtid_slave_pos = ''", answer_s_max=60.0,
     )  # fmt: skip
+    if _chain_phase(server) is not None:  # the new cluster starts its own chain
+        sql.run(
+            "SET sql_log_bin = 0", f"UPDATE {CATALOG} SET start = '', digest = '', phase = ''", f"UPDATE {CLOCK} SET closed = 0"
+        )
     for name in server.process.place.data.glob("*_binlog_info"):
         name.unlink()

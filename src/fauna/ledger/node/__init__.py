@@ -1,7 +1,7 @@
 """The ledger of a data node: a process that seals its server's binlog as one shard's chain, and serves it to query nodes.
 
     process.py      the main loop; acquiring.py finds a file that the binlog continues
-    windows.py      the transactions between two ticks; commit_times.py puts them in time order
+    node.py         the state that its threads share
     sealing.py      one transaction as one block: row_changes.py, definitions.py and logged_ddl.py
     store.py        the file; tables.py: a table's form in it
     primary.py      the ticks and table copies that the primary's ledger writes to the binlog

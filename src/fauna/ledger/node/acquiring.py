@@ -5,6 +5,7 @@ from __future__ import annotations
 import hashlib
 import logging
 import os
+import re
 import shutil
 import time
 from contextlib import closing
@@ -13,8 +14,6 @@ from typing import Final
 
 import zstandard
 
-from fauna.binlog.gtid import Position
-from fauna.binlog.stream import events
 from fauna.cluster.chain import schema
 from fauna.cluster.chain.requests import LedgerConnection
 from fauna.cluster.failover.gtid import position_of
@@ -28,7 +27,10 @@ from fauna.link.exceptions import Error
 log = logging.getLogger(__name__)
 DIRECTORY: Final = Path("ledger")
 _INCOMING: Final = Path("ledger.incoming")
-_CANNOT_SEND, _NO_SUCH_TABLE = 1236, 1146
+_NO_SUCH_TABLE: Final = 1146
+_FIRST_EVENTS: Final = 10
+_GTID: Final = re.compile(rb"\d+-\d+-\d+")
+_RESERVED_BYTES: Final = 256 << 20
 
 
 class Waiting(CannotFollow):
@@ -87,13 +89,15 @@ def _is_logged(position: str) -> bool:
     with closing(connect()) as link:
         if position_of(value_of(link, "SELECT @@gtid_binlog_pos")) < position_of(position):
             raise Waiting("the server has not reached the ledger's position yet")
-        try:
-            next(events(link, Position.parse(position), True))
-        except Error as problem:
-            if problem.errno != _CANNOT_SEND:
-                raise
-            return False
-    return True
+        oldest = value_of(link, "SHOW BINARY LOGS")
+        first = value_of(link, f"SELECT BINLOG_GTID_POS('{oldest}', 4)")
+        for name in [] if first else [(row[0] or b"").decode() for row in link.raw_rows("SHOW BINARY LOGS")]:
+            # A clone's binlog does not name the position at which it begins, and the server would skip the hole silently.
+            rows = list(link.raw_rows(f"SHOW BINLOG EVENTS IN '{name}' LIMIT {_FIRST_EVENTS}"))
+            if found := _GTID.search(b" ".join([row[5] or b"" for row in rows if row[2] == b"Gtid"])):
+                first = found[0].decode()
+                break
+    return 0 < position_of(first) <= position_of(position)
 
 
 def _copy_from_peer(node: Node, start: str) -> bool:
@@ -140,9 +144,6 @@ def _receive(node: Node, peer: LedgerConnection) -> None:
         sync_directory(Path())
     finally:
         shutil.rmtree(_INCOMING, ignore_errors=True)
-
-
-_RESERVED_BYTES: Final = 256 << 20
 
 
 def must_have_room(needed_bytes: int = 0) -> None:

@@ -9,10 +9,10 @@ import time
 from dataclasses import dataclass, field
 from typing import Any, Final
 
+from fauna.cluster.chain.windows import WindowReader
 from fauna.cluster.failover.gtid import position_of
 from fauna.cluster.proxy.server_login import USER
 from fauna.ledger.node.store import Store
-from fauna.ledger.node.windows import WindowReader
 from fauna.link.address import Address
 from fauna.link.server_link import ServerLink
 

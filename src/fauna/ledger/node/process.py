@@ -17,6 +17,7 @@ from fauna import background
 from fauna.binlog.events import Heartbeat
 from fauna.binlog.gtid import Position
 from fauna.binlog.stream import events
+from fauna.cluster.chain.windows import WindowReader
 from fauna.cluster.tls import client_context
 from fauna.errors import FaunaError
 from fauna.ledger.node.acquiring import Waiting, acquire, chain_start, close_store, must_have_room
@@ -25,7 +26,6 @@ from fauna.ledger.node.primary import Copier, Ticker, keep_writing
 from fauna.ledger.node.sealing import WindowSealer
 from fauna.ledger.node.service import serve
 from fauna.ledger.node.store import Store
-from fauna.ledger.node.windows import WindowReader
 from fauna.link.exceptions import Error
 from fauna.printable import start_logging
 from fauna.settings import Settings

@@ -9,16 +9,15 @@ from fauna.binlog.events import Rows
 from fauna.binlog.query import Query
 from fauna.catalog.schema import Table
 from fauna.chain.encoding import RESHARDING
+from fauna.cluster.chain.commit_times import in_time_order
 from fauna.cluster.chain.schema import MOVING, message_in
 from fauna.cluster.chain.stamp import CommitStamp
-from fauna.ledger.node.commit_times import in_time_order
+from fauna.cluster.chain.windows import Window
 from fauna.ledger.node.definitions import CatalogChange
 from fauna.ledger.node.logged_ddl import ALTERED, combined, effects_of
 from fauna.ledger.node.row_changes import RowChanges
 from fauna.ledger.node.store import ALL_TABLES, Store
-from fauna.ledger.node.windows import Group, Window
 
-_UNSTAMPED_US: Final = 30_000_000  # how far apart the commits of one transaction's shards may be
 _APART: Final = "a transaction has no common commit time on its shards; check the clocks and releases of the nodes"
 
 
@@ -35,7 +34,8 @@ class WindowSealer:
             stamp = group.stamp._replace(time_us=time_us)
             if state.phase == MOVING:
                 stamp = stamp._replace(user=RESHARDING)
-            self._note_gap(group, time_us)
+            if (gap := group.gap(time_us)) is not None:
+                store.add_gap(ALL_TABLES, gap[0], _APART, gap[1])
             self._apply(window.items(group))
             state.done += 1
             store.commit(stamp if store.shard.height else CommitStamp(time_us))
@@ -43,12 +43,6 @@ class WindowSealer:
         state.floor_us = max(state.closed_us, ordered[-1][1] if ordered else state.floor_us)
         store.commit(CommitStamp())
         store.publish()
-
-    def _note_gap(self, group: Group, time_us: int) -> None:
-        if group.stamp.gtrid and time_us != group.stamp.time_us:
-            self._store.add_gap(ALL_TABLES, group.stamp.time_us, _APART, time_us)
-        elif group.is_partial and not group.stamp.gtrid:
-            self._store.add_gap(ALL_TABLES, time_us - _UNSTAMPED_US, _APART, time_us + _UNSTAMPED_US)
 
     def _apply(self, items: Iterable[Rows | Query | bytes]) -> None:
         parts = []

@@ -22,7 +22,7 @@ _FIRST_PAGE_ROWS, _PAGE_ROWS_MAX = 256, 16_384
 
 
 class RemoteBlocks:
-    """A `shard.reading_blocks.OpenBlocks` for the blocks up to the closed time. It reads further ahead the longer a scan lasts."""
+    """A `shard.reading_blocks.OpenBlocks` for the blocks up to the closed time. A long scan reads further ahead."""
 
     def __init__(self, ledgers: ShardLedgers) -> None:
         self._ledgers = ledgers

@@ -187,7 +187,8 @@ class ClusterDdl:
                 raise
             finally:
                 self._cache.refresh()
-        if intent.script.main is not None and intent.script.main.text.startswith("ALTER"):
+        main = intent.script.main.text if intent.script.main is not None else ""
+        if main.startswith("ALTER") and (intent.entries or "PARTITION" in main):
             self._intents.publisher.await_copies()
         for warning in applied.warnings:
             session.diagnostics.context.add(warning)

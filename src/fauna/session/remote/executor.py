@@ -95,7 +95,9 @@ class RemoteRows:
         if inline:
             raise MustMove
         with self._store.reading(None, None if calls_routines(statement.sql) else ()) as reading:  # sealed rows need no snapshot
-            return self._rows(step, statement, args, lambda shard, sql, params: reading.reader(shard).query(sql, params, (), inline=False))
+            return self._rows(
+                step, statement, args, lambda shard, sql, params: reading.reader(shard).query(sql, params, (), inline=False)
+            )
 
     def lock(self, transaction: Transaction, step: WriteOnShards) -> None:
         if self._session.statement.inline:

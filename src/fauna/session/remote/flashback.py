@@ -1,4 +1,4 @@
-"""The rows that FLASHBACK reads and writes on a cluster. They are found by MariaDB's key, because row ids are the ledgers' own."""
+"""The rows that FLASHBACK reads and writes on a cluster. They are found by MariaDB's key: row ids are the ledgers' own."""
 
 from __future__ import annotations
 

@@ -93,6 +93,7 @@ class Deployment(Protocol):
 
     @property
     def lacks(self) -> Mapping[str, str]: ...
+
     series: Series
 
     async def with_password(self, user: str, password: str, request: Request) -> Identity:

@@ -13,6 +13,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, Final
 
+from fauna.binlog.cursor import BinlogError
 from fauna.binlog.events import Annotation, Begin, Commit, Event, Rows
 from fauna.binlog.gtid import Position
 from fauna.binlog.query import Query
@@ -22,10 +23,10 @@ from fauna.bounded_cache import BoundedCache
 from fauna.catalog.mariadb import SHARED
 from fauna.catalog.schema import is_reserved
 from fauna.cluster.chain.stamp import CommitStamp, stamps_in
-from fauna.ledger.errors import CannotFollow
 
 _IN_MEMORY_BYTES: Final = 4 << 20
 _GROUPS_MAX: Final = 50_000  # then a heartbeat ends the window, because the primary's ledger does not tick
+_UNSTAMPED_US: Final = 30_000_000  # how far apart the commits of one transaction's shards may be
 _READ: Final = frozenset({"chain_clock", "chain_messages", "pulse", "redo", "decisions"})
 
 
@@ -41,16 +42,28 @@ class Group:
     end: int = 0
     stamp: CommitStamp = field(default_factory=CommitStamp)
     is_partial: bool = False
+    before: Position = field(default_factory=Position)
+    after: Position = field(default_factory=Position)
+
+    def gap(self, time_us: int) -> tuple[int, int] | None:
+        """Return the period in which other shards may disagree on whether it has committed, if it gets this time here."""
+        if self.stamp.gtrid:
+            return (self.stamp.time_us, time_us) if time_us != self.stamp.time_us else None
+        return (time_us - _UNSTAMPED_US, time_us + _UNSTAMPED_US) if self.is_partial else None
 
 
 class Window:
     """A window. An item is a row event, a DDL statement, or a part of a message.
 
     position, closed_us, ended_by  the end: the position, the closed time, and the table whose row was written
+    pulses                         the time of each heartbeat, and the position before it
+    prepared                       the gtrids whose redo rows got a stamp
     """
 
     def __init__(self, directory: Path) -> None:
         self.groups: list[Group] = []
+        self.pulses: list[tuple[int, Position]] = []
+        self.prepared: set[bytes] = set()
         self.position, self.closed_us, self.ended_by = Position(), 0, ""
         self.file = tempfile.SpooledTemporaryFile(_IN_MEMORY_BYTES, dir=str(directory))
 
@@ -92,7 +105,7 @@ class WindowReader:
         """Take the next event, and return the windows that can be sealed now."""
         if isinstance(event, Begin):
             if event.is_xa:
-                raise CannotFollow("the binlog has an XA transaction that bypassed the query nodes")
+                raise BinlogError("the binlog has an XA transaction that bypassed the query nodes")
             self._begin, self._group = event, Group(event.gtid.number, self._open.file.tell())
             self._internal, self._savepoints = [], {}
         elif isinstance(event, Annotation):
@@ -136,13 +149,15 @@ class WindowReader:
     def _end_group(self) -> list[Window]:
         assert self._begin is not None
         group, window, ready = self._group, self._open, []
-        self.position, group.end = self.position.after(self._begin.gtid), window.file.tell()
+        group.before, group.after, group.end = self.position, self.position.after(self._begin.gtid), window.file.tell()
+        self.position = group.after
         for table, operation, row in self._internal:
             if table == "chain_clock":
                 ready += self._end_window(table, row[1])
             elif table == "pulse":
                 self._pulse_us = row[1] // 1000
-                ready += self._end_window(table, 0) if len(window.groups) > _GROUPS_MAX else []
+                window.pulses.append((self._pulse_us, group.before))
+                ready += self._end_window(table, 0) if len(window.groups) + len(window.pulses) > _GROUPS_MAX else []
             else:
                 self._follow_commit(group, table, operation, row)
         if group.end > group.start:
@@ -159,7 +174,8 @@ class WindowReader:
         group.is_partial = True
         if (table, operation) == ("redo", "INSERT") and group.stamp.gtrid:
             self._prepared[row[0]] = group.stamp
-        elif (table, operation) == ("redo", "DELETE"):
+            self._open.prepared.add(row[0])
+        elif (table, operation, row[1:]) == ("redo", "DELETE", (0,)):
             prepared = self._prepared.pop(row[0], group.stamp)
             group.stamp = group.stamp if group.stamp.gtrid else prepared
 

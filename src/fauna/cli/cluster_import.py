@@ -1,0 +1,41 @@
+"""`faunadb cluster import`: the move of a running FaunaDB server into a cluster."""
+
+from __future__ import annotations
+
+import argparse
+from contextlib import closing
+from typing import Final
+
+from fauna.cli.cluster_shards import add_login, connect
+from fauna.errors import StartError
+from fauna.printable import printable
+from fauna.settings import password_from
+
+ABOUT: Final = "copy a running FaunaDB server with its accounts, and follow it until it is read-only"
+
+
+def configure(action: argparse.ArgumentParser) -> None:
+    action.add_argument("source", help="mysql://user:password@host:port of the server [password: FAUNADB_PASSWORD]")
+    add_login(action)
+
+
+def run(args: argparse.Namespace) -> int:
+    from fauna.exporting.snapshot import is_faunadb
+    from fauna.importing.live.move import Move
+    from fauna.link.address import address_of
+    from fauna.link.server_link import ServerLink
+
+    address = address_of(args.source, {})
+    if not address.password:
+        address = address_of(args.source, {"password": password_from("FAUNADB_PASSWORD") or None})
+    if address.database:
+        raise StartError("cluster import moves all databases", "remove the database from the URI")
+    with closing(connect(args)) as target, closing(ServerLink(address)) as source, closing(ServerLink(address)) as stream:
+        if not is_faunadb(source):
+            raise StartError("the source is not a FaunaDB server", "use faunadb import for MariaDB or MySQL")
+        move = Move(source, stream, target, lambda step: print(printable(step), flush=True))
+        move.run()
+    for note in move.report.notes:
+        print(f"note: {printable(note)}")
+    print("the cluster has everything; point the application at it")
+    return 0

@@ -1,0 +1,163 @@
+"""The chain under failovers, lost ledgers, upgrades and resharding. FAUNA_CHAIN_FAILOVERS sets the number of failovers."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import signal
+from collections import Counter
+from contextlib import closing, suppress
+from itertools import accumulate
+from random import Random
+
+import pymysql
+import pytest
+
+from fauna.cluster.chain.requests import LedgerConnection
+from fauna.cluster.peer_client import Unreachable
+from tests.cluster.chain.conftest import started
+from tests.cluster.chain.support import Timeline, behind_the_back, events, now, problems, rows
+from tests.harness.local_cluster import until
+from tests.router.shards import bank
+from tests.router.shards.support import errno, run
+
+pytestmark = pytest.mark.long
+_WHOLE = [(bank.ACCOUNTS * bank.OPENING, bank.ACCOUNTS)]
+
+
+def _ledger(cluster, node: str) -> dict:
+    with suppress(Unreachable), closing(LedgerConnection.local(str(cluster.directory / node / "data/ledger.socket"))) as ledger:
+        return ledger.call("status")
+    return {}
+
+
+def _await_whole(cluster) -> None:
+    def is_whole() -> bool:
+        nodes = [node for node in cluster.nodes().values() if node["kind"] == "data"]
+        ledgers = [_ledger(cluster, node["name"]) for node in nodes]
+        are_following = all(each.get("copying") == 0 and not each["problem"] for each in ledgers)
+        return are_following and all(node["role"] in ("primary", "replica") for node in nodes)
+
+    until(is_whole, "a node or its ledger is down", 180)
+
+
+def _opened(cluster):
+    client = cluster.connect()
+    run(client, "CREATE DATABASE IF NOT EXISTS shop", "USE shop")
+    return client
+
+
+def _sum(client, at: str):
+    return run(client, f"SELECT SUM(balance), COUNT(*) FROM accounts FOR SYSTEM_TIME AS OF {at}")
+
+
+def _await_transfers(clients: bank.Bank, more: int = 20) -> None:
+    wanted = len(clients.acknowledged) + more
+    until(lambda: len(clients.acknowledged) >= wanted, "the bank stands still", 120)
+
+
+def _must_stream_the_balances(client) -> None:
+    held = {}
+    for each in [each for each in events(client, "'start'", "shop.accounts") if each["op"] != "ddl"]:
+        assert held.get(each["key"]["id"]) == each["before"]
+        held[each["key"]["id"]] = each["after"]
+    assert {(row["id"], row["balance"]) for row in held.values()} == {*run(client, "SELECT * FROM accounts")}
+
+
+@pytest.mark.parametrize("shards", [1, 2])
+def test_no_sum_is_wrong_at_any_instant_and_heads_are_equal(shards):
+    random = Random(shards)
+    with started(shards, 3) as cluster, _opened(cluster) as client:
+        bank.create(client)
+        with bank.Bank(lambda: cluster.connect(database="shop"), faults=True) as clients:
+            for round_ in range(int(os.environ.get("FAUNA_CHAIN_FAILOVERS", "6"))):
+                _await_transfers(clients)
+                assert _sum(client, "NOW(6)") == _WHOLE
+                os.kill(_ledger(cluster, f"node{random.randint(1, 3 * shards)}")["pid"], signal.SIGKILL)
+                victim = cluster.primary(round_ % shards)
+                cluster.run("kill", victim, *["--machine"] * (round_ % 3 == 2))
+                _await_transfers(clients)
+                cluster.run("up")
+                cluster.run("resume")
+                _await_whole(cluster)
+            assert problems(client) == []
+        clients.audit(client)
+        steps = Counter()
+        for balance, start, end in run(client, "SELECT balance, row_start, row_end FROM accounts FOR SYSTEM_TIME ALL"):
+            steps[start] += balance
+            steps[end] -= balance
+        instants = sorted(steps)[:-1]
+        assert len(instants) == run(client, "SELECT COUNT(*) + 1 FROM transfers")[0][0]
+        assert set(accumulate([steps[each] for each in instants])) == {_WHOLE[0][0]}
+        assert all(_sum(client, f"'{each}'") == _WHOLE for each in random.sample(instants, min(len(instants), 300)))
+        _must_stream_the_balances(client)
+        assert problems(client) == []
+        print(f"{len(instants)} instants")
+
+
+def test_a_cluster_with_data_starts_its_chain_and_outlives_its_ledgers():
+    with started(1, 2, "off") as cluster:
+        with _opened(cluster) as client:
+            bank.create(client)
+            run(client, "INSERT INTO notes SELECT -1 FROM accounts a, accounts b, accounts c LIMIT 5000")
+            before = now(client)
+            assert errno(client, "SELECT * FROM notes FOR SYSTEM_TIME ALL") == 1235
+        cluster.run("down")
+        cluster.run("up", "--chain", "on")
+        with _opened(cluster) as client:
+            timeline = Timeline(client)
+            with bank.Bank(lambda: cluster.connect(database="shop")) as clients:
+                _await_whole(cluster)
+                ledgers = [_ledger(cluster, node)["pid"] for node in ("node1", "node2")]
+                for number in (signal.SIGSTOP, signal.SIGKILL):
+                    for pid in ledgers:
+                        os.kill(pid, number)
+                    _await_transfers(clients)
+                    run(client, f"ALTER TABLE kinds ADD c{number} INT")
+            assert clients.problems == [] and errno(client, f"SELECT * FROM notes FOR SYSTEM_TIME AS OF {before}") == 1525
+            timeline.run("DO 0", "DELETE FROM notes WHERE serial < 0")
+            cluster.run("add-node")
+            _await_whole(cluster)
+            timeline.check()
+            assert problems(client) == []
+        for node in ("node1", "node2", "node3"):
+            with behind_the_back(cluster, node) as server:
+                run(server, "FLUSH LOCAL BINARY LOGS")
+                until(lambda: len(run(server, "PURGE BINARY LOGS BEFORE NOW()", "SHOW BINARY LOGS")) == 1, "a binlog stays")
+        cluster.run("down")
+        for directory in cluster.directory.glob("*/data/ledger"):
+            shutil.rmtree(directory)
+        cluster.run("up")
+        _await_whole(cluster)
+        with _opened(cluster) as client:
+            assert _sum(client, "NOW(6)") == _WHOLE and problems(client) == []
+            assert errno(client, f"SELECT * FROM notes FOR SYSTEM_TIME AS OF {timeline.states[0][1]}") == 1525
+            assert errno(client, f"CALL fauna.changes({timeline.states[0][1]}, 1, 0)") == 1236
+
+
+def test_history_and_streams_span_resharding():
+    with started(1, 2) as cluster, _opened(cluster) as client:
+        bank.create(client)
+        timeline = Timeline(client)
+        timeline.record("one shard")
+        with bank.Bank(lambda: cluster.connect(database="shop")) as clients:
+            _await_transfers(clients)
+            cluster.run("add-shard")
+            _await_transfers(clients)
+        _await_whole(cluster)
+        timeline.record("two shards")
+        timeline.check()
+        query = f"SELECT time, user FROM fauna.blocks WHERE time > {timeline.states[0][1]}"
+        blocks, answered = rows(client, query), 0
+        for at, _ in [each for place, each in enumerate(blocks) if each[1] == "resharding" or place % 20 == 0]:
+            try:
+                assert _sum(client, f"'{at}'") == _WHOLE
+                answered += 1
+            except pymysql.MySQLError as problem:
+                assert problem.args[0] == 1525
+        _must_stream_the_balances(client)
+        assert answered and problems(client) == []
+        cluster.run("add-shard")
+        cluster.run("remove-shard", "2")
+        assert errno(client, f"SELECT * FROM accounts FOR SYSTEM_TIME AS OF {timeline.states[1][1]}") == 1525
+        assert _sum(client, "NOW(6)") == _WHOLE and problems(client) == []

@@ -1,0 +1,106 @@
+"""`faunadb cluster import` under load, and a restore to a moment. FAUNA_IMPORT_ROWS sets the size of the large table."""
+
+from __future__ import annotations
+
+import os
+import subprocess
+import sys
+import time
+from functools import partial
+
+import pytest
+
+from fauna.cli import main
+from tests.cluster.chain.support import now, problems, rows
+from tests.harness import faunadb
+from tests.harness.local_cluster import running, until
+from tests.harness.server import PASSWORD
+from tests.router.shards import bank
+from tests.router.shards.support import errno, run
+
+pytestmark = pytest.mark.long
+_BANK = ("accounts", "transfers", "notes", "tickets")
+_OBJECTS = (
+    "CREATE ROLE clerk", "CREATE USER ann IDENTIFIED BY 'secret' WITH MAX_USER_CONNECTIONS 9", "GRANT SELECT ON moved.* TO clerk",
+    "GRANT clerk TO ann", "SET DEFAULT ROLE clerk FOR ann", "GRANT SELECT, TRIGGER ON moved.people TO ann",
+    "CREATE USER eve IDENTIFIED WITH caching_sha2_password BY 'other'", "CREATE SEQUENCE numbers", "DO NEXTVAL(numbers)",
+    "CREATE TABLE people (a VARCHAR(9), b BINARY(2), pin VARCHAR(200) HASHED, card TEXT ENCRYPTED, n INT DEFAULT NEXTVAL(numbers), PRIMARY KEY (a, b))",
+    r"INSERT INTO people VALUES ('x\\''y', X'FF', '1', '4111', 0), ('ann', '', '2', '4222', 0)",
+    "ALTER TABLE people ENABLE ROW LEVEL SECURITY", "CREATE POLICY own ON people TO clerk, ann USING (a = 'ann')",
+    "CREATE DEFINER = ann TRIGGER counts BEFORE INSERT ON people FOR EACH ROW SET @n = 1",
+    "CREATE DEFINER = ann VIEW seen AS SELECT a FROM people", "CREATE DEFINER = ann FUNCTION who() RETURNS TEXT RETURN CURRENT_USER()",
+    "CREATE TABLE large (id INT AUTO_INCREMENT PRIMARY KEY, text VARCHAR(99))",
+)  # fmt: skip
+
+
+def _await_transfers(clients: bank.Bank) -> None:
+    wanted = len(clients.acknowledged) + 40
+    until(lambda: len(clients.acknowledged) > wanted, "the bank stands still", 120)
+
+
+def _importing(cluster, source) -> subprocess.Popen:
+    """Start the command, and return once it has caught up."""
+    command = ["cluster", "import", f"mysql://root:{PASSWORD}@127.0.0.1:{source.port}", "--data", str(cluster.directory)]
+    process = subprocess.Popen(
+        [sys.executable, "-m", "fauna", *command], stdout=subprocess.PIPE, text=True, env=faunadb.environment()
+    )
+    assert any("caught up" in line for line in process.stdout)
+    return process
+
+
+def test_a_running_server_moves_in_with_its_accounts_and_policies(cluster, client, monkeypatch):
+    monkeypatch.setenv("FAUNADB_MASTER_KEY", "11" * 32)
+    run(client, "DROP DATABASE IF EXISTS moved", "DROP USER IF EXISTS ann, eve", "DROP ROLE IF EXISTS clerk")
+    with faunadb.start() as source, source.connect() as old:
+        run(old, "CREATE DATABASE moved", "USE moved")
+        with _importing(cluster, source) as process:
+            bank.create(old)
+            assert process.wait() != 0 and errno(client, "USE moved") == 1049
+        many = f"accounts a, accounts b, accounts c, accounts d LIMIT {os.environ.get('FAUNA_IMPORT_ROWS', '3000')}"
+        run(old, *_OBJECTS, f"INSERT INTO large (text) SELECT UUID() FROM {many}")
+        with bank.Bank(partial(source.connect, database="moved"), writers=1) as clients:
+            process = _importing(cluster, source)
+            run(
+                old,
+                "UPDATE people SET card = 'new', b = X'80'",
+                "INSERT INTO large VALUES (5000000, '')",
+                "DELETE FROM large WHERE id = 5000000",
+            )
+            _await_transfers(clients)
+        with process:
+            began_s = time.monotonic()
+            run(old, "SET GLOBAL read_only = ON")
+            assert process.wait() == 0
+            print(f"{time.monotonic() - began_s:.1f} s without writes")
+        run(client, "USE moved")
+        clients.audit(client)
+        queries = [f"{verb} {name}" for name in (*_BANK, "people", "seen") for verb in ("SELECT * FROM", "SHOW CREATE TABLE")]
+        queries += ["SHOW GRANTS FOR ann", "SHOW CREATE USER ann", "SHOW POLICIES", "SHOW CREATE FUNCTION who"]
+        for query in (*queries, "SELECT definer FROM information_schema.triggers WHERE trigger_schema = 'moved'"):
+            assert rows(client, query) == rows(old, query), query
+    assert run(client, "INSERT INTO large () VALUES ()", "SELECT LAST_INSERT_ID() > 5000000, NEXTVAL(numbers) > 1") == [(1, 1)]
+    cluster.connect(user="eve", password="other").close()
+    with cluster.connect(user="ann", password="secret", database="moved") as ann:
+        assert run(ann, "SELECT a, card, pin = '2' FROM people") == [("ann", "<secret>", 1)]
+    run(client, "DROP DATABASE moved")
+
+
+def test_a_backup_restores_the_state_of_any_moment(cluster, client, tmp_path):
+    take, moments = ["backup", str(tmp_path / "backup"), "--data", str(cluster.directory)], []
+    bank.create(client)
+    with bank.Bank(partial(cluster.connect, database="shop"), faults=True) as clients:
+        for _ in range(2):
+            assert main(take) == 0
+            _await_transfers(clients)
+        moments.append(now(client))
+        _await_transfers(clients)
+    moments.append(now(client))
+    run(client, "DROP TABLE accounts")
+    states = [{name: rows(client, f"SELECT * FROM {name} FOR SYSTEM_TIME AS OF {at}") for name in _BANK} for at in moments]
+    assert main(take) == 0
+    for number, (at, state) in enumerate(zip(moments, states, strict=True)):
+        options = "--coordinator", "etcd", "--nodes", "2", "--chain", "on", "--from-backup", take[1], "--to-time", at.strip("'")
+        with running(tmp_path / str(number), cluster.shards, *options) as restored, restored.connect(database="shop") as new:
+            assert {name: rows(new, f"SELECT * FROM {name}") for name in _BANK} == state
+            run(new, "INSERT INTO transfers (serial, source, target, amount) VALUES (0, 1, 2, 0)")
+            until(lambda: problems(new) == [], "the new chain is incomplete")
