@@ -5,8 +5,8 @@ from __future__ import annotations
 import math
 import re
 import time
-from collections.abc import Collection, Hashable, Iterable, Iterator, Mapping, Sequence
-from contextlib import AbstractContextManager, contextmanager
+from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
+from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from functools import partial
 from itertools import islice
 from typing import Any, Final, Protocol
@@ -16,6 +16,7 @@ import apsw
 from fauna.catalog.schema import Catalog, Column, Table, is_reserved
 from fauna.errors import SqlError, error, unsupported
 from fauna.execute.row_buffer import RowBuffer
+from fauna.ir.expressions import BoundSelect, Typed
 from fauna.plan.context import current
 from fauna.plan.parameters import Grouping
 from fauna.rowstore.aggregates import NotPushable, PushedQuery
@@ -23,8 +24,9 @@ from fauna.rowstore.engines import Engine
 from fauna.rowstore.fetching import FIRST_PAGE_ROWS, PAGE_ROWS_MAX, Fetcher
 from fauna.rowstore.layout import Key, Layout
 from fauna.rowstore.row_writes import RowWriter
-from fauna.rowstore.scans import Argument, Scan
-from fauna.rowstore.server import Effect, RawRow, Reply
+from fauna.rowstore.scans import ROWID, Argument, Condition, Scan
+from fauna.rowstore.server import CannotPeek, Effect, RawRow, Reply
+from fauna.rowstore.table_names import calls_routines
 from fauna.rowstore.tables import FetchedRow
 from fauna.rowstore.transaction import Owner, RemoteTransaction
 from fauna.rowstore.violations import engine_error
@@ -32,6 +34,7 @@ from fauna.shard.engine_errors import CheckViolation, EngineError, NoSuchObject,
 from fauna.shard.interrupt import Watch
 from fauna.shard.memory_rows import MemoryRows
 from fauna.shard.shard import LATEST, FixedColumns, Into, Isolation, MatchCheck, Params, Rows, TableAccess, Written
+from fauna.shard.sqlite.compile.statements import SqliteDialect
 from fauna.shard.sqlite.connection import Mode
 from fauna.shard.sqlite.errors import translate
 from fauna.sqltypes import MustMove, Row, Stored
@@ -39,6 +42,7 @@ from fauna.sqltypes import MustMove, Row, Stored
 EXCLUSIVE: Final = " FOR UPDATE"
 SHARED_LOCK: Final = " LOCK IN SHARE MODE"
 _READY_ROWS: Final = 256
+_PEEKED_MAX: Final = 100_000
 _FIXED: Final = "sql_big_selects=1, sql_safe_updates=0, max_sort_length=16384"
 _COPIED: Final = ("foreign_key_checks", "check_constraint_checks", "lock_wait_timeout")
 _PROBE: Final = "fauna_reservation"
@@ -87,6 +91,7 @@ class Transaction(RemoteTransaction):
         self.host = host
         self.writing: list[RowWriter] = []  # of the running statements
         self.batches_inserts = False  # computing a row of the running INSERT cannot observe the rows before it
+        self.peeked: set[Stored] = set()  # the rowids that the last scan by `peek` has met
         self._pinned: set[int] = set()  # tables whose metadata lock keeps running DDL from finishing
 
     @property
@@ -107,6 +112,12 @@ class Transaction(RemoteTransaction):
         finally:
             self.targets = outer
 
+    def also_reading(self, shards: Sequence[int]) -> AbstractContextManager[None]:
+        return nullcontext()
+
+    def end_query(self) -> None:
+        pass
+
     @property
     def notes_keys(self) -> bool:
         """Tell whether rows are being moved between shards, so that the mover must learn of new keys."""
@@ -114,6 +125,10 @@ class Transaction(RemoteTransaction):
 
     def note_keys(self, layout: Layout, keys: Sequence[Key]) -> None:
         """Record the keys of rows that the mover may not know."""
+
+    def new_row_key(self, layout: Layout) -> Stored:
+        """Return the hidden key of a new row on a cluster with one shard, or None to leave it to MariaDB."""
+        return None
 
     def next_row_id(self, table: Table) -> int:
         """End the transaction. Only a plan for several shards asks for a row id, so shards were added after it began."""
@@ -154,6 +169,10 @@ class Transaction(RemoteTransaction):
         """Return a page of a scan."""
         return self.run_on(layout, [query], Effect.READS, self.prefix(layout))[0].rows
 
+    def peek(self, layout: Layout, query: str) -> Sequence[RawRow]:
+        """Return a page of a scan with SKIP LOCKED, without keeping its locks."""
+        raise CannotPeek
+
     def send(self, layout: Layout, statements: Sequence[str], *, strict: bool) -> list[Reply]:
         """Write rows, and raise the first error."""
         return self.run_on(layout, statements, Effect.WRITES, self.prefix(layout, strict=strict))
@@ -164,10 +183,15 @@ class Transaction(RemoteTransaction):
 
     def run_on(self, layout: Layout, statements: Sequence[str], effect: Effect, prefix: str) -> list[Reply]:
         """Run statements on a table, and raise the first error."""
+        self._must_go_on()
+        return self._checked(layout, self._request_on(layout, [prefix + each for each in statements], effect))
+
+    def _must_go_on(self) -> None:
         reason = self.host.watch.stop_reason()
         if reason is not None:
             raise reason
-        replies = self._request_on(layout, [prefix + each for each in statements], effect)
+
+    def _checked(self, layout: Layout, replies: list[Reply]) -> list[Reply]:
         problem = replies[-1].error
         if problem is not None:
             raise self.host.watch.stop_reason() or engine_error(problem, layout.table, self.host.catalog)
@@ -267,12 +291,15 @@ class _Execution:
         self._transaction = transaction
         self.shard: int = getattr(transaction, "shard", 0)
         self._locks = locks
+        if locks.peeks:
+            transaction.peeked.clear()
         self._writes = transaction.writes
         self._fetcher = Fetcher(self._ask, transaction.numbers, _first_page_rows(transaction, sql, locks))
         self.writer = writer = RowWriter(
             self._send, transaction.numbers, transaction.next_row_id, batches_inserts=batches_inserts
         )
         writer.note_keys = transaction.note_keys if transaction.notes_keys else None
+        writer.new_row_key = transaction.new_row_key
         self.insert, self.update, self.delete = writer.insert, writer.update, writer.delete
         self.rowid = transaction.numbers.number
 
@@ -282,9 +309,24 @@ class _Execution:
             self._writes = self._transaction.writes
             self._fetcher.forget()
         lock = self._transaction.before_scan(self._locks.clause(layout.table.physical))
-        return self._fetcher.rows(layout, scan, arguments, lock)
+        if self._locks.chosen is not None:  # SQLite tests the scan's own conditions
+            here = self._transaction.peeked & self._locks.chosen
+            scan, arguments = scan._replace(conditions=(Condition(ROWID, "IN"),)), [here]
+        rows = self._fetcher.rows(layout, scan, arguments, lock)
+        return self._noting_rowids(layout, scan, rows) if self._locks.peeks else rows
+
+    def _noting_rowids(self, layout: Layout, scan: Scan, rows: Iterator[FetchedRow]) -> Iterator[FetchedRow]:
+        """Remember which rows this shard has, because locking another shard's key here would lock a gap."""
+        peeked, places = self._transaction.peeked, [scan.fetched.index(at) for at in layout.key]
+        for row in rows:
+            if not places or len(peeked) >= _PEEKED_MAX:
+                raise CannotPeek
+            peeked.add(self.rowid(layout, tuple([row[place] for place in places])))
+            yield row
 
     def _ask(self, layout: Layout, query: str) -> Sequence[RawRow]:
+        if self._locks.peeks:
+            return self._transaction.peek(layout, query)
         return self._transaction.host.continuing(self._transaction).fetch(layout, query)
 
     def _send(self, layout: Layout, statements: Sequence[str], has_enum_error: bool) -> list[Reply]:
@@ -299,13 +341,18 @@ class _Locks:
 
     match  as for `shard.Statements.lock_query`
     takes  False for a consistent read
+    peeks, chosen  the two passes of `session.remote.job_queues` over a query's only table
     """
 
     def __init__(self, transaction: Transaction, match: MatchCheck | None, *, shared: bool = False, takes: bool = True) -> None:
         self.takes = takes
+        self.peeks = match is not None and match.looks and match.skips_locked
+        self.chosen = match.chosen if match is not None else None
         self._own = SHARED_LOCK if shared else EXCLUSIVE
         self._targets = transaction.targets
-        self._named = {each.table: each for each in (match, *match.also) if not each.looks} if match is not None else {}
+        self._named = (
+            {each.table: each for each in (match, *match.also) if self.peeks or not each.looks} if match is not None else {}
+        )
         if transaction.targets or match is not None and match.looks:
             self._others = SHARED_LOCK if transaction.locks_sources else ""
         else:
@@ -321,7 +368,7 @@ class _Locks:
 
 
 def _first_page_rows(transaction: Transaction, sql: str, locks: _Locks) -> int:
-    if " LIMIT " in sql:
+    if " LIMIT " in sql and locks.chosen is None:
         return 1 if locks.takes else FIRST_PAGE_ROWS
     # At READ COMMITTED each page has a snapshot of its own.
     return PAGE_ROWS_MAX * 8 if transaction.reads_latest else FIRST_PAGE_ROWS * 4
@@ -344,7 +391,7 @@ class RemoteStatements:
             return None
         transaction = self._host.continuing(self.branch)
         try:
-            query = PushedQuery(grouping, params, self._layout)
+            query = PushedQuery(grouping, params, self._layout, self._computed, transaction.numbers)
             if transaction.before_scan(""):
                 return None
             first, *others = query.layouts.values()
@@ -357,6 +404,23 @@ class RemoteStatements:
             if problem.errno not in (_OVERFLOW, _NOT_LOCKED):  # LOCK TABLES does not cover the query's aliases
                 raise
             return None
+
+    def _computed(self, select: BoundSelect, value_of: Callable[[Typed], Stored]) -> Stored:
+        """Return the value of a constant. One that fails or warns is left to the engine, which may never evaluate it."""
+        sql, sources = SqliteDialect().statement(select)
+        if calls_routines(sql):
+            raise NotPushable
+        params, context = [value_of(each) for each in sources], current()
+        listed, count = len(context.warnings), context.warnings_count
+        try:
+            with suppress(SqlError, EngineError):
+                ((value,),) = self.query(sql, params, (), inline=False)
+                if context.warnings_count == count:
+                    return value
+            raise NotPushable
+        finally:
+            del context.warnings[listed:]
+            context.warnings_count = count
 
     def _layout(self, planned: Table) -> Layout:
         table = self._host.table(planned.id)

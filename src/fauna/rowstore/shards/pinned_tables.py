@@ -31,6 +31,10 @@ class PinnedTables:
         self._store = store
         self._tables: dict[int, tuple[Table, Catalog]] = {}
 
+    @property
+    def ids(self) -> list[int]:
+        return list(self._tables)
+
     def using(self, table: Table, request: Callable[[Callable[[], None]], _Reply]) -> _Reply:
         """Make a request on a table. It calls the function that it is given whenever it is about to send."""
         while True:
@@ -39,8 +43,27 @@ class PinnedTables:
             except _DdlIsRunning:
                 self.await_ddl(table)
             else:
-                self._tables.setdefault(table.id, (table, self._store.planned_catalog))
+                self._pin(table)
                 return reply
+
+    def start_using(
+        self, table: Table, start: Callable[[Callable[[], None]], Callable[[], _Reply]]
+    ) -> Callable[[], _Reply | None]:
+        """Start a request on a table. Its result is None if it was not sent, because `using` would have to wait for DDL."""
+        pending = start(lambda: self._must_be_usable(table))
+
+        def result() -> _Reply | None:
+            try:
+                reply = pending()
+            except _DdlIsRunning:
+                return None
+            self._pin(table)
+            return reply
+
+        return result
+
+    def _pin(self, table: Table) -> None:
+        self._tables.setdefault(table.id, (table, self._store.planned_catalog))
 
     def _must_be_usable(self, table: Table) -> None:
         if self._must_wait(table):

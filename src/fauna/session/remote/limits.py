@@ -13,14 +13,11 @@ STEERING: Final = frozenset({
 })  # fmt: skip
 """Variables that control replication, the binary log or history. On a cluster only the agents set them."""
 _OF_ONE_NODE: Final = ("server_audit_", "init_connect", "max_prepared_stmt_count")
-_REFUSED: Final[dict[type, str]] = {
-    **dict.fromkeys((ast.XaStart, ast.XaEnd, ast.XaPrepare, ast.XaCommit, ast.XaRollback, ast.XaRecover), "XA"),
-}
 
 
 def must_run_on_cluster(statement: ast.Statement) -> None:
-    """Raise error 1235 for a statement that needs the chain, XA, or a query node's own files."""
-    refused = _REFUSED.get(type(statement), "")
+    """Raise error 1235 for a statement that needs a query node's own files, or would block the cluster."""
+    refused = ""
     if isinstance(statement, ast.LoadData) and not statement.local:
         refused = "LOAD DATA without LOCAL"
     elif isinstance(statement, ast.Flush) and statement.read_lock and not statement.tables:
