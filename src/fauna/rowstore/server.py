@@ -90,6 +90,11 @@ class ShardServer(Server, Protocol):
     on_wait: Callable[[], None] | None
 
     @property
+    def author(self) -> str | None:
+        """Return the account that commits are stamped with, or None if the shard keeps no chain."""
+        ...
+
+    @property
     def thread(self) -> int:
         """Return MariaDB's id of the connection, or 0 if there is none."""
         ...

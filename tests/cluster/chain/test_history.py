@@ -172,3 +172,14 @@ def test_verify_names_rows_that_were_changed_without_the_binlog(cluster, client)
     assert sorted([(table, key, what[:5]) for table, key, what in problems(client)]) == [
         ("shop.t", f"id={n}", "node2") for n in (2, 3, 7)
     ]
+
+
+def test_a_prepared_xa_transaction_has_the_time_of_its_commit(cluster, client):
+    run(client, "CREATE TABLE t (id INT PRIMARY KEY, n INT)")
+    with cluster.connect(database="shop") as other:
+        run(other, "XA START 'x'", f"INSERT INTO t {SIX}", "XA END 'x'", "XA PREPARE 'x'")
+        assert run(client, "SELECT * FROM t FOR SYSTEM_TIME ALL") == []
+        before = now(client)
+        run(other, "XA COMMIT 'x'")
+    query = f"SELECT COUNT(*), row_start > {before} FROM t FOR SYSTEM_TIME AS OF NOW(6) GROUP BY row_start"
+    assert run(client, query) == [(6, 1)]

@@ -15,11 +15,13 @@ from collections import deque
 from collections.abc import Sequence
 from typing import Final
 
+from fauna.cluster.chain.stamp import CommitStamp
 from fauna.errors import SqlError, error
 from fauna.rowstore.server import Effect
 from fauna.rowstore.shards import redo_rows
 from fauna.rowstore.shards.barrier import LOCK_WAIT_TIMEOUT
 from fauna.rowstore.shards.branch import Branch
+from fauna.rowstore.shards.commit_time import common_stamps
 from fauna.rowstore.shards.node import Shards
 from fauna.rowstore.shards.recovery import Recovery, new_gtrid
 from fauna.rowstore.shards.schema import DECISIONS
@@ -43,6 +45,7 @@ class TwoPhaseCommit:
         self._home = max(writers, key=lambda branch: branch.redo.characters)
         self._gtrid = new_gtrid(self._home.shard)
         self._unfinished: set[int] = set()  # the shards that may have redo rows
+        self._stamps: dict[int, CommitStamp] = {}
         self._answer: two_phase.Answer | None = None
 
     def run(self) -> SqlError | None:
@@ -91,8 +94,11 @@ class TwoPhaseCommit:
         gtrid = self._gtrid
         try:
             insert = f"INSERT INTO {DECISIONS} VALUES ('{gtrid}')" if branch is self._home else redo_rows.marker(gtrid)
+            if branch is self._home and (author := branch.server.author) is not None:
+                self._stamps = common_stamps(gtrid, author, {shard: each.control for shard, each in self._branches.items()})
+            stamp = [self._stamps[branch.shard].savepoint()] if self._stamps else []
             branch.restore_after_end(_ALLOW_IDLING)
-            branch.control(_LIMIT_IDLING, insert, effect=Effect.WRITES)
+            branch.control(_LIMIT_IDLING, insert, *stamp, effect=Effect.WRITES)
             if branch is not self._home:
                 self._store_redo(branch)
         except SqlError as problem:
@@ -108,7 +114,7 @@ class TwoPhaseCommit:
         """Commit the redo rows. The branch's next request proves that it has kept its locks until they were visible."""
         gtrid, parts = self._gtrid, branch.redo.parts()
         self._unfinished.add(branch.shard)
-        redo_rows.store(self._shards, branch.shard, gtrid, parts)
+        redo_rows.store(self._shards, branch.shard, gtrid, parts, self._stamps[branch.shard].comment() if self._stamps else "")
         replies = branch.control(*redo_rows.deletes(gtrid, len(parts)), redo_rows.LOCK_BARRIER, effect=Effect.WRITES)
         if any(reply.affected != 1 for reply in replies[:-1]):
             raise error("TRANSACTION_LOST")

@@ -7,13 +7,21 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Mapping, Sequence
+from contextlib import ExitStack
+from functools import partial
 from typing import Final
 
 from fauna.cluster.chain.schema import CLOCK
 from fauna.cluster.chain.stamp import CommitStamp
 from fauna.cluster.failover.gtid import position_of
-from fauna.rowstore.server import Reply
+from fauna.errors import SqlError
+from fauna.rowstore.server import COMMIT, Effect, Reply, ask
+from fauna.rowstore.shards.node import Shards
+from fauna.rowstore.shards.schema import REDO
 
+# The chain has not started yet, or the session holds table locks. If a tick then overtakes the commit, the ledgers record a gap.
+_WITHOUT_CLOCK: Final = (1146, 1100)
+_POSITION: Final = "SELECT @@gtid_binlog_pos LIMIT 1"
 _LOCK: Final = f"SELECT closed FROM {CLOCK} WHERE id = 1 LIMIT 1 LOCK IN SHARE MODE WAIT 10"
 
 
@@ -21,8 +29,28 @@ def common_stamps(gtrid: str, user: str, branches: Mapping[int, Callable[..., Se
     """Return each shard's stamp. A branch, which must hold all its row locks, is given as a function that runs statements."""
     closed_us, positions = 0, {}
     for shard in sorted(branches):
-        clock, logged = branches[shard](_LOCK, "SELECT @@gtid_binlog_pos LIMIT 1")
+        try:
+            clock, logged = branches[shard](_LOCK, _POSITION)
+        except SqlError as problem:
+            if problem.errno not in _WITHOUT_CLOCK:
+                raise
+            clock, (logged,) = Reply(), branches[shard](_POSITION)
         closed_us = max([closed_us, *[int(row[0] or 0) for row in clock.rows]])
         positions[shard] = position_of((logged.rows[0][0] or b"").decode())
     time_us = max(time.time_ns() // 1000, closed_us + 1)
     return {shard: CommitStamp(time_us, user, gtrid, tuple(positions), after) for shard, after in positions.items()}
+
+
+def announce_commit(shards: Shards, gtrid: str, user: str, numbers: Sequence[int]) -> None:
+    """Give a prepared XA transaction its commit time, before the decision. The ledgers then wait until its branches have ended.
+
+    Any query node may hold those branches, so the stamp travels with a transient redo row instead."""
+    with ExitStack() as stack:
+        servers = {shard: stack.enter_context(shards.aside(shard)) for shard in numbers}
+        for server in servers.values():
+            ask(server, "START TRANSACTION")
+        for shard, stamp in common_stamps(gtrid, user, {shard: partial(ask, each) for shard, each in servers.items()}).items():
+            row = f"FROM {REDO} WHERE gtrid = '{gtrid}' AND part"
+            insert = f"INSERT INTO {REDO} SELECT gtrid, -1, '' {row} = 0 LOCK IN SHARE MODE"
+            ask(servers[shard], insert, f"DELETE {row} = -1", stamp.savepoint(), effect=Effect.WRITES)
+            ask(servers[shard], COMMIT, effect=Effect.COMMITS)

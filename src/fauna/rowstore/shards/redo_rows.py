@@ -19,9 +19,9 @@ def marker(gtrid: str) -> str:
     return f"INSERT INTO {LIVE_BRANCHES} VALUES ('{gtrid}')"
 
 
-def store(shards: Shards, shard: int, gtrid: str, parts: Sequence[bytes]) -> None:
+def store(shards: Shards, shard: int, gtrid: str, parts: Sequence[bytes], comment: str = "") -> None:
     """Commit the redo rows on a connection of their own."""
-    inserts = [f"INSERT INTO {REDO} VALUES ('{gtrid}', {number}, X'{part.hex()}')" for number, part in enumerate(parts)]
+    inserts = [f"{comment}INSERT INTO {REDO} VALUES ('{gtrid}', {number}, X'{part.hex()}')" for number, part in enumerate(parts)]
     with shards.aside(shard) as server:
         if len(inserts) > 1:
             for statement in ["START TRANSACTION", *inserts]:

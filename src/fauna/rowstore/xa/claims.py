@@ -16,6 +16,7 @@ from fauna.errors import SqlError, error
 from fauna.parser.ast import Xid
 from fauna.rowstore.server import Effect, ask
 from fauna.rowstore.shards import redo_rows
+from fauna.rowstore.shards.commit_time import announce_commit
 from fauna.rowstore.shards.connections import ShardConnections
 from fauna.rowstore.shards.logged import LoggedTransaction
 from fauna.rowstore.shards.one_shard import OneShardTransaction
@@ -142,6 +143,9 @@ class Claim:
     def end(self, *, commit: bool) -> None:
         """Store the decision, and wait until all branches that can be reached have followed it."""
         holder, gtrid, phase = self._holder, self.gtrid, Phase.COMMITTED if commit else Phase.ROLLED_BACK
+        if commit and (author := self._store.server_of(0).author) is not None:
+            if holder.records.phase(gtrid) is Phase.PREPARED:
+                announce_commit(self._store.node.shards, gtrid, author, shards_of(gtrid))
         if not holder.records.advance(gtrid, Phase.PREPARED, phase):
             raise error("XAER_NOTA")
         shards = shards_of(gtrid)
