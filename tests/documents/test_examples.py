@@ -27,6 +27,7 @@ CLUSTER = ("mariadbd", "mariadb-backup", "etcd")
 NEEDS = {
     "README.md": CLUSTER,
     "cluster.md": CLUSTER,
+    "cluster-history.md": CLUSTER,
     "cluster-shards.md": CLUSTER,
     "backup.md": CLUSTER,
     "accounts.md": ("mariadb-dump",),

@@ -117,8 +117,11 @@ class ChangeSource:
         return self._known.put(latest, found if found is not None else table_definitions.at(chains, heights, self.columns))
 
     def has_table(self, schema: str, name: str) -> bool:
-        """Return whether a table of that name exists now."""
-        return isinstance(self._catalog().relation(schema, name), Table)
+        """Return whether a table of that name exists now; raise error 1235 if its changes are not in the chain."""
+        table = self._catalog().relation(schema, name)
+        if isinstance(table, Table):
+            self.past.must_have_history(table.id)
+        return isinstance(table, Table)
 
     def close(self) -> None:
         self.columns.close()

@@ -110,6 +110,7 @@ def row_history(
     definitions = _definitions(shards[SINGLE_SHARD], schema, name)
     latest = next(each.table for each in reversed(definitions) if (each.table.schema, each.table.name) == (schema, name))
     today = secrets.today(latest)
+    past.must_have_history(latest.id)
     secret = {column.number for column in (*latest.columns, *today.columns) if column.secret} | {*today.dropped_secrets}
     names = _key_columns(latest, key)
     found: list[_Found] = []

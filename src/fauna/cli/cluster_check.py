@@ -21,6 +21,7 @@ from fauna.errors import FaunaError, StartError
 from fauna.progress import Progress, shown_bytes
 
 _LAG_MS_MAX: Final = 10_000
+_LEDGER_LAG_MS_MAX: Final = 30_000
 _CLOCK_MS_MAX: Final = 500
 
 
@@ -46,6 +47,7 @@ def examine(cluster: ClusterTarget, local: LocalCluster | None, compare_s: float
         yield from data_node_findings(local.directory, "warning" if running else "wrong")
     yield _versions(nodes)
     yield _clocks(nodes)
+    yield from _ledgers(nodes)
     yield _space(nodes)
     yield from examine_data(cluster, nodes, compare_s, progress)
 
@@ -67,6 +69,22 @@ def _versions(nodes: list[NodeStatus]) -> Finding:
     said = "; ".join(f"{name}: {' on MariaDB '.join(versions)}" for name, versions in running.items())
     return Finding("versions", "warning", f"{said}. Versions may differ only during an upgrade, replicas first",
                    "install the newer versions everywhere, then run faunadb cluster upgrade")  # fmt: skip
+
+
+def _ledgers(nodes: list[NodeStatus]) -> Iterator[Finding]:
+    ledgers = {node.name: node.ledger for node in nodes if node.kind == "data" and node.state == "up"}
+    if not any(ledgers.values()):
+        return
+    problems = []
+    for name, ledger in ledgers.items():
+        if ledger is None or ledger["problem"]:
+            problems.append(f"{name}: {ledger['problem'] if ledger else 'it runs with --chain off, unlike other nodes'}")
+        elif ledger.get("lag_ms", 0) > _LEDGER_LAG_MS_MAX:
+            problems.append(f"{name}: {ledger['lag_ms'] // 1000} s behind its server")
+    if problems:
+        yield Finding("ledgers", "warning", "; ".join(problems), "see the nodes' logs")
+    else:
+        yield Finding("ledgers", "ok", "all follow their servers")
 
 
 def _clocks(nodes: list[NodeStatus]) -> Finding:

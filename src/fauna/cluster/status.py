@@ -42,6 +42,7 @@ class NodeStatus:
     host        the node's host
     problem     the reason why it does not respond
     http_port   in a local cluster, the port of its health checks and metrics
+    ledger      the last report of a data node's ledger; None with --chain off
     """
 
     name: str
@@ -59,6 +60,7 @@ class NodeStatus:
     host: str = "127.0.0.1"
     problem: str = ""
     http_port: int | None = None
+    ledger: dict[str, Any] | None = None
 
 
 def asked(name: str, address: str, peers: Peers, shard: int = 0) -> NodeStatus:
@@ -77,6 +79,7 @@ def asked(name: str, address: str, peers: Peers, shard: int = 0) -> NodeStatus:
         name, "data", answer.get("role") if state == "up" else None, shard, answer.get("pid"), int(answer.get("port", port + 1)),
         answer.get("lag_ms"), answer.get("epoch"), state, _ahead_ms(answer.get("utc_us"), asked_us),
         (answer["faunadb"], answer["mariadb"]) if answer.get("mariadb") else None, answer.get("free_bytes"), host, problem,
+        ledger=answer.get("ledger"),
     )  # fmt: skip
 
 

@@ -264,7 +264,7 @@ class State:
         if name == "in_transaction":
             return int(self.transactions.explicit)
         if name == "last_commit":
-            return self.transactions.last_commit.name()
+            return self.transactions.last_commit.name() if self.remote is None else None  # a ledger numbers blocks later
         if name == "timestamp":
             return self.variables.values["timestamp"] or time.time()
         return self.variables.get(name, scope)

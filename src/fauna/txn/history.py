@@ -69,6 +69,9 @@ class Past:
             known = shown(self.known_us())
             raise error("WRONG_SYSTEM_TIME", shown(time_us), f"this follower has applied commits only up to {known} UTC")
 
+    def must_have_history(self, table_id: int) -> None:
+        """Raise error 1235 for a table that the chains lack. Only a cluster has such tables."""
+
     def kept_from(self, table_id: int) -> int:
         """Return the time before which retention has removed the table's history, or 0."""
         return max([shard.pruning.kept_from(f"t{table_id}") for shard in self._shards()])

@@ -22,15 +22,24 @@ pytestmark = pytest.mark.long
 _BANK = ("accounts", "transfers", "notes", "tickets")
 _OBJECTS = (
     "CREATE ROLE clerk", "CREATE USER ann IDENTIFIED BY 'secret' WITH MAX_USER_CONNECTIONS 9", "GRANT SELECT ON moved.* TO clerk",
-    "GRANT clerk TO ann", "SET DEFAULT ROLE clerk FOR ann", "GRANT SELECT, TRIGGER ON moved.people TO ann",
+    "GRANT clerk TO ann", "SET DEFAULT ROLE clerk FOR ann",
     "CREATE USER eve IDENTIFIED WITH caching_sha2_password BY 'other'", "CREATE SEQUENCE numbers", "DO NEXTVAL(numbers)",
     "CREATE TABLE people (a VARCHAR(9), b BINARY(2), pin VARCHAR(200) HASHED, card TEXT ENCRYPTED, n INT DEFAULT NEXTVAL(numbers), PRIMARY KEY (a, b))",
     r"INSERT INTO people VALUES ('x\\''y', X'FF', '1', '4111', 0), ('ann', '', '2', '4222', 0)",
     "ALTER TABLE people ENABLE ROW LEVEL SECURITY", "CREATE POLICY own ON people TO clerk, ann USING (a = 'ann')",
     "CREATE DEFINER = ann TRIGGER counts BEFORE INSERT ON people FOR EACH ROW SET @n = 1",
     "CREATE DEFINER = ann VIEW seen AS SELECT a FROM people", "CREATE DEFINER = ann FUNCTION who() RETURNS TEXT RETURN CURRENT_USER()",
+    "GRANT SELECT, TRIGGER ON moved.people TO ann",
     "CREATE TABLE large (id INT AUTO_INCREMENT PRIMARY KEY, text VARCHAR(99))",
 )  # fmt: skip
+
+
+class _PacedBank(bank.Bank):
+    """A bank that a sharded cluster on a busy machine can keep up with."""
+
+    def _attempt(self, work, connection, random) -> None:
+        super()._attempt(work, connection, random)
+        self._stopping.wait(0.2)
 
 
 def _await_transfers(clients: bank.Bank) -> None:
@@ -58,7 +67,7 @@ def test_a_running_server_moves_in_with_its_accounts_and_policies(cluster, clien
             assert process.wait() != 0 and errno(client, "USE moved") == 1049
         many = f"accounts a, accounts b, accounts c, accounts d LIMIT {os.environ.get('FAUNA_IMPORT_ROWS', '3000')}"
         run(old, *_OBJECTS, f"INSERT INTO large (text) SELECT UUID() FROM {many}")
-        with bank.Bank(partial(source.connect, database="moved"), writers=1) as clients:
+        with _PacedBank(partial(source.connect, database="moved"), writers=1) as clients:
             process = _importing(cluster, source)
             run(
                 old,

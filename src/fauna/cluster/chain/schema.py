@@ -1,6 +1,7 @@
 """The internal tables through which everything that a ledger needs reaches it in binlog order. Pure.
 
-chain_clock     one row. An update is a *tick*, which closes a time: no later commit gets that time or an earlier one
+chain_clock     one row. An update is a *tick*, which closes a time: no later commit gets that time or an earlier one.
+                `ticks` is the primary's time of the last tick
 chain_catalog   one row: the GTID position at which the chain starts, and the digest of the catalog that the ledgers have
 chain_key       on shard 0, the key that signs checkpoints
 chain_messages  always empty: a message is inserted and deleted in one transaction
@@ -30,12 +31,16 @@ DEFINING: Final = "defining"
 """The phase from the start of a DDL statement until its catalog is published."""
 MOVING: Final = "moving"
 """The phase in which resharding moves rows, while clients cannot write."""
+SKEW_US_MAX: Final = 1_000_000
+"""How far a query node's time may be ahead of a primary's. A chain's time never goes back, so one wrong clock must not set it."""
+_NOW_US: Final = "CAST(@@timestamp * 1000000 AS SIGNED)"
 _PART_BYTES: Final = 256 << 10
 
 
 def tick(time_us: int) -> str:
     """Return the statement that closes a time. It waits for commits across shards, and later ones wait behind it."""
-    update = f"UPDATE {CLOCK} SET closed = GREATEST(closed, {time_us}), ticks = ticks + 1 WHERE id = 1"
+    closed = f"GREATEST(closed, LEAST({time_us}, {_NOW_US} + {SKEW_US_MAX}))"
+    update = f"UPDATE {CLOCK} SET closed = {closed}, ticks = GREATEST(ticks + 1, {_NOW_US}) WHERE id = 1"
     return f"SET STATEMENT innodb_lock_wait_timeout = 1, lock_wait_timeout = 1, innodb_snapshot_isolation = 0 FOR {update}"
 
 

@@ -22,6 +22,7 @@ from fauna.binlog.table_map import TableMap
 from fauna.bounded_cache import BoundedCache
 from fauna.catalog.mariadb import SHARED
 from fauna.catalog.schema import is_reserved
+from fauna.cluster.chain.schema import SKEW_US_MAX
 from fauna.cluster.chain.stamp import CommitStamp, stamps_in
 
 _IN_MEMORY_BYTES: Final = 4 << 20
@@ -76,7 +77,7 @@ class Window:
 class WindowReader:
     """The reader of the events that follow the end of a window.
 
-    latest_us  the time of the latest transaction that has been read
+    latest_us  when the latest transaction was read
     """
 
     def __init__(self, position: Position, directory: Path) -> None:
@@ -130,7 +131,13 @@ class WindowReader:
             decoder = self._decoders.get(table) or self._decoders.put(table, RowDecoder(table, None))
             rows = list(decoder.images(event))
             for row in rows[1::2] if event.operation == "UPDATE" else rows:
-                self._internal.append((table.name, event.operation, () if table.name == "chain_messages" else row[:2]))
+                self._internal.append(
+                    (
+                        table.name,
+                        event.operation,
+                        () if table.name == "chain_messages" else row[:2] if table.name == "redo" else row,
+                    )
+                )
                 if (table.name, event.operation) == ("chain_messages", "INSERT"):
                     pickle.dump(row[1], self._open.file)
 
@@ -153,6 +160,9 @@ class WindowReader:
         self.position = group.after
         for table, operation, row in self._internal:
             if table == "chain_clock":
+                for each in window.groups:
+                    if not each.stamp.gtrid and each.stamp.time_us > row[2] + SKEW_US_MAX > SKEW_US_MAX:
+                        each.stamp = each.stamp._replace(time_us=row[2])
                 ready += self._end_window(table, row[1])
             elif table == "pulse":
                 self._pulse_us = row[1] // 1000
@@ -161,8 +171,9 @@ class WindowReader:
             else:
                 self._follow_commit(group, table, operation, row)
         if group.end > group.start:
-            self.latest_us = max(self.latest_us, group.stamp.time_us or time.time_ns() // 1000)
-            group.stamp = group.stamp if group.stamp.time_us else CommitStamp(self._pulse_us)
+            self.latest_us = time.time_ns() // 1000
+            if not group.stamp.gtrid and group.stamp.time_us < self._pulse_us - SKEW_US_MAX:  # also without a stamp
+                group.stamp = group.stamp._replace(time_us=self._pulse_us)
             window.groups.append(group)
         return ready
 

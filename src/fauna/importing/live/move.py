@@ -134,7 +134,10 @@ class Move:
         while value_of(self._stream, "SELECT @@global.read_only") in ("0", "OFF"):
             began_s = time.monotonic()
             self._round(is_last=False)
-            if not has_told and time.monotonic() - began_s < _CAUGHT_UP_S:
+            if (took_s := time.monotonic() - began_s) > _CAUGHT_UP_S:
+                self._tell(f"{took_s:.1f} s behind the source; if this does not fall, reduce the source's writes")
+                has_told = False
+            elif not has_told:
                 self._tell("caught up; to finish, run SET GLOBAL read_only = ON on the source")
                 has_told = True
             time.sleep(_IDLE_S)

@@ -21,6 +21,7 @@ from fauna.chain.unpacking import ZstdUnpacker
 from fauna.cluster.chain.requests import SOCKET, WORKING, decoded, encoded
 from fauna.errors import FaunaError, SqlError
 from fauna.follow.file_copies import FileCopies
+from fauna.ledger.node.acquiring import must_have_room
 from fauna.ledger.node.comparison import Comparison
 from fauna.ledger.node.node import Node
 from fauna.ledger.node.store import ALL_TABLES, Store
@@ -147,7 +148,12 @@ class _Connection:
 
     def _versions(self) -> Versions:
         past = self._store.shard.past
-        past.know(self._needed_us, self._abandoned.is_set)
+
+        def must_stop() -> bool:
+            must_have_room()
+            return self._abandoned.is_set()
+
+        past.know(self._needed_us, must_stop)
         return past.versions
 
     def call_catalogs(self, name: str, *arguments: Any) -> Any:
@@ -157,6 +163,9 @@ class _Connection:
 
     def call_catalog_start(self, time_us: int) -> int:
         return int(self._versions().rows("SELECT max(row_start) FROM h_catalog_meta WHERE row_start <= ?", (time_us,))[0][0] or 0)
+
+    def call_holds(self, table_id: int) -> bool:
+        return bool(self._store.query("SELECT 1 FROM sqlite_schema WHERE name = ?1", f"t{table_id}"))
 
     def call_layouts(self, name: str) -> list[tuple[Any, ...]]:
         return [(each.table, each.columns, each.row_start, each.row_end) for each in self._versions().layouts(name)]

@@ -9,11 +9,11 @@ from typing import Any, Final, cast
 from fauna.bounded_cache import BoundedCache
 from fauna.catalog.schema import Catalog
 from fauna.catalog.sqlite import store
-from fauna.catalog.sqlite.row_versions import CURRENT, Layout
+from fauna.catalog.sqlite.row_versions import Layout
 from fauna.clock import HybridClock, shown
 from fauna.errors import error, unsupported
 from fauna.router.chain.ledgers import Stop, never
-from fauna.router.chain.remote_shard import RemoteShard
+from fauna.router.chain.remote_shard import RemoteLayout, RemoteShard
 from fauna.txn.history import Past, not_kept
 
 _TIMES_CACHED: Final = 256
@@ -79,7 +79,14 @@ class ClusterPast(Past):
             layouts = first.past.versions.layouts(name)
         if not layouts:
             raise unsupported(_NO_HISTORY)
-        return layouts
+        merged: dict[str, RemoteLayout] = {}  # a table that was published twice has two periods in one version table
+        for layout in layouts:
+            merged[layout.table] = merged.get(layout.table, layout)._replace(row_end=layout.row_end)
+        return list(merged.values())
+
+    def must_have_history(self, table_id: int) -> None:
+        if not self.shards()[0].ledgers.call("holds", table_id):
+            self.layouts(table_id)
 
     def kept_from(self, table_id: int) -> int:
         return int(max([shard.ledgers.call("coverage", table_id, 0)[1] for shard in self.shards()]))
@@ -89,18 +96,10 @@ class ClusterPast(Past):
         catalog = self.catalog_at(time_us)
         if catalog.table_by_id(table_id) is None:  # a cached plan for another time
             return
-        found = [self.coverage(shard, table_id, time_us) for shard in self.shards()[: catalog.slots.shards]]
+        found = [shard.past.versions.coverage(table_id, time_us) for shard in self.shards()[: catalog.slots.shards]]
         if not found[0][0]:
             raise unsupported(_NO_HISTORY)
         if time_us < (kept_us := max([kept_us for _, kept_us in found])):
             raise not_kept(time_us, kept_us)
         if len({table for table, _ in found}) > 1:
             raise error("WRONG_SYSTEM_TIME", shown(time_us), "a DDL statement was changing the table; use another time")
-
-    def coverage(self, shard: RemoteShard, table_id: int, time_us: int) -> tuple[str, int]:
-        """Return the shard's version table and the start of its retained history; raise error 1525 in a gap."""
-        table, kept_us, gaps = shard.ledgers.call("coverage", table_id, time_us)
-        for start_us, end_us, reason in gaps:
-            period = f"since {shown(start_us)}" if end_us == CURRENT else f"from {shown(start_us)} to {shown(end_us)}"
-            raise error("WRONG_SYSTEM_TIME", shown(time_us), f"the history has a gap {period} UTC: {reason}")
-        return table, kept_us

@@ -10,6 +10,7 @@ from typing import Any, Final, NamedTuple
 
 from fauna.catalog.sqlite.row_versions import CURRENT, ROW_END, ROW_START
 from fauna.chain.encoding import Change, Header, Malformed, block_hash, decode_change, decode_header
+from fauna.clock import shown
 from fauna.cluster.peer_client import Unreachable
 from fauna.errors import error
 from fauna.router.chain.ledgers import ShardLedgers
@@ -140,6 +141,10 @@ class RemoteChain:
         return ((decode_change(change), time_us) for change in blocks.changes_at(height))
 
 
+def table_id_of(version_table: str) -> int:
+    return int(version_table[1:].partition("_")[0])
+
+
 class RemoteLayout(NamedTuple):
     table: str
     columns: tuple[str, ...]
@@ -155,6 +160,14 @@ class RemoteVersions:
 
     def layouts(self, name: str) -> Sequence[RemoteLayout]:
         return [RemoteLayout(table, tuple(columns), *times) for table, columns, *times in self._ledgers.call("layouts", name)]
+
+    def coverage(self, table_id: int, time_us: int) -> tuple[str, int]:
+        """Return the shard's version table and the start of its retained history; raise error 1525 in a gap."""
+        table, kept_us, gaps = self._ledgers.call("coverage", table_id, time_us)
+        for start_us, end_us, reason in gaps:
+            period = f"since {shown(start_us)}" if end_us == CURRENT else f"from {shown(start_us)} to {shown(end_us)}"
+            raise error("WRONG_SYSTEM_TIME", shown(time_us), f"the history has a gap {period} UTC: {reason}")
+        return table, kept_us
 
     def scan(self, table: str, columns: Sequence[str], conditions: Sequence[Condition], until_us: int) -> Iterator[Row]:
         """Yield the versions that were known at `until_us`: the columns, row_start, row_end and a number."""
@@ -174,6 +187,7 @@ class RemoteVersions:
         return (row[:-1] for row in self.scan(layout.table, layout.columns, conditions, self._ledgers.closed_us))
 
     def of_row(self, layout: RemoteLayout, key: Mapping[str, Stored]) -> list[Row]:
+        self.coverage(table_id_of(layout.table), self._ledgers.closed_us)
         times = (ROW_START, ">=", layout.row_start), (ROW_START, "<", layout.row_end)
         return list(self._whole(layout, [*[(name, "=", value) for name, value in key.items()], *times]))
 

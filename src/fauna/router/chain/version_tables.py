@@ -14,7 +14,7 @@ import apsw
 from fauna.catalog.sqlite.row_versions import ROW_END, ROW_START, SCHEMA
 from fauna.execute.engine import configure
 from fauna.router.chain.past import ClusterPast
-from fauna.router.chain.remote_shard import Condition
+from fauna.router.chain.remote_shard import Condition, table_id_of
 from fauna.rowstore.engines import Engine
 from fauna.shard.sqlite_files import connect_to_scratch
 from fauna.sqltypes import Row
@@ -97,7 +97,7 @@ class _Table:
         if scans is None:
             scans = known[key] = _Scans(self._past.until_us)
             ends = [value for name, _, value in times if name == ROW_START and isinstance(value, int)]
-            self._past.coverage(shard, int(self._name[1:].partition("_")[0]), min([scans.until_us, *ends]))
+            shard.past.versions.coverage(table_id_of(self._name), min([scans.until_us, *ends]))
         scans.count += 1
         lookup = [each for each in conditions if each[0] not in _TIMES]
         if scans.count <= (_LOOKUPS_MAX if any(each[1] == "=" for each in lookup) else 1):

@@ -11,7 +11,7 @@ from contextlib import ExitStack
 from functools import partial
 from typing import Final
 
-from fauna.cluster.chain.schema import CLOCK
+from fauna.cluster.chain.schema import CLOCK, SKEW_US_MAX
 from fauna.cluster.chain.stamp import CommitStamp
 from fauna.cluster.failover.gtid import position_of
 from fauna.errors import SqlError
@@ -21,13 +21,13 @@ from fauna.rowstore.shards.schema import REDO
 
 # The chain has not started yet, or the session holds table locks. If a tick then overtakes the commit, the ledgers record a gap.
 _WITHOUT_CLOCK: Final = (1146, 1100)
-_POSITION: Final = "SELECT @@gtid_binlog_pos LIMIT 1"
+_POSITION: Final = "SET STATEMENT time_zone = '+00:00' FOR SELECT @@gtid_binlog_pos, UNIX_TIMESTAMP(SYSDATE(6)) LIMIT 1"
 _LOCK: Final = f"SELECT closed FROM {CLOCK} WHERE id = 1 LIMIT 1 LOCK IN SHARE MODE WAIT 10"
 
 
 def common_stamps(gtrid: str, user: str, branches: Mapping[int, Callable[..., Sequence[Reply]]]) -> dict[int, CommitStamp]:
     """Return each shard's stamp. A branch, which must hold all its row locks, is given as a function that runs statements."""
-    closed_us, positions = 0, {}
+    closed_us, server_us, positions = 0, 0, {}
     for shard in sorted(branches):
         try:
             clock, logged = branches[shard](_LOCK, _POSITION)
@@ -37,7 +37,9 @@ def common_stamps(gtrid: str, user: str, branches: Mapping[int, Callable[..., Se
             clock, (logged,) = Reply(), branches[shard](_POSITION)
         closed_us = max([closed_us, *[int(row[0] or 0) for row in clock.rows]])
         positions[shard] = position_of((logged.rows[0][0] or b"").decode())
-    time_us = max(time.time_ns() // 1000, closed_us + 1)
+        server_us = max(server_us, int(float(logged.rows[0][1] or 0) * 1e6))
+    now_us = time.time_ns() // 1000
+    time_us = max(now_us if abs(now_us - server_us) <= SKEW_US_MAX else server_us, closed_us + 1)
     return {shard: CommitStamp(time_us, user, gtrid, tuple(positions), after) for shard, after in positions.items()}
 
 

@@ -79,6 +79,8 @@ def _as_datetime(moment: ast.Expr) -> ast.Expr:
 
 def _begin(session: State, mode: ast.FlashbackMode) -> Transaction:
     """Commit the open transaction, as DDL does, and return a new one that holds every shard's write lock."""
+    if session.remote is not None:
+        _past(session)
     session.transactions.must_be_ordinary()
     if session.transactions.explicit:
         if mode.dry_run:
@@ -93,7 +95,7 @@ def _begin(session: State, mode: ast.FlashbackMode) -> Transaction:
 
 
 def _past(session: State) -> Past:
-    if session.instance.past is None:
+    if session.instance.past is None or session.instance.chain is None or not session.instance.chain.is_kept:
         raise unsupported("FLASHBACK: this database has no chain")
     return session.instance.past
 

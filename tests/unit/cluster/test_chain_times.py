@@ -1,0 +1,42 @@
+"""Commit stamps, the order of blocks, and the expiry of binlogs."""
+
+from __future__ import annotations
+
+from random import Random
+
+from fauna.cluster.chain.commit_times import in_time_order
+from fauna.cluster.chain.stamp import CommitStamp, stamps_in
+from fauna.cluster.chain.supervisor import purge_limit_s
+from fauna.cluster.mariadb.relay_logs import _replayed
+from fauna.cluster.mariadb.settings import binlog_expiry_s
+
+
+def test_a_stamp_counts_only_at_the_start_of_a_statement():
+    stamp = CommitStamp(7, "*/ä`@h", "xa.1+/=", (0, 2), 9)
+    assert [*stamps_in(f"{stamp.comment()}INSERT".encode())] == [*stamps_in(stamp.savepoint().encode())] == [stamp]
+    assert [*stamps_in(f"INSERT INTO t VALUES ('{stamp.comment()}')".encode())] == []
+
+
+def test_a_transaction_on_several_shards_overtakes_only_what_committed_under_its_locks():
+    assert in_time_order([1, 2], [CommitStamp(30), CommitStamp(20, "", "g", (0, 1), 0)], 10) == [(1, 20), (0, 30)]
+    random = Random(1)
+    for _ in range(500):
+        stamps = [
+            CommitStamp(random.randrange(30), "", random.choice(["", "g"]), (), random.randint(-1, n - 1)) for n in range(9)
+        ]
+        times = dict(in_time_order(range(9), stamps, 5))
+        assert [*times.values()] == sorted({*times.values()}) and min(times.values()) > 5
+        for place, stamp in enumerate(stamps):
+            assert all(times[each] < times[place] for each in range(stamp.after + 1 if stamp.gtrid else place))
+
+
+def test_replayed_relay_logs_keep_their_stamps():
+    own, quoted = CommitStamp(7, "a@h"), CommitStamp(8, "b@h")
+    text = f"START TRANSACTION\n#1 \tAnnotate_rows:\n#Q> {own.comment()}INSERT '\tAnnotate_rows:\n#Q> {quoted.comment()}'\nCOMMIT/*!*/;\n"
+    assert [stamp for line in _replayed(text.encode().splitlines(True)) for stamp in stamps_in(line)] == [own]
+
+
+def test_binlogs_wait_for_the_ledger_unless_the_disk_fills(tmp_path):
+    assert [purge_limit_s(5000, us, free) for us, free in ((9e9, 1e10), (1e9, 1e10), (1e9, 1e8))] == [5000, 940, 5000]
+    (tmp_path / "cnf").write_text("[mariadb]\nexpire_logs_days = 0.5\n")
+    assert (binlog_expiry_s(tmp_path / "cnf"), binlog_expiry_s(tmp_path / "none")) == (43_200, 864_000)
