@@ -44,6 +44,6 @@ WHERE TABLE_SCHEMA = ${text(db)} ORDER BY TABLE_NAME, ORDINAL_POSITION LIMIT 500
 export function lacks(feature: "history" | "metrics" | "topology"): string | undefined {
   const reason = me.value?.lacks?.[feature];
   if (reason && feature === "history" && me.value?.deployment === "cluster")
-    return t("A cluster does not record its commits in a chain, so it has no history, undo or proofs.");
+    return t("This cluster runs with --chain off, so it has no history, undo or proofs.");
   return reason && sentence(reason);
 }

@@ -240,8 +240,8 @@ export default {
   "{n} rows in {tables}": "{tables} 中的 {n} 行",
   "The server cannot be reached. Check that it is running.": "无法连接服务器。请确认它正在运行。",
   "The server's reply was incomplete (HTTP {status}).": "服务器的响应不完整（HTTP {status}）。",
-  "A cluster does not record its commits in a chain, so it has no history, undo or proofs.":
-    "集群不把提交记录到哈希链中，因此没有历史、撤销和证明功能。",
+  "This cluster runs with --chain off, so it has no history, undo or proofs.":
+    "此集群以 --chain off 运行，因此没有历史、撤销和证明功能。",
   "just now": "刚刚",
   "{n} min ago": "{n} 分钟前",
   "{n} h ago": "{n} 小时前",
