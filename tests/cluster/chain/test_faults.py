@@ -161,3 +161,31 @@ def test_history_and_streams_span_resharding():
         cluster.run("remove-shard", "2")
         assert errno(client, f"SELECT * FROM accounts FOR SYSTEM_TIME AS OF {timeline.states[1][1]}") == 1525
         assert _sum(client, "NOW(6)") == _WHOLE and problems(client) == []
+
+
+def test_copies_and_ddl_under_load_leave_the_chain_exact():
+    with started(1, 2) as cluster, _opened(cluster) as client:
+        bank.create(client)
+        key = "FOREIGN KEY (owner) REFERENCES tickets (owner) ON DELETE CASCADE ON UPDATE CASCADE"
+        run(client, f"CREATE TABLE stubs (n INT AUTO_INCREMENT PRIMARY KEY, owner VARCHAR(20), {key})")
+        run(client, "INSERT INTO notes SELECT -1 FROM accounts a, accounts b, accounts c LIMIT 5000")
+        with bank.Bank(lambda: cluster.connect(database="shop")) as clients:
+            for round_ in range(4):
+                for table in ("accounts", "notes", "tickets", "stubs"):
+                    with suppress(pymysql.OperationalError):  # a deadlock with the clients
+                        run(client, "INSERT INTO stubs (owner) SELECT owner FROM tickets")
+                        run(
+                            client,
+                            f"ALTER TABLE {table} ADD c{round_} DOUBLE INVISIBLE DEFAULT ({'RAND()' if round_ % 2 else 1})",
+                        )
+                    _await_transfers(clients, 5)
+        until(lambda: not any("copied" in each[2] for each in problems(client)), "a copy has not ended")
+        assert problems(client) == []
+        instants, answered = run(client, "SELECT DISTINCT row_start FROM accounts FOR SYSTEM_TIME ALL"), 0
+        for (at,) in instants[:: len(instants) // 300 + 1]:
+            try:
+                assert _sum(client, f"'{at}'") == _WHOLE
+                answered += 1
+            except pymysql.MySQLError as problem:
+                assert problem.args[0] == 1525
+        assert answered

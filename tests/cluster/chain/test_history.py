@@ -8,8 +8,10 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from fauna.chain import proof
+from fauna.cluster.chain.stamp import CommitStamp
 from fauna.link.address import Address
 from fauna.link.server_link import ServerLink
+from tests.api.client import Client
 from tests.cluster.chain.support import Timeline, behind_the_back, events, now, problems, rows
 from tests.harness.local_cluster import until
 from tests.router.shards.support import errno, run
@@ -183,3 +185,18 @@ def test_a_prepared_xa_transaction_has_the_time_of_its_commit(cluster, client):
         run(other, "XA COMMIT 'x'")
     query = f"SELECT COUNT(*), row_start > {before} FROM t FOR SYSTEM_TIME AS OF NOW(6) GROUP BY row_start"
     assert run(client, query) == [(6, 1)]
+
+
+def test_a_query_node_with_a_wrong_clock_does_not_move_the_chain_into_the_future(cluster, client):
+    run(client, "CREATE TABLE t (id INT PRIMARY KEY) SINGLE")
+    with behind_the_back(cluster, cluster.primary()) as server:
+        run(server, "SET sql_log_bin = 1", f"{CommitStamp(4 * 10**15, 'ahead@h').comment()}INSERT INTO shop.t VALUES (1)")
+    until(lambda: run(client, "SELECT * FROM t FOR SYSTEM_TIME AS OF NOW(6)"), "the row is in the future")
+
+
+def test_the_console_has_history(cluster, client):
+    run(client, "CREATE TABLE t (id INT PRIMARY KEY, n INT)", f"INSERT INTO t {SIX}")
+    api = Client(cluster.nodes()["query1"]["http_port"]).logged_in()
+    assert "history" not in api.ok("GET", "/api/me")["lacks"]
+    assert api.ok("GET", "/api/history?table=shop.t&key=1") and api.ok("POST", "/api/proofs", {"block": 1})
+    assert len(api.rows("CALL fauna.commits(1)")) == 1

@@ -83,6 +83,7 @@ def test_a_running_server_moves_in_with_its_accounts_and_policies(cluster, clien
             print(f"{time.monotonic() - began_s:.1f} s without writes")
         run(client, "USE moved")
         clients.audit(client)
+        cluster.connect(user="ann", password="secret").close()  # the query node learns the fast hash that SHOW GRANTS prints
         queries = [f"{verb} {name}" for name in (*_BANK, "people", "seen") for verb in ("SELECT * FROM", "SHOW CREATE TABLE")]
         queries += ["SHOW GRANTS FOR ann", "SHOW CREATE USER ann", "SHOW POLICIES", "SHOW CREATE FUNCTION who"]
         for query in (*queries, "SELECT definer FROM information_schema.triggers WHERE trigger_schema = 'moved'"):
