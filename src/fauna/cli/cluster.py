@@ -39,7 +39,7 @@ from dataclasses import asdict
 from pathlib import Path
 from typing import Final
 
-from fauna.cli import cluster_shards
+from fauna.cli import cluster_import, cluster_shards
 from fauna.cli.backup_options import TO_TIME_HELP, add_secret, time_us_of
 from fauna.cli.cluster_target import cluster_target_of
 from fauna.cluster.local.local_cluster import AUTHORITY, FILE_NAME, SERVICES, LocalCluster
@@ -79,6 +79,8 @@ def configure(parser: argparse.ArgumentParser) -> None:
             )
         if name in cluster_shards.ACTIONS:
             cluster_shards.configure(action, name)
+        if name == "import":
+            cluster_import.configure(action)
         if name in _OF_SHARD:
             action.add_argument("--shard", type=int, metavar="K", help=_OF_SHARD[name])
         if name == "certificates":
@@ -113,7 +115,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
             action.add_argument("--dead", action="store_true", help="remove a node that is down and will never come back")
 
 
-_ANYWHERE: Final = ("status", "switchover", "remove-node", "resume", "check", "upgrade", *cluster_shards.ACTIONS)
+_ANYWHERE: Final = ("status", "switchover", "remove-node", "resume", "check", "upgrade", "import", *cluster_shards.ACTIONS)
 _OF_SHARD: Final = {
     **dict.fromkeys(("kill", "pause"), "the shard whose `primary` is meant [0]"),
     "switchover": "the shard that gets another primary [that of NAME, or 0]",
@@ -132,6 +134,7 @@ def _configure_up(action: argparse.ArgumentParser) -> None:
     action.add_argument(
         "--nodes", type=int, default=3, metavar="N", help="number of data nodes per shard, each with a MariaDB server [3]"
     )
+    action.add_argument("--chain", choices=("on", "off"), help="keep the history of all commits; remembered [on]")
     action.add_argument("--coordinator", choices=list(SERVICES), help="coordination service [whichever is installed]")
     action.add_argument("--port", type=int, default=0, metavar="P", help="port for clients [any free port]")
     action.add_argument(
@@ -172,7 +175,7 @@ def _up(args: argparse.Namespace) -> int:
     password = given or (new_password() if is_new else "")
     if password and not given:
         print(f"root's password is {password}  (shown once; change it with SET PASSWORD)", flush=True)
-    start(cluster, password, _steps())
+    start(cluster.with_chain(args.chain), password, _steps())
     print(f"ready for connections on 127.0.0.1:{cluster.port}, data in {cluster.directory}", flush=True)
     return 0
 
@@ -197,7 +200,7 @@ def _up_from_backup(args: argparse.Namespace) -> int:
     if args.shards not in (None, shards):
         raise StartError(f"the backup's number of shards is {shards}, not {args.shards}", "omit --shards")
     tell, progress = _steps(), Progress("restore", quiet=not sys.stderr.isatty())
-    cluster = LocalCluster.make(args.data, 1, args.coordinator or "", args.port, shards)
+    cluster = LocalCluster.make(args.data, 1, args.coordinator or "", args.port, shards).with_chain(args.chain)
     try:
         fill(cluster, args.from_backup, secret, at_us, progress_watcher(progress))
     finally:
@@ -447,6 +450,7 @@ _ACTIONS: Final[dict[str, tuple[Callable[[argparse.Namespace], int], str]]] = {
     "add-node": (_add_node, "add a data node"),
     "remove-node": (_remove_node, "remove a data node permanently"),
     **{name: (cluster_shards.run, about) for name, about in cluster_shards.ACTIONS.items()},
+    "import": (cluster_import.run, cluster_import.ABOUT),
     "check": (_check, "report risks to the data or to the next failover"),
     "certificates": (_certificates, "generate TLS certificates for the nodes"),
     "down": (_down, "stop the cluster and keep its data"),

@@ -289,6 +289,7 @@ class _Execution:
 
     def __init__(self, transaction: Transaction, sql: str, locks: _Locks, *, batches_inserts: bool = False) -> None:
         self._transaction = transaction
+        self.shard: int = getattr(transaction, "shard", 0)
         self._locks = locks
         if locks.peeks:
             transaction.peeked.clear()

@@ -13,14 +13,11 @@ STEERING: Final = frozenset({
 })  # fmt: skip
 """Variables that control replication, the binary log or history. On a cluster only the agents set them."""
 _OF_ONE_NODE: Final = ("server_audit_", "init_connect", "max_prepared_stmt_count")
-_REFUSED: Final[dict[type, str]] = {
-    **dict.fromkeys((ast.FlashbackTable, ast.FlashbackTransaction), "FLASHBACK"),
-}
 
 
 def must_run_on_cluster(statement: ast.Statement) -> None:
-    """Raise error 1235 for a statement that needs the chain or a query node's own files."""
-    refused = _REFUSED.get(type(statement), "")
+    """Raise error 1235 for a statement that needs a query node's own files, or would block the cluster."""
+    refused = ""
     if isinstance(statement, ast.LoadData) and not statement.local:
         refused = "LOAD DATA without LOCAL"
     elif isinstance(statement, ast.Flush) and statement.read_lock and not statement.tables:
@@ -31,7 +28,7 @@ def must_run_on_cluster(statement: ast.Statement) -> None:
 
 def must_be_settable(name: str, *, of_server: bool) -> None:
     """Raise error 1235 for a variable, given by its main name, that a client of a cluster may not set."""
-    if name in STEERING or name.startswith(("gtid_", "binlog_", "rpl_", "wsrep_")):
+    if name in STEERING - {"system_versioning_asof"} or name.startswith(("gtid_", "binlog_", "rpl_", "wsrep_")):
         raise unsupported(f"SET {name} on a cluster")
     if of_server and name.startswith(_OF_ONE_NODE):
         raise unsupported(f"SET GLOBAL {name} on a cluster")
