@@ -44,7 +44,7 @@ from fauna.server.web_front_end import Membership, start_web
 from fauna.serving.ports import Ports, advertised_address
 from fauna.session.client_info import ClientInfo
 from fauna.session.events.scheduler import EventScheduler
-from fauna.session.instance.instance import Instance
+from fauna.session.instance.instance import Instance, started_witness
 from fauna.session.long_planning import supervise_planning
 from fauna.session.privileges.visible_changes import VisibleChanges
 from fauna.session.session import Session
@@ -101,7 +101,7 @@ def serve(settings: Settings, coordinator: Coordinator, name: str, tls: ssl.SSLC
     prepare_process(settings)
     supervise_planning()
     with contextlib.closing(Ports.take(settings)) as ports:
-        instance = Instance.open(settings.data, settings)
+        instance = Instance.open(settings.data, replace(settings, checkpoint_target=""))  # its own chain is not exported
         try:
             uvloop.run(_serve(instance, settings, ports, coordinator, name, tls))
         finally:
@@ -137,6 +137,8 @@ async def _serve(
     mover = ClusterMover(shards, catalog.changing_slots)
     instance.node = services = NodeServices(instance, shards, globals_, mover)
     catalog.publisher.await_copies = services.chain.await_copies
+    if settings.checkpoint_target and settings.checkpoint_interval:
+        instance.witness = started_witness(settings, instance.checkpoints)
 
     def commands_of(connection: Connection, session: Session, capabilities: int) -> RouterCommands:
         there = capabilities & _TAKEN_ON | CLIENT_MULTI_STATEMENTS | CLIENT_MULTI_RESULTS

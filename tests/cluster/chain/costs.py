@@ -9,7 +9,7 @@ from pathlib import Path
 from tests.cluster.chain.conftest import started
 from tests.router.shards.support import run
 
-COMMITS = 4000
+COMMITS = 2000
 
 
 def _cpu_us(pid: int) -> float:

@@ -189,3 +189,24 @@ def test_copies_and_ddl_under_load_leave_the_chain_exact():
             except pymysql.MySQLError as problem:
                 assert problem.args[0] == 1525
         assert answered
+
+
+def test_an_expired_binlog_waits_for_the_ledger():
+    with started(1, 2) as cluster:
+        cluster.run("down")
+        for directory in cluster.directory.glob("node*/data"):
+            (directory / "mariadb.cnf").write_text("[mariadb]\nbinlog_expire_logs_seconds = 1\n")
+        cluster.run("up")
+        _await_whole(cluster)
+        primary = cluster.primary()
+        replica = {"node1": "node2", "node2": "node1"}[primary]
+        with behind_the_back(cluster, primary) as reading, behind_the_back(cluster, replica) as stalled:
+            ledger = _ledger(cluster, replica)["pid"]
+            os.kill(ledger, signal.SIGSTOP)
+            for (thread,) in run(stalled, "SELECT id FROM information_schema.processlist WHERE command = 'Binlog Dump'"):
+                run(stalled, f"KILL {thread}")  # MariaDB itself keeps a file that is being sent
+            needed = run(stalled, "FLUSH LOCAL BINARY LOGS", "SHOW BINARY LOGS")[-2]
+            run(reading, "FLUSH LOCAL BINARY LOGS")
+            until(lambda: len(run(reading, "SHOW BINARY LOGS")) == 1, "a binlog that was read is not purged", 180)
+            assert needed in run(stalled, "SHOW BINARY LOGS")
+            os.kill(ledger, signal.SIGCONT)

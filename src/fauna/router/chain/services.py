@@ -27,7 +27,7 @@ from fauna.router.chain.verification import verify
 from fauna.router.shards.groups import ShardGroups
 from fauna.rowstore.server import Effect, ask
 from fauna.session.instance.chain_services import ChainServices
-from fauna.session.instance.instance import Instance, started_witness
+from fauna.session.instance.instance import Instance
 from fauna.shard.interrupt import Watch
 from fauna.txn.retention import PrunedTable
 
@@ -54,7 +54,7 @@ class ClusterChain(ChainServices):
         """Become the instance's chain. The cluster's id must be known."""
         instance, storage, group = self._instance, self._instance.storage, self._groups.groups[0].primary.group
         assert group is not None
-        for replaced in (instance.witness, instance.chain, instance.chain and instance.chain.changes, self.changes):
+        for replaced in (instance.chain, instance.chain and instance.chain.changes, self.changes):
             if replaced is not None:
                 replaced.close()
         self.changes = ChangeSource(
@@ -63,8 +63,6 @@ class ClusterChain(ChainServices):
         instance.chain = self
         instance.verifier.run = partial(verify, self.past)
         instance.checkpoints = Checkpoints(storage.directory.path, group.cluster, self._for_proofs, key=self._signing_key)
-        if instance.witness is not None:
-            instance.witness = started_witness(instance.settings, instance.checkpoints)
 
     @property
     def is_kept(self) -> bool:

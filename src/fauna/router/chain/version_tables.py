@@ -92,6 +92,7 @@ class _Table:
     def rows(self, plan: str, columns: list[str], conditions: list[Condition]) -> Iterator[Row]:
         statement = self._running()
         shard, known = self._past.shards()[int(statement.shard)], self._scans.setdefault(statement, {})
+        conditions = [*conditions, (ROW_END, ">=", self._past.begins_us + 1)]  # some shard lacks the earlier versions
         times = [each for each in conditions if each[0] in _TIMES]
         scans = known.get(key := f"{plan} {times}")
         if scans is None:
