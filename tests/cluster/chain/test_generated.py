@@ -46,6 +46,14 @@ def test_every_type_is_logged_and_copied_exactly(client):
     timeline.check()
 
 
+def _is_readable(client) -> bool:
+    try:
+        run(client, "DO 0", *[f"SELECT 1 FROM `{name}` FOR SYSTEM_TIME AS OF NOW(6)" for (name,) in run(client, "SHOW TABLES")])
+    except pymysql.MySQLError as problem:
+        return problem.args[0] != 1525
+    return True
+
+
 def _lacks_history(client, name: str) -> bool:
     return any(row[-1].endswith("has no history") for row in run(client, f"CALL fauna.verify('{name}')"))
 
@@ -67,7 +75,9 @@ def test_alterations(client, seed):
     timeline = Timeline(client)
     for statement in alterations.script(seed):
         with suppress(pymysql.MySQLError):
-            timeline.run(statement)
+            run(client, statement)
+            until(lambda: _is_readable(client), "a copy has not ended")
+            timeline.record(statement)
     _verify(client)
     timeline.check()
 

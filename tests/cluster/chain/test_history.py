@@ -199,4 +199,4 @@ def test_the_console_has_history(cluster, client):
     api = Client(cluster.nodes()["query1"]["http_port"]).logged_in()
     assert "history" not in api.ok("GET", "/api/me")["lacks"]
     assert api.ok("GET", "/api/history?table=shop.t&key=1") and api.ok("POST", "/api/proofs", {"block": 1})
-    assert len(api.rows("CALL fauna.commits(1)")) == 1
+    assert [row[4:6] for row in api.rows("CALL fauna.commits(1)") if row[0] == "commit"] == [["shop", "t"]]
