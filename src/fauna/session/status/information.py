@@ -212,5 +212,5 @@ def _next_auto_increment(session: State, facts: TableFacts | None, table: Table)
 
 
 def _variables(session: State, scope: str | None) -> list[tuple[str, str]]:
-    last_commit = session.system_variable("last_commit", None) or ""
+    last_commit = str(session.system_variable("last_commit", None) or "")
     return [(name, last_commit if name == "last_commit" else value) for name, value in session.variables.rows(scope)]
