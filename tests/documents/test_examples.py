@@ -62,6 +62,8 @@ def follow(page: Path, directory: Path, *options: str, node_module: Path | None 
     command.chmod(0o755)
     clean = {name: value for name, value in environment().items() if not name.startswith("FAUNADB_")}
     clean["PATH"] = f"{command.parent}:{sysconfig.get_path('scripts')}:{SYSTEM_PATH}"
+    if page == ROOT / "README.md":  # the only page with a cluster in CI; the long tests run the default
+        clean["FAUNADB_CLUSTER_CHAIN"] = "off"
     clean["PYTHONPATH"] += f":{ROOT}"
     reader = [sys.executable, "-m", "tests.documents.reader", str(page), *options]
     done = subprocess.run(
