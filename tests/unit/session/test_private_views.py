@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+from contextlib import suppress
 from types import ModuleType
 
 import pytest
@@ -216,3 +217,18 @@ def test_others_write_during_a_long_search(shards, monkeypatch):
         assert searches == [{2, 3}] * 2
         script(first, "UPDATE t SET name = 'x' WHERE id = 2000")
         assert answer(first, "UPDATE t SET n = 1 WHERE id > 0 AND name + 0 = 77") == "ERROR 1292"
+
+
+def test_serializable_refuses_write_skew_across_shards():
+    with database(4, 2) as (first, second):
+        create(first, 8)
+        for key in range(2, 9):
+            for session in (first, second):
+                script(session, "SET TRANSACTION ISOLATION LEVEL SERIALIZABLE", "BEGIN", "SELECT SUM(n) FROM t")
+            script(first, "UPDATE t SET n = n + 1 WHERE id = 1")
+            refused = f"UPDATE t SET n = n + 1 WHERE id = {key}"
+            with suppress(MustWait):  # on the same shard
+                script(second, refused)
+                refused = "COMMIT"
+            script(first, "COMMIT")
+            assert answer(second, refused) == "ERROR 1213"
