@@ -29,7 +29,7 @@ from fauna.settings import BY_NAME, KEYS, SETTINGS, Setting, Settings, load
 
 _OF_LOCAL_DATA = {
     "archive_target": "schedule `faunadb backup --cluster` instead",
-    "checkpoint_target": "remove the setting, because a cluster has no hash chain",
+    "checkpoint_target": "schedule `faunadb checkpoint` instead",
 }
 
 
