@@ -47,7 +47,7 @@ def take_back(db, book, reader):
 def history(db, book):
     """Print the versions of a row. The database keeps them without being asked."""
     for version in db.history("book", book):
-        print(f"{version.row_start:%Y-%m-%d %H:%M:%S}  {version.op:<6}  {version.on_shelf} on the shelf")
+        print(f"{version.row_start:%Y-%m-%d %H:%M:%S}  {version.op:<6}  {version.on_shelf or 0} on the shelf")
 
 
 def main():
@@ -65,7 +65,8 @@ def main():
     with database.connect(path=Path(__file__).parent / "data", database="library") as db:
         for table in TABLES:
             db.execute(table)
-        db.execute_many("INSERT IGNORE INTO book VALUES (%s, %s, %s)", BOOKS)
+        if not db.query("SELECT COUNT(*) FROM book").scalar():
+            db.execute_many("INSERT INTO book VALUES (%s, %s, %s)", BOOKS)
         try:
             arguments.pop("run")(db, **arguments)
         except fauna.Error as problem:

@@ -24,7 +24,7 @@ def do_business(db):
 def show_audit_trail(db):
     """Print the latest audit records. Each was committed together with its change."""
     for record in reversed(db.query("SELECT time, user, statement, outcome FROM fauna.audit ORDER BY id DESC LIMIT 3")):
-        print(f"{record.time:%H:%M:%S}  {record.user}  {record.outcome}  {record.statement}")
+        print(f"{record.time:%H:%M:%S} UTC  {record.user}  {record.outcome}  {record.statement}")
 
 
 def deliver(db):
@@ -36,7 +36,8 @@ def deliver(db):
         checkpoint = json.dumps(json.loads(consistency)["checkpoint"])
     else:
         checkpoint = db.query("CALL fauna.checkpoint()").scalar()
-    changes = db.query("SELECT position FROM fauna.changes WHERE `table` = 'loan' AND op IN ('c', 'u', 'd') ORDER BY time")
+    changes = db.query("""SELECT position FROM fauna.changes
+        WHERE `database` = 'bank' AND `table` = 'loan' AND op IN ('c', 'u', 'd') ORDER BY time""")
     proofs = [json.loads(db.query("CALL fauna.change_proof(%s, %s)", (each.position, checkpoint)).scalar()) for each in changes]
     (DELIVERY / "proofs.json").write_text(json.dumps(proofs, indent=1))
     (DELIVERY / "checkpoint.json").write_text(checkpoint)

@@ -45,7 +45,7 @@ async function formOf(request) {
 }
 
 async function handle(db, request, response) {
-  const route = `${request.method} ${request.url}`;
+  const route = `${request.method} ${request.url.split('?')[0]}`;
   const served = /^POST \/orders\/(\d+)\/served$/.exec(route);
   if (route === 'GET /') {
     response.writeHead(200, { 'Content-Type': 'text/html' }).end(readFileSync(`${__dirname}/kitchen.html`));

@@ -9,6 +9,7 @@ from typing import Annotated
 from uuid import UUID
 
 from fastapi import Body, FastAPI, HTTPException, Request
+from fastapi.exceptions import RequestValidationError
 from fastapi.responses import JSONResponse
 from models import Base, Customer, Line, Order, Product
 from pydantic import BaseModel, Field
@@ -53,6 +54,12 @@ def try_again(request: Request, problem: Exception) -> JSONResponse:
     return JSONResponse({"detail": "try again"}, 503, {"Retry-After": "1"})
 
 
+@app.exception_handler(RequestValidationError)
+def refuse(request: Request, problem: RequestValidationError) -> JSONResponse:
+    """Answer invalid input without quoting it. FastAPI's own handler fails on a value that JSON cannot hold, such as NaN."""
+    return JSONResponse({"detail": [{key: error[key] for key in ("type", "loc", "msg")} for error in problem.errors()]}, 422)
+
+
 class NewCustomer(BaseModel):
     name: str = Field(min_length=1, max_length=100)
 
@@ -69,7 +76,8 @@ class OrderOut(BaseModel):
     lines: list[LineOut]
 
 
-Quantities = Annotated[dict[str, Annotated[int, Field(strict=True, ge=1, le=1000)]], Body(min_length=1, max_length=100)]
+Sku = Annotated[str, Field(max_length=100)]
+Quantities = Annotated[dict[Sku, Annotated[int, Field(strict=True, ge=1, le=1000)]], Body(min_length=1, max_length=100)]
 
 
 @app.get("/products", response_model=dict[str, Decimal])
@@ -108,6 +116,8 @@ def place_order(customer_id: int, order_id: UUID, quantities: Quantities):
 def orders(customer_id: int):
     """List a customer's orders, which one shard answers."""
     with Session() as session:
+        if session.get(Customer, customer_id) is None:
+            raise HTTPException(404, "no such customer")
         return session.scalars(select(Order).where(Order.customer_id == customer_id).order_by(Order.id)).all()
 
 

@@ -151,6 +151,7 @@ def test_the_kitchen_sees_whole_orders_and_a_truncate(tmp_path: Path) -> None:
             client = httpx.Client(base_url=app.stdout.readline().split()[-1], timeout=60, trust_env=False)
             assert client.post("/orders", data={"table": 1, "dish": "🥟" * 100}).status_code == 201
             assert client.post("/orders", data={"table": 1, "dish": "x" * 3000}).status_code == 413
+            assert client.get("/?from=bookmark").status_code == 200
             for body in ("table=4.5&dish=a", "table=1&dish=caf%E9", "table=1&dish=a&dish=b"):
                 assert client.post("/orders", content=body).status_code == 400
             with client.stream("GET", "/kitchen") as display, database.connect(uri=os.environ["DATABASE_URL"]) as db:
@@ -219,3 +220,73 @@ def test_the_blog_tells_authors_apart_and_explains_refusals(tmp_path: Path) -> N
         assert b"another password" in submit("ann", "<secret>").content
     """
     run_script("blog", tmp_path, script)
+
+
+@pytest.mark.long
+def test_the_blog_keeps_old_posts_drafts_and_authorship(tmp_path: Path) -> None:
+    script = """
+        import django, os
+        from django.core.management import call_command
+        from django.test import Client
+        os.environ["DJANGO_SETTINGS_MODULE"] = "project.settings"
+        django.setup()
+        call_command("migrate")
+        from blog.models import Author, Post
+        client = Client(SERVER_NAME="localhost", enforce_csrf_checks=True)
+        client.get("/sign-up")
+        def form(**fields):
+            return {"csrfmiddlewaretoken": client.cookies["csrftoken"].value, **fields}
+        refused = client.post("/write", form(title="a", text="my draft")).text
+        assert "not published" in refused and "my draft" in refused
+        client.post("/sign-up", form(name="ann", password="correct-horse"))
+        left_open = form(title="a", text="b")
+        client.post("/sign-up", form(name="bo", password="correct-horse"))
+        assert client.post("/write", left_open).status_code == 403 and not Post.objects.exists()
+        ann = Author.objects.get(name="ann")
+        Post.objects.bulk_create(Post(author=ann, title=str(n), text="b") for n in range(51))
+        assert "?page=2" in client.get("/").text and "<h2>0</h2>" in client.get("/?page=2").text
+    """
+    run_script("blog", tmp_path, script)
+
+
+@pytest.mark.long
+def test_the_shop_refuses_invalid_values_and_unknown_customers(tmp_path: Path) -> None:
+    script = """
+        import json, shop, uuid
+        from fastapi.testclient import TestClient
+        with TestClient(shop.app, headers={"Content-Type": "application/json"}) as client:
+            customer = client.post("/customers", json={"name": "ann"}).json()["id"]
+            for body in ({"lamp": float("nan")}, {chr(0xD800): 1}):
+                assert client.put(f"/customers/{customer}/orders/{uuid.uuid4()}", content=json.dumps(body)).status_code == 422
+            assert client.post("/customers", content=json.dumps({"name": chr(0xD800)})).status_code == 422
+            assert client.get(f"/customers/{customer}/orders").json() == []
+            assert client.get(f"/customers/{customer + 1}/orders").status_code == 404
+    """
+    run_script("shop", tmp_path, script)
+
+
+@pytest.mark.long
+def test_a_deleted_book_stays_deleted(tmp_path: Path) -> None:
+    script = """
+        from subprocess import getoutput
+        from fauna import database
+        assert "Genji" in getoutput("python library.py")
+        with database.connect(path="data", database="library") as db:
+            db.execute("DELETE FROM book WHERE id = 3")
+        assert getoutput("python library.py history 3").splitlines()[0].endswith("DELETE  0 on the shelf")
+    """
+    run_script("library", tmp_path, script)
+
+
+@pytest.mark.long
+def test_the_bank_delivers_only_its_own_loans_and_names_the_time_zone(tmp_path: Path) -> None:
+    script = """
+        from subprocess import getoutput
+        from fauna import database
+        with database.connect(path="data", database="other") as db:
+            db.execute("CREATE TABLE loan (id INT PRIMARY KEY)")
+            db.execute("INSERT INTO loan VALUES (1)")
+        said = getoutput("python bank.py")
+        assert "Delivered 3 proofs" in said and " UTC " in said
+    """
+    run_script("loans", tmp_path, script)

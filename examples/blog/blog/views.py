@@ -1,4 +1,6 @@
+from django.core.paginator import Paginator
 from django.db import DataError, IntegrityError
+from django.middleware.csrf import rotate_token
 from django.shortcuts import redirect, render
 from django.views.decorators.http import require_POST
 
@@ -7,8 +9,8 @@ from blog.models import Post
 
 
 def index(request):
-    posts = Post.objects.order_by("-published").values("title", "text", "published", "author__name")[:50]
-    return render(request, "blog/index.html", {"posts": posts})
+    posts = Post.objects.order_by("-published", "-id").values("title", "text", "published", "author__name")
+    return render(request, "blog/index.html", {"posts": Paginator(posts, 50).get_page(request.GET.get("page"))})
 
 
 def sign_up(request):
@@ -32,6 +34,7 @@ def log_in(request):
 
 def begin_session(request, author):
     request.session.cycle_key()
+    rotate_token(request)  # a form that the previous author left open must not publish as this one
     request.session.update({"author_id": author.pk, "name": author.name})
     return redirect("index")
 
@@ -43,9 +46,12 @@ def log_out(request):
 
 
 def write(request):
-    if "author_id" not in request.session:
+    author_id = request.session.get("author_id")
+    if author_id is None and not request.POST:
         return redirect("log_in")
-    form = PostForm(request.POST or None, instance=Post(author_id=request.session["author_id"]))
+    form = PostForm(request.POST or None, instance=Post(author_id=author_id))
+    if author_id is None:
+        form.add_error(None, "You are logged out, so this post was not published. Copy your text, then log in.")
     if form.is_valid():
         form.save()
         return redirect("index")
