@@ -41,6 +41,21 @@ test("a value that the server would round is refused", () => {
   assert.ok(unstorable(column("text"), null));
 });
 
+test("a value that the server would reinterpret is refused", () => {
+  for (const [type, good, ...bad] of [
+    ["time", "-838:59:59", "1230", "2020-01-01 10:00:00"],
+    ["date", "0000-00-00", "01-02-03"],
+    ["timestamp(3)", "2026-07-02 10:00", "07/02/2026", "2026-13-45", ""],
+    ["year(4)", "0000", "0"],
+    ["float", "0e-60", "1e-60"],
+    ["set('a','7')", "7", "2"],
+  ]) {
+    assert.equal(unstorable(column(type), good), undefined);
+    for (const value of bad) assert.ok(unstorable(column(type), value), value);
+  }
+  assert.throws(() => literal(column("datetime"), "07/02/2026"));
+});
+
 test("the short form of a float denotes the same float", () => {
   assert.equal(shortestFloat("0.10000000149011612"), "0.1");
   for (let bits = 1; bits < 0x7f800000; bits += 104_729) {

@@ -91,6 +91,8 @@ export function StagedBar({ table }: { table: Table }) {
 
   const submit = () =>
     action.run(async () => {
+      // Ctrl-S in a cell stages its value after this component was rendered.
+      const edits = editsOf(table);
       const outcome = await commit(edits).catch((error) => (setReviewing(true), Promise.reject(error)));
       setConflicts(outcome.conflicts);
       setReviewing(outcome.conflicts.length > 0);
@@ -100,7 +102,7 @@ export function StagedBar({ table }: { table: Table }) {
   // Deletions are always reviewed before they are committed.
   const start = () => (deletes ? setReviewing(true) : submit());
   useKey((event) => {
-    if (edits.length && event.key === "s" && (event.ctrlKey || event.metaKey)) (event.preventDefault(), start());
+    if (editsOf(table).length && event.key === "s" && (event.ctrlKey || event.metaKey)) (event.preventDefault(), start());
   });
   if (!edits.length) {
     if (reviewing) (setReviewing(false), setConflicts([]));

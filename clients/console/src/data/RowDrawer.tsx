@@ -11,7 +11,7 @@ import { revision } from "../lib/live";
 import { listParam, params } from "../lib/route";
 import { writing } from "../lib/session";
 import { asOf, name, text } from "../lib/sql";
-import { parseTime, shortTime } from "../lib/time";
+import { exactUtc, parseTime, shortTime } from "../lib/time";
 import { ChangedValues, Diff, keyText } from "../ui/Diff";
 import { Await, Badge, Button, classes, Code, Dialog, Drawer, Notice, Problem, When } from "../ui/kit";
 import { Value } from "../ui/Value";
@@ -30,7 +30,7 @@ import {
   toRow,
   valuesOf,
 } from "./table";
-import { type Column, literal } from "./values";
+import { type Column, literal, readExpression, shortestFloat } from "./values";
 
 interface Version {
   op: string;
@@ -41,8 +41,33 @@ interface Version {
 }
 const VERSIONS_FIRST = 30;
 
+/** Return a part of a key for fauna.history, which reads a TIMESTAMP as UTC in every session. */
+function keyArgument(column: Column, value: string): string {
+  const instant = column.type.startsWith("timestamp") ? parseTime(value) : NaN;
+  return literal(column, Number.isNaN(instant) ? value : exactUtc(instant).slice(0, value.length));
+}
+
+/** Replace the FLOAT values of versions with exact ones: fauna.history returns six digits. */
+async function readExactFloats(table: Table, key: string[], versions: Version[], signal: AbortSignal) {
+  const floats = table.columns.filter((column) => column.kind === "float" && !column.encrypted);
+  if (!floats.length || !table.hasPrimaryKey) return;
+  const sql = `SELECT row_start, ${floats.map(readExpression).join(", ")} FROM ${table.sql} FOR SYSTEM_TIME ALL WHERE ${keyCondition(table, key)}`;
+  // The versions remain useful if the server refuses this query, as it does for a dropped column.
+  const { rows } = await queryInZone(sql, { signal }).catch((error) =>
+    errno(error) ? { rows: [] as Cell[][] } : Promise.reject(error),
+  );
+  const byStart = new Map(rows.map(([start, ...values]) => [parseTime(start ?? ""), values]));
+  for (const { us, values } of versions)
+    for (const [index, column] of floats.entries()) {
+      const exact = byStart.get(us)?.[index];
+      if (exact && values.get(column.name)) values.set(column.name, shortestFloat(exact));
+    }
+}
+
 async function loadVersions(table: Table, key: string[], signal: AbortSignal) {
-  const parts = key.map((value, part) => (table.hasPrimaryKey ? literal(table.columns[table.key[part]], value) : text(value)));
+  const parts = key.map((value, part) =>
+    table.hasPrimaryKey ? keyArgument(table.columns[table.key[part]], value) : text(value),
+  );
   const sql = `CALL fauna.history(${[text(`${table.database}.${table.name}`), ...parts].join(", ")})`;
   const { columns, rows } = await queryInZone(sql, { signal });
   const own = columns!.slice(5);
@@ -54,6 +79,7 @@ async function loadVersions(table: Table, key: string[], signal: AbortSignal) {
     user: user!,
     values: new Map(values.map((value, index) => [own[index].name, cell(value, index)])),
   }));
+  await readExactFloats(table, key, versions, signal);
   return { sql, versions, binary: new Set(own.filter((each) => each.binary && each.type !== "bit").map((each) => each.name)) };
 }
 

@@ -31,11 +31,12 @@ export function InlineEditor({ column, value, typed, finish }: InlineProps) {
     input.value = typed ?? value ?? "";
     input.focus({ preventScroll: true });
     if (typed === undefined) input.select();
+    // The grid removes a row that scrolls out of view, and its editor with it.
+    return () => void end(input, true);
   }, []);
 
-  function end(accept: boolean, move?: [number, number]) {
+  function end(input: HTMLInputElement, accept: boolean, move?: [number, number]) {
     if (state.finished) return;
-    const input = ref.current!;
     const entered = accept && state.touched ? tidy(column, input.value) : undefined;
     const wrong = entered === undefined ? undefined : unstorable(column, entered);
     if (wrong && move) return (input.setCustomValidity(wrong), input.reportValidity());
@@ -45,10 +46,16 @@ export function InlineEditor({ column, value, typed, finish }: InlineProps) {
   }
 
   function onKeyDown(event: KeyboardEvent) {
+    if (event.key === "s" && (event.ctrlKey || event.metaKey)) {
+      // The commit must include this cell, so a refused value stops it.
+      event.preventDefault();
+      end(ref.current!, true, [0, 0]);
+      if (!state.finished) event.stopPropagation();
+    }
     if (event.isComposing || !["Enter", "Tab", "Escape"].includes(event.key)) return;
     event.preventDefault();
     event.stopPropagation();
-    end(event.key !== "Escape", event.key === "Tab" ? [0, event.shiftKey ? -1 : 1] : [0, 0]);
+    end(ref.current!, event.key !== "Escape", event.key === "Tab" ? [0, event.shiftKey ? -1 : 1] : [0, 0]);
   }
   const onInput = () => ((state.touched = true), ref.current!.setCustomValidity(""));
   return (
@@ -59,7 +66,7 @@ export function InlineEditor({ column, value, typed, finish }: InlineProps) {
       spellcheck={false}
       onInput={onInput}
       onKeyDown={onKeyDown}
-      onBlur={() => end(true)}
+      onBlur={(event) => end(event.currentTarget, true)}
     />
   );
 }

@@ -267,9 +267,17 @@ export function filterCondition(table: Table, [columnName, operator, value]: Fil
 
 export type Sort = { column: string; descending: boolean } | undefined;
 
-/** Return an ORDER BY that ends with the key, so that pages neither repeat nor skip rows. */
+/** Return an expression whose order separates values that the collation, or a sort's length limit, treats as equal. */
+function tieBreaker(column: Column): string {
+  if (column.kind === "bytes" || isLong(column)) return digestExpression(column);
+  return column.kind === "text" ? `CAST(${name(column.name)} AS BINARY)` : name(column.name);
+}
+
+/** Return an ORDER BY that ends with the key, or with all columns if there is none, so that pages neither repeat nor skip rows. */
 export function orderBy(table: Table, sort: Sort): string {
   const key = table.key.map((index) => table.columns[index].name);
   const names = sort ? [sort.column, ...key.filter((each) => each !== sort.column)] : key;
-  return names.length ? ` ORDER BY ${names.map((each) => name(each) + (sort?.descending ? " DESC" : "")).join(", ")}` : "";
+  const ties = sort && !key.length ? table.columns.filter((each) => !each.hashed && !each.encrypted) : [];
+  const terms = [...new Set([...names.map((each) => name(each)), ...ties.map(tieBreaker)])];
+  return terms.length ? ` ORDER BY ${terms.map((each) => each + (sort?.descending ? " DESC" : "")).join(", ")}` : "";
 }

@@ -68,8 +68,22 @@ const FORMS: Partial<Record<Kind, RegExp>> = {
   bytes: HEX,
 };
 
+const MOMENT = /^\d{4}-(0?\d|1[0-2])-([0-2]?\d|3[01])([ T]([01]?\d|2[0-3]):[0-5]\d(:[0-5]\d(\.\d+)?)?)?$/;
+
+/** Return the unambiguous form of a temporal type, and an example. MySQL reads 1230 as 00:12:30, and a bad date as zero. */
+function temporalForm(type: string): [RegExp, string] {
+  if (type === "year(2)") return [/^(\d\d){1,2}$/, "2026"];
+  if (type.startsWith("year")) return [/^\d{4}$/, "2026"];
+  if (/^time\b/.test(type)) return [/^-?\d{1,3}:[0-5]\d(:[0-5]\d(\.\d+)?)?$/, "14:30:00"];
+  return [MOMENT, type === "date" ? "2026-01-31" : "2026-01-31 14:30:00"];
+}
+
 /** Return what is wrong with the form of `value` for a column, so that the server never converts it silently. */
 export function malformed(column: Column, value: string): string | undefined {
+  if (column.kind === "time") {
+    const [form, example] = temporalForm(column.type);
+    return form.test(value) ? undefined : t("Enter a value such as {example}.", { example });
+  }
   if (FORMS[column.kind]?.test(value) !== false) return undefined;
   if (column.kind === "bytes") return t("Enter pairs of hexadecimal digits.");
   return column.kind === "integer" || column.kind === "bit" ? t("Enter a whole number.") : t("Enter a number, such as 12.5.");
@@ -83,6 +97,13 @@ export function unstorable(column: Column, value: Cell): string | undefined {
   if (hasScale && (/\.(\d*?)0*$/.exec(value)?.[1].length ?? 0) > scale)
     return t("This column keeps {n} digits after the point.", { n: scale });
   if (column.type === "date" && /[ T]\d/.test(value)) return t("This column keeps a date without a time.");
+  if ((column.kind === "float" || column.kind === "double") && /^[^e]*[1-9]/i.test(value)) {
+    const stored = column.kind === "float" ? Math.fround(Number(value)) : Number(value);
+    if (stored === 0) return t("This number is too small for the column.");
+  }
+  // MySQL reads a number that is not a member as a bit mask.
+  if (column.type.startsWith("set(") && INTEGER.test(value.trim()) && !members(column.type).includes(value))
+    return t("Enter a value such as {example}.", { example: members(column.type).slice(0, 2).join(",") });
   return malformed(column, value);
 }
 

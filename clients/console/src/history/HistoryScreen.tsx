@@ -11,6 +11,7 @@ import { Diff, keyText } from "../ui/Diff";
 import { Await, Badge, bind, Button, Code, Empty, Field, Page, When } from "../ui/kit";
 import { type Commit, loadChanges, loadCommits, summary } from "./commits";
 import { previewUndo, prove } from "./undo";
+import { UtcNote } from "./UtcNote";
 
 const PAGE = 50;
 const [CHANGES_FIRST, CHANGES_MAX] = [20, 500];
@@ -35,6 +36,7 @@ function Changes({ commit }: { commit: Commit }) {
                   }
                 />
               ))}
+            {rows.length > 0 && <UtcNote />}
             {rows.length > 0 && (
               <Diff
                 changes={rows.map((each) => ({

@@ -10,6 +10,7 @@ import { exactTime, shortTime, zone } from "../lib/time";
 import { Diff, keyText } from "../ui/Diff";
 import { Await, Button, Code, Dialog, Notice, Problem } from "../ui/kit";
 import { offerUndo, undoing, type UndoTarget } from "./undo";
+import { UtcNote } from "./UtcNote";
 
 const SHOWN_MAX = 100;
 
@@ -75,6 +76,7 @@ export default function UndoDialog({ target }: { target: UndoTarget }) {
   return (
     <Dialog title={title} close={close} submit={() => action.run(apply)} actions={actions} wide>
       <Problem error={action.error} />
+      <UtcNote />
       <Await from={preview}>
         {({ rows, tables, conflicts, changes }) =>
           conflicts.length ? (

@@ -1,5 +1,6 @@
 // Commits, as CALL fauna.commits lists them, and the changes of one commit.
 import { errno, query, records } from "../lib/api";
+import { database as selectedDatabase } from "../lib/catalog";
 import { t, tn } from "../lib/i18n";
 import { type Json, parseJson, parseRow, writeJson } from "../lib/json";
 import { text } from "../lib/sql";
@@ -89,7 +90,7 @@ export function summary({ tables, rows, ddl }: Commit): string {
   const names =
     tables
       .slice(0, 3)
-      .map((each) => each.table)
+      .map((each) => (each.database === selectedDatabase.value ? each.table : `${each.database}.${each.table}`))
       .join(", ") + (tables.length > 3 ? ", …" : "");
   return ddl
     ? t("Definition of {tables}", { tables: names })

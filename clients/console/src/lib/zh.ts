@@ -208,6 +208,11 @@ export default {
   "Enter a number, such as 12.5.": "请输入数字，例如 12.5。",
   "This column cannot be NULL.": "此列不能为 NULL。",
   "This column keeps {n} digits after the point.": "此列只保留 {n} 位小数。",
+  "Enter a value such as {example}.": "请输入形如 {example} 的值。",
+  "This number is too small for the column.": "此数值太小，该列无法保存。",
+  "These changes show TIMESTAMP values in UTC.": "这些变更中的 TIMESTAMP 值按 UTC 显示。",
+  "TIMESTAMP values are written in the session's time zone, but Import reads them as UTC.":
+    "TIMESTAMP 值按会话时区写出，但导入时按 UTC 读取。",
   "This column keeps a date without a time.": "此列只保存日期，不含时间。",
   "{table} was emptied": "{table} 已被清空",
   "The definition of {table} changed": "{table} 的定义已变更",

@@ -2,13 +2,13 @@
 import { Download } from "lucide-preact";
 import { useEffect, useState } from "preact/hooks";
 import type { Table } from "../data/table";
-import { readExpression, shortestFloat } from "../data/values";
+import { type Column, readExpression, shortestFloat } from "../data/values";
 import { type Cell, checked, fetchMore, type ResultColumn, send } from "../lib/api";
 import { download } from "../lib/bytes";
 import { useAction } from "../lib/hooks";
 import { t } from "../lib/i18n";
 import { asOf, name as quoted } from "../lib/sql";
-import { zone } from "../lib/time";
+import { offsetMinutes, zone } from "../lib/time";
 import { bind, Button, Code, Dialog, Field, Notice, Problem, Progress } from "../ui/kit";
 
 export interface Batch {
@@ -18,9 +18,9 @@ export interface Batch {
 type Source = (signal: AbortSignal) => AsyncIterable<Batch>;
 const BYTES_MAX = 500_000_000;
 
-/** NULL is an empty field and the empty string is "", as in PostgreSQL's CSV. */
+/** NULL is an empty field and the empty string is "", as in PostgreSQL's CSV. Quotes also protect \N and other delimiters. */
 const csvField = (value: Cell) =>
-  value === null ? "" : /^$|[",\r\n]|^\s|\s$/.test(value) ? `"${value.replaceAll('"', '""')}"` : value;
+  value === null ? "" : /^$|[",;|\t\\\r\n]|^\s|\s$/.test(value) ? `"${value.replaceAll('"', '""')}"` : value;
 
 export function formatRows(format: string, { columns, rows }: Batch, first: boolean): string {
   const shown = (value: Cell, index: number) => (value !== null && columns[index].binary ? `0x${value}` : value);
@@ -33,6 +33,12 @@ export function formatRows(format: string, { columns, rows }: Batch, first: bool
   return rows.map((row) => `{${row.map(member).join(",")}}\n`).join("");
 }
 
+/** Return a value's text for a file. A TIMESTAMP carries its offset, because an import reads one without as UTC. */
+function exported(column: Column, value: string): string {
+  if (column.kind === "float") return shortestFloat(value);
+  return column.type.startsWith("timestamp") && offsetMinutes.value && /^[1-9]/.test(value) ? value + zone() : value;
+}
+
 export function tableSource(table: Table, at: number | undefined, clauses: string): Source {
   return async function* (signal) {
     const list = table.columns.map(
@@ -41,8 +47,7 @@ export function tableSource(table: Table, at: number | undefined, clauses: strin
     const sql = `SELECT ${list.join(", ")} FROM ${table.sql}${asOf(at)}${clauses}`;
     let reply = checked(await send(`SET STATEMENT time_zone = '${zone()}' FOR ${sql}`, { signal, logged: sql }));
     const columns = reply.results[0].columns!;
-    const cell = (value: Cell, index: number) =>
-      value !== null && table.columns[index].kind === "float" ? shortestFloat(value) : value;
+    const cell = (value: Cell, index: number) => (value === null ? null : exported(table.columns[index], value));
     for (;;) {
       yield { columns, rows: (reply.results[0]?.rows ?? []).map((row) => row.map(cell)) };
       if (!reply.cursor) return;
@@ -55,10 +60,10 @@ interface Props {
   name: string;
   sql: string;
   source: Source;
-  note?: string;
+  notes?: (string | false)[];
 }
 
-function ExportDialog({ name, sql, source, note, close }: Props & { close(): void }) {
+function ExportDialog({ name, sql, source, notes, close }: Props & { close(): void }) {
   const [format, setFormat] = useState("csv");
   const [written, setWritten] = useState(0);
   const [abort] = useState(() => new AbortController());
@@ -91,7 +96,7 @@ function ExportDialog({ name, sql, source, note, close }: Props & { close(): voi
         </select>
       </Field>
       <Code sql={sql} />
-      {note && <Notice kind="warning">{note}</Notice>}
+      {notes?.map((note) => note && <Notice kind="warning">{note}</Notice>)}
       {action.busy && <Progress>{t("{n} rows", { n: written })}</Progress>}
       <Problem error={action.error} />
     </Dialog>

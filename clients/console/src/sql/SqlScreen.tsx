@@ -95,7 +95,7 @@ function Results({ tab }: { tab: Tab }) {
               title={each.sql.slice(0, 300)}
               onClick={() => (tab.shown.value = index)}
             >
-              {each.error ? "✕" : index + 1} {caption(each.sql)}
+              {each.error ? "✕" : each.warnings.length ? "⚠" : index + 1} {caption(each.sql)}
             </button>
           ))}
         </div>
@@ -137,7 +137,11 @@ function Results({ tab }: { tab: Tab }) {
               name="result"
               sql={outcome.sql}
               source={source}
-              note={partial && !continues ? t("Only the rows that have been read will be exported.") : undefined}
+              notes={[
+                partial && !continues && t("Only the rows that have been read will be exported."),
+                columns.some((each) => each.type === "timestamp") &&
+                  t("TIMESTAMP values are written in the session's time zone, but Import reads them as UTC."),
+              ]}
             />
           )}
         </div>

@@ -156,6 +156,12 @@ export class Tab {
       last.warnings = (await session.run("SHOW WARNINGS", { logged: null })).results[0].rows.map(
         ([level, code, message]) => `${level} ${code}: ${message}`,
       );
+    // A statement or procedure can set autocommit. The check is conditional because it resets ROW_COUNT() and FOUND_ROWS().
+    if (!reply.cursor && (/\bautocommit\b/i.test(sql) || (this.sessionIsManual && !reply.in_transaction))) {
+      const { results } = await session.run("SELECT @@autocommit + 0 LIMIT 1", { logged: null });
+      const manual = results[0].rows[0][0] === "0";
+      if (manual !== this.sessionIsManual) this.manual.value = this.sessionIsManual = manual;
+    }
     this.outcomes.value = [...this.outcomes.value];
     return reply.database;
   }

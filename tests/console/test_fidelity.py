@@ -1,0 +1,91 @@
+"""The console shows and exports what is stored, and keeps what the user typed."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from tests.console.browser import Tab, expect
+from tests.harness.server import Server
+
+pytestmark = pytest.mark.long
+Sql = Callable[..., Any]
+
+
+@pytest.fixture(scope="module", autouse=True)
+def west_of_utc(server: Server) -> Iterator[None]:
+    server.query("SET GLOBAL time_zone = '-05:00'")
+    yield
+    server.query("SET GLOBAL time_zone = DEFAULT")
+
+
+def test_an_export_is_imported_unchanged(tab: Tab, db: str, sql: Sql, tmp_path: Path) -> None:
+    sql("CREATE TABLE t (id INT PRIMARY KEY, stamp TIMESTAMP(3) NULL, s TEXT)", "CREATE TABLE twin LIKE t")
+    sql(r"INSERT INTO t VALUES (1, '2026-07-01 12:00:00.123', '\\N'), (2, NULL, 'a;b'), (3, 0, 'c\\')")
+    tab.open("data", db=db, table="t").click("Export")
+    with tab.page.expect_download() as download:
+        tab.click("Download")
+    download.value.save_as(tmp_path / "twin.csv")
+    assert '"a;b"' in (tmp_path / "twin.csv").read_text()
+    tab.click("Import")
+    tab.dialog.locator("input[type=file]").set_input_files(tmp_path / "twin.csv")
+    tab.dialog.get_by_label("This table exists").check()
+    tab.click("Import", tab.dialog)
+    tab.sees("Imported 3 rows")
+    assert sql("SELECT * FROM twin ORDER BY id") == sql("SELECT * FROM t ORDER BY id")
+
+
+def test_sorted_pages_without_a_key_have_one_order(tab: Tab, db: str, sql: Sql) -> None:
+    sql("CREATE TABLE t (n INT, tie INT, s CHAR(1), doc JSON, place POINT, e ENUM('a'))")
+    sql("INSERT INTO t (n, tie) VALUES " + ", ".join(f"({n * 7 % 450}, 0)" for n in range(450)))
+    tab.open("data", db=db, table="t", sort="tie").sees("450 rows", tab.page.locator(".status-line"))
+    height = tab.page.locator(".grid-row").first.bounding_box()["height"]
+    for boundary in (200, 400):
+        tab.page.get_by_role("grid").evaluate("(grid, top) => grid.scrollTop = top", (boundary - 5) * height)
+        for row in range(boundary - 2, boundary + 2):
+            expect(tab.cell(row, 0)).to_have_text(str(row))
+
+
+def test_typed_text_survives_scrolling_and_is_committed_by_ctrl_s(tab: Tab, db: str, sql: Sql) -> None:
+    sql("CREATE TABLE t (id INT PRIMARY KEY, s VARCHAR(9))")
+    sql("INSERT INTO t VALUES " + ", ".join(f"({n}, 'old')" for n in range(150)))
+    tab.open("data", db=db, table="t").sees("old")
+    grid = tab.page.get_by_role("grid")
+    tab.cell(0, 1).dblclick()
+    grid.locator("input").fill("first")
+    grid.evaluate("grid => grid.scrollTop = grid.scrollHeight")
+    tab.cell(149, 1).dblclick()
+    grid.locator("input").fill("last")
+    tab.page.keyboard.press("Control+s")
+    tab.sees("Committed 2 changes.")
+    assert sql("SELECT * FROM t WHERE s <> 'old' ORDER BY id") == ((0, "first"), (149, "last"))
+
+
+def test_versions_are_exact_and_belong_to_the_row(tab: Tab, db: str, sql: Sql) -> None:
+    sql("CREATE TABLE t (stamp TIMESTAMP PRIMARY KEY, f FLOAT)")
+    sql("INSERT INTO t VALUES ('2026-07-01 07:00', 5), ('2026-07-01 12:00', 1.2345678)")
+    sql("UPDATE t SET f = 1.2345679 WHERE f < 2", "ALTER TABLE t ADD n INT")
+    tab.open("data", db=db, table="t").click("Open row 2")
+    expect(tab.page.locator("aside del")).to_have_text(["1.2345678"])
+
+
+def test_history_names_other_databases_and_the_time_zone(tab: Tab, db: str, sql: Sql) -> None:
+    sql("CREATE TABLE t (stamp TIMESTAMP PRIMARY KEY)", "INSERT INTO t VALUES ('2026-07-01 12:00')")
+    tab.open("history", db="information_schema").page.get_by_text(f"1 row in {db}.t").click()
+    tab.sees("TIMESTAMP values in UTC")
+    tab.click("Undo")
+    tab.sees("TIMESTAMP values in UTC", tab.dialog)
+
+
+def test_the_editor_reports_autocommit_warnings_and_time_zones(tab: Tab, db: str, sql: Sql) -> None:
+    sql("CREATE TABLE t (stamp TIMESTAMP)")
+    manual = tab.open("sql", db=db).page.get_by_label("Manual commit")
+    manual.check()
+    tab.run("SET autocommit = 1; SELECT 1 / 0; SELECT * FROM t")
+    tab.sees("⚠ SELECT 1 / 0")
+    expect(manual).not_to_be_checked()
+    tab.click("Export")
+    tab.sees("Import reads them as UTC")
