@@ -30,7 +30,7 @@ import {
   toRow,
   valuesOf,
 } from "./table";
-import { type Column, literal } from "./values";
+import { type Column, literal, readExpression, shortestFloat } from "./values";
 
 interface Version {
   op: string;
@@ -40,6 +40,23 @@ interface Version {
   values: Map<string, Cell>;
 }
 const VERSIONS_FIRST = 30;
+
+/** Replace the FLOAT values of versions with exact ones: fauna.history returns six digits. */
+async function readExactFloats(table: Table, key: string[], versions: Version[], signal: AbortSignal) {
+  const floats = table.columns.filter((column) => column.kind === "float" && !column.encrypted);
+  if (!floats.length || !table.hasPrimaryKey) return;
+  const sql = `SELECT row_start, ${floats.map(readExpression).join(", ")} FROM ${table.sql} FOR SYSTEM_TIME ALL WHERE ${keyCondition(table, key)}`;
+  // The versions remain useful if the server refuses this query, as it does for a dropped column.
+  const { rows } = await queryInZone(sql, { signal }).catch((error) =>
+    errno(error) ? { rows: [] as Cell[][] } : Promise.reject(error),
+  );
+  const byStart = new Map(rows.map(([start, ...values]) => [parseTime(start ?? ""), values]));
+  for (const { us, values } of versions)
+    for (const [index, column] of floats.entries()) {
+      const exact = byStart.get(us)?.[index];
+      if (exact && values.get(column.name)) values.set(column.name, shortestFloat(exact));
+    }
+}
 
 async function loadVersions(table: Table, key: string[], signal: AbortSignal) {
   const parts = key.map((value, part) => (table.hasPrimaryKey ? literal(table.columns[table.key[part]], value) : text(value)));
@@ -54,6 +71,7 @@ async function loadVersions(table: Table, key: string[], signal: AbortSignal) {
     user: user!,
     values: new Map(values.map((value, index) => [own[index].name, cell(value, index)])),
   }));
+  await readExactFloats(table, key, versions, signal);
   return { sql, versions, binary: new Set(own.filter((each) => each.binary && each.type !== "bit").map((each) => each.name)) };
 }
 
