@@ -19,6 +19,7 @@ from fauna.catalog.sqlite import store
 from fauna.catalog.sqlite.row_versions import CURRENT, ROW_START, Layout
 from fauna.catalog.values import keeps_values, text_of
 from fauna.chain.encoding import Header
+from fauna.changes.key_arguments import stored_key_part
 from fauna.errors import SqlError, error
 from fauna.shard.chained import ChainedShard
 from fauna.sql.convert import StoreLabel, store_conversion
@@ -99,9 +100,9 @@ class _Found:
 
 
 def row_history(
-    shards: Sequence[ChainedShard], past: Past, schema: str, name: str, key: Key, secrets: Secrets = _UNKNOWN
+    shards: Sequence[ChainedShard], past: Past, schema: str, name: str, key: Key, secrets: Secrets = _UNKNOWN, zone: str = "UTC"
 ) -> RowHistory:
-    """Return a row's history, which may take long.
+    """Return a row's history, which may take long. A TIMESTAMP in `key` is a local time of `zone`.
 
     Raise error 1146 if the table never existed, 1105 if the key does not match the primary key, and 1032 if the row never
     existed.
@@ -118,7 +119,7 @@ def row_history(
         for each in {each.table.id: each.table for each in definitions}:
             for layout in shard.past.versions.layouts(f"t{each}"):
                 table = _table_at(definitions, each, layout.row_start)
-                found += _versions(shard, layout, table, latest, names, key, secrets, secret)
+                found += _versions(shard, layout, table, latest, names, key, secrets, secret, zone)
     if not found:
         shown = ", ".join([str(value) for _, value in key])
         raise error("NO_SUCH_ROW", f"{schema}.{name}", shown)
@@ -174,7 +175,7 @@ def _key_columns(table: Table, key: Key) -> list[Column]:
 
 def _versions(
     shard: ChainedShard, layout: Layout, table: Table, latest: Table, names: Sequence[Column], key: Key, secrets: Secrets,
-    secret_now: set[int],
+    secret_now: set[int], zone: str,
 ) -> Iterator[_Found]:  # fmt: skip
     """Yield the versions in one layout. `secret_now` has the numbers of the columns that are secret today."""
     by_number = {column.physical: column for column in table.columns}
@@ -188,10 +189,8 @@ def _versions(
             if there is None or column.physical not in layout.columns:
                 return
             try:
-                stored_key = _stored(source, value, there.sql_type, latest, column)
-                wanted[column.physical] = (
-                    secrets.find(stored_key, table.secret_name(there)) if there.is_deterministic else stored_key
-                )
+                part = stored_key_part(source, value, latest, there, zone)
+                wanted[column.physical] = secrets.find(part, table.secret_name(there)) if there.is_deterministic else part
             except SqlError:
                 if there.sql_type == column.sql_type:
                     raise
@@ -206,11 +205,6 @@ def _versions(
             for name, column in by_number.items() if name in stored
         }  # fmt: skip
         yield _Found(int(row_start), int(row_end), shard.number, values, table, stored)
-
-
-def _stored(source: SqlType, value: Stored, target: SqlType, table: Table, column: Column) -> Stored:
-    convert = store_conversion(source, target, StoreLabel(table.schema, table.name, column.name))
-    return value if value is None or convert is None else convert(value)
 
 
 def _columns(latest: Table, definitions: Sequence[_Definition]) -> list[tuple[Column, SqlType]]:

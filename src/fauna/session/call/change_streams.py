@@ -156,8 +156,8 @@ def history(session: State, args: Args) -> Result:
         raise unsupported("fauna.history in a database without a chain")
     access = _HistoryAccess(session)
     secrets = row_history.Secrets(access.reveal, session.instance.secrets.find, access.today)
-    found = row_history.row_history(chain.shards(), chain.past, schema, name, args[1:], secrets)
     zone = session.current_scope().settings.time_zone
+    found = row_history.row_history(chain.shards(), chain.past, schema, name, args[1:], secrets, zone)
     versions = _seen(session, found)
     if not versions:
         raise error("NO_SUCH_ROW", f"{schema}.{name}", ", ".join([str(value) for _, value in args[1:]]))

@@ -19,13 +19,13 @@ from fauna.backup.row_keys import write_list
 from fauna.catalog.lineage import lineage
 from fauna.catalog.schema import Column, Table
 from fauna.catalog.sqlite.row_versions import ROW_START
+from fauna.changes.key_arguments import stored_key_part
 from fauna.changes.row_history import Secrets, row_history
 from fauna.errors import SqlError, StartError, error, unsupported
 from fauna.result import Result
 from fauna.rowstore.store import RowStore
 from fauna.session.privileges.check import must_hold
 from fauna.session.privileges.row_visibility import must_see_all
-from fauna.sql.convert import StoreLabel, store_conversion
 from fauna.sqltypes import BIGINT_TYPE, ResultColumn, SqlType, Stored, varchar
 
 if TYPE_CHECKING:
@@ -171,7 +171,7 @@ def _find_row(session: State, table: Table, args: Args) -> dict[int, _Row]:
         _add_current(session.remote, table, columns, given, found[lineage(table)])
     if chain is not None and chain.is_kept:
         with contextlib.suppress(SqlError):  # the row is not in the retained history
-            row_history(chain.shards(), chain.past, table.schema, table.name, args, Secrets(look, find))
+            row_history(chain.shards(), chain.past, table.schema, table.name, args, Secrets(look, find), session.zone())
     return found
 
 
@@ -185,6 +185,5 @@ def _add_current(store: RowStore, table: Table, key: Sequence[Column], given: Se
 
 
 def _stored(session: State, table: Table, column: Column, source: SqlType, value: Stored) -> Stored:
-    convert = store_conversion(source, column.sql_type, StoreLabel(table.schema, table.name, column.name))
-    stored = value if value is None or convert is None else convert(value)
+    stored = stored_key_part(source, value, table, column, session.zone())
     return session.instance.secrets.find(stored, table.secret_name(column)) if column.is_deterministic else stored

@@ -227,6 +227,29 @@ def test_alter_converts_as_for_a_plain_column(db, before, value, after, expected
     assert [row["v"] for row in db.query("SELECT v FROM converted ORDER BY id")] == [expected, None]
 
 
+@pytest.mark.parametrize(
+    ("kind", "key", "neighbour", "of_no_row"),
+    [
+        ("TIMESTAMP", "'2030-01-01 10:00:00'", "'2030-01-01 15:00:00'", "'2030-01-01 05:00:00'"),
+        ("INT", "'1'", "2", "1.5"),
+        ("BIGINT UNSIGNED", "18446744073709551615", "2", "'1.6'"),
+        ("DECIMAL(5,1)", "1.50", "1.6", "1.55"),
+        ("UUID", f"'{'1' * 32}'", "UUID()", "'x'"),
+    ],
+)
+def test_a_key_argument_names_the_row_that_a_query_finds(db: Database, kind, key, neighbour, of_no_row) -> None:
+    db.execute("SET time_zone = '+05:00'")
+    db.execute(f"CREATE OR REPLACE TABLE k (id {kind} PRIMARY KEY, n INT, s TEXT ENCRYPTED)")
+    db.execute(f"INSERT INTO k VALUES ({key}, 1, 'ann'), ({neighbour}, 2, 'bob')")
+    assert [row["s"] for row in db.query(f"CALL fauna.history('k', {key})")] == ["ann"]
+    for procedure in ("history", "shred"):
+        with pytest.raises(database.Error, match="key"):
+            db.execute(f"CALL fauna.{procedure}('k', {of_no_row})")
+    db.execute(f"CALL fauna.shred('k', {key})")
+    assert [row["s"] for row in db.query("SELECT s FROM k ORDER BY n")] == [None, "bob"]
+    db.execute("SET time_zone = DEFAULT")
+
+
 def test_a_key_goes_with_its_row(db: Database) -> None:
     """A row keeps its encryption key when its primary key changes; a new row with the old primary key gets another."""
     db.execute("CREATE OR REPLACE TABLE r (id INT PRIMARY KEY, s TEXT ENCRYPTED)")
