@@ -152,7 +152,7 @@ class BindContext:
     compiler: Compiler
     again: RebindOptions = RebindOptions()
     volatile: bool = False  # set when the plan must not be reused (user variables, sequences)
-    sets_insert_id: bool = False  # set when LAST_INSERT_ID(n) has been bound
+    sets_insert_id: bool | None = None  # the statement calls LAST_INSERT_ID(n); None until that matters
     limited: dict[str, BoundQuery] = field(default_factory=dict)  # by derived table alias: the query whose LIMIT is inside it
     alias_count: int = 0
     view_depth: int = 0

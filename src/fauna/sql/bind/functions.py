@@ -34,6 +34,7 @@ from fauna.ir.operations import (
     Window,
 )
 from fauna.parser import ast
+from fauna.parser.trees import walk
 from fauna.plan.context import current
 from fauna.sql.bind.arguments import argument, info_of, is_date_sum, json_operand, must_not_be_rows
 from fauna.sql.bind.binder import Binder
@@ -670,12 +671,20 @@ def _last_insert_id(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
     if not args:
         binder.context.volatile = True
         before = SessionValue(UBIGINT_TYPE, False, "last_insert_id")
-        if binder.context.sets_insert_id and binder.scope.clause in ("SET", "VALUES", "SELECT"):  # these run from left to right
+        # These clauses run from left to right, and row by row.
+        if binder.scope.clause in ("SET", "VALUES", "SELECT") and _sets_insert_id(binder.context):
             return Op(UBIGINT_TYPE, False, "INSERT ID", (before,), CallbackFunction("get_insert_id"), deterministic=False)
         return before
     value = to_integer(args[0])
-    binder.context.volatile = binder.context.sets_insert_id = True
+    binder.context.volatile = True
     return Op(UBIGINT_TYPE, value.nullable, "LAST_INSERT_ID", (value,), CallbackFunction("set_insert_id"), deterministic=False)
+
+
+def _sets_insert_id(context: BindContext) -> bool:
+    if context.sets_insert_id is None:
+        calls = [node for node in walk(context.statement) if isinstance(node, ast.Call)]
+        context.sets_insert_id = any(node.name == "LAST_INSERT_ID" and node.args for node in calls)
+    return context.sets_insert_id
 
 
 def _ord(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:

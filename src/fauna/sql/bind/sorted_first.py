@@ -67,8 +67,8 @@ def _has_effect(context: BindContext, node: Typed) -> bool:
 
 
 def _assigns(node: Typed) -> bool:
-    """Return whether an expression sets a user variable or uses a sequence."""
-    return isinstance(node, Op) and (node.name in (":=", "NEXTVAL") or any(_assigns(a) for a in node.args))
+    """Return whether an expression sets a user variable or the insert id, or uses a sequence."""
+    return isinstance(node, Op) and (node.name in (":=", "NEXTVAL", "LAST_INSERT_ID") or any(_assigns(a) for a in node.args))
 
 
 def _aliases(source: Source) -> list[str]:
