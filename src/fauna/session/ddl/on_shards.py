@@ -32,7 +32,7 @@ def run_on_shards(
     """Run the script in `transaction`, which has locked these shards.  `seen` is the catalog including temporary tables."""
     before, after = storage.catalog, plan.catalog
     named = (seen or before, after.with_temporaries(plan.temporaries)) if plan.temporaries else (before, after)  # for errors
-    changed = {table.physical for table in difference.lost_tables(before, after)}
+    changed = _changed_tables(before, after)
     if len(storage.shards) == 1 or not plan.commits:
         _run_script(transaction.writer(SINGLE_SHARD), [*plan.script, *save_statements(before, after)], changed, *named)
         return
@@ -57,6 +57,15 @@ def run_on_shards(
         if shard == SINGLE_SHARD:
             script += [*save_statements(before, after), atomic_ddl.decision(elsewhere, moves)]
         _run_script(transaction.writer(shard), script, changed, before, after)
+
+
+def _changed_tables(before: Catalog, after: Catalog) -> set[str]:
+    """Return the physical tables in which every row counts as changed for older snapshots.
+
+    A table that replaces another is among them: it has a new id, under which no earlier change of its rows is recorded.
+    """
+    lost = {table.physical for table in difference.lost_tables(before, after)}
+    return lost | {table.physical for table in difference.made_tables(before, after)} if lost else lost
 
 
 def _make_indexes(

@@ -21,7 +21,7 @@ import apsw
 from fauna.errors import SqlError, error
 from fauna.result.packets import PacketQuery
 from fauna.shard.conflict import Place, ReadSet, SnapshotFate, decide, is_changed, place_of
-from fauna.shard.engine_errors import EngineError
+from fauna.shard.engine_errors import EngineError, NoSuchObject
 from fauna.shard.shard import Isolation, MatchCheck, Siblings, TableAccess, TransactionOptions
 from fauna.shard.sqlite.connection import Handle
 from fauna.shard.sqlite.errors import translate
@@ -327,7 +327,11 @@ class Snapshot:
         if match.table in changed:
             assert self.reader is not None
             mixed = MixedMode(self._shard, self._work, self.reader, changed)
-            if not mixed.may_write(self._results, match, inline=inline):
+            try:
+                is_unchanged = mixed.may_write(self._results, match, inline=inline)
+            except NoSuchObject:  # the table or a column is newer than the snapshot
+                is_unchanged = False
+            if not is_unchanged:
                 self.must_move()
 
     def check_rows(self, table: str, rowids: Iterable[Any]) -> None:
