@@ -19,7 +19,8 @@ from fauna.router.backend.session_state import Prepared
 from fauna.router.classify import LOCAL, Route
 from fauna.router.prepared_on_shards import ShardPrepared
 from fauna.router.session import Forward, RouterSession
-from fauna.session.prepared_statement import Home
+from fauna.session.long_planning import preparing
+from fauna.session.prepared_statement import Home, PreparedStatement
 from fauna.wire import protocol
 from fauna.wire.client_charsets import ClientCharsets
 from fauna.wire.prepared_statements import PreparedStatements
@@ -165,10 +166,20 @@ class RouterPrepared:
             self._forward(statement.route, payload, None)
             return
         self._statements.hand_to_session(statement.route)
-        if not statement.is_local:
-            home, flags, _ = statement.context
-            self._here.add(self._statements.session.prepared.add_as(number, statement.text, home, flags), statement.text)
-            statement.is_local = True
+        execute = partial(self._execute_locally, number, payload, here)
+        if statement.is_local:
+            execute()
+        else:
+            self._here.add(partial(self._prepare_in_session, number, statement), statement.text, execute)
+
+    def _prepare_in_session(self, number: int, statement: _OnServer) -> PreparedStatement:
+        session, (home, flags, _) = self._statements.session, statement.context
+        with preparing(session, statement.text):
+            return session.prepared.add_as(number, statement.text, home, flags)
+
+    def _execute_locally(self, number: int, payload: bytes, here: Callable[[bytes], None]) -> None:
+        self._on_server[number].is_local = True
+        prepared = self._prepared[number]
         for part in prepared.long_data:
             self._here.com_stmt_send_long_data(_with_number(part, number))
         here(prepared.for_local_session(payload))

@@ -91,9 +91,14 @@ class PreparedStatements:
         else:
             self._reply.call(prepare, prepared)
 
-    def add(self, prepared: Prepared, text: str) -> None:
-        """Add a statement whose COM_STMT_PREPARE has been answered already."""
-        self._statements[prepared.statement_id] = PreparedStatement(prepared, may_set(text))
+    def add(self, prepare: Callable[[], Prepared], text: str, then: Callable[[], None]) -> None:
+        """Add a statement whose COM_STMT_PREPARE has been answered already. `prepare` may raise MustMove."""
+
+        def added(prepared: Prepared) -> None:
+            self._statements[prepared.statement_id] = PreparedStatement(prepared, may_set(text))
+            then()
+
+        self._reply.call(prepare, added)
 
     def _prepared(self, may_set: bool, prepared: Prepared) -> None:
         reply, charsets = self._reply, self._charsets
