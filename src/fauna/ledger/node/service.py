@@ -6,7 +6,7 @@ import logging
 import socket
 import threading
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor, wait
 from contextlib import ExitStack, closing, suppress
 from dataclasses import astuple
@@ -180,6 +180,15 @@ class _Connection:
             self._store.shard.pruning.kept_from(name),
             self._store.query(f"{query} LIMIT 1", table_id, ALL_TABLES, time_us),
         )
+
+    def call_first_gap(self, table_id: int, from_us: int, until_us: int) -> Sequence[Any]:
+        """Return the earliest gap of a table that overlaps a period, as no or one row."""
+        begins_us = min([each.row_start for each in self._versions().layouts(f"t{table_id}")], default=0)
+        query = (
+            "SELECT start_us, end_us, reason FROM fauna_gaps WHERE table_id IN (?1, ?2) AND end_us > ?3 AND start_us <= ?4 "
+            "AND end_us > start_us ORDER BY start_us LIMIT 1"
+        )
+        return self._store.query(query, table_id, ALL_TABLES, max(from_us, begins_us), until_us)
 
     def call_definition(self, table: str) -> list[str]:
         return self._versions().definitions(table)

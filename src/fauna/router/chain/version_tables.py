@@ -97,8 +97,10 @@ class _Table:
         scans = known.get(key := f"{plan} {times}")
         if scans is None:
             scans = known[key] = _Scans(self._past.until_us)
-            ends = [value for name, _, value in times if name == ROW_START and isinstance(value, int)]
-            shard.past.versions.coverage(table_id_of(self._name), min([scans.until_us, *ends]))
+            from_us, until_us = max(_bounds(times, ROW_END)), min([scans.until_us, *_bounds(times, ROW_START)])
+            shard.past.versions.coverage(table_id_of(self._name), until_us)
+            if from_us < until_us:
+                shard.past.versions.warn_of_gap(table_id_of(self._name), from_us, until_us)
         scans.count += 1
         lookup = [each for each in conditions if each[0] not in _TIMES]
         if scans.count <= (_LOOKUPS_MAX if any(each[1] == "=" for each in lookup) else 1):
@@ -117,6 +119,10 @@ class _Table:
             names = [name for name, _, _ in sorted(lookup, key=lambda each: each[1] != "=")]
             copy.execute(f"CREATE INDEX lookup ON versions ({', '.join(names)})")
         return copy
+
+
+def _bounds(conditions: Sequence[Condition], column: str) -> list[int]:
+    return [value for name, _, value in conditions if name == column and isinstance(value, int)]
 
 
 class _Cursor:
