@@ -142,7 +142,7 @@ def _set_collation(link: Link, collation: str) -> list[str]:
 
 def _create_table(link: Link, old: Snapshot, name: str, sequences: list[str], report: Report) -> None:
     definition, lost = with_local_sequences(old.table_definition(name, report.notes), sequences), list[str]()
-    report.notes += _empty_member_notes(old, name)
+    report.notes += empty_member_notes(old, name)
     if _changes_default_collation(link, old):
         report.notes += [f"{name}: {note}" for note in default_collation_notes(definition) + difference_notes(definition)]
     if not old.is_mariadb and is_mariadb(link):
@@ -158,7 +158,7 @@ def _create_table(link: Link, old: Snapshot, name: str, sequences: list[str], re
     report.left_out += [f"{name}: {what}" for what in lost]
 
 
-def _empty_member_notes(old: Snapshot, table: str) -> list[str]:
+def empty_member_notes(old: Snapshot, table: str) -> list[str]:
     """Report the ENUM and SET values that change their number, because rows are copied as texts."""
     notes = []
     for column in old.columns(table):

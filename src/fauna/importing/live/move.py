@@ -198,6 +198,7 @@ class Move:
         theirs, ours = [value_of(link, f"SELECT COUNT(*) FROM {table}") for link in links]
         if theirs != ours:
             raise InterfaceError(0, f"{self._source.database}.{name} has {theirs} rows, but the cluster has {ours}")
+        self.report.notes += mysql_server.empty_member_notes(self._source, name)
         wanted, held = [_COUNTER.findall(next(iter(link.run(f"SHOW CREATE TABLE {table}").rows))[1]) for link in links]
         if wanted and wanted != held:
             self._target.run(f"ALTER TABLE {table} AUTO_INCREMENT = {wanted[0]}")
