@@ -2,6 +2,7 @@
 
 schema                            the definitions that statements are bound against
 values                            stored values as text and as Python objects
+inet6                             the spellings of INET6 values
 charsets                          character sets and collations by name
 placement, shard_slots, slot_map  the distribution of rows over shards
 sqlite.row_versions               the tables that hold earlier row versions

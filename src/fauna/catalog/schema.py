@@ -16,6 +16,7 @@ from types import MappingProxyType
 from typing import Final
 from typing import Literal as OneOf
 
+from fauna.catalog import inet6
 from fauna.catalog.events import Event
 from fauna.catalog.partitioning import Partitioning
 from fauna.catalog.policies import RowSecurity
@@ -193,7 +194,8 @@ class Table:
     def secret_name(self, column: Column) -> str:
         """Return the permanent name of an encrypted column's keys, followed by the collation if `column.is_folded`."""
         name = f"{self.origin or self.id}.{column.number}"
-        return f"{name} {column.sql_type.collation}" if column.is_folded else name
+        name = f"{name} {column.sql_type.collation}" if column.is_folded else name
+        return name + inet6.SECRET_SUFFIX if inet6.is_respelled(column.declared) else name
 
     def column(self, name: str) -> Column | None:
         return self.by_name.get(name.lower())

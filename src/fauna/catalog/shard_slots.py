@@ -23,6 +23,7 @@ from collections.abc import Callable, Sequence
 from typing import Any, Final
 from zlib import crc32
 
+from fauna.catalog import inet6
 from fauna.catalog.schema import Column
 from fauna.catalog.slot_map import SLOT_BITS
 from fauna.catalog.values import set_text
@@ -65,7 +66,7 @@ def slot_function(columns: Sequence[Column], fold_of: Callable[[str], Fold]) -> 
     """Return a function from the stored values of these columns, or from the hidden row id if there are none, to a slot."""
     if not columns or (len(columns) == 1 and _is_plain_integer(columns[0].sql_type)):
         return _slot_of_integer
-    hashes = [_hash_of(column.sql_type, fold_of) for column in columns]
+    hashes = [_column_hash(column, fold_of) for column in columns]
     if len(hashes) == 1:
         return _slot_of_one(hashes[0])
     return _slot_of_several(hashes)
@@ -115,6 +116,11 @@ def _mix_bytes(data: bytes) -> int:
 
 
 # ── canonical forms ──────────────────────────────────────────────────────────────────────────────────────────────
+
+
+def _column_hash(column: Column, fold_of: Callable[[str], Fold]) -> Hash:
+    hash_ = _hash_of(column.sql_type, fold_of)
+    return (lambda value: hash_(inet6.as_embedded(value))) if inet6.is_respelled(column.declared) else hash_
 
 
 def _hash_of(sql_type: SqlType, fold_of: Callable[[str], Fold]) -> Hash:

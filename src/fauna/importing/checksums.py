@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any, Final
 
+from fauna.catalog import inet6
 from fauna.exporting.snapshot import Column
 
 _BATCH_ROWS: Final = 64
@@ -39,4 +40,6 @@ class Checksums:
         for place, values in enumerate(zip(*batch, strict=True)):
             if self._columns[place].is_floating:  # servers print the same number in different ways
                 values = tuple(value and repr(float(value) + 0.0) for value in values)
+            elif self._columns[place].data_type == "inet6":
+                values = tuple(value and inet6.as_embedded(value) for value in values)
             self._sums[place] += sum([hash(value.encode() if isinstance(value, str) else value) for value in values])

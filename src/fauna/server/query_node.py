@@ -15,6 +15,7 @@ from functools import partial
 import uvloop
 
 from fauna import background
+from fauna.catalog import inet6
 from fauna.cluster.topology import host_and_port
 from fauna.coordinator.protocol import Coordinator
 from fauna.errors import FaunaError
@@ -101,6 +102,7 @@ def serve(settings: Settings, coordinator: Coordinator, name: str, tls: ssl.SSLC
     settings = replace(settings, worker_threads=max(settings.worker_threads, settings.max_connections))
     prepare_process(settings)
     supervise_planning()
+    inet6.follow_mariadb()
     with contextlib.closing(Ports.take(settings)) as ports:
         instance = Instance.open(settings.data, replace(settings, checkpoint_target=""))  # its own chain is not exported
         try:

@@ -36,6 +36,7 @@ from fauna.access.secrets.value_ciphers import (
     unpacked,
 )
 from fauna.bounded_cache import BoundedCache
+from fauna.catalog import inet6
 from fauna.catalog.schema import MASK, Catalog
 from fauna.encryption import keyring
 from fauna.errors import StartError, error
@@ -52,6 +53,12 @@ _LOOK_AGAIN_S: Final = 1.0
 def _new_number() -> bytes:
     """Return a new key number: the time followed by random bytes, so that keys used together are stored together."""
     return (time.time_ns() // 1000).to_bytes(_TIME_BYTES, "big") + os.urandom(ID_BYTES - _TIME_BYTES)
+
+
+def _as_stored(value: Any, column: str) -> tuple[Any, str]:
+    """Return a plaintext in the spelling that ciphertexts hold, and the column's name without `inet6.SECRET_SUFFIX`."""
+    name = column.removesuffix(inet6.SECRET_SUFFIX)
+    return inet6.as_embedded(value) if name != column and isinstance(value, str) else value, name
 
 
 def _must_be_no_mask(value: object, name: str) -> None:
@@ -278,6 +285,7 @@ class ColumnSecrets:
     def encrypt(self, value: Any, name: str, column: str, *row: Stored) -> bytes | None:
         """Encrypt a value for the row with this primary key.  name: the column's name in error messages."""
         _must_be_no_mask(value, name)
+        value, column = _as_stored(value, column)
         return None if value is None else self._cipher(RANDOMISED, column, row).encrypt(value, place(column, row))
 
     def encrypt_again(self, before: Any, value: Any, name: str, column: str, *row: Stored) -> bytes | None:
@@ -285,6 +293,7 @@ class ColumnSecrets:
         whole history.
         """
         _must_be_no_mask(value, name)
+        value, column = _as_stored(value, column)
         cipher = self._cipher_of(before) if before is not None and value is not None else None
         return self.encrypt(value, name, column, *row) if cipher is None else cipher.encrypt(value, place(column, row))
 
@@ -314,6 +323,7 @@ class ColumnSecrets:
     def _same(self, value: Any, column: str) -> bytes | str | None:
         if value is None:
             return None
+        value, column = _as_stored(value, column)
         key, _, collation = column.partition(" ")
         cipher, bound = self._column_cipher(key), place(key)
         if collation:
@@ -338,7 +348,8 @@ class ColumnSecrets:
         try:
             packed = unpacked(stored)
             cipher = self._cipher_of(packed)
-            return cipher.decrypt(packed, place(column.partition(" ")[0], row)) if cipher is not None else None
+            value = cipher.decrypt(packed, place(column.partition(" ")[0], row)) if cipher is not None else None
+            return inet6.text(value) if isinstance(value, str) and column.endswith(inet6.SECRET_SUFFIX) else value
         except (InvalidCiphertext, TypeError):
             raise error("ENCRYPTED_VALUE_DAMAGED", f"a value of column {column}") from None
 

@@ -17,6 +17,7 @@ from fauna import background
 from fauna.binlog.events import Heartbeat
 from fauna.binlog.gtid import Position
 from fauna.binlog.stream import events
+from fauna.catalog import inet6
 from fauna.cluster.chain.windows import WindowReader
 from fauna.cluster.tls import client_context
 from fauna.errors import FaunaError
@@ -84,6 +85,7 @@ def main(directory: str, name: str, cluster: str, shard: str, certificates: str)
         Path("/proc/self/oom_score_adj").write_text("1000")
     start_logging(logging.INFO, "%(asctime)s %(levelname)s ledger: %(message)s", os.environ.get("FAUNADB_LOG_FORMAT", "text"))
     background.supervise()
+    inet6.follow_mariadb()
     node = Node(name, cluster, int(shard), client_context(Path(certificates)))
     works: dict[str, Callable[[], None]] = {
         "requests": partial(serve, node),

@@ -5,6 +5,7 @@ from __future__ import annotations
 import ipaddress
 from typing import Final
 
+from fauna.catalog import inet6
 from fauna.plan.context import current
 from fauna.sql.functions.registry import Arg, Function, register
 from fauna.sql.functions.results import bytes_of, fixed, text_of
@@ -65,7 +66,7 @@ def _inet6_ntoa(data: bytes | str) -> str | None:
         return "::ffff:" + str(ipaddress.IPv4Address(data[12:]))
     if data[:12] == bytes(12) and data[12:14] != bytes(2):
         return "::" + str(ipaddress.IPv4Address(data[12:]))
-    return str(ipaddress.IPv6Address(data))
+    return inet6.text(data)
 
 
 def _is_ipv4(text: str | None) -> int:

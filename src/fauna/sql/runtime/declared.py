@@ -13,6 +13,7 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import Final
 
+from fauna.catalog import inet6
 from fauna.errors import error
 from fauna.plan.context import current
 from fauna.sql.convert import StoreLabel
@@ -131,16 +132,10 @@ def _form(text: str, word: str) -> str:
         raise ValueError(text)
     if word == "uuid":
         return str(uuid.UUID(hex=text))
-    return str(ipaddress.IPv4Address(bytes(map(int, text.split("."))))) if word == "inet4" else _inet6(text)
+    return str(ipaddress.IPv4Address(bytes(map(int, text.split("."))))) if word == "inet4" else inet6.text(text)
 
 
 def _of_bytes(value: bytes, word: str) -> str:
     if word == "uuid":
         return str(uuid.UUID(bytes=value))
-    return str(ipaddress.IPv4Address(value)) if word == "inet4" else _inet6(value)
-
-
-def _inet6(value: str | bytes) -> str:
-    address = ipaddress.IPv6Address(value)
-    mapped = address.ipv4_mapped
-    return f"::ffff:{mapped}" if mapped is not None else str(address)
+    return str(ipaddress.IPv4Address(value)) if word == "inet4" else inet6.text(value)
