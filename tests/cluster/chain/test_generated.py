@@ -8,7 +8,7 @@ from random import Random
 import pymysql
 import pytest
 
-from tests.cluster.chain.support import Timeline, problems, rows
+from tests.cluster.chain.support import Timeline, problems
 from tests.generators import alterations, writes
 from tests.generators.writes_schema import random_schema
 from tests.generators.writes_statements import Statements
@@ -33,10 +33,7 @@ def test_every_type_is_logged_and_copied_exactly(client):
     run(client, samples.MODE)
     for number, (declared, values) in enumerate(samples.types(True)):
         run(client, f"CREATE TABLE t{number} (v {declared})", *[f"INSERT INTO t{number} VALUES ({each})" for each in values])
-        if declared == "INET6":  # the engine spells some addresses differently from MariaDB
-            query = f"SELECT HEX(v) FROM t{number}"
-            assert rows(client, f"{query} FOR SYSTEM_TIME ALL") == rows(client, query)
-        if declared == "INET6" or _lacks_history(client, f"t{number}"):
+        if _lacks_history(client, f"t{number}"):
             run(client, f"DROP TABLE t{number}")
     timeline.record("logged")
     for (name,) in run(client, "SHOW TABLES"):

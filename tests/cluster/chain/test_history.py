@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from concurrent.futures import ThreadPoolExecutor
 
+import mysql.connector
 import pytest
 
 from fauna.chain import proof
@@ -14,6 +15,7 @@ from fauna.link.server_link import ServerLink
 from tests.api.client import Client
 from tests.cluster.chain.support import Timeline, behind_the_back, events, now, problems, rows
 from tests.harness.local_cluster import until
+from tests.harness.server import PASSWORD
 from tests.router.shards.support import errno, run
 
 pytestmark = pytest.mark.timeout(300)
@@ -153,6 +155,61 @@ def test_a_waiting_stream_gets_a_transaction_that_can_be_proved(cluster, client)
         [(made, signed)] = run(client, f"CALL fauna.change_proof('{position}')")
         proof.verify_proof(made, signed)
     assert run(client, f"CALL fauna.consistency({client.escape(earlier)})") and run(client, "CALL fauna.commits(3)")
+
+
+def test_a_failed_insert_without_checks_keeps_the_earlier_rows(client):
+    run(client, "CREATE TABLE t (id INT PRIMARY KEY)", "SET unique_checks = 0, foreign_key_checks = 0")
+    run(client, "BEGIN", "INSERT INTO t VALUES (1)")
+    assert errno(client, "INSERT INTO t VALUES (2), (2)") == 1062
+    assert run(client, "COMMIT", "SELECT id, @@unique_checks FROM t") == [(1, 0)]
+    assert problems(client) == []
+
+
+def test_a_statement_prepared_in_the_present_reads_the_past(cluster, client):
+    run(client, "CREATE TABLE t (id INT PRIMARY KEY, n INT)", f"INSERT INTO t {SIX}")
+    then = now(client)
+    run(client, "DELETE FROM t")
+    with mysql.connector.connect(host="127.0.0.1", port=cluster.port, user="root", password=PASSWORD, autocommit=True) as other:
+        cursor = other.cursor(prepared=True)
+        for time, count in (("DEFAULT", 0), (then, 4), (then, 4), ("DEFAULT", 0)):
+            other.cursor().execute(f"SET system_versioning_asof = {time}")
+            cursor.execute("SELECT COUNT(*) FROM shop.t WHERE id > ?", (2,))
+            assert cursor.fetchall() == [(count,)]
+
+
+def test_inet6_has_one_spelling(client):
+    spelled = {"1:0:2:3:4:5:6:7": "1::2:3:4:5:6:7", "::102:304": "::1.2.3.4", "0::1": "::1"}
+    run(client, "CREATE TABLE t (ip INET6 PRIMARY KEY, e INET6 ENCRYPTED, d INET6 ENCRYPTED DETERMINISTIC UNIQUE)")
+    run(client, *[f"INSERT INTO t VALUES ('{each}', '{each}', '{each}')" for each in spelled])
+    then = now(client)
+    was = f"t FOR SYSTEM_TIME AS OF {then}"
+    run(client, "UPDATE t SET e = '::2'", "DELETE FROM t WHERE ip = '::102:304'")
+    assert {event["key"]["ip"] for event in events(client, then)} == set(spelled.values())
+    run(client, f"FLASHBACK TABLE t TO TIMESTAMP {then}")
+    for given, shown in spelled.items():
+        for source in ("t", was):
+            for column in ("ip", "e", "d"):
+                assert run(client, f"SELECT * FROM {source} WHERE {column} = '{given}'") == [(shown,) * 3]
+    assert run(client, f"SELECT COUNT(*) FROM {was} w JOIN t ON t.ip = w.ip AND t.ip = w.e") == [(3,)]
+    assert {text for (text,) in run(client, f"SELECT INET6_NTOA(UNHEX(HEX(ip))) FROM {was}")} == set(spelled.values())
+    assert problems(client) == []
+
+
+def test_a_range_across_a_gap_warns(client):
+    def warned(period: str) -> set[int]:
+        found = run(client, f"SELECT * FROM t FOR SYSTEM_TIME {period}", "SHOW WARNINGS")
+        assert len(found) == len(set(found))
+        return {number for _, number, _ in found}
+
+    run(client, "CREATE TABLE t (id INT PRIMARY KEY, n INT)", f"INSERT INTO t {SIX}")
+    before = now(client)
+    assert not warned("ALL")
+    run(client, "ALTER TABLE t ADD r DOUBLE DEFAULT (RAND())")
+    copied(client)
+    after = now(client)
+    for _ in range(2):  # the second round has cached plans
+        assert warned("ALL") == warned("ALL WHERE id = 9") == warned(f"BETWEEN {before} AND {after}") == {1525}
+        assert not warned(f"BETWEEN {after} AND NOW(6)") | warned(f"FROM '2001-01-01' TO {before}") | warned(f"AS OF {after}")
 
 
 def test_retention(client):

@@ -30,6 +30,8 @@ _OBJECTS = (
     "CREATE DEFINER = ann TRIGGER counts BEFORE INSERT ON people FOR EACH ROW SET @n = 1",
     "CREATE DEFINER = ann VIEW seen AS SELECT a FROM people", "CREATE DEFINER = ann FUNCTION who() RETURNS TEXT RETURN CURRENT_USER()",
     "GRANT SELECT, TRIGGER ON moved.people TO ann",
+    "CREATE TABLE hosts (ip INET6 PRIMARY KEY)", "INSERT INTO hosts VALUES ('::1.2.3.4'), ('1:0:2:3:4:5:6:7')",
+    "CREATE TABLE marks (e ENUM('a', ''))", "INSERT IGNORE INTO marks VALUES ('z')",
     "CREATE TABLE large (id INT AUTO_INCREMENT PRIMARY KEY, text VARCHAR(99))",
 )  # fmt: skip
 
@@ -72,6 +74,7 @@ def test_a_running_server_moves_in_with_its_accounts_and_policies(cluster, clien
             run(
                 old,
                 "UPDATE people SET card = 'new', b = X'80'",
+                "DELETE FROM hosts WHERE ip = '::1.2.3.4'",
                 "INSERT INTO large VALUES (5000000, '')",
                 "DELETE FROM large WHERE id = 5000000",
             )
@@ -80,9 +83,11 @@ def test_a_running_server_moves_in_with_its_accounts_and_policies(cluster, clien
             began_s = time.monotonic()
             run(old, "SET GLOBAL read_only = ON")
             assert process.wait() == 0
+            assert "marks.e: the invalid ENUM value" in process.stdout.read()
             print(f"{time.monotonic() - began_s:.1f} s without writes")
         run(client, "USE moved")
         clients.audit(client)
+        assert run(client, "SELECT * FROM hosts") == [("1::2:3:4:5:6:7",)]
         cluster.connect(user="ann", password="secret").close()  # the query node learns the fast hash that SHOW GRANTS prints
         queries = [f"{verb} {name}" for name in (*_BANK, "people", "seen") for verb in ("SELECT * FROM", "SHOW CREATE TABLE")]
         queries += ["SHOW GRANTS FOR ann", "SHOW CREATE USER ann", "SHOW POLICIES", "SHOW CREATE FUNCTION who"]
