@@ -67,9 +67,8 @@ class Running:
 
 def test_prune_that_waits_for_the_write_lock(node: Instance) -> None:
     writer, pruner = connect(node, "shop"), connect(node, "shop")
-    ask(writer, "SET TRANSACTION ISOLATION LEVEL SERIALIZABLE")
     ask(writer, "START TRANSACTION")
-    ask(writer, "INSERT INTO log VALUES (100, 1)")
+    ask(writer, "INSERT INTO log SELECT seq, 1 FROM seq_100_to_11000")  # so many rows keep the write lock
     running = Running(pruner, "CALL fauna.prune()")
     until(lambda: pruner.watch.stop_waiting is not None)
     node.sessions.kill(pruner.client.connection_id, query_only=True)
