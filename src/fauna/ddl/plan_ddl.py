@@ -16,7 +16,7 @@ from collections.abc import Callable
 from typing import Any, Final
 
 from fauna.catalog.schema import Catalog
-from fauna.ddl import alter_table, create_table, databases, drop, events, policies, procedures, sequences, triggers, views
+from fauna.ddl import create_table, databases, drop, events, policies, procedures, sequences, triggers, views
 from fauna.ddl.ddl_work import DdlWork
 from fauna.ddl.planned import DdlContext, DdlPlan
 from fauna.errors import unsupported
@@ -26,12 +26,22 @@ from fauna.parser.ast import policies as policy_ast
 from fauna.parser.ast import triggers as trigger_ast
 from fauna.parser.ast.routines import AlterRoutine
 
+
+def _alter(work: DdlWork, statement: ast.AlterTable | ast.RenameTable) -> None:
+    from fauna.ddl import alter_table  # on first use, which keeps it out of an idle server's memory
+
+    if isinstance(statement, ast.AlterTable):
+        alter_table.alter_table(work, statement)
+    else:
+        alter_table.rename_tables(work, statement)
+
+
 _PLANNERS: Final[dict[type[ast.Statement], Callable[[DdlWork, Any], None]]] = {
     ast.CreateTable: create_table.create_table,
-    ast.AlterTable: alter_table.alter_table,
+    ast.AlterTable: _alter,
     ast.DropTable: drop.drop_tables,
     ast.TruncateTable: drop.truncate_table,
-    ast.RenameTable: alter_table.rename_tables,
+    ast.RenameTable: _alter,
     ast.CreateView: views.create_view,
     ast.DropView: views.drop_views,
     ast.CreateDatabase: databases.create_database,

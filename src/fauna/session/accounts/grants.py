@@ -21,7 +21,6 @@ from fauna.session.accounts.changed_accounts import change
 from fauna.session.accounts.names import account_of, account_or_role, current_account, existing, lacks
 from fauna.session.accounts.new_passwords import NewPasswords
 from fauna.session.accounts.users import with_options
-from fauna.session.call import system_procedures
 from fauna.session.system_tables import SYSTEM_TABLES
 
 if TYPE_CHECKING:
@@ -246,6 +245,8 @@ def _granted_at(session: State, level: Level) -> GrantedPrivileges | None:
 def _existing(session: State, level: Level, privileges: Granted) -> Granted:
     """Return the privileges with the catalog's column names; raise an error for a missing table, column or routine."""
     if level.routine:
+        from fauna.session.call import system_procedures  # on first use, which keeps it out of an idle server's memory
+
         is_ours = level.database == system_procedures.SCHEMA and level.table in system_procedures.NAMES
         kind: OneOf["PROCEDURE", "FUNCTION"] = "FUNCTION" if level.routine == "FUNCTION" else "PROCEDURE"
         found = session.catalog.routine(kind, level.database, level.table) is not None

@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING, Final
 from fauna.parser import ast
 from fauna.parser.ast.routines import Compound
 from fauna.result import OUT_PARAMETERS, Result
-from fauna.session.call import system_procedures
 from fauna.session.evaluation import argument_value
 from fauna.session.failures import failed
 from fauna.session.routines.frame import Frame
@@ -39,6 +38,8 @@ def call(session: State, statement: ast.CallProcedure) -> Result:
     params = session.statement.params
     if session.statement.inline:
         raise MustMove
+    from fauna.session.call import system_procedures  # on first use, which keeps it out of an idle server's memory
+
     if len(statement.name) > 1 and statement.name[0].lower() == system_procedures.SCHEMA:
         session.new_context(storing=False)
         return system_procedures.call(session, statement.name[-1], [argument_value(session, arg) for arg in statement.args])

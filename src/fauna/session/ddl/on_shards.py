@@ -12,7 +12,6 @@ from fauna.catalog.schema import Catalog, ScriptLine
 from fauna.catalog.sqlite.store import save_statements
 from fauna.catalog.sqlite.violations import Violation, altering_error, duplicate_queries, explain_violation
 from fauna.ddl.planned import DdlPlan
-from fauna.ddl.sqlite.rebuild import added_checks
 from fauna.errors import SqlError
 from fauna.operating_system import processors
 from fauna.plan.context import current, using
@@ -113,6 +112,8 @@ def _added_check(before: Catalog, after: Catalog) -> Violation | None:
     """Return the violation of the CHECK that a column brings which is added in place."""
     for table in difference.made_tables(before, after):
         old = before.table_by_id(table.id)
+        from fauna.ddl.sqlite.rebuild import added_checks  # on first use, which keeps it out of an idle server's memory
+
         for check in added_checks(old, table) if old is not None else ():
             return Violation("check", table, check=check)
     return None

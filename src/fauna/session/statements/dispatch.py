@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from dataclasses import replace
+from importlib import import_module
 from typing import Any, Final, NamedTuple
 
 from fauna.access.privileges import RequiredPrivilege
@@ -28,14 +29,13 @@ from fauna.session.call import stored_procedures
 from fauna.session.ddl import run_ddl
 from fauna.session.evaluation import evaluate, evaluate_all
 from fauna.session.events.schedule import define_event
-from fauna.session.explain import table
 from fauna.session.privileges import read_scope, required, required_show
 from fauna.session.privileges.check import must_hold
 from fauna.session.privileges.clauses import with_clauses
 from fauna.session.privileges.required import RequiredPrivileges, checked_when_run, nothing, on_server
 from fauna.session.remote.limits import must_run_on_cluster
 from fauna.session.state import State
-from fauna.session.statements import flashback, load_data, lock_tables, prepare, show, table_maintenance, transaction, xa
+from fauna.session.statements import lock_tables, prepare, show, table_maintenance, transaction, xa
 from fauna.session.statements import set as set_statement
 from fauna.session.status.session_counters import counted
 from fauna.sql.parameter_substitution import filled
@@ -46,6 +46,16 @@ _FILLED = (*DDL_STATEMENTS, ast.Show, ast.Explain)
 # Statements that keep the last statement's warnings, unless an expression of theirs reads a table.
 _WITHOUT_TABLES = (ast.SetStatement, ast.Do)
 Run = Callable[[State, Any], Result | LocalInfile]
+
+
+def _on_first_use(module: str, function: str) -> Run:
+    """Return a handler from a large module of `fauna.session`, which an idle server need not hold in memory."""
+
+    def run(session: State, statement: Any) -> Result | LocalInfile:
+        handler: Run = getattr(import_module(f"fauna.session.{module}"), function)
+        return handler(session, statement)
+
+    return run
 
 
 class Kind(NamedTuple):
@@ -259,11 +269,15 @@ KINDS: Final[dict[type[ast.Statement], Kind]] = {
     # metadata
     ast.Show: Kind(show.show, required_show.show, again=False),
     ast.Describe: Kind(show.show, required_show.describe, again=False),
-    ast.Explain: Kind(table.explain, checked_when_run, long=True),
+    ast.Explain: Kind(_on_first_use("explain.table", "explain"), checked_when_run, long=True),
     # rows
-    ast.LoadData: Kind(load_data.start, required.load_data, writes=True),
-    ast.FlashbackTable: Kind(flashback.table, required.flashback_table, writes=True, ends=True, long=True),
-    ast.FlashbackTransaction: Kind(flashback.transaction, checked_when_run, writes=True, ends=True, long=True),
+    ast.LoadData: Kind(_on_first_use("statements.load_data", "start"), required.load_data, writes=True),
+    ast.FlashbackTable: Kind(
+        _on_first_use("statements.flashback", "table"), required.flashback_table, writes=True, ends=True, long=True
+    ),
+    ast.FlashbackTransaction: Kind(
+        _on_first_use("statements.flashback", "transaction"), checked_when_run, writes=True, ends=True, long=True
+    ),
     # the server
     ast.AdminTables: Kind(table_maintenance.admin_tables, required.admin_tables, ends=True, long=True),
     ast.Flush: Kind(table_maintenance.flush, on_server("RELOAD"), ends=True, long=True),

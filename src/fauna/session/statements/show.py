@@ -9,7 +9,6 @@ from functools import lru_cache
 from fauna.parser import ast
 from fauna.result import Result
 from fauna.session.accounts import show_accounts, show_policies
-from fauna.session.explain.table import EXPLAIN_COLUMNS
 from fauna.session.state import State
 from fauna.session.status.information import show_context
 from fauna.sqltypes import BIGINT_TYPE, Kind, ResultColumn, Row, SqlType, varchar
@@ -20,6 +19,8 @@ _OPENS_TABLE = frozenset({"COLUMNS", "INDEX", "CREATE TABLE", "CREATE VIEW"})
 def columns_of(session: State, statement: ast.Statement) -> tuple[ResultColumn, ...] | None:
     """Return the result columns of SHOW and similar statements, for COM_STMT_PREPARE."""
     if isinstance(statement, ast.Explain):
+        from fauna.session.explain.table import EXPLAIN_COLUMNS  # on first use, which keeps it out of an idle server's memory
+
         return None if statement.analyze or statement.format else EXPLAIN_COLUMNS
     if isinstance(statement, ast.Show):
         return show(session, replace(statement, where=None, limit=None)).columns
