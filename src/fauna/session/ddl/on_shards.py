@@ -110,10 +110,10 @@ def as_ddl_errors(read: Callable[[str], Iterable[Row]], before: Catalog, after: 
 
 def _added_check(before: Catalog, after: Catalog) -> Violation | None:
     """Return the violation of the CHECK that a column brings which is added in place."""
+    from fauna.ddl.sqlite.rebuild import added_checks  # on first use, which keeps it out of an idle server's memory
+
     for table in difference.made_tables(before, after):
         old = before.table_by_id(table.id)
-        from fauna.ddl.sqlite.rebuild import added_checks  # on first use, which keeps it out of an idle server's memory
-
         for check in added_checks(old, table) if old is not None else ():
             return Violation("check", table, check=check)
     return None
