@@ -1,4 +1,4 @@
-"""Statement normalization: one regular expression pass splits a text into its digest and its literals.
+"""Statement normalization: one pass, in C or by a regular expression, splits a text into its digest and its literals.
 
 Two texts with the same digest have the same syntax tree except for the values of the literals, and their literals are of the
 same classes: an integer's size in bits, a decimal's digits before and after the point, string, float, hex or bit.  Anything

@@ -46,12 +46,12 @@ _SWAPPED = {"=": "<>", "<>": "=", "<": ">=", ">=": "<", ">": "<=", "<=": ">"}
 
 
 def subquery(binder: Binder, node: ast.Subquery) -> Typed:
-    query = _bound(binder, node.query)
+    query = _bind_subquery(binder, node.query)
     is_volatile = any(is_random_call(part) or _has_effect(binder, part) for part in everything(query))
     return only_value(_for_each_row(binder, query) if is_volatile else query)
 
 
-def _bound(binder: Binder, node: ast.Query) -> BoundQuery:
+def _bind_subquery(binder: Binder, node: ast.Query) -> BoundQuery:
     """Bind a subquery.  It runs for each row if it reads a user variable that the enclosing statement sets."""
     query = binder.bind_query(node, binder.scope)
     if not binder.context.volatile:
@@ -129,13 +129,13 @@ def row_of(binder: Binder, query: BoundQuery) -> list[Typed]:
 def _operands(binder: Binder, node: ast.Expr) -> list[Typed]:
     """Bind the left side of IN, which may be a row."""
     if isinstance(node, ast.Subquery):
-        return row_of(binder, _bound(binder, node.query))
+        return row_of(binder, _bind_subquery(binder, node.query))
     items = node.items if isinstance(node, ast.RowExpr) else (node,)
     return [as_subquery_operand(binder.context, binder.scope, binder.scalar(item)) for item in items]
 
 
 def exists(binder: Binder, node: ast.Exists) -> Typed:
-    query = _bound(binder, _without_star(node.query))
+    query = _bind_subquery(binder, _without_star(node.query))
     return QueryOp(BOOL_TYPE, False, "EXISTS", (), Exists(), query)
 
 
@@ -150,7 +150,7 @@ def _without_star(query: ast.Query) -> ast.Query:
 
 def in_query(binder: Binder, node: ast.InQuery) -> Typed:
     operands = _operands(binder, node.operand)
-    query = with_instants(binder.context, _bound(binder, node.query))
+    query = with_instants(binder.context, _bind_subquery(binder, node.query))
     if len(query.outputs) != len(operands):
         raise error("OPERAND_COLUMNS", len(operands))
     alias = binder.context.new_alias()
@@ -180,7 +180,7 @@ def quantified(binder: Binder, node: ast.Quantified) -> Typed:
         return in_query(binder, ast.InQuery(node.left, node.query, True))
     if node.quantifier == "ALL":
         return not_(quantified(binder, ast.Quantified(_SWAPPED[node.op], node.left, "ANY", node.query)))
-    query = with_instants(binder.context, _bound(binder, node.query))
+    query = with_instants(binder.context, _bind_subquery(binder, node.query))
     if len(query.outputs) != 1:
         raise error("OPERAND_COLUMNS", 1)
     alias = binder.context.new_alias()

@@ -62,8 +62,6 @@ def _inet6_ntoa(data: bytes | str) -> str | None:
         return str(ipaddress.IPv4Address(data))
     if len(data) != 16:
         return None
-    if data[:12] == bytes(10) + b"\xff\xff":
-        return "::ffff:" + str(ipaddress.IPv4Address(data[12:]))
     if data[:12] == bytes(12) and data[12:14] != bytes(2):
         return "::" + str(ipaddress.IPv4Address(data[12:]))
     return inet6.text(data)
