@@ -186,3 +186,15 @@ def test_an_upload_is_imported_completely_or_not_at_all(api: Client, db: str) ->
     refused = api.ask("POST", f"/api/import?database={db}&table=t&add=true&name=more.csv", b"id,v\n3,30\n1,0\n")
     assert 400 <= refused.status < 500 and "Duplicate" in refused.json["error"]["message"]
     assert api.rows(f"SELECT COUNT(*) FROM {db}.t") == [["2"]]
+
+
+def test_the_last_page_has_the_warnings_and_the_modes_of_the_session(api: Client, db: str) -> None:
+    session = api.session(database=db)
+    page = api.query("SELECT id + '1x' FROM t", session=session, rows=1)
+    assert (page["conditions"], page["autocommit"], page["backslash_escapes"]) == ([], True, True)
+    conditions = api.ok("POST", f"/api/cursors/{page['cursor']}")["conditions"]
+    assert {(each["level"], each["errno"]) for each in conditions} == {("Warning", 1292)}
+    assert [each["errno"] for each in api.query("INSERT IGNORE INTO t VALUES (1, 1)", session=session)["conditions"]] == [1062]
+    page = api.query("SET autocommit = 0, sql_mode = 'NO_BACKSLASH_ESCAPES'", session=session)
+    assert (page["conditions"], page["autocommit"], page["backslash_escapes"]) == ([], False, False)
+    api.ok("DELETE", f"/api/sessions/{session}")

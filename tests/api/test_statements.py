@@ -52,3 +52,9 @@ def test_a_proof_comes_with_its_checkpoint(api: Client, db: str) -> None:
     change = fauna.verify_proof(found["proof"], found["checkpoint"], found["public_key"]).change
     assert (change.table_name, change.values_after) == (f"{db}.t", {"id": 2, "v": 20})
     assert api.ask("POST", "/api/proofs", {"position": position, "block": 1}).status == 400
+
+
+def test_a_script_is_split_by_the_mode_of_each_statement(root: Client) -> None:
+    statements = [r"SELECT 'a\';'", r"SELECT 'b\'", "SELECT 'c;\rd\\'"]
+    found = root.ok("POST", "/api/split", {"sql": "; ".join(statements), "backslash_escapes": [True, False]})
+    assert [each["sql"] for each in found["statements"]] == statements

@@ -25,16 +25,18 @@ def west_of_utc(server: Server) -> Iterator[None]:
 def test_an_export_is_imported_unchanged(tab: Tab, db: str, sql: Sql, tmp_path: Path) -> None:
     sql("CREATE TABLE t (id INT PRIMARY KEY, stamp TIMESTAMP(3) NULL, s TEXT)", "CREATE TABLE twin LIKE t")
     sql(r"INSERT INTO t VALUES (1, '2026-07-01 12:00:00.123', '\\N'), (2, NULL, 'a;b'), (3, 0, 'c\\')")
+    sql("INSERT INTO t (id, s) VALUES (-4, '=1+1'), (5, '''=kept')")
     tab.open("data", db=db, table="t").click("Export")
     with tab.page.expect_download() as download:
         tab.click("Download")
     download.value.save_as(tmp_path / "twin.csv")
     assert '"a;b"' in (tmp_path / "twin.csv").read_text()
+    assert "\n-4,,'=1+1\n" in (tmp_path / "twin.csv").read_text()
     tab.click("Import")
     tab.dialog.locator("input[type=file]").set_input_files(tmp_path / "twin.csv")
     tab.dialog.get_by_label("This table exists").check()
     tab.click("Import", tab.dialog)
-    tab.sees("Imported 3 rows")
+    tab.sees("Imported 5 rows")
     assert sql("SELECT * FROM twin ORDER BY id") == sql("SELECT * FROM t ORDER BY id")
 
 
@@ -89,3 +91,50 @@ def test_the_editor_reports_autocommit_warnings_and_time_zones(tab: Tab, db: str
     expect(manual).not_to_be_checked()
     tab.click("Export")
     tab.sees("Import reads them as UTC")
+
+
+def test_a_script_runs_as_it_does_in_the_shell(tab: Tab, db: str, sql: Sql) -> None:
+    sql("CREATE TABLE t (s TEXT, n TINYINT)", "CREATE TABLE seen (total INT, changed INT)")
+    tab.open("sql", db=db).run(
+        "SELECT @n := seq FROM seq_1_to_30000; SET sql_mode = 'NO_BACKSLASH_ESCAPES';"
+        r"INSERT INTO t VALUES ('a\', 1), ('b;', 999); INSERT INTO seen VALUES (@n, ROW_COUNT());" + "DO 0;" * 60
+    )
+    tab.sees("14 earlier results are not kept")
+    tab.sees("⚠ INSERT INTO t")
+    assert sql("SELECT s FROM t ORDER BY n") == (("a\\",), ("b;",))
+    assert sql("SELECT * FROM seen") == ((30000, 2),)
+
+
+def test_a_result_is_exported_whole_or_says_that_it_is_not(tab: Tab, db: str) -> None:
+    tab.open("sql", db=db).run("SELECT seq, -seq AS seq FROM seq_1_to_2500")
+    tab.click("Export")
+    tab.dialog.get_by_label("Format").select_option("jsonl")
+    with tab.page.expect_download() as download:
+        tab.click("Download")
+    assert Path(download.value.path()).read_text().splitlines()[2499:] == ['{"seq":2500,"seq_2":-2500}']
+    tab.click("Export")
+    tab.click("Download")
+    tab.sees("Run the statement alone to read the other rows.", tab.dialog)
+
+
+def test_the_statement_of_a_filter_means_the_same_in_another_zone(tab: Tab, db: str, sql: Sql) -> None:
+    sql("CREATE TABLE t (id INT PRIMARY KEY, stamp TIMESTAMP NULL)", "INSERT INTO t VALUES (1, '2026-07-01 12:00:00')")
+    tab.open("data", db=db, table="t", where='[["stamp","=","2026-07-01 12:00:00"]]').sees("1 row")
+    shown = tab.page.locator(".status-line pre").inner_text()
+    tab.open("sql", db=db).run(f"SET time_zone = '+09:00'; {shown}")
+    expect(tab.cell(0, 0)).to_have_text("1")
+
+
+def test_the_option_that_an_import_asks_for_can_be_set(tab: Tab, db: str, sql: Sql, tmp_path: Path) -> None:
+    sql("CREATE TABLE other (id INT)")
+    (tmp_path / "prices.csv").write_text("zip;price\n10115;1.234\n")
+    tab.open("data", db=db, table="other").click("Import")
+    tab.dialog.locator("input[type=file]").set_input_files(tmp_path / "prices.csv")
+    tab.click("Import", tab.dialog)
+    tab.dialog.get_by_label("--decimal").select_option(",")
+    tab.problems[:] = [each for each in tab.problems if "/api/import" not in each]  # the browser logs the refusal
+    tab.dialog.get_by_label("--type").fill("zip=text")
+    tab.photograph("import-options")
+    tab.click("Import", tab.dialog)
+    tab.sees("Imported 1 row")
+    assert sql("SELECT * FROM prices") == (("10115", 1234),)

@@ -48,6 +48,8 @@ test("a value that the server would reinterpret is refused", () => {
     ["timestamp(3)", "2026-07-02 10:00", "07/02/2026", "2026-13-45", ""],
     ["year(4)", "0000", "0"],
     ["float", "0e-60", "1e-60"],
+    ["float", "16777216", "16777217"],
+    ["double", "0.10", "9007199254740993"],
     ["set('a','7')", "7", "2"],
   ]) {
     assert.equal(unstorable(column(type), good), undefined);

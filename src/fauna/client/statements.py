@@ -152,11 +152,14 @@ class Splitter:
         self._begun, self._open = False, b""
 
 
-def split(lines: Iterable[bytes]) -> Iterator[Piece]:
-    """Yield all statements in `lines`."""
-    splitter = Splitter()
+def split(lines: Iterable[bytes], backslash_escapes: Iterable[bool] = ()) -> Iterator[Piece]:
+    """Yield all statements in `lines`.  `backslash_escapes` has an item for each statement; its last item holds for the rest."""
+    splitter, modes = Splitter(), iter(backslash_escapes)
+    splitter.backslash_escapes = next(modes, True)
     for line in lines:
-        yield from splitter.feed(line)
+        for piece in splitter.feed(line):
+            yield piece
+            splitter.backslash_escapes = next(modes, splitter.backslash_escapes)
     last = splitter.finish()
     if last is not None:
         yield last

@@ -347,6 +347,11 @@ class ServerLink:
     # ── the connection ─────────────────────────────────────────────────────────────────────────────────────────
 
     @property
+    def status(self) -> int:
+        """Return the status flags of the server's last reply."""
+        return int(self._connection.server_status)
+
+    @property
     def _commits(self) -> bool:
         """Return whether autocommit is on."""
         return bool(self._connection.server_status & SERVER_STATUS.SERVER_STATUS_AUTOCOMMIT)

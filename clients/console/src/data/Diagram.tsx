@@ -25,13 +25,24 @@ async function layOut(db: string, current: string, signal: AbortSignal) {
   const keys = inside.filter((key) => names.includes(key.table) && names.includes(key.parent));
   const graph = new dagre.graphlib.Graph().setGraph({ rankdir: "LR", nodesep: 24, ranksep: 72, marginx: 32, marginy: 24 });
   const id = (name: string) => String(names.indexOf(name));
-  for (const name of names)
-    graph.setNode(id(name), { width: WIDTH, height: HEAD + LINE * Math.min(all.get(name)!.length, COLUMNS_MAX + 1) + 6 });
-  for (const key of keys) if (key.table !== key.parent) graph.setEdge(id(key.table), id(key.parent), {});
-  dagre.layout(graph);
+  const heightOf = (name: string) => HEAD + LINE * Math.min(all.get(name)!.length, COLUMNS_MAX + 1) + 6;
+  for (const key of keys.filter((each) => each.table !== each.parent)) {
+    for (const name of [key.table, key.parent]) graph.setNode(id(name), { width: WIDTH, height: heightOf(name) });
+    graph.setEdge(id(key.table), id(key.parent), {});
+  }
+  if (graph.nodeCount()) dagre.layout(graph);
+  // Tables without a relation fill columns below the others.
+  const bottoms = Array<number>(3).fill(graph.graph().height ?? 24);
   const boxes = names.map((name) => {
-    const { x, y, height } = graph.node(id(name));
-    return { name, columns: all.get(name)!, left: x - WIDTH / 2, top: y - height / 2 };
+    const box = { name, columns: all.get(name)! };
+    if (graph.hasNode(id(name))) {
+      const { x, y, height } = graph.node(id(name));
+      return { ...box, left: x - WIDTH / 2, top: y - height / 2 };
+    }
+    const top = Math.min(...bottoms);
+    const column = bottoms.indexOf(top);
+    bottoms[column] += heightOf(name) + 24;
+    return { ...box, left: 32 + column * (WIDTH + 40), top };
   });
   const anchor = (name: string, column: string) => {
     const box = boxes[names.indexOf(name)];
@@ -58,8 +69,8 @@ async function layOut(db: string, current: string, signal: AbortSignal) {
     lines,
     keys,
     partial: names.length < all.size,
-    width: graph.graph().width ?? 0,
-    height: graph.graph().height ?? 0,
+    width: Math.max(0, ...boxes.map((box) => box.left + WIDTH + 32)),
+    height: Math.max(...bottoms),
   };
 }
 

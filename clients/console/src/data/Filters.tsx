@@ -4,8 +4,8 @@ import { useState } from "preact/hooks";
 import { t } from "../lib/i18n";
 import { setParams } from "../lib/route";
 import { bind, Button, Dialog, Field, Notice } from "../ui/kit";
-import { type Filter, OPERATORS, type Table } from "./table";
-import { malformed, members, tidy } from "./values";
+import { type Filter, OPERATORS, type Table, unsuitable } from "./table";
+import { members, tidy } from "./values";
 
 const operatorText = (operator: string) =>
   ({ contains: t("contains"), "starts with": t("starts with"), "is NULL": t("is NULL"), "is not NULL": t("is not NULL") })[
@@ -27,7 +27,7 @@ function FilterDialog({
   const [[name, operator, typed], set] = useState(initial);
   const column = table.columns.find((each) => each.name === name) ?? table.columns[0];
   const value = takesValue(operator) ? tidy(column, typed) : "";
-  const wrong = operator.length === 1 && malformed(column, value);
+  const wrong = unsuitable(column, operator, value);
   const actions = (
     <Button type="submit" kind="primary" disabled={!!wrong}>
       {t("Apply")}

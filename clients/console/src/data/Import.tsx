@@ -11,9 +11,11 @@ import { go, href } from "../lib/route";
 import { writing } from "../lib/session";
 import { name, shellWord } from "../lib/sql";
 import { bind, Button, Checkbox, Code, Dialog, Field, Listing, Notice, Problem, Progress } from "../ui/kit";
+import { type Chosen, commandLine, ImportOptions, parameters } from "./ImportOptions";
 
 interface Report {
   tables: { name: string; rows: number; columns: { name: string; type: string }[] }[];
+  recognised: Record<string, string>;
   notes: unknown[];
   left_out: unknown[];
 }
@@ -46,28 +48,16 @@ export function ImportDialog({ dropped, tables, close }: { dropped?: File; table
   const [file, setFile] = useState(dropped);
   const [db, setDb] = useState(database.value ?? "imported");
   const [table, setTable] = useState(tableName(dropped));
-  const [header, setHeader] = useState("");
-  const [dates, setDates] = useState("");
-  const [key, setKey] = useState("");
+  const [options, setOptions] = useState<Chosen>({});
   const [add, setAdd] = useState(false);
-  const [skip, setSkip] = useState(false);
   const [report, setReport] = useState<Report>();
   const action = useAction();
   const exists = db === database.value && tables.includes(table);
+  const allOptions = { ...options, add: exists && add ? "true" : "" };
 
   async function upload() {
     if (!databases.value?.includes(db)) await writing((session) => session.run(`CREATE DATABASE IF NOT EXISTS ${name(db)}`));
-    const options = {
-      database: db,
-      table,
-      name: file!.name,
-      header,
-      dates,
-      primary_key: key,
-      add: exists && add && "true",
-      skip_bad: skip && "true",
-    };
-    const given = Object.entries(options).filter((each): each is [string, string] => !!each[1]);
+    const given = parameters({ database: db, table: table || tableName(file), name: file!.name, ...allOptions });
     setReport(await request<Report>("POST", `import?${new URLSearchParams(given)}`, file));
     changed(true);
   }
@@ -93,12 +83,18 @@ export function ImportDialog({ dropped, tables, close }: { dropped?: File; table
             />
           </>
         ))}
+        <p class="muted">
+          {Object.entries(report.recognised)
+            .map((each) => each.join(": "))
+            .join(" · ")}
+        </p>
         {report.notes.map((note) => (
           <Notice>{noteText(note)}</Notice>
         ))}
         {report.left_out.slice(0, 50).map((note) => (
           <Notice kind="warning">{noteText(note)}</Notice>
         ))}
+        {report.left_out.length > 50 && <Notice kind="warning">{t("{n} more", { n: report.left_out.length - 50 })}</Notice>}
       </Dialog>
     );
   }
@@ -131,38 +127,14 @@ export function ImportDialog({ dropped, tables, close }: { dropped?: File; table
           {t("This table exists. Add the rows to it.")}
         </Checkbox>
       )}
-      <details>
-        <summary>{t("Options")}</summary>
-        <div class="fields">
-          <Field label={t("First line")}>
-            <select {...bind(header, setHeader)}>
-              <option value="">{t("Detect")}</option>
-              <option value="true">{t("Column names")}</option>
-              <option value="false">{t("Data")}</option>
-            </select>
-          </Field>
-          <Field label={t("Dates")}>
-            <select {...bind(dates, setDates)}>
-              <option value="">{t("Detect")}</option>
-              <option value="dmy">31/12/2026</option>
-              <option value="mdy">12/31/2026</option>
-            </select>
-          </Field>
-          <Field label={t("Primary key")}>
-            <input placeholder={t("Detect")} {...bind(key, setKey)} />
-          </Field>
-        </div>
-        <Checkbox checked={skip} set={setSkip}>
-          {t("Leave out rows that do not fit, and list them")}
-        </Checkbox>
-      </details>
+      <Problem error={action.error} />
+      <ImportOptions chosen={options} set={setOptions} open={!!action.error?.message.includes(" --")} />
       {file && (
         <Code
-          text={`faunadb import ${shellWord(file.name)} --into ${shellWord(`${db}.${table || tableName(file)}`)}${exists && add ? " --add" : ""}`}
+          text={`faunadb import ${shellWord(file.name)} --into ${shellWord(`${db}.${table || tableName(file)}`)}${commandLine(allOptions)}`}
         />
       )}
       {action.busy && <Progress>{t("Importing…")}</Progress>}
-      <Problem error={action.error} />
     </Dialog>
   );
 }

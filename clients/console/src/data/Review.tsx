@@ -1,6 +1,7 @@
 // The bar of staged changes, their review, and the conflicts that a commit found.
 import { useState } from "preact/hooks";
 import { offerUndo } from "../history/undo";
+import { shownInZone } from "../lib/api";
 import { useAction, useKey } from "../lib/hooks";
 import { t, tn } from "../lib/i18n";
 import { Diff, keyText, type RowChange } from "../ui/Diff";
@@ -76,7 +77,7 @@ function ConflictView({ conflict: { edit, current }, resolve }: { conflict: Conf
 
 function script(edits: Edit[]): string {
   try {
-    return ["BEGIN", ...inOrder(edits).map((edit) => statement(edit, true)), "COMMIT;"].join(";\n");
+    return ["BEGIN", ...inOrder(edits).map((edit) => shownInZone(statement(edit, true))), "COMMIT;"].join(";\n");
   } catch (error) {
     return `-- ${(error as Error).message}`;
   }

@@ -3,7 +3,7 @@ import { RotateCcw, ShieldCheck, Undo2 } from "lucide-preact";
 import { useState } from "preact/hooks";
 import { findChange, keyFromChange } from "../history/changes";
 import { offerUndo, previewUndo, prove } from "../history/undo";
-import { type Cell, errno, queryInZone } from "../lib/api";
+import { type Cell, errno, queryInZone, shownInZone } from "../lib/api";
 import { lacks } from "../lib/catalog";
 import { useAction, useLoad } from "../lib/hooks";
 import { t } from "../lib/i18n";
@@ -94,6 +94,11 @@ function Restore({ table, rowKey, version, close }: { table: Table; rowKey: stri
     const isKey = (column: Column) => table.key.includes(table.columns.indexOf(column));
     const restorable = current ? kept.filter(differs) : kept;
     if (!restorable.length) throw new Error(t("No visible value differs."));
+    const secrets = kept
+      .filter((column) => (column.hashed || column.encrypted) && !restorable.includes(column))
+      .map((column) => column.name);
+    // Assigning such a column keeps its ON UPDATE clause from replacing the version's value.
+    restorable.push(...kept.filter((column) => /on update/i.test(column.extra) && !restorable.includes(column)));
     const list = restorable.map((column) => name(column.name));
     const read = table.columns
       .filter((column) => isKey(column) || restorable.includes(column))
@@ -106,7 +111,7 @@ function Restore({ table, rowKey, version, close }: { table: Table; rowKey: stri
       : `INSERT INTO ${table.sql} (${list.join(", ")})\n${source}`;
     const before = current ? valuesOf(table, current) : null;
     const restored = [...valuesOf(then, old)].filter(([column]) => restorable.some((each) => each.name === column));
-    return { sql, current: current as Row | undefined, before, after: new Map([...(before ?? []), ...restored]) };
+    return { sql, secrets, current: current as Row | undefined, before, after: new Map([...(before ?? []), ...restored]) };
   }, []);
   const action = useAction();
 
@@ -121,7 +126,7 @@ function Restore({ table, rowKey, version, close }: { table: Table; rowKey: stri
         plan.reload();
         throw new Error(t("The data has changed since the preview, so nothing was written. This is the new preview."));
       }
-      await session.run(sql);
+      await session.run(sql, { logged: shownInZone(sql) });
       offerUndo(t("Restored the row."), (await session.run("COMMIT")).last_commit);
       close();
     });
@@ -140,10 +145,17 @@ function Restore({ table, rowKey, version, close }: { table: Table; rowKey: stri
     >
       <Problem error={action.error} />
       <Await from={plan}>
-        {({ sql, before, after }) => (
+        {({ sql, secrets, before, after }) => (
           <>
             <Diff changes={[{ title: table.name, before, after, binary: binaryColumns(table) }]} />
-            <Code sql={sql} />
+            {secrets.length > 0 && (
+              <Notice kind="warning">
+                {t("These secret columns keep their current values: {columns}. Undo transaction reverts them too.", {
+                  columns: secrets.join(", "),
+                })}
+              </Notice>
+            )}
+            <Code sql={shownInZone(sql)} />
           </>
         )}
       </Await>
@@ -207,7 +219,7 @@ function Versions({ table, now, rowKey }: { table: Table; now?: Table; rowKey: s
           {versions.length > limit && (
             <Button onClick={() => setLimit(limit * 4)}>{t("{n} more", { n: versions.length - limit })}</Button>
           )}
-          <Code sql={sql} />
+          <Code sql={shownInZone(sql)} />
           {restoring && <Restore table={now!} rowKey={rowKey} version={restoring} close={() => setRestoring(undefined)} />}
         </>
       )}

@@ -2,7 +2,7 @@
 import { KeyRound, Link2, Lock, PanelRightOpen, Plus, RefreshCw, Sigma, Table2, Trash2, Undo2 } from "lucide-preact";
 import { useCallback, useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { previewUndo } from "../history/undo";
-import type { Cell } from "../lib/api";
+import { type Cell, shownInZone } from "../lib/api";
 import { lacks } from "../lib/catalog";
 import { useLoad } from "../lib/hooks";
 import { count, t, tn } from "../lib/i18n";
@@ -11,7 +11,7 @@ import { href, listParam, params, setParams, timeParam } from "../lib/route";
 import { asOf, where } from "../lib/sql";
 import { ExportButton, tableSource } from "../sql/Export";
 import { Grid, type GridCell, type GridColumn, type GridRow, type Position } from "../ui/Grid";
-import { Button, Code, Empty, Problem, Progress, toast } from "../ui/kit";
+import { Button, Code, Empty, Notice, Problem, Progress, toast } from "../ui/kit";
 import { fitsInline, InlineEditor, NewRowDialog, typeLabel, ValueDialog } from "./editors";
 import { Filters } from "./Filters";
 import { Pages } from "./pages";
@@ -235,7 +235,9 @@ function RowGrid({
     cursor && !selected?.seen?.digests[cursor.column] && !selectedColumn.hashed
       ? selected?.seen?.cells[cursor.column]
       : undefined;
-  const sql = `SELECT * FROM ${table.sql}${asOf(at)}${where(pages.view.conditions)}${orderBy(table, pages.view.sort)}`;
+  const sql = shownInZone(
+    `SELECT * FROM ${table.sql}${asOf(at)}${where(pages.view.conditions)}${orderBy(table, pages.view.sort)}`,
+  );
   const closeDrawer = () => (opened ? setOpened(undefined) : setParams({ row: undefined, change: undefined }));
 
   return (
@@ -313,6 +315,7 @@ function RowGrid({
           />
         )}
       </div>
+      {pages.warning && <Notice kind="warning">{pages.warning}</Notice>}
       {!readOnly && <StagedBar table={table} />}
       <div class="status-line">
         {pages.more ? (

@@ -2,6 +2,7 @@
 import { ChevronLeft, ChevronRight, ChevronsLeft, GitCompareArrows, History } from "lucide-preact";
 import { useRef } from "preact/hooks";
 import { type Commit, extendTimeline, type Timeline, TIMELINE_MAX } from "../history/commits";
+import { errno } from "../lib/api";
 import { lacks } from "../lib/catalog";
 import { useLoad } from "../lib/hooks";
 import { t, tn } from "../lib/i18n";
@@ -38,7 +39,11 @@ export function Slider({ db, name, at, to, isDiff }: { db: string; name: string;
       onClick={() => ((known.earlier = true), loaded.reload())}
     />
   );
-  const reason = missing ?? loaded.error?.message;
+  const reason =
+    missing ??
+    (errno(loaded.error) === 1142
+      ? t("The list of commits needs the right to read all rows and columns.")
+      : loaded.error?.message);
   if (reason || !loaded.value?.commits.length) {
     return (
       <div class="slider off row muted">

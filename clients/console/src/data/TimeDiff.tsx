@@ -1,6 +1,6 @@
 // The rows of a table that differ between two times.
 import { Equal } from "lucide-preact";
-import { queryInZone } from "../lib/api";
+import { queryInZone, shownInZone } from "../lib/api";
 import { useLoad } from "../lib/hooks";
 import { t } from "../lib/i18n";
 import { revision } from "../lib/live";
@@ -27,8 +27,12 @@ async function compare(
   const read = (table: Table, at: number, condition: string) =>
     readRows(table, at, `${condition}${orderBy(table, undefined)} LIMIT ${ROWS_MAX + 1}`, signal);
   const [before, after] = await Promise.all([read(older, from, ended), read(newer, to, begun)]);
-  const sql = `SELECT * FROM ${qualified(db, name)}${asOf(from)}${ended};\nSELECT * FROM ${qualified(db, name)}${asOf(to)}${begun};`;
+  const sql = [asOf(from) + ended, asOf(to) + begun]
+    .map((rest) => shownInZone(`SELECT * FROM ${qualified(db, name)}${rest};`))
+    .join("\n");
   const cut = before.length > ROWS_MAX || after.length > ROWS_MAX;
+  const shape = (table: Table) => JSON.stringify(table.columns.map((each) => [each.name, each.type]));
+  const altered = shape(older) !== shape(newer);
   const binary = new Set([...binaryColumns(older), ...binaryColumns(newer)]);
 
   function change(old: Row | undefined, recent: Row | undefined, key?: string[]): RowChange {
@@ -48,7 +52,12 @@ async function compare(
     };
   }
   if (!older.key.length || !newer.key.length)
-    return { sql, cut, changes: [...before.map((row) => change(row, undefined)), ...after.map((row) => change(undefined, row))] };
+    return {
+      sql,
+      cut,
+      altered,
+      changes: [...before.map((row) => change(row, undefined)), ...after.map((row) => change(undefined, row))],
+    };
 
   // Both lists may be cut, so each row's counterpart is read by its key.
   const keys = new Map(
@@ -61,12 +70,13 @@ async function compare(
     readByKeys(older, from, [...keys.values()], signal),
     readByKeys(newer, to, [...keys.values()], signal),
   ]);
-  const unchanged = (old?: Row, recent?: Row) =>
-    old && recent && old.cells.length === recent.cells.length && sameRow(old, recent);
+  // Equal masks can stand for different secrets.
+  const hasSecrets = newer.columns.some((each) => each.hashed || each.encrypted);
+  const unchanged = (old?: Row, recent?: Row) => !hasSecrets && !altered && old && recent && sameRow(old, recent);
   const changes = [...keys]
     .filter(([id]) => !unchanged(olds.get(id), recents.get(id)))
     .map(([id, key]) => change(olds.get(id), recents.get(id), key));
-  return { sql, cut, changes };
+  return { sql, cut, altered, changes };
 }
 
 export function TimeDiff({ db, name, now, from, to }: { db: string; name: string; now?: Table; from: number; to?: number }) {
@@ -78,10 +88,15 @@ export function TimeDiff({ db, name, now, from, to }: { db: string; name: string
       <div class="page-body">
         <h2>{t("Changes from {from} to {to}", { from: shortTime(from), to: to === undefined ? t("now") : shortTime(to) })}</h2>
         <Await from={loaded}>
-          {({ sql, cut, changes }) => (
+          {({ sql, cut, altered, changes }) => (
             <>
               {cut && <Notice>{t("Only the first rows are shown. The statements below return all of them.")}</Notice>}
-              {changes.length || cut ? (
+              {altered && (
+                <Notice kind="warning">
+                  {t("The table's columns changed between these times. Only rows that were written are listed.")}
+                </Notice>
+              )}
+              {changes.length || cut || altered ? (
                 <Diff changes={changes} />
               ) : (
                 <Empty icon={Equal} text={t("No row differs between these times.")} />

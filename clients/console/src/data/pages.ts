@@ -33,6 +33,8 @@ export class Pages {
   ready = false;
   counting = false;
   error?: Error;
+  /** The first warning of the query, such as a filter value that the server had to convert. */
+  warning?: string;
   private pages = new Map<number, Page>();
   private wanted = [0];
   private generation = 0;
@@ -58,7 +60,7 @@ export class Pages {
   /** Read the visible rows again. The old ones stay until the new ones arrive. */
   refresh() {
     this.generation++;
-    this.error = undefined;
+    this.error = this.warning = undefined;
     return this.read();
   }
 
@@ -99,7 +101,13 @@ export class Pages {
       previous?.generation === generation && !sort && key?.kind === "integer" && !key.encrypted && previous.rows[PAGE - 1];
     const after = last ? [`${name(key.name)} > ${comparand(key, keyOf(table, last)[0])}`] : [];
     const limit = ` LIMIT ${PAGE}${last || !number ? "" : ` OFFSET ${number * PAGE}`}`;
-    const rows = await readRows(table, at, where([...conditions, ...after]) + orderBy(table, sort) + limit, abort.signal);
+    const rows = await readRows(
+      table,
+      at,
+      where([...conditions, ...after]) + orderBy(table, sort) + limit,
+      abort.signal,
+      ([first]) => (this.warning = first),
+    );
     const keys = rows.map((row) => keyOf(table, row));
     this.pages.set(number, { rows, generation, present: present && (await readByKeys(present, undefined, keys, abort.signal)) });
     if (rows.length < PAGE && (rows.length || !number))

@@ -3,7 +3,7 @@
 // A statement names only the cells that the user changed. Before it runs, its row is locked and compared with the row that
 // the user saw, in the same transaction; any difference is a conflict, and then nothing is written.
 import { signal } from "@preact/signals";
-import { type Cell, errno } from "../lib/api";
+import { ApiError, type Cell, errno, shownInZone } from "../lib/api";
 import { t } from "../lib/i18n";
 import { changed } from "../lib/live";
 import { type Session, writing } from "../lib/session";
@@ -131,7 +131,12 @@ export function commit(edits: Edit[]): Promise<{ conflicts: Conflict[]; transact
         throw new Error(
           t("One of the changes removes or alters the row of another, so nothing was written. Commit them separately."),
         );
-      const { results } = await session.run(statement(edit), { logged: statement(edit, true) });
+      const { results, conditions } = await session.run(statement(edit), { logged: shownInZone(statement(edit, true)) });
+      // Even strict mode cuts trailing blanks with a mere note.
+      const cut = conditions.find(
+        (each) => each.errno === 1265 && [...edit.values.keys()].some((column) => each.message.includes(`'${column}'`)),
+      );
+      if (cut) throw new ApiError(cut.errno, cut.message);
       if (results[0].affected_rows > 1) throw new Error(t("The statement matched more than one row, so nothing was written."));
     }
     const { last_commit } = await session.run("COMMIT").catch((error) => {

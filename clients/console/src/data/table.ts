@@ -1,8 +1,9 @@
 // A table's definition, and the queries that read its rows.
-import { type Cell, errno, query, queryInZone, records, type ResultColumn } from "../lib/api";
+import { byName, type Cell, errno, type Options, query, queryInZone, records, type ResultColumn } from "../lib/api";
 import { isSystem } from "../lib/catalog";
+import { t } from "../lib/i18n";
 import { asOf, name, pattern, qualified, text, where } from "../lib/sql";
-import { type Column, comparand, equals, identical, isLong, kindOf, readExpression, shortestFloat } from "./values";
+import { type Column, comparand, equals, identical, isLong, kindOf, malformed, readExpression, shortestFloat } from "./values";
 
 export interface ForeignKey {
   name: string;
@@ -62,7 +63,7 @@ export async function loadTable(database: string, table: string, signal?: AbortS
   // information_schema may compare names without regard to case, while tables can differ in case alone.
   const own = async (statement: string) => (await records(statement, { signal })).filter((each) => each.TABLE_NAME === table);
   const [described, parts, types, foreignKeys, denied] = await Promise.all([
-    records(`SHOW FULL COLUMNS FROM ${sql}`, { signal }),
+    query(`SHOW FULL COLUMNS FROM ${sql}`, { signal }),
     own(`SELECT * FROM information_schema.STATISTICS ${about} ORDER BY SEQ_IN_INDEX`),
     own(`SELECT TABLE_NAME, TABLE_TYPE FROM information_schema.TABLES ${about}`),
     loadForeignKeys(database, table, signal),
@@ -71,7 +72,9 @@ export async function loadTable(database: string, table: string, signal?: AbortS
       (error) => error as Error,
     ),
   ]);
-  const columns = described
+  const defaultAt = described.columns!.findIndex((each) => each.name === "Default");
+  for (const row of described.rows) if (row[defaultAt] === "") row[defaultAt] = "''";
+  const columns = byName(described)
     .filter((each) => !denied || each.Privileges.includes("select"))
     .map((each) => ({
       name: each.Field,
@@ -222,8 +225,14 @@ export function rowCondition(table: Table, row: Row): string {
   return conditions.join(" AND ") || "TRUE";
 }
 
-export async function readRows(table: Table, at: number | undefined, clauses: string, signal?: AbortSignal): Promise<Row[]> {
-  const { rows } = await queryInZone(`SELECT ${selectList(table)} FROM ${table.sql}${asOf(at)}${clauses}`, { signal });
+export async function readRows(
+  table: Table,
+  at: number | undefined,
+  clauses: string,
+  signal?: AbortSignal,
+  warned?: Options["warned"],
+): Promise<Row[]> {
+  const { rows } = await queryInZone(`SELECT ${selectList(table)} FROM ${table.sql}${asOf(at)}${clauses}`, { signal, warned });
   return rows.map((values) => toRow(table, values));
 }
 
@@ -254,11 +263,19 @@ export const isFilter = (item: unknown) =>
   item.every((part) => typeof part === "string") &&
   OPERATORS.includes(item[1] as "=");
 
+/** Return why a filter would not match the values as the grid shows them. */
+export function unsuitable(column: Column, operator: Filter[1], value: string): string | undefined {
+  if (operator.length === 1) return malformed(column, value);
+  return column.kind === "float" && !operator.endsWith("NULL") ? t("Compare a FLOAT with =, < or >.") : undefined;
+}
+
 export function filterCondition(table: Table, [columnName, operator, value]: Filter): string {
   const quoted = name(columnName);
   if (operator === "is NULL" || operator === "is not NULL") return `${quoted} ${operator.toUpperCase()}`;
   const column = table.columns.find((each) => each.name === columnName);
-  const subject = column?.kind === "bytes" ? `LOWER(HEX(${quoted}))` : quoted;
+  const wrong = column && unsuitable(column, operator, value);
+  if (wrong) throw new Error(`${columnName}: ${wrong}`);
+  const subject = column?.kind === "bytes" ? `LOWER(HEX(${quoted}))` : column ? readExpression(column) : quoted;
   if (operator === "contains" || operator === "starts with")
     return `${subject} LIKE ${pattern(operator === "contains" ? "%" : "", value, "%")}`;
   const sign = { "≠": "<>", "≤": "<=", "≥": ">=" }[operator as string] ?? operator;

@@ -100,6 +100,10 @@ export function unstorable(column: Column, value: Cell): string | undefined {
   if ((column.kind === "float" || column.kind === "double") && /^[^e]*[1-9]/i.test(value)) {
     const stored = column.kind === "float" ? Math.fround(Number(value)) : Number(value);
     if (stored === 0) return t("This number is too small for the column.");
+    const nearest = column.kind === "float" ? shortestFloat(value) : String(stored);
+    const digits = (number: string) => number.replace(/e.*|\D/gi, "").replace(/^0+|0+$/g, "");
+    if (Number.isFinite(stored) && ![nearest, String(stored)].some((each) => digits(each) === digits(value)))
+      return t("The nearest value that this column can store is {value}.", { value: nearest });
   }
   // MySQL reads a number that is not a member as a bit mask.
   if (column.type.startsWith("set(") && INTEGER.test(value.trim()) && !members(column.type).includes(value))

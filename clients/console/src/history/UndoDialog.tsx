@@ -1,12 +1,12 @@
 // The preview of an undo. Applying it passes the preview's digest, so the server refuses if the data has moved since.
-import { errno, query, type Result } from "../lib/api";
+import { errno, queryInZone, type Result, shownInZone } from "../lib/api";
 import { useAction, useLoad } from "../lib/hooks";
 import { t, tn } from "../lib/i18n";
 import { parseRow } from "../lib/json";
 import { setParams } from "../lib/route";
 import { writing } from "../lib/session";
 import { text } from "../lib/sql";
-import { exactTime, shortTime, zone } from "../lib/time";
+import { exactTime, shortTime } from "../lib/time";
 import { Diff, keyText } from "../ui/Diff";
 import { Await, Button, Code, Dialog, Notice, Problem } from "../ui/kit";
 import { offerUndo, undoing, type UndoTarget } from "./undo";
@@ -39,17 +39,14 @@ function readPreview({ columns, rows }: Result) {
 export default function UndoDialog({ target }: { target: UndoTarget }) {
   const sql = flashback(target);
   const dryRun = `${sql} DRY RUN LIMIT ${SHOWN_MAX}`;
-  const preview = useLoad(
-    async (signal) => readPreview(await query(`SET STATEMENT time_zone = '${zone()}' FOR ${dryRun}`, { signal, logged: dryRun })),
-    [sql],
-  );
+  const preview = useLoad(async (signal) => readPreview(await queryInZone(dryRun, { signal })), [sql]);
   const action = useAction();
   const close = () => (undoing.value = null);
   const guarded = `${sql} EXPECT ${text(preview.value?.digest ?? "")}`;
 
   async function apply() {
     try {
-      const { last_commit } = await writing((session) => session.run(guarded));
+      const { last_commit } = await writing((session) => session.run(guarded, { logged: shownInZone(guarded) }));
       offerUndo(tn(preview.value!.rows, "Put back {n} row.", "Put back {n} rows."), last_commit);
     } catch (error) {
       if (errno(error) !== 1020) throw error;
@@ -98,7 +95,7 @@ export default function UndoDialog({ target }: { target: UndoTarget }) {
                     })
                   : t("There is nothing to put back.")}
               </p>
-              <Code sql={rows ? guarded : dryRun} />
+              <Code sql={shownInZone(rows ? guarded : dryRun)} />
               {rows > 0 && <Diff changes={changes} />}
               {rows > changes.length && <p class="muted">{t("{n} more", { n: rows - changes.length })}</p>}
             </>

@@ -26,7 +26,12 @@ export interface Reply {
   database: string | null;
   last_commit: string | null;
   elapsed_ms: number;
+  autocommit: boolean;
+  backslash_escapes: boolean;
+  conditions: { level: string; errno: number; message: string }[];
 }
+export const warningsOf = (reply: Reply) => reply.conditions.map((each) => `${each.level} ${each.errno}: ${each.message}`);
+
 export interface Me {
   user: string | null;
   account: string | null;
@@ -95,6 +100,8 @@ export interface Options {
   rows?: number;
   /** The text for the statement log; null leaves a periodic statement out. */
   logged?: string | null;
+  /** Receives the warnings of a complete `query`. */
+  warned?(warnings: string[]): void;
 }
 
 /** Send one statement. A SQL error is returned in the reply. */
@@ -116,24 +123,26 @@ export function checked(reply: Reply): Reply {
 }
 
 /** Run a statement of bounded size and return its first result, complete. */
-export async function query(sql: string, options: Options = {}): Promise<Result> {
+export async function query(sql: string, { warned, ...options }: Options = {}): Promise<Result> {
   let reply = checked(await send(sql, options));
   const result = reply.results[0];
   while (reply.cursor) {
     reply = checked(await fetchMore(reply.cursor, 10_000, options.signal));
     if (reply.results[0]?.continued) result.rows.push(...reply.results[0].rows);
   }
+  if (reply.conditions.length) warned?.(warningsOf(reply));
   return result;
 }
 
-/** Run a statement whose times are in the console's zone. */
-export const queryInZone = (sql: string, options: Options = {}) =>
-  query(`SET STATEMENT time_zone = '${zone()}' FOR ${sql}`, { logged: sql, ...options });
+/** Return a statement that reads and writes times in the console's zone, in whichever session it runs. */
+export const inZone = (sql: string) => `SET STATEMENT time_zone = '${zone()}' FOR ${sql}`;
+/** Return a statement for display. One with a date names its zone, so that it means the same in another session. */
+export const shownInZone = (sql: string) => (/'\d{4}-\d/.test(sql) ? inZone(sql) : sql);
+export const queryInZone = (sql: string, options: Options = {}) => query(inZone(sql), { logged: shownInZone(sql), ...options });
 
 export type Named = Record<string, string>;
 
 /** Return the rows of a system table by column name, with NULL as the empty string. */
-export async function records(sql: string, options: Options = {}): Promise<Named[]> {
-  const { columns, rows } = await query(sql, options);
-  return rows.map((row) => Object.fromEntries(columns!.map((column, index) => [column.name, row[index] ?? ""])));
-}
+export const records = async (sql: string, options: Options = {}) => byName(await query(sql, options));
+export const byName = ({ columns, rows }: Result): Named[] =>
+  rows.map((row) => Object.fromEntries(columns!.map((column, index) => [column.name, row[index] ?? ""])));

@@ -530,4 +530,31 @@ export default {
   "Copied.": "已复制。",
   "The browser did not allow copying.": "浏览器不允许复制。",
   "Open in the SQL editor": "在 SQL 编辑器中打开",
+  "Compare a FLOAT with =, < or >.": "请用 =、< 或 > 比较 FLOAT。",
+  "The nearest value that this column can store is {value}.": "此列能存储的最接近的值是 {value}。",
+  "Text that a spreadsheet would run as a formula gets a leading apostrophe, which Import removes.":
+    "会被电子表格当作公式执行的文本将加上前导撇号，导入时会去掉。",
+  "Cancelled before all rows were read.": "已取消，未读完所有行。",
+  "{n} earlier results are not kept": "较早的 {n} 个结果未保留",
+  "A query returns six digits of a FLOAT. CAST(… AS DOUBLE) returns all.":
+    "查询只返回 FLOAT 的六位数字。CAST(… AS DOUBLE) 可返回全部。",
+  "The list of commits needs the right to read all rows and columns.": "查看提交列表需要读取所有行和列的权限。",
+  "Round values to fit the table": "按表的精度舍入",
+  "Keep a row of totals or units": "保留合计行或单位行",
+  "Read quotes as ordinary characters": "将引号视为普通字符",
+  "Keep apostrophes before formulas": "保留公式前的撇号",
+  "Header line": "表头所在行",
+  "Decimal mark": "小数点",
+  Types: "列类型",
+  Delimiter: "分隔符",
+  "Character set": "字符集",
+  Sheet: "工作表",
+  "JSON member": "JSON 成员",
+  "Lines to skip": "跳过的行",
+  "Two-digit years from": "两位年份起始于",
+  Backslashes: "反斜杠",
+  "The table's columns changed between these times. Only rows that were written are listed.":
+    "表的列在这两个时间之间发生了变化。仅列出被写入过的行。",
+  "These secret columns keep their current values: {columns}. Undo transaction reverts them too.":
+    "以下机密列保持当前值：{columns}。撤销事务可以一并还原它们。",
 } as Record<string, string>;

@@ -3,35 +3,17 @@ import { Download } from "lucide-preact";
 import { useEffect, useState } from "preact/hooks";
 import type { Table } from "../data/table";
 import { type Column, readExpression, shortestFloat } from "../data/values";
-import { type Cell, checked, fetchMore, type ResultColumn, send } from "../lib/api";
+import { type Cell, checked, fetchMore, inZone, send, shownInZone } from "../lib/api";
 import { download } from "../lib/bytes";
 import { useAction } from "../lib/hooks";
 import { t } from "../lib/i18n";
 import { asOf, name as quoted } from "../lib/sql";
 import { offsetMinutes, zone } from "../lib/time";
 import { bind, Button, Code, Dialog, Field, Notice, Problem, Progress } from "../ui/kit";
+import { type Batch, formatRows } from "./formats";
 
-export interface Batch {
-  columns: ResultColumn[];
-  rows: Cell[][];
-}
 type Source = (signal: AbortSignal) => AsyncIterable<Batch>;
 const BYTES_MAX = 500_000_000;
-
-/** NULL is an empty field and the empty string is "", as in PostgreSQL's CSV. Quotes also protect \N and other delimiters. */
-const csvField = (value: Cell) =>
-  value === null ? "" : /^$|[",;|\t\\\r\n]|^\s|\s$/.test(value) ? `"${value.replaceAll('"', '""')}"` : value;
-
-export function formatRows(format: string, { columns, rows }: Batch, first: boolean): string {
-  const shown = (value: Cell, index: number) => (value !== null && columns[index].binary ? `0x${value}` : value);
-  if (format === "csv") {
-    const lines = [...(first ? [columns.map((column) => column.name)] : []), ...rows.map((row) => row.map(shown))];
-    return lines.map((line) => `${line.map(csvField).join(",")}\r\n`).join("");
-  }
-  const member = (value: Cell, index: number) =>
-    `${JSON.stringify(columns[index].name)}:${value !== null && columns[index].numeric && /^-?(0|[1-9]\d*)(\.\d+)?(e[+-]?\d+)?$/i.test(value) ? value : JSON.stringify(shown(value, index))}`;
-  return rows.map((row) => `{${row.map(member).join(",")}}\n`).join("");
-}
 
 /** Return a value's text for a file. A TIMESTAMP carries its offset, because an import reads one without as UTC. */
 function exported(column: Column, value: string): string {
@@ -45,7 +27,7 @@ export function tableSource(table: Table, at: number | undefined, clauses: strin
       (column) => (column.kind === "float" || column.kind === "bit" ? `${readExpression(column)} AS ` : "") + quoted(column.name),
     );
     const sql = `SELECT ${list.join(", ")} FROM ${table.sql}${asOf(at)}${clauses}`;
-    let reply = checked(await send(`SET STATEMENT time_zone = '${zone()}' FOR ${sql}`, { signal, logged: sql }));
+    let reply = checked(await send(inZone(sql), { signal, logged: shownInZone(sql) }));
     const columns = reply.results[0].columns!;
     const cell = (value: Cell, index: number) => (value === null ? null : exported(table.columns[index], value));
     for (;;) {
@@ -95,6 +77,11 @@ function ExportDialog({ name, sql, source, notes, close }: Props & { close(): vo
           <option value="jsonl">JSON Lines</option>
         </select>
       </Field>
+      {format === "csv" && (
+        <p class="muted">
+          {t("Text that a spreadsheet would run as a formula gets a leading apostrophe, which Import removes.")}
+        </p>
+      )}
       <Code sql={sql} />
       {notes?.map((note) => note && <Notice kind="warning">{note}</Notice>)}
       {action.busy && <Progress>{t("{n} rows", { n: written })}</Progress>}

@@ -1,5 +1,5 @@
 // The output of EXPLAIN as a tree: each SELECT, its tables in join order, and the shards that they are read from.
-import { t } from "../lib/i18n";
+import { t, tn } from "../lib/i18n";
 import { Badge } from "../ui/kit";
 import type { Outcome } from "./tabs";
 
@@ -21,7 +21,7 @@ export function Plan({ outcome: { columns, rows } }: { outcome: Outcome }) {
         {each.table && <strong class="mono">{each.table}</strong>}
         {each.type && <Badge kind={each.type === "ALL" ? undefined : "good"}>{access[each.type] ?? each.type}</Badge>}
         {each.key && <code>{each.key}</code>}
-        {each.rows && <span class="muted">{t("about {n} rows", { n: Number(each.rows) })}</span>}
+        {each.rows && <span class="muted">{tn(Number(each.rows), "about {n} row", "about {n} rows")}</span>}
         {each.Extra?.split("; ")
           .filter(Boolean)
           .map((note) => (/^Shards? /.test(note) ? <Badge kind="action">{note}</Badge> : <span class="muted">{note}</span>))}

@@ -16,7 +16,7 @@ import { Badge, Button, Checkbox, Code, Empty, Notice, Problem, Progress } from 
 import { Editor } from "./Editor";
 import { ExportButton } from "./Export";
 import { isPlan, Plan } from "./Plan";
-import { closeTab, openTab, type Outcome, ROWS_MAX, split, type Statement, type Tab, tabs, TABS_MAX } from "./tabs";
+import { closeTab, type Finder, openTab, type Outcome, ROWS_MAX, split, type Tab, tabs, TABS_MAX } from "./tabs";
 
 const caption = (sql: string) =>
   sql
@@ -69,6 +69,9 @@ function Results({ tab }: { tab: Tab }) {
   const committed = outcome.transaction;
 
   async function* source(signal: AbortSignal) {
+    // The rows that follow can be read only once, by an export or by scrolling.
+    if (continues && (!tab.cursor || outcome !== tab.outcomes.value.at(-1)))
+      throw new Error(t("Run the statement alone to read the other rows."));
     let cursor = continues ? tab.cursor : null;
     if (continues) tab.cursor = null;
     yield { columns: columns!, rows };
@@ -88,6 +91,7 @@ function Results({ tab }: { tab: Tab }) {
     <>
       {outcomes.length > 1 && (
         <div class="tabs" role="group" aria-label={t("Results")}>
+          {tab.dropped.value > 0 && <button disabled>{t("{n} earlier results are not kept", { n: tab.dropped.value })}</button>}
           {outcomes.map((each, index) => (
             <button
               aria-current={each === outcome ? "true" : undefined}
@@ -139,6 +143,8 @@ function Results({ tab }: { tab: Tab }) {
               source={source}
               notes={[
                 partial && !continues && t("Only the rows that have been read will be exported."),
+                columns.some((each) => each.type === "float") &&
+                  t("A query returns six digits of a FLOAT. CAST(… AS DOUBLE) returns all."),
                 columns.some((each) => each.type === "timestamp") &&
                   t("TIMESTAMP values are written in the session's time zone, but Import reads them as UTC."),
               ]}
@@ -159,20 +165,21 @@ function Workspace({ tab }: { tab: Tab }) {
   const busy = tab.running.value;
   useKey((event) => event.key === "Escape" && tab.cancel());
 
-  async function run(find: () => Promise<Statement[]>) {
+  async function run(find: Finder) {
     const after = await tab.run(find, db);
     if (after !== db) setParams({ db: after }, true);
   }
-  function selected(): Promise<Statement[]> {
+  function selected(): Finder {
     const { state } = view.current!;
     const { from, to, empty } = state.selection.main;
-    return empty ? split(state.doc.toString()) : split(state.sliceDoc(from, to), from);
+    return (escapes) => (empty ? split(state.doc.toString(), 0, escapes) : split(state.sliceDoc(from, to), from, escapes));
   }
-  async function explained(): Promise<Statement[]> {
-    const statements = await selected();
+  const explained: Finder = async (escapes) => {
+    const statements = await selected()(escapes);
     const under = statements.findLast((each) => each.from <= view.current!.state.selection.main.head) ?? statements[0];
-    return under ? [{ sql: /^\s*EXPLAIN\b/i.test(under.sql) ? under.sql : `EXPLAIN ${under.sql}`, from: -1 }] : [];
-  }
+    const explain = (sql: string) => sql.replace(/^(SET STATEMENT .*? FOR )?/i, "$&EXPLAIN ");
+    return under ? [{ sql: /^\s*EXPLAIN\b/i.test(under.sql) ? under.sql : explain(under.sql), from: -1 }] : [];
+  };
   const end = (sql: string) => () => run(async () => [{ sql, from: -1 }]);
   return (
     <>
@@ -181,7 +188,7 @@ function Workspace({ tab }: { tab: Tab }) {
           icon={busy ? Square : Play}
           kind={busy ? "danger" : "primary"}
           title={busy ? "Esc" : "Ctrl-Enter"}
-          onClick={() => (busy ? tab.cancel() : run(selected))}
+          onClick={() => (busy ? tab.cancel() : run(selected()))}
         >
           {busy ? t("Cancel") : t("Run")}
         </Button>
@@ -205,7 +212,7 @@ function Workspace({ tab }: { tab: Tab }) {
           </Checkbox>
         )}
       </div>
-      <Editor tab={tab} catalog={catalog.value} view={view} run={() => run(selected)} />
+      <Editor tab={tab} catalog={catalog.value} view={view} run={() => run(selected())} />
       <Results tab={tab} />
     </>
   );

@@ -1,6 +1,6 @@
 // The editor's tabs. Each has its own session, which lasts while the page is open; the texts survive a reload.
 import { signal } from "@preact/signals";
-import { ApiError, type Cell, errno, fetchMore, me, type Reply, request, type ResultColumn } from "../lib/api";
+import { ApiError, type Cell, errno, fetchMore, me, type Reply, request, type ResultColumn, warningsOf } from "../lib/api";
 import { t } from "../lib/i18n";
 import { changed, holdStream, streamId } from "../lib/live";
 import { Session } from "../lib/session";
@@ -12,6 +12,8 @@ const PAGE = 1000;
 export const ROWS_MAX = 100_000;
 const OUTCOMES_MAX = 50;
 export const TABS_MAX = 12;
+const QUERY = /^(\s|\(|(--|#).*\n|\/\*([^*]|\*(?!\/))*\*\/|SET STATEMENT time_zone = '[^']*' FOR)*(SELECT|WITH|TABLE|SHOW)\b/i;
+const EFFECTS = /:=|\b(RETURNING|NEXTVAL|NEXT\s+VALUE|FOR\s+UPDATE|SHARE|SQL_CALC_FOUND_ROWS)\b/i;
 const SECRET = /\b(IDENTIFIED\s+(BY|VIA|WITH)|PASSWORD\s*(\(|=|FOR\b))/i;
 
 export interface Statement {
@@ -32,8 +34,14 @@ export interface Outcome {
   transaction?: string;
 }
 
-export async function split(script: string, offset = 0): Promise<Statement[]> {
-  const { statements } = await request<{ statements: { sql: string; start: number }[] }>("POST", "split", { sql: script });
+/** Finds the statements to run, given whether a backslash is an escape before each of those that have been reached. */
+export type Finder = (escapes: boolean[]) => Promise<Statement[]>;
+
+export async function split(script: string, offset: number, escapes: boolean[]): Promise<Statement[]> {
+  const { statements } = await request<{ statements: { sql: string; start: number }[] }>("POST", "split", {
+    sql: script,
+    backslash_escapes: escapes,
+  });
   let [points, units] = [0, 0];
   return statements.map(({ sql, start }) => {
     for (; points < start; points++) units += script.codePointAt(units)! > 0xffff ? 2 : 1;
@@ -60,6 +68,8 @@ export function errorRange({ sql, from }: Statement, message: string): [number, 
 export class Tab {
   readonly text = signal("");
   readonly outcomes = signal<Outcome[]>([]);
+  /** The number of earlier outcomes that are no longer kept. */
+  readonly dropped = signal(0);
   readonly shown = signal(0);
   readonly running = signal(false);
   readonly inTransaction = signal(false);
@@ -71,6 +81,7 @@ export class Tab {
   private release?: () => void;
   private database?: string;
   private sessionIsManual = false;
+  private escapes = true;
   private lastCommit: string | null = null;
   private cancelled = false;
 
@@ -96,13 +107,11 @@ export class Tab {
   private async connect(database: string | undefined): Promise<Session> {
     this.release ??= holdStream();
     if (this.session && this.session.stream !== (await streamId())) throw this.lost();
-    if (!this.session)
-      [this.session, this.database, this.sessionIsManual, this.lastCommit] = [
-        await Session.open(database),
-        database,
-        false,
-        null,
-      ];
+    if (!this.session) {
+      [this.session, this.database, this.lastCommit] = [await Session.open(database), database, null];
+      const reply = await this.session.run("DO 0", { logged: null });
+      [this.sessionIsManual, this.escapes] = [!reply.autocommit, reply.backslash_escapes];
+    }
     if (database !== undefined && database !== this.database) await this.session.run(`USE ${name(database)}`);
     if (this.manual.value !== this.sessionIsManual) await this.session.run(`SET autocommit = ${this.manual.value ? 0 : 1}`);
     [this.database, this.sessionIsManual] = [database, this.manual.value];
@@ -111,7 +120,18 @@ export class Tab {
 
   private add(outcome: Partial<Outcome> & { sql: string }) {
     const added = { columns: null, rows: [], affected: 0, ms: 0, warnings: [], partial: false, ...outcome };
-    this.outcomes.value = [...this.outcomes.value, added].slice(-OUTCOMES_MAX);
+    const kept = [...this.outcomes.value];
+    if (kept.length >= OUTCOMES_MAX) {
+      kept.splice(
+        Math.max(
+          0,
+          kept.findIndex((each) => !each.warnings.length),
+        ),
+        1,
+      );
+      this.dropped.value++;
+    }
+    this.outcomes.value = [...kept, added];
     const lastRows = this.outcomes.value.findLastIndex((each) => each.columns || each.error);
     this.shown.value = lastRows >= 0 ? lastRows : this.outcomes.value.length - 1;
   }
@@ -119,13 +139,16 @@ export class Tab {
   /** Add a reply's results to the outcomes; the first may continue the last outcome. */
   private take(sql: string, reply: Reply) {
     this.inTransaction.value = reply.in_transaction;
-    this.cursor = reply.cursor;
+    [this.cursor, this.escapes] = [reply.cursor, reply.backslash_escapes];
+    if (reply.autocommit === this.sessionIsManual) this.manual.value = this.sessionIsManual = !reply.autocommit;
     for (const [index, result] of reply.results.entries()) {
       const partial = !!reply.cursor && index === reply.results.length - 1;
       const last = this.outcomes.value.at(-1)!;
-      if (result.continued)
-        this.outcomes.value = [...this.outcomes.value.slice(0, -1), { ...last, rows: last.rows.concat(result.rows), partial }];
-      else if (result.columns || index === 0)
+      if (result.continued) {
+        const full = last.rows.length >= ROWS_MAX;
+        const grown = full ? last : { ...last, rows: last.rows.concat(result.rows), partial };
+        this.outcomes.value = [...this.outcomes.value.slice(0, -1), grown];
+      } else if (result.columns || index === 0)
         this.add({
           sql,
           columns: result.columns,
@@ -136,49 +159,43 @@ export class Tab {
         });
     }
     if (reply.error) throw new ApiError(reply.error.errno, reply.error.message);
+    this.outcomes.value.at(-1)!.warnings = warningsOf(reply);
   }
 
-  private async runOne(session: Session, { sql }: Statement) {
+  private async runOne(session: Session, { sql }: Statement, isLast: boolean) {
     let reply = await session.send(sql, { rows: PAGE, logged: SECRET.test(sql) ? null : sql });
     this.take(sql, reply);
-    // A procedure goes on only as its results are read, so leaving its cursor would cut it short.
-    while (
-      reply.cursor &&
-      /^\s*(CALL|BEGIN|EXECUTE)\b|\bRETURNING\b/i.test(sql) &&
-      this.outcomes.value.at(-1)!.rows.length < ROWS_MAX
-    )
+    // A statement goes on only as its rows are read. Only a final query may wait for the user to scroll.
+    while (reply.cursor && !(isLast && QUERY.test(sql) && !EFFECTS.test(sql))) {
+      if (this.cancelled) throw new ApiError(1317, t("Cancelled before all rows were read."));
       this.take(sql, (reply = await fetchMore(reply.cursor, 10_000)));
+    }
     const last = this.outcomes.value.at(-1)!;
     if (reply.last_commit && reply.last_commit !== this.lastCommit && !/^\s*(CREATE|ALTER|DROP|RENAME|GRANT|REVOKE)\b/i.test(sql))
       last.transaction = reply.last_commit;
     this.lastCommit = reply.last_commit;
-    if (!reply.cursor && reply.results.at(-1)?.warnings)
-      last.warnings = (await session.run("SHOW WARNINGS", { logged: null })).results[0].rows.map(
-        ([level, code, message]) => `${level} ${code}: ${message}`,
-      );
-    // A statement or procedure can set autocommit. The check is conditional because it resets ROW_COUNT() and FOUND_ROWS().
-    if (!reply.cursor && (/\bautocommit\b/i.test(sql) || (this.sessionIsManual && !reply.in_transaction))) {
-      const { results } = await session.run("SELECT @@autocommit + 0 LIMIT 1", { logged: null });
-      const manual = results[0].rows[0][0] === "0";
-      if (manual !== this.sessionIsManual) this.manual.value = this.sessionIsManual = manual;
-    }
     this.outcomes.value = [...this.outcomes.value];
     return reply.database;
   }
 
   /** Run statements in order, up to the first error. Returns the session's database afterwards. */
-  async run(find: () => Promise<Statement[]>, database: string | undefined): Promise<string | undefined> {
+  async run(find: Finder, database: string | undefined): Promise<string | undefined> {
     if (this.running.value) return database;
     [this.running.value, this.outcomes.value, this.underlined.value, this.cancelled, this.cursor] = [true, [], null, false, null];
+    this.dropped.value = 0;
     let current: Statement | undefined;
     let wrote = false;
     try {
-      const statements = await find();
       const session = await this.connect(database);
-      for (current of statements) {
+      const escapes = [this.escapes];
+      let statements = await find(escapes);
+      for (let index = 0; index < statements.length; index++) {
+        current = statements[index];
         if (this.cancelled) throw new ApiError(1317, t("Cancelled before this statement began."));
         wrote ||= !/^\s*(SELECT|SHOW|EXPLAIN)\b/i.test(current.sql);
-        this.database = (await this.runOne(session, current)) ?? undefined;
+        this.database = (await this.runOne(session, current, index === statements.length - 1)) ?? undefined;
+        escapes.push(this.escapes);
+        if (this.escapes !== escapes[index]) statements = await find(escapes);
       }
     } catch (caught) {
       const error = errno(caught) === 2006 && this.session ? this.lost() : (caught as Error);

@@ -1,5 +1,6 @@
 // A dialog that shows statements and runs them when the user confirms.
 import type { ComponentChildren } from "preact";
+import { warningsOf } from "../lib/api";
 import { useAction } from "../lib/hooks";
 import { t } from "../lib/i18n";
 import { writing } from "../lib/session";
@@ -23,8 +24,8 @@ export function RunDialog({ title, sql, shown = sql, verb, danger, wide, close, 
   const action = useAction();
   const submit = () =>
     action.run(async () => {
-      await writing((session) => session.run(sql!, { logged: shown }), { schema: true });
-      toast(t("Done."));
+      const reply = await writing((session) => session.run(sql!, { logged: shown }), { schema: true });
+      toast([t("Done."), ...warningsOf(reply).slice(0, 1)].join(" "));
       close();
       done?.();
     });

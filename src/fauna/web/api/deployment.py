@@ -8,9 +8,11 @@ from decimal import Decimal
 from typing import Final, Literal, NamedTuple, Protocol
 
 from fauna.access.acl import Name
-from fauna.web.api.documents import Column, MysqlAddress, Scope, Topology
+from fauna.session.state import STATUS_NO_BACKSLASH_ESCAPES
+from fauna.web.api.documents import Column, Condition, MysqlAddress, Scope, Topology
 from fauna.web.messages import Request
 from fauna.web.series import Series
+from fauna.wire.protocol import SERVER_STATUS_AUTOCOMMIT, SERVER_STATUS_IN_TRANS
 
 LOOKED_BACK: Final = 100
 Value = None | bool | int | Decimal | str | bytes
@@ -62,6 +64,14 @@ class SessionState(NamedTuple):
     in_transaction: bool
     database: str | None
     last_commit: str | None
+    autocommit: bool = True
+    backslash_escapes: bool = True
+
+    @classmethod
+    def of(cls, status: int, database: str | None, last_commit: str | None) -> SessionState:
+        """Return the state that goes with the protocol's status flags."""
+        in_transaction, autocommit = bool(status & SERVER_STATUS_IN_TRANS), bool(status & SERVER_STATUS_AUTOCOMMIT)
+        return cls(in_transaction, database, last_commit, autocommit, not status & STATUS_NO_BACKSLASH_ESCAPES)
 
 
 class Connection(Protocol):
@@ -76,6 +86,7 @@ class Connection(Protocol):
         ...
 
     def state(self) -> SessionState: ...
+    def conditions(self) -> list[Condition]: ...
     def interrupt(self) -> None: ...
     def close(self) -> None: ...
 

@@ -143,8 +143,19 @@ class Result(Struct):
     statement: int = 0
 
 
+class Condition(Struct):
+    """A row of SHOW WARNINGS."""
+
+    level: str
+    errno: int
+    message: str
+
+
 class Page(Struct):
-    """Results, and the state of the session after them. `cursor` is set if more follows."""
+    """Results, and the state of the session after them. `cursor` is set if more follows.
+
+    `conditions` lists the warnings of the last statement, once it has ended.
+    """
 
     results: list[Result]
     cursor: str | None = None
@@ -154,6 +165,9 @@ class Page(Struct):
     database: str | None = None
     last_commit: str | None = None
     elapsed_ms: float = 0.0
+    autocommit: bool = True
+    backslash_escapes: bool = True
+    conditions: list[Condition] = []
 
 
 class NewSession(Given):
@@ -169,9 +183,13 @@ class OpenedSession(Struct):
 
 
 class Script(Given):
-    """SQL statements with their delimiters."""
+    """SQL statements with their delimiters.
+
+    `backslash_escapes` has the session's value before each statement; its last item holds for the remaining statements.
+    """
 
     sql: str
+    backslash_escapes: list[bool] = []
 
 
 class ScriptStatement(Struct):
@@ -312,6 +330,15 @@ class ImportOptions(Given):
     decimal: Literal[".", ","] | None = None
     sheet: Name | None = None
     type: Annotated[list[str], Meta(description="COLUMN=TYPE")] = []
+    header_line: Annotated[int, Meta(ge=1, le=10_000)] | None = None
+    skip_lines: list[Number] = []
+    rows: Name | None = None
+    backslashes: Literal["plain", "escape", "keep"] | None = None
+    first_year: Annotated[int, Meta(ge=1000, le=9900)] = 1970
+    no_quotes: bool = False
+    round: bool = False
+    sums: bool | None = None
+    formulas: bool = False
 
 
 class ImportedColumn(Struct):

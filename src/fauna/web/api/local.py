@@ -26,12 +26,11 @@ from fauna.shard.chained import ChainedShard
 from fauna.sqltypes import BYTES, OWN_FORMS, Kind, ResultColumn
 from fauna.web import query
 from fauna.web.api.deployment import LOOKED_BACK, Cells, Identity, Outcome, SessionState, Value
-from fauna.web.api.documents import Column, MysqlAddress, Topology
+from fauna.web.api.documents import Column, Condition, MysqlAddress, Topology
 from fauna.web.api.pages import NUMERIC_TYPES
 from fauna.web.login import Logins
 from fauna.web.messages import HttpError, Request
 from fauna.web.series import Series
-from fauna.wire.protocol import SERVER_STATUS_IN_TRANS
 
 _CHAIN_FEATURES: Final = ("history", "proofs")
 
@@ -231,7 +230,10 @@ class LocalConnection:
     def state(self) -> SessionState:
         session = self._session
         last_commit = session.system_variable("last_commit", None)
-        return SessionState(bool(session.status & SERVER_STATUS_IN_TRANS), session.database, str(last_commit or "") or None)
+        return SessionState.of(session.status, session.database, str(last_commit or "") or None)
+
+    def conditions(self) -> list[Condition]:
+        return [Condition(each.level, each.errno, each.message) for each in self._session.diagnostics.context.listed]
 
     def interrupt(self) -> None:
         self._session.interrupt()

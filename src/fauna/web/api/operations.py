@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import io
 import json
 import secrets
 from collections.abc import Awaitable, Callable
@@ -180,12 +181,12 @@ async def close_session(call: Call) -> d.Empty:
 
 async def split_script(call: Call) -> d.ScriptStatements:
     """Split a script into statements, as the shell does."""
-    return await asyncio.to_thread(_split, call.given.sql)
+    return await asyncio.to_thread(_split, call.given.sql, call.given.backslash_escapes)
 
 
-def _split(script: str) -> d.ScriptStatements:
+def _split(script: str, backslash_escapes: list[bool]) -> d.ScriptStatements:
     found, end = [], 0
-    for piece in split(script.encode().splitlines(keepends=True)):
+    for piece in split(io.BytesIO(script.encode()), backslash_escapes):
         start = script.find(piece.text, end)
         if start < 0:  # the splitter has dropped a comment
             start = max(end, script.find(piece.text[:1], end))

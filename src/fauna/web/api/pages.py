@@ -117,11 +117,13 @@ class Runner:
         self._room = PAGE_CHARACTERS
         try:
             run(page)
+            if not self.has_more and page.results and page.results[-1].warnings:
+                page.conditions = self.connection.conditions()
         except SqlError as problem:
             page.error = Problem.of(problem)
             self.discard(problem.errno)
         page.elapsed_ms = round((time.perf_counter() - began_s) * 1000, 3)
-        page.in_transaction, page.database, page.last_commit = self.connection.state()
+        page.in_transaction, page.database, page.last_commit, page.autocommit, page.backslash_escapes = self.connection.state()
         return page
 
     def _enter(self, database: str | None) -> None:

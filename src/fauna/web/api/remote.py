@@ -21,7 +21,7 @@ from fauna.link.exceptions import Error
 from fauna.link.interface import Answer
 from fauna.link.server_link import ServerLink
 from fauna.web.api.deployment import LOOKED_BACK, Cells, Identity, Outcome, SessionState, Value
-from fauna.web.api.documents import Column, MysqlAddress, Topology
+from fauna.web.api.documents import Column, Condition, MysqlAddress, Topology
 from fauna.web.api.pages import NUMERIC_TYPES
 from fauna.web.messages import Request
 from fauna.web.series import INTERVAL_S, Reading, Series
@@ -199,9 +199,13 @@ class RemoteConnection:
     def state(self) -> SessionState:
         if self._is_stale and not self._streaming:
             with contextlib.suppress(Error):
-                database, last_commit = next(iter(self._link.run("SELECT DATABASE(), @@last_commit").rows))
+                database, last_commit = next(iter(self._link.run("SELECT DATABASE(), @@last_commit LIMIT 1").rows))
                 self._state, self._is_stale = SessionState(False, database, last_commit), False
-        return self._state._replace(in_transaction=self._link.open and self._link.in_transaction)
+        return SessionState.of(self._link.status if self._link.open else 0, self._state.database, self._state.last_commit)
+
+    def conditions(self) -> list[Condition]:
+        with _sql_errors():
+            return [Condition(*row) for row in self._link.run("SHOW WARNINGS").rows]
 
     def interrupt(self) -> None:
         with contextlib.suppress(Error):  # the server is down or full, and the statement ends with its connection

@@ -39,9 +39,12 @@ def _import(content: bytes, given: ImportOptions, size_max: int, runner: Runner)
     if not all(name and sql_type for name, _, sql_type in types):
         raise bad_request("the parameter 'type' must be COLUMN=TYPE")
     options = TableOptions(
-        given.encoding, given.delimiter, given.header, Conventions(given.decimal, given.dates),
+        given.encoding, given.delimiter, given.header_line or given.header,
+        Conventions(given.decimal, given.dates, first_year=given.first_year),
         {name.strip(): sql_type.strip() for name, _, sql_type in types}, skip_bad=given.skip_bad, add=given.add,
         sheet=given.sheet, key=tuple(name.strip() for name in given.primary_key.split(",") if name.strip()),
+        skipped=frozenset(given.skip_lines), sums=given.sums, formulas=given.formulas, rows=given.rows,
+        quotes=not given.no_quotes, rounds=given.round, backslashes=given.backslashes,
     )  # fmt: skip
 
     def progress(done: float, what: str) -> None:
