@@ -172,3 +172,16 @@ def test_triggers_do_not_fire_for_the_rows_of_a_directory(copy: Copy, tmp_path: 
     copy.run("directory")
     copy.rows("INSERT INTO t VALUES (1)")
     assert copy.rows("SELECT n FROM t") == [(2,), (2,)]
+
+
+def test_a_truncated_dump_is_refused_or_reported(copy: Copy) -> None:
+    copy.prepare("CREATE TABLE t (n INT, g INT AS (n + 1) STORED)", "INSERT INTO t (n) VALUES (1), (2)", "CREATE TABLE u (n INT)")
+    told = copy.run("dump")
+    assert "t.g were computed again" in told and "truncated" not in told and "were written for" not in told
+    whole, command = copy.file.read_bytes(), ["import", str(copy.file), "--path", str(copy.data), "--into", "cut"]
+    copy.file.write_bytes(whole[: whole.index(b"(1,2)") + 5])
+    assert main(command) == 1 and "the file is truncated" in copy.capsys.readouterr().err
+    copy.file.write_bytes(whole[: whole.index(b"DROP TABLE IF EXISTS `u`")].replace(b"version\t10.11", b"version\t11.8"))
+    assert main([*command, "--json"]) == 0
+    notes = " ".join(json.loads(copy.capsys.readouterr().out)["notes"])
+    assert "may be truncated" in notes and "the expressions in t were written for version 11.8" in notes

@@ -18,6 +18,7 @@ class Checksums:
 
     def __init__(self, columns: Sequence[Column]) -> None:
         self.rows = 0
+        self.negative_zeros: set[str] = set()  # the columns that have one, which counts as 0
         self._columns = columns
         self._sums = [0] * len(columns)
 
@@ -39,6 +40,8 @@ class Checksums:
         self.rows += len(batch)
         for place, values in enumerate(zip(*batch, strict=True)):
             if self._columns[place].is_floating:  # servers print the same number in different ways
+                if "-0" in values:
+                    self.negative_zeros.add(self._columns[place].name)
                 values = tuple(value and repr(float(value) + 0.0) for value in values)
             elif self._columns[place].data_type == "inet6":
                 values = tuple(value and inet6.as_embedded(value) for value in values)

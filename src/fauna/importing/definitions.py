@@ -34,7 +34,7 @@ _MYSQL_ONLY: Final = re.compile(
 _UNICODE_COLLATION: Final = re.compile(
     r"(?P<charset>[a-z0-9]+)_(?:\w+_)?(?P<family>0900|uca1400)_(?:\w+?_)??(?P<pad>nopad_)?(?P<level>a[is]_c[is]|bin)(?:_ks)?"
 )
-_UTF8MB4_TEXT: Final = re.compile(r"\b_utf8mb4 ?'|\bcharset utf8mb4\)", re.IGNORECASE)
+_UTF8MB4_TEXT: Final = re.compile(r"\b_utf8mb4 ?'|\b(?:charset|using) utf8mb4\)", re.IGNORECASE)
 _LITERALS: Final = r"_utf8mb4'_*'(?:(?:,| and )_utf8mb4'_*')*"
 # The column's collation decides these comparisons, and JSON paths have none.
 _DECIDED: Final = re.compile(

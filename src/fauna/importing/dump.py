@@ -16,7 +16,14 @@ from fauna.exporting.sql_text import masked
 from fauna.importing.definitions import NOT_SUPPORTED, UNKNOWN_COLLATION, default_collation_notes, from_mysql, make
 from fauna.importing.empty_database import Databases
 from fauna.importing.encodings import SAMPLE_BYTES, recognised
-from fauna.importing.mysql_expressions import difference_notes, with_json_types
+from fauna.importing.mysql_expressions import (
+    dialect_notes,
+    difference_notes,
+    generated_columns,
+    has_expressions,
+    listed,
+    with_json_types,
+)
 from fauna.importing.renaming import with_database_renamed
 from fauna.importing.report import Report, Table
 from fauna.importing.substitutes import lost_encryption, with_local_sequences
@@ -59,6 +66,9 @@ _TEXT_DEFAULTS: Final = re.compile(
 _SOURCE: Final = re.compile(rb"-- (?:Host: \S* +Database: ([^\r\n]+)|Database: `(.+)`|(.+), by faunadb export)")
 _SOURCE_COLLATION: Final = re.compile(rb"-- Database collation: (\w+)")
 _MYSQL_8: Final = re.compile(rb"-- Server version:?\s+(?:[89]|\d\d)\.(?![^\n]*MariaDB)")
+_SERVER: Final = re.compile(rb"-- Server version:?\s+([\w.-]+)")
+_FIRST_COMMENT: Final = re.compile(rb"-- (?:MySQL|MariaDB) dump [\d.-]+.*, for ")
+_LAST_COMMENT: Final = b"-- Dump completed"
 _VERSIONED: Final = re.compile(r"\bWITH\s+SYSTEM\s+VERSIONING\b", re.IGNORECASE)
 _FOREIGN: Final = {
     b"PostgreSQL database dump": "from PostgreSQL, and only MySQL's SQL dialect is supported",
@@ -101,6 +111,10 @@ class _Run:
     versioned: list[str] = field(default_factory=list)
     has_history: bool = False
     from_mysql_8: bool = False
+    version: str = ""  # of the source server, if a comment gives it
+    lacks_end: bool = False  # the dump has its program's first comment, but not yet its last
+    generated: list[str] = field(default_factory=list)
+    computing: list[str] = field(default_factory=list)  # the objects that have expressions
     source: str = ""  # the dump's own database, according to its comments or its last USE
 
     def watched(self, lines: Iterator[bytes]) -> Iterator[bytes]:
@@ -110,11 +124,16 @@ class _Run:
                 self.source = b"".join(source.groups(b"")).decode("utf-8", "replace")
             elif number == 2 and (collation := _SOURCE_COLLATION.match(line)):
                 self._set_defaults(b"COLLATE " + collation[1])
-            if _MYSQL_8.match(line):
-                self.from_mysql_8 = True
+            if server := _SERVER.match(line):
+                self.version, self.from_mysql_8 = server[1].decode(), bool(_MYSQL_8.match(line))
+            elif _FIRST_COMMENT.match(line) or line.startswith(_LAST_COMMENT):
+                self.lacks_end = not line.startswith(_LAST_COMMENT)
             yield line
 
     def statement(self, piece: Piece, splitter: Splitter) -> None:
+        if piece.unended and self.lacks_end:
+            self._failed(Error(0, "the dump ends in the middle of a statement, so the file is truncated"), piece)
+            return
         if self.options.triggers is not None and not _SET.match(piece.sql) and _fires(piece) != self.options.triggers:
             return
         if _REPLICATION.match(piece.sql):
@@ -151,6 +170,7 @@ class _Run:
             sql = sql[: altered.start("name")] + quote_name(into).encode() + sql[altered.end("name") :]
         elif program := _PROGRAM.match(sql):
             text = sql.decode("utf-8", "surrogateescape")
+            self.computing.append(_name(program))
             if self.database:
                 text, notes = with_database_renamed(text, source, self.database, backslash_escapes=splitter.backslash_escapes)
                 self.report.notes += [f"line {piece.line}: {_name(program)}: {note}" for note in notes]
@@ -210,6 +230,8 @@ class _Run:
             self._failed(problem, piece)
             return
         self.report.left_out += [f"line {piece.line}: {table}: {what}" for what in lost]
+        self.generated += [f"{table}.{column}" for column in generated_columns(text)]
+        self.computing += [table] if has_expressions(text) else []
         if creates and _VERSIONED.search(masked(text)):
             self.versioned.append(table)
 
@@ -303,13 +325,23 @@ def import_dump(link: Link, path: Path, name: str, options: Options, progress: C
         raise
     run.report.database = run.database
     run.report.tables += [Table(table, rows) for table, rows in run.rows.items()]
-    if not run.has_history:
-        run.report.notes += [
-            f"{table}: the dump has no history of its rows; the history begins with this import"
-            for table in run.versioned
-            if run.rows.get(table)
-        ]
+    run.report.notes += _closing_notes(run)
     return run.report
+
+
+def _closing_notes(run: _Run) -> Iterator[str]:
+    if run.lacks_end:
+        yield f"the dump lacks its last line, '{_LAST_COMMENT.decode()}': it may be truncated, and tables or rows may be missing"
+    for table in run.versioned:
+        if run.rows.get(table) and not run.has_history:
+            yield f"{table}: the dump has no history of its rows; the history begins with this import"
+    if run.generated and "FaunaDB" not in run.version and run.version:
+        yield (
+            f"the generated columns {listed(run.generated)} were computed again and may differ from the source's; "
+            "an import from the running server compares them"
+        )
+    if run.version and is_faunadb(run.link):
+        yield from dialect_notes(run.version, run.computing)
 
 
 def _into(run: _Run) -> None:
@@ -347,4 +379,6 @@ def _other_encoding(piece: Piece) -> str:
 
 
 def _shown(piece: Piece) -> str:
+    if program := _PROGRAM.match(piece.sql):
+        return f"CREATE {program['kind'].decode().upper()} {_name(program)}"
     return " ".join(re.sub(r"/\*.*?\*/|--.*?\n", " ", piece.text[:400], flags=re.DOTALL).split())[:50]

@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+import logging
+
 from fauna.catalog.literals import quote_for_any_mode, quote_name
 from fauna.importing.target import value_of
 from fauna.link.exceptions import Error, InterfaceError
 from fauna.link.interface import Link
+
+log = logging.getLogger("fauna")
 
 
 class Databases:
@@ -34,7 +38,11 @@ class Databases:
         if value_of(self._link, f"SELECT 1 FROM information_schema.schemata WHERE schema_name = {literal}") is None:
             self._made[name] = None
             return
-        inside = value_of(self._link, f"SELECT MIN(table_name) FROM information_schema.tables WHERE table_schema = {literal}")
+        objects = (
+            value_of(self._link, f"SELECT MIN({kind}_name) FROM information_schema.{kind}s WHERE {kind}_schema = {literal}")
+            for kind in ("table", "routine", "event")
+        )
+        inside = next(filter(None, objects), None)
         if inside is not None and not self._add:
             raise InterfaceError(
                 0, f"the database {name} already exists and contains {inside}; drop it, or use --add to import into it "
@@ -47,8 +55,10 @@ class Databases:
         """Restore the databases to their original state, as far as that is still possible."""
         for name, definition in self._made.items():
             try:
+                self._link.run("ROLLBACK")
+                self._link.run("UNLOCK TABLES")  # a dump holds table locks while it inserts
                 self._link.run(f"DROP DATABASE IF EXISTS {quote_name(name)}")
                 if definition is not None:
                     self._link.run(definition)
-            except Error:
-                return
+            except Error as problem:
+                log.warning("the partly imported database %s could not be removed: %s", name, problem.message)

@@ -13,6 +13,8 @@ from typing import Final
 
 from charset_normalizer import from_bytes
 
+from fauna.importing.alphabets import LATIN, WESTERN, is_one_language, misfits
+
 SAMPLE_BYTES: Final = 1 << 17
 _FREQUENT_SHARE: Final = 0.85
 _ODD_SHARE: Final = 0.1
@@ -38,12 +40,8 @@ _ODD: Final = re.compile(
 # A curly apostrophe followed by a letter also decodes as a Japanese character.
 _AMONG_ASCII: Final = re.compile(r"[A-Za-z][\u3040-\U0003ffff]")
 _LATIN_ACCENT: Final = re.compile(r"[\xc0-\u024f]")
-# The letters beyond ASCII of languages in Latin script.  A text that is read in a wrong set mixes those of several.
-_WESTERN: Final = ("àâæçéèêëîïôœùûüÿ", "äöüßé", "áéíñóúüªº", "áàâãçéêíóôõúªº", "àèéìòù", "åäöé", "æøåé", "àçèéíïòóúü")
-_ALPHABETS: Final = (
-    *_WESTERN, "áðéíóúýþæö", "áčďéěíňóřšťúůýž", "áäčďéíĺľňóôŕšťúýž", "ąćęłńóśźż", "áéíóöőúüű", "ăâîşţ", "čćđšž", "çğıİöşüâîû",
-    "ąčęėįšųūž", "āčēģīķļņšūž", "äöõüšž",
-)  # fmt: skip
+_RARE: Final = ("iso8859_2", "iso8859_5", "iso8859_7", "koi8_u", "cp852")  # considered only if they fit much better
+_CASELESS: Final = ("cp874", "cp1255", "cp1256")  # almost any bytes look like words in these scripts
 _LATIN: Final = ("cp1252", "cp1250", "cp1254", "cp1257")
 _ENOUGH_WORDS: Final = 12
 _LATIN_9: Final = "iso8859_15"
@@ -53,6 +51,26 @@ _WINDOWS_ONLY: Final = re.compile(rb"[\x80-\x9f]")
 
 def readings(sample: bytes) -> tuple[list[str], bool]:
     """Return the sets in which the sample is plausible, the likeliest first, and whether the evidence suffices to take it."""
+    found, certain = _common_readings(sample)
+    if found and found[0] in _WIDE:
+        return found, certain
+    texts = {sample.decode(codec): codec for codec in reversed((*_NARROW, *_RARE)) if _looks_right(sample, codec)}
+    counts = {codec: misfits(text) for text, codec in reversed(texts.items())}
+    own = misfits(sample.decode(found[0])) if found else 1
+    better = [codec for codec, count in counts.items() if 2 * count < own and count == min(counts.values())]
+    if not better and found and found[0] in _CASELESS:
+        rivals = [codec for codec, count in counts.items() if count <= own and _reads_as_names(sample, codec)]
+        if len(sample.split()) < _ENOUGH_WORDS:
+            rivals += [codec for codec in _CASELESS if codec != found[0] and counts.get(codec, own + 1) <= own]
+        return [*dict.fromkeys(found + rivals)], certain and not rivals
+    if not better:
+        rivals = [codec for codec in _LATIN if found and own and counts.get(codec, own + 1) <= own]
+        return [*dict.fromkeys(found + [each for each in rivals if sample.decode(each) != sample.decode(found[0])])], certain
+    is_clear = len(better) == 1 and own >= _ENOUGH_WORDS and "cp1252" not in found  # which often holds several languages
+    return [*dict.fromkeys(better + found)], is_clear
+
+
+def _common_readings(sample: bytes) -> tuple[list[str], bool]:
     best = recognised(sample)
     if best is None or best in _WIDE:
         return [best] if best else _wide_readings(sample), best is not None
@@ -65,11 +83,9 @@ def readings(sample: bytes) -> tuple[list[str], bool]:
         return [*rivals, best], not rivals
     if best == "cp1252" and _CURRENCY_SIGN in sample and not _WINDOWS_ONLY.search(sample):
         return [_LATIN_9, best], False
-    texts = {
-        text: codec for codec in reversed(_LATIN) if (text := _decoded(sample, codec)) and _is_one_language(text, _ALPHABETS)
-    }
+    texts = {text: codec for codec in reversed(_LATIN) if (text := _decoded(sample, codec)) and is_one_language(text, LATIN)}
     fitting = sorted(texts.values(), key=_LATIN.index)
-    if "cp1252" in fitting and _is_one_language(sample.decode("cp1252"), _WESTERN) and (best == "cp1252" or few):
+    if "cp1252" in fitting and is_one_language(sample.decode("cp1252"), WESTERN) and (best == "cp1252" or few):
         return fitting, True
     if not fitting or list(texts) == [sample.decode(best)]:
         return [best], True
@@ -92,11 +108,6 @@ def _reads_as_names(sample: bytes, codec: str) -> bool:
         return False
     words = [word for word in _WORD.findall(text) if not word.isascii()]
     return all(word.islower() or word.istitle() for word in words) and any(word.istitle() and word[2:] for word in words)
-
-
-def _is_one_language(text: str, alphabets: tuple[str, ...]) -> bool:
-    letters = {char if char == "İ" else char.lower() for char in set(text) if char > "\x7f" and char.isalpha() and char != "µ"}
-    return any(letters <= set(alphabet) for alphabet in alphabets)
 
 
 def _wide_readings(sample: bytes) -> list[str]:

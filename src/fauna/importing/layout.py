@@ -88,7 +88,10 @@ def recognised(sample: Numbered, name: str, *, header: bool | int | None = None,
     top = rows.at_line(header) if header and header is not True else rows.top() if titles else 0
     line, cells = full[top]
     broken_above = [(each, row) for each, row in sample if each < line and isinstance(row, Malformed)]
-    if broken_above and not top and header in (None, True, False):  # the header, or a row: it is refused when it is read
+    is_in_table = (
+        not top or bool(broken_above) and any(at < broken_above[-1][0] and filled(row) >= rows.usual for at, row in full)
+    )
+    if broken_above and is_in_table and header in (None, True, False):  # the header, or a row: it is refused when it is read
         raise InterfaceError(0, f"{name}, line {broken_above[0][0]}: {_why(broken_above[0][1])}; --skip-lines leaves it out")
     above = (*(_shown(*row) for row in full[:top]), *(_shown(*row) for row in broken_above))
     if header if header is not None else rows.are_names(top):

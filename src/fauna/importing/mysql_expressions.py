@@ -1,15 +1,21 @@
-"""Expressions in MySQL 8's definitions that mean something else in MariaDB's dialect."""
+"""Expressions in the definitions of MySQL 8 or a later MariaDB that may mean something else in MariaDB 10.11's dialect."""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Final
 
 from fauna.exporting.sql_text import group_end, masked
 
 _EXTRACT: Final = re.compile(r"(?<!json_unquote\()(?<![\w$.])json_extract\(")
 _COMPARED_AFTER: Final = re.compile(r" (?:[<=>]+|(?:not )?in) ")
+_GENERATED: Final = re.compile(r"^\s*(`_*`)[^\n]* GENERATED ALWAYS AS \(", re.MULTILINE)
+_EXPRESSION: Final = re.compile(
+    r"\b(?:ALWAYS AS|CHECK|DEFAULT) \((?!json_valid\(`_*`\)\))|\bDEFAULT (?!current_timestamp)\w+\(|\bKEY [^\n]*[(,]\(",
+    re.IGNORECASE,
+)
+_NAMES_MAX: Final = 20
 _DIFFERENT: Final = {
     r"\bregexp_substr\s*\(": "REGEXP_SUBSTR returns '' instead of NULL if nothing matches",
     r"\b(?:inet6_aton|unhex|uuid_to_bin)\((?:[^()]|\([^()]*\))*\)+\s*(?:[&|^](?![&|])|<<|>>)": (
@@ -33,6 +39,36 @@ def difference_notes(definition: str) -> list[str]:
     if any(_COMPARED_AFTER.match(mask, end) or mask.endswith(("= ", "< ", "> "), 0, start) for start, end in _extractions(mask)):
         found.append('a comparison with JSON_EXTRACT ignores the JSON type, so that "9" equals 9')
     return [f"may give different results than in MySQL: here {effect}" for effect in found]
+
+
+def is_other_dialect(version: str) -> bool:
+    """Tell whether a server of this version evaluates some expressions differently from MariaDB 10."""
+    return "MariaDB" not in version or not version.removeprefix("5.5.5-").startswith("10.")
+
+
+def generated_columns(table: str) -> list[str]:
+    return [table[found.start(1) + 1 : found.end(1) - 1] for found in _GENERATED.finditer(masked(table))]
+
+
+def has_expressions(table: str) -> bool:
+    """Tell whether a table's definition has a generated column, a check, a computed default or a functional index."""
+    return _EXPRESSION.search(masked(table)) is not None
+
+
+def dialect_notes(version: str, names: Iterable[str]) -> list[str]:
+    """Report the objects whose expressions were written for another server."""
+    objects = listed(names)
+    if not objects or not is_other_dialect(version):
+        return []
+    return [
+        f"the expressions in {objects} were written for version {version} and now follow the rules of MariaDB 10.11; "
+        "rounding, default collations, time ranges and some functions differ, so test their results"
+    ]
+
+
+def listed(names: Iterable[str]) -> str:
+    distinct = list(dict.fromkeys(names))
+    return ", ".join(distinct[:_NAMES_MAX]) + (f" and {len(distinct) - _NAMES_MAX} more" if len(distinct) > _NAMES_MAX else "")
 
 
 def _extractions(mask: str) -> Iterator[tuple[int, int]]:

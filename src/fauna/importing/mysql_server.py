@@ -17,7 +17,7 @@ from fauna.exporting.visibility import hidden_objects
 from fauna.importing.checksums import Checksums
 from fauna.importing.definitions import FLAT_GEOMETRY, default_collation_notes, from_mysql, make, run_in_dependency_order
 from fauna.importing.empty_database import Databases
-from fauna.importing.mysql_expressions import difference_notes, with_json_types
+from fauna.importing.mysql_expressions import dialect_notes, difference_notes, has_expressions, with_json_types
 from fauna.importing.renaming import with_database_renamed
 from fauna.importing.report import Report, Table
 from fauna.importing.server_views import view_notes
@@ -76,6 +76,7 @@ def _bring(link: Link, old: Snapshot, report: Report, progress: Callable[[float,
     tables = [name for name, kind in objects.items() if kind in ("BASE TABLE", "SYSTEM VERSIONED")]
     total, done = max(sum(sizes[table][0] for table in tables), 1), 0
     sequences = [name for name, kind in objects.items() if kind == "SEQUENCE"]
+    computing = []
     for name in sequences:
         report.left_out += make(link.run, old.shown("SEQUENCE", name))
         link.run(f"SELECT SETVAL({quote_name(name)}, {old.next_number(name)}, 0)")
@@ -90,17 +91,20 @@ def _bring(link: Link, old: Snapshot, report: Report, progress: Callable[[float,
         def told(count: int, done: int = done, name: str = name) -> None:
             progress(min((done + count) / total, 1.0), f"{name}: {count:,} rows")
 
-        _create_table(link, old, name, sequences, report)
+        if has_expressions(_create_table(link, old, name, sequences, report)):
+            computing.append(name)
         report.left_out += old.unconvertible(name)
         report.tables.append(copy_rows(link, old, name, report, told, stable=sizes[name][1] in _TRANSACTIONAL))
         done += sizes[name][0]
     collation = value_of(link, "SELECT @@collation_connection") or ""
-    bring_programs(link, old, report)
+    computing += bring_programs(link, old, report)
     views = _bring_views(link, old, [name for name, kind in objects.items() if kind == "VIEW"], report)
     _set_collation(link, collation)
     if views:
         progress(1.0, "comparing the views")
         report.notes += view_notes(link, old, views)
+    if is_faunadb(link):
+        report.notes += dialect_notes(old.strings("SELECT VERSION()")[0], [*computing, *views])
 
 
 def _bring_views(link: Link, old: Snapshot, names: list[str], report: Report) -> dict[str, str]:
@@ -140,7 +144,8 @@ def _set_collation(link: Link, collation: str) -> list[str]:
         return [f"the collation {collation} of its literals: {problem.message}"]
 
 
-def _create_table(link: Link, old: Snapshot, name: str, sequences: list[str], report: Report) -> None:
+def _create_table(link: Link, old: Snapshot, name: str, sequences: list[str], report: Report) -> str:
+    """Create the table, and return its definition."""
     definition, lost = with_local_sequences(old.table_definition(name, report.notes), sequences), list[str]()
     report.notes += empty_member_notes(old, name)
     if _changes_default_collation(link, old):
@@ -156,6 +161,7 @@ def _create_table(link: Link, old: Snapshot, name: str, sequences: list[str], re
             problem.errno, f"{report.source}: the table {name} cannot be created: {problem.message}; nothing is imported"
         ) from None
     report.left_out += [f"{name}: {what}" for what in lost]
+    return definition
 
 
 def empty_member_notes(old: Snapshot, table: str) -> list[str]:
@@ -197,10 +203,14 @@ def copy_rows(link: Link, old: Snapshot, name: str, report: Report, progress: Ca
             for table.rows in insert(link, head, literals(read.passing(rows), stored)):
                 progress(table.rows)
     except RefusedRow as row:
-        raise InterfaceError(0, f"{report.source}, {name}, row {row.place}: {row.problem.message}; nothing is imported") from None
+        is_deep = any(each.data_type == "json" and f"`{name}.{each.name}` failed" in row.problem.message for each in stored)
+        reason = row.problem.message + " (a JSON column allows 31 levels of nesting; make it LONGTEXT in the source)" * is_deep
+        raise InterfaceError(0, f"{report.source}, {name}, row {row.place}: {reason}; nothing is imported") from None
     set_modes(link, backslash_escapes=True)
     count = int(old.strings(f"SELECT COUNT(*) FROM {quote_name(name)}")[0]) if stable else read.rows
-    _verify(_written(link, name, columns), read, count, name, report)
+    written = _written(link, name, columns)
+    _verify(written, read, count, name, report)
+    report.notes += [f"{name}.{column}: -0 is stored as 0" for column in sorted(read.negative_zeros - written.negative_zeros)]
     table.verified = True
     return table
 
@@ -261,23 +271,26 @@ def _literal(value: str | bytes) -> str:
     return f"X'{value.hex()}'" if isinstance(value, bytes) else quote_plain(value)
 
 
-def bring_programs(link: Link, old: Snapshot, report: Report) -> None:
-    """Copy the functions, procedures, triggers and events.  The importing account becomes their definer."""
+def bring_programs(link: Link, old: Snapshot, report: Report) -> list[str]:
+    """Copy the stored programs, and return their names.  The importing account becomes their definer."""
     before = value_of(link, "SELECT @@sql_mode") or "", value_of(link, "SELECT @@time_zone") or "SYSTEM"
+    created = []
     for program in programs(old, report.left_out):
-        _set(link, program.sql_mode, program.time_zone or before[1])
         text, notes = with_database_renamed(
             program.text, old.database, report.database, backslash_escapes=program.backslash_escapes
         )
         if not old.is_mariadb and is_mariadb(link):
             notes += difference_notes(text)
         try:
+            _set(link, program.sql_mode, program.time_zone or before[1])
             lost = _create_program(link, program._replace(text=text))
+            created.append(program.name)
             report.notes += [f"{program.what} {program.name}: {note}" for note in notes]
         except Error as problem:
             lost = [problem.message]
         report.left_out += [f"{program.what} {program.name}: {what}" for what in lost]
     _set(link, *before)
+    return created
 
 
 def _create_program(link: Link, program: Program) -> list[str]:
@@ -301,4 +314,6 @@ def _create_program(link: Link, program: Program) -> list[str]:
 
 
 def _set(link: Link, sql_mode: str, time_zone: str) -> None:
+    if is_mariadb(link):  # which truncates fractional seconds by default
+        sql_mode = ",".join(mode for mode in sql_mode.split(",") if mode != "TIME_TRUNCATE_FRACTIONAL")
     link.run(f"{set_sql_mode(sql_mode)}, time_zone = {quote_plain(time_zone)}")

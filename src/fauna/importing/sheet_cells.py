@@ -14,8 +14,10 @@ UNCALCULATED: Final = "f"
 _COLUMNS_MAX: Final = 16_384
 
 
-def stored_rows(sheet: Any) -> Iterator[tuple[int, list[Any]]]:
-    """Yield the number and the cells of each row of a read-only sheet.  Raise ValueError if rows or cells overlap."""
+def stored_rows(sheet: Any) -> Iterator[tuple[int, list[Any], dict[int, str]]]:
+    """Yield each row of a read-only sheet: its number, its cells, and its formulas by their cells' places.
+
+    Raise ValueError if rows or cells overlap."""
     from openpyxl.cell.read_only import EMPTY_CELL, ReadOnlyCell  # type: ignore[import-untyped]
 
     last = 0
@@ -25,10 +27,11 @@ def stored_rows(sheet: Any) -> Iterator[tuple[int, list[Any]]]:
                 continue
             if number <= last:
                 raise ValueError(f"row {number} is stored after row {last}")
+            formulas = {cell["column"] - 1: cell.pop("formula") for cell in cells if "formula" in cell}
             by_column = {cell["column"]: ReadOnlyCell(sheet, **cell) for cell in cells}
             if len(by_column) < len(cells) or max(by_column) > _COLUMNS_MAX:
                 raise ValueError(f"row {number} has a repeated or invalid cell address")
-            yield number, [by_column.get(column, EMPTY_CELL) for column in range(1, max(by_column) + 1)]
+            yield number, [by_column.get(column, EMPTY_CELL) for column in range(1, max(by_column) + 1)], formulas
             last = number
 
 
@@ -38,9 +41,11 @@ def _parser(source: Any, strings: Any) -> Any:
     class Parser(WorkSheetParser):  # type: ignore[misc]
         def parse_cell(self, element: Any) -> Any:
             cell = super().parse_cell(element)
+            if (formula := element.findtext(FORMULA_TAG)) is not None:
+                cell["formula"] = formula
             if cell["data_type"] == "d" and (text := element.findtext(VALUE_TAG, ""))[:1].isdigit():
                 cell["value"] = text
-            elif cell["value"] is None and cell["data_type"] == "n" and element.find(FORMULA_TAG) is not None:
+            elif cell["value"] is None and cell["data_type"] == "n" and formula is not None:
                 cell["data_type"] = UNCALCULATED  # an empty string result has no value either, but is typed as text
             return cell
 

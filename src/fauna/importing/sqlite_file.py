@@ -66,6 +66,8 @@ def _bring(link: Link, file: SqliteFile, report: Report, progress: Callable[[flo
         done += count
     sqlite_views.create(link, file, report)
     report.left_out += [f"{name}: a trigger" for kind, name, _, _ in file.objects if kind == "trigger"]
+    for pragma in ("user_version", "application_id"):
+        report.left_out += [f"PRAGMA {pragma} = {value}" for (value,) in file.run(f"PRAGMA {pragma}") if value]
 
 
 def _add_checks(link: Link, file: SqliteFile, table: str, report: Report) -> None:

@@ -233,6 +233,8 @@ class Schema:
         default = column.default.strip()
         if re.fullmatch(r'"(?:[^"]|"")*"', default):  # SQLite reads an unknown quoted name as a string
             default = quote_plain(default[1:-1].replace('""', '"'))
+        if column.is_text and _LITERAL.fullmatch(default) and default[0] in "+-.0123456789":  # SQLite prints 1.50 as '1.5'
+            default = quote_plain(next(iter(self._file.run(f"SELECT CAST({default} AS TEXT)")))[0])
         if _LITERAL.fullmatch(default) and not is_rounded(default.strip("'"), column.sql_type):
             return default
         self._report.left_out.append(f"{table.name}.{column.name}: its default {default}")

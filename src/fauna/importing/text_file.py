@@ -81,6 +81,8 @@ def text_file(path: Path, name: str, encoding: str | None = None) -> TextFile:
                 return TextFile(path, name, marked, "" if marked == "utf-8-sig" else "from its byte-order mark")
         if b"\0" in head[:2] and len(head) > 1:
             return TextFile(path, name, "utf-16-be" if head[0] == 0 else "utf-16-le", "by its zero bytes")
+        if head.isascii() and b"\x1b$B" in head:
+            return TextFile(path, name, "iso2022_jp_ext", "by its escape sequences")
         return TextFile(path, name, *_by_content(content, name))
 
 

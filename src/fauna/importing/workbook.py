@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from datetime import datetime, time, timedelta
 from decimal import Decimal
+from functools import cached_property
 from pathlib import Path, PurePosixPath
 from typing import Any, Final
 
@@ -27,7 +28,12 @@ _CONTENT_TYPES: Final = "[Content_Types].xml"
 _CONTENT_TYPES_BYTES: Final = 1 << 20
 _NOISE_DIGITS: Final = 12
 _RELATIONSHIPS_BYTES: Final = 1 << 26
-_ATTACHMENTS: Final = {b'/hyperlink"': "the targets of hyperlinks", b'/comments"': "the comments on cells"}
+_ATTACHMENTS: Final = {
+    b'/hyperlink"': "the targets of hyperlinks",
+    b'/comments"': "the comments on cells",
+    b'/drawing"': "pictures, charts and text boxes",
+}
+_RECALCULATES: Final = re.compile(rb'fullCalcOnLoad="(?:1|true)"')
 _DAY_MILLISECONDS: Final = 86_400_000
 _FALSE_LEAP_DAY: Final = 60  # 29 February 1900, which only the 1900 calendar of spreadsheets has
 _NOISE_MILLISECONDS: Final = 0.02  # a day's number of 15 digits is exact to about 0.01 ms
@@ -94,12 +100,34 @@ class Sheet:
         except _DAMAGED as problem:
             raise InterfaceError(0, f"{self._file}: cannot read the workbook: {problem}; save the table as CSV") from None
 
+    @cached_property
+    def _asks_for_calculation(self) -> bool:
+        with zipfile.ZipFile(self._path) as archive:
+            return _BOOK in archive.namelist() and _RECALCULATES.search(archive.read(_BOOK)) is not None
+
+    @cached_property
+    def _has_placeholders(self) -> bool:
+        """Tell whether the workbook's writer has saved 0 for every formula, and left the calculation to a spreadsheet."""
+        if not self._asks_for_calculation:
+            return False
+        with self._opened() as book:
+            return all(row[place].value == 0 for _, row, formulas in stored_rows(book[self.name]) for place in formulas)
+
+    def _formula_note(self, formula: str, value: Any) -> str:
+        if value == 0 and self._asks_for_calculation:
+            return "formulas whose saved result is 0 may never have been calculated"
+        if "HYPERLINK(" in formula.upper():
+            return "the targets of HYPERLINK formulas are left out"
+        return "formulas are replaced by their saved results"
+
     def rows(self, notices: Notices) -> Iterator[tuple[int, Cells | Malformed]]:
         with self._opened() as book:
             last = 0
             units: dict[int, Unit] = {}
-            for number, row in stored_rows(book[self.name]):
-                if any(cell.data_type == UNCALCULATED for cell in row):
+            for number, row, formulas in stored_rows(book[self.name]):
+                for place, formula in formulas.items():
+                    notices.add(self._formula_note(formula, row[place].value), number, f"={formula}")
+                if any(cell.data_type == UNCALCULATED for cell in row) or formulas and self._has_placeholders:
                     yield (
                         number,
                         Malformed("a formula has no calculated value; open the file in a spreadsheet program and save it again"),
@@ -125,10 +153,11 @@ def _attachments(path: Path, sheet: PurePosixPath) -> list[str]:
 
 
 def _notice_units(row: Any, units: dict[int, Unit], line: int, notices: Notices) -> None:
-    """Report columns that mix units.  `units` holds each column's unit so far, and is updated."""
+    """Report columns that show or mix units.  `units` holds each column's unit so far, and is updated."""
     for cell in row:
         if not isinstance(cell.value, int | float) or not (unit := number_formats.unit_of(cell.number_format or "")).symbol:
             continue
+        notices.add(f"column {cell.column_letter} shows a currency or unit, which is not stored", line, unit.symbol)
         if unit.differs(units.setdefault(cell.column, unit)):
             what = f"column {cell.column_letter} shows several currencies or units; its numbers are stored without them"
             notices.add(what, line, f"{unit} after {units[cell.column]}")
