@@ -213,3 +213,18 @@ def test_a_key_that_ignore_has_refused_still_belongs_to_its_own_row(client: pymy
         assert cursor.execute("UPDATE IGNORE refused SET b = b + 1 ORDER BY a, b") == 1
         cursor.execute("SELECT b FROM refused ORDER BY b")
         assert cursor.fetchall() == ((3,), (5,))
+
+
+def test_syntax_that_mariadb_reads_differently_keeps_its_meaning(client: pymysql.Connection) -> None:
+    rows(client, "CREATE TABLE t (id INT PRIMARY KEY, j JSON)", "CREATE VIEW v AS SELECT id, j->'$' n FROM t")
+    rows(client, """INSERT INTO t VALUES (1, '9'), (2, '10'), (3, '"9"')""")
+    for query, expected in {
+        "SELECT id FROM t ORDER BY j->'$'": [1, 2, 3],
+        "SELECT id FROM v ORDER BY n": [1, 2, 3],
+        "SELECT id FROM t WHERE j->'$' = 9": [1],
+        "SELECT REGEXP_REPLACE(j, '(9)', '$1$1') FROM t WHERE id = 1": ["99"],
+        "SELECT id FROM t GROUP BY id WITH ROLLUP ORDER BY id DESC": [3, 2, 1, None],
+        "SELECT (SELECT n FROM (SELECT t.id n) d) FROM t ORDER BY id": [1, 2, 3],
+        "SELECT ANY_VALUE(id) FROM t ORDER BY id": [1, 2, 3],
+    }.items():
+        assert [value for (value,) in rows(client, query)] == expected, query

@@ -63,14 +63,13 @@ class Dialect:
     def _expressions(self) -> None:
         tokens = self._tokens
         for place, token in enumerate(tokens):
-            if token.kind == OP and token.key in ("->", "->>"):
+            if token.kind == OP and token.key == "->>":
                 first = place - 1
                 while first >= 2 and tokens[first - 1].key == "." and tokens[first - 2].kind in _NAMES:
                     first -= 2
                 column = self._text[tokens[first].start : tokens[place - 1].end]
                 path = self._text[tokens[place + 1].start : tokens[place + 1].end]
-                found = f"JSON_EXTRACT({column}, {path})"
-                self._replace(first, place + 1, f"JSON_UNQUOTE({found})" if token.key == "->>" else found)
+                self._replace(first, place + 1, f"JSON_UNQUOTE(JSON_EXTRACT({column}, {path}))")
             elif token.key == "FOR" and tokens[place + 1].key == "SHARE":
                 self._replace(place, place + 1, "LOCK IN SHARE MODE")
             elif token.key == "OF" and tokens[place - 1].key in ("SHARE", "UPDATE") and tokens[place - 2].key == "FOR":

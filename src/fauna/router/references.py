@@ -42,7 +42,7 @@ class StatementReferences:
         self.calls: set[str] = set()
         self.functions: dict[Name, None] = {}
         self.refused = ""
-        self.locks = self._has_state = False
+        self.locks = self._has_state = self._differs = False
         for node in walk(tree):
             self._use(node)
 
@@ -58,14 +58,17 @@ class StatementReferences:
                 self.refused = node.name.upper()
             elif node.schema is None and (is_native(node.name) or node.name in _OF_THE_SESSION):
                 self.calls.add(node.name)
+                self._differs |= node.written == "->" or node.name == "REGEXP_REPLACE"  # JSON types, and $1
             else:
                 self.functions[node.schema, node.name] = None
         elif isinstance(node, ast.Locking):
             self.locks = True
         elif isinstance(node, _STATE_NODES) or isinstance(node, ast.Select) and node.into_variables:
             self._has_state = True
+        elif isinstance(node, ast.Select) and node.rollup and node.order_by:
+            self._differs = True
 
     @property
     def uses_session(self) -> bool:
-        """Tell whether it reads or changes state that only the query node has."""
-        return self._has_state or not self.calls.isdisjoint(_OF_THE_SESSION)
+        """Tell whether it reads or changes state that only the query node has, or means something else in MariaDB."""
+        return self._has_state or self._differs or not self.calls.isdisjoint(_OF_THE_SESSION)

@@ -228,3 +228,18 @@ def test_rounding_of_times_sees_the_seventh_digit(bench: Bench) -> None:
 
 def test_many_replacements_take_linear_time(bench: Bench) -> None:
     assert bench.run("SELECT CHAR_LENGTH(REGEXP_REPLACE(REPEAT('é123456789', 100000), 'é', ''))") == [(900000,)]
+
+
+@pytest.mark.parametrize(
+    ("value", "year"),
+    [
+        ("0", 0), ("'0'", 2000), ("69", 2069), ("69.5", 1970), ("'1979aaa'", 1979), ("'abc'", None), ("1900", None), ("-1", None),
+        ("TIMESTAMP '2024-02-29 10:00:00'", 2024), ("DATE '1800-01-01'", None), ("~0", None), ("BINARY '70'", 1970),
+    ],
+)  # fmt: skip
+def test_cast_as_year_follows_mysql(bench: Bench, value: str, year: int | None) -> None:
+    assert bench.run(f"SELECT CAST({value} AS YEAR)") == [(year,)]
+
+
+def test_any_value_is_no_aggregate(counts: Bench) -> None:
+    assert counts.run("SELECT ANY_VALUE(id) FROM counts WHERE ANY_VALUE(id) > 1 ORDER BY id") == [(2,), (3,)]

@@ -185,7 +185,7 @@ class UnitArg(Expr):
 @dataclass(frozen=True, slots=True)
 class AggregateCall(Expr):
     """COUNT SUM AVG MIN MAX GROUP_CONCAT BIT_AND BIT_OR BIT_XOR STD STDDEV STDDEV_POP STDDEV_SAMP VARIANCE VAR_POP
-    VAR_SAMP JSON_ARRAYAGG JSON_OBJECTAGG ANY_VALUE.  COUNT(*) has star=True and no args.  With OVER it is inside a WindowCall."""
+    VAR_SAMP JSON_ARRAYAGG JSON_OBJECTAGG.  COUNT(*) has star=True and no args.  With OVER it is inside a WindowCall."""
 
     name: str
     args: tuple[Expr, ...] = ()

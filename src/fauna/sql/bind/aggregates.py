@@ -48,7 +48,7 @@ def bind_aggregate(binder: Binder, node: ast.AggregateCall, args: list[Typed], o
         raise error("WRONG_PARAMCOUNT_TO_NATIVE_FCT", name)
     if name in ("SUM", "AVG"):
         return _sum(context, node, args[0]) if name == "SUM" else _average(context, node, args[0])
-    if name in ("MIN", "MAX", "ANY_VALUE"):
+    if name in ("MIN", "MAX"):
         return _extreme(name, args[0])
     if name == "GROUP_CONCAT":
         return _group_concat(binder, node, args, order)

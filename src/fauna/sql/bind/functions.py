@@ -86,7 +86,7 @@ from fauna.sql.bind.stored_functions import bind_stored
 from fauna.sql.bind.unify import chosen_type, unified, unified_unrounded
 from fauna.sql.bind.varying_fraction import with_varying_fraction
 from fauna.sql.bind.volatile import evaluated_once
-from fauna.sql.bind.years import as_plain_number
+from fauna.sql.bind.years import as_plain_number, cast_to_year
 from fauna.sql.collation_clause import resolve
 from fauna.sql.convert import Mode, spec
 from fauna.sql.convert.rounding import ROUNDED_KINDS
@@ -830,6 +830,8 @@ def cast(context: BindContext, operand: Typed, to: ast.TypeName) -> Typed:
         return Const(target, True, None)
     if target.kind is Kind.TIME and is_date_sum(operand):
         operand = to_datetime(operand, operand.type.scale)
+    if target.kind is Kind.YEAR:
+        return cast_to_year(operand, target)
     if to.name == "JSON":
         return _cast_to_json(context, operand, target)
     if target.kind in STRINGS and to.length is None:  # the length is an estimate, which must not cut the value

@@ -936,7 +936,7 @@ def _bare_column(node: Typed, keys: list[Typed | None]) -> ColumnRef | None:
         return None
     if isinstance(node, ColumnRef):
         return None if node.outer or _dependent(node, keys) else node
-    if isinstance(node, Op):
+    if isinstance(node, Op) and node.name != "ANY_VALUE":
         for arg in node.args:
             found = _bare_column(arg, keys)
             if found is not None:

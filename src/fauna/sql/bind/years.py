@@ -4,10 +4,10 @@ from __future__ import annotations
 
 from fauna.ir.expressions import Op, Typed, is_constant
 from fauna.ir.operations import SAME, CallbackFunction
-from fauna.sql.bind.coerce import mapped
+from fauna.sql.bind.coerce import mapped, to_datetime, to_integer, to_real
 from fauna.sql.bind.forms import is_column
 from fauna.sql.runtime.value_callbacks import full_year, year_of_date
-from fauna.sqltypes import BIGINT_TYPE, CHARS, DATETIMES, INTEGERS, Kind
+from fauna.sqltypes import BIGINT_TYPE, CHARS, DATETIMES, INTEGERS, STRINGS, TEMPORAL, Kind, SqlType
 
 
 def with_years(operands: list[Typed]) -> list[Typed]:
@@ -22,6 +22,15 @@ def with_years(operands: list[Typed]) -> list[Typed]:
 def as_plain_number(node: Typed) -> Typed:
     """Return a YEAR as a BIGINT, so that a two-digit constant compared with it gets no century."""
     return Op(BIGINT_TYPE, node.nullable, "VALUE", (node,), SAME) if node.type.kind is Kind.YEAR else node
+
+
+def cast_to_year(node: Typed, target: SqlType) -> Typed:
+    """Bind CAST(node AS YEAR)."""
+    if node.type.kind in TEMPORAL and node.type.kind is not Kind.YEAR:
+        node = _as_year(to_datetime(node))
+    elif node.type.kind not in STRINGS - {Kind.ENUM, Kind.SET}:
+        node = to_integer(to_real(node) if node.type.is_big_unsigned else node)
+    return Op(target, True, "CAST", (node,), CallbackFunction("cast_year"))
 
 
 def _as_year(node: Typed) -> Typed:

@@ -4,6 +4,7 @@ snapped(x, stored_scale, scale, is_single)   a double in the stored form of a FL
 round_temporal(x, digits, how, scale)        ROUND, TRUNCATE, FLOOR and CEILING of a TIME or a DATETIME
 temporal_digits(text)                        the text of a date or a time as the text of a number
 full_year(x), year_of_date(text)             a constant that is compared with a YEAR column
+cast_year(x)                                 CAST(x AS YEAR) of an integer or a string
 allowed_date(text, no_zero, no_zero_part)    the date, or NULL with a warning if sql_mode forbids it
 declared_key(text, word)                     the sort key of an INET4, INET6 or UUID
 declared_outermost(word, greatest, x, …)     GREATEST and LEAST of such values
@@ -33,6 +34,7 @@ from fauna.sql.runtime.declared import order_key
 from fauna.sqltypes import from_unsigned
 
 _SEPARATORS: Final = re.compile(r"(?<=\d)[-: ]")
+_LEADING_YEAR: Final = re.compile(r"\s*+\+?0*([0-9]{1,5})")
 _TWO_DIGITS: Final = re.compile(r" *[0-9]{1,2} *")
 _FIRST_OF_1900: Final = 70
 
@@ -72,6 +74,23 @@ def _with_century(year: int) -> int:
     return year + (1900 if year >= _FIRST_OF_1900 else 2000)
 
 
+def cast_year(value: Any) -> int | None:
+    """Return the year by MySQL's rules, or NULL with a warning.  Unlike the number 0, the string '0' is the year 2000."""
+    if value is None:
+        return None
+    value = value.decode("latin-1") if isinstance(value, bytes) else value
+    year: int = full_year(value)
+    if isinstance(value, str):
+        digits = _LEADING_YEAR.match(value)
+        if digits is not None and value[digits.end() :].strip():
+            report("TRUNCATED_WRONG_VALUE", "YEAR", value[:128])
+        year = -1 if digits is None else full_year(int(digits[1])) or 2000
+    if year == 0 or 1901 <= year <= 2155:
+        return year
+    report("TRUNCATED_WRONG_VALUE", "YEAR", str(value)[:128])
+    return None
+
+
 def year_of_date(text: Any) -> Any:
     return None if text is None else int(text[:4])
 
@@ -94,6 +113,7 @@ _FUNCTIONS: Final[tuple[tuple[str, Callable[..., Any], int], ...]] = (
     ("round_temporal", _round_temporal, 4),
     ("temporal_digits", _temporal_digits, 1),
     ("full_year", full_year, 1),
+    ("cast_year", cast_year, 1),
     ("year_of_date", year_of_date, 1),
     ("allowed_date", _allowed_date, 3),
     ("declared_key", order_key, 2),
