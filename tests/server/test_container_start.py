@@ -216,3 +216,19 @@ def test_an_unreachable_coordinator_is_one_line(tmp_path: Path, role: str, servi
         address = f"127.0.0.1:{reserved.getsockname()[1]}"
         [line] = failure(node_command(tmp_path, role, f"{service}://{address}/shop", tmp_path / "data"))
     assert "the coordinator is unreachable" in line and address in line
+
+
+@pytest.mark.parametrize(
+    ("name", "text", "words"),
+    [
+        ("b.sql.gz", "", "it is empty"),
+        ("b.sql", "USE shop; XA START 'x'; CALL stock(1); XA END 'x'; XA PREPARE 'x'; wrong;", "b.sql', line 1"),
+        ("b.sql", "DELIMITER '//'\nALTER USER CURRENT_USER ACCOUNT LOCK//", "c.sql' cannot run as root"),
+    ],
+)
+def test_a_failure_between_scripts_is_named_and_undone(tmp_path: Path, name: str, text: str, words: str) -> None:
+    directory = scripts(tmp_path / "init", a=SCHEMA, c="DO 1;")
+    (tmp_path / "init" / name).write_text(text)
+    assert words in failure(faunadb.command(tmp_path / "data", free_port(), "--init-sql", directory))[-1]
+    with contextlib.closing(Instance.open(tmp_path / "data", load(environment={}))) as instance:
+        assert "shop" not in instance.storage.catalog.databases

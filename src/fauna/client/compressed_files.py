@@ -20,6 +20,7 @@ HEAD_BYTES: Final = 1 << 16
 LAYERS_MAX: Final = 3  # nested compression; a file that contains itself would never end
 # Input per step, which bounds memory: zstd can expand every four bytes to 128 KiB.
 _ZSTD_STEP_BYTES: Final = 1024
+_SUFFIXES: Final = (".gz", ".bz2", ".xz", ".zst", ".zip")
 _ZIP: Final = b"PK\x03\x04"
 _DAMAGED: Final = (OSError, EOFError, lzma.LZMAError, zlib.error, zstandard.ZstdError, zipfile.BadZipFile, NotImplementedError)
 
@@ -139,6 +140,8 @@ def unpacked(file: BinaryIO, name: str) -> io.BufferedReader:
     Read it inside `reading(name)`, which turns decompression errors into InterfaceError.
     """
     content = _buffered(file)
+    if name.lower().endswith(_SUFFIXES) and not content.peek(1):
+        raise InterfaceError(0, f"{name}: cannot decompress the file: it is empty")
     for _ in range(LAYERS_MAX + 1):
         head = content.peek(HEAD_BYTES)
         form = next((form for mark, form in _FORMS.items() if head.startswith(mark)), None)

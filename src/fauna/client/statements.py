@@ -14,7 +14,7 @@ from dataclasses import dataclass, field, replace
 from functools import lru_cache
 from typing import Final
 
-_DELIMITER: Final = re.compile(rb"\s*delimiter\s+(\S+)", re.IGNORECASE)
+_DELIMITER: Final = re.compile(rb"\s*delimiter\s+(['\"`]?)(\S+)\1", re.IGNORECASE)
 _LINE_COMMENT: Final = re.compile(rb"--(?=\s|$)|#")
 _PLAIN_COMMENT: Final = re.compile(rb"/\*(?!M?!)")
 _QUOTES: Final = (b"'", b'"', b"`")
@@ -74,7 +74,7 @@ class Splitter:
         self._line += 1
         change = None if self.pending else _DELIMITER.match(line)
         if change:
-            self.delimiter = change[1]
+            self.delimiter = change[2]
             return
         position = 0
         while position < len(line):

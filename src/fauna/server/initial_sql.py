@@ -14,7 +14,7 @@ import re
 import threading
 import time
 from collections.abc import Callable, Iterator
-from contextlib import closing
+from contextlib import closing, suppress
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, Protocol
@@ -127,7 +127,14 @@ class InitialSql:
         try:
             for script in self._scripts:
                 log.info("running the initial SQL in '%s'", script)
-                with closing(open_session(client)) as session:
+                try:
+                    session = open_session(client)
+                except SqlError as refusal:
+                    raise StartError(
+                        f"the initial SQL in '{script}' cannot run as root: {refusal.message}",
+                        "change root's account in the last script",
+                    ) from None
+                with closing(session):
                     self._running = session
                     self._run_script(session, script)
             self._exit_if_stopped()  # an interrupted statement can end without an error, as SLEEP and a handler do
@@ -141,6 +148,9 @@ class InitialSql:
                     f"the incomplete initial SQL was not undone, because query node {serving[0]} serves clients",
                     "drop the databases and accounts that the scripts have made",
                 ) from None
+            with suppress(SqlError), closing(open_session(client)) as session:  # prepared transactions would block the rest
+                while (prepared := _execute(session, "XA RECOVER FORMAT = 'SQL'")) is not None:
+                    _execute(session, f"XA ROLLBACK {prepared[3]}")
             self._instance.accounts.change(lambda _: acl)
             with closing(open_session(client)) as session:
                 _execute(session, "SET foreign_key_checks = 0")
@@ -193,6 +203,8 @@ class InitialSql:
                 if _CHANGES_PARSING.match(piece.sql):
                     charset, mode = _execute(session, "SELECT @@character_set_client, @@sql_mode LIMIT 1")
                     splitter.charset, splitter.backslash_escapes = str(charset), "NO_BACKSLASH_ESCAPES" not in str(mode)
+            if where == f"'{script}'":
+                log.warning("init_sql: '%s' has no statements", script)
             if int(_execute(session, "SELECT @@in_transaction LIMIT 1")[0]):
                 log.warning("init_sql: '%s' ends without COMMIT, so its open transaction is rolled back", script)
         except (FaunaError, OSError) as problem:

@@ -1,6 +1,7 @@
 {{/* The prefix of all names. It leaves room for "-shard255" within the 52 characters of a StatefulSet's name. */}}
 {{- define "faunadb.name" -}}
 {{- $name := contains "faunadb" .Release.Name | ternary .Release.Name (printf "%s-faunadb" .Release.Name) | replace "." "-" -}}
+{{- $name = regexReplaceAll "^([0-9])" $name "r${1}" -}}{{/* a Service's name starts with a letter */}}
 {{- if gt (len $name) 40 -}}
 {{- printf "%s-%s" (trunc 31 $name) (sha256sum $name | trunc 8) -}}
 {{- else -}}
