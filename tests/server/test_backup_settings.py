@@ -4,8 +4,6 @@ import json
 import os
 import subprocess
 
-import pytest
-
 import fauna
 from fauna.cli import main
 from tests.harness import faunadb
@@ -20,12 +18,9 @@ def test_the_key_file_of_the_environment_encrypts_a_backup(tmp_path, monkeypatch
     assert main(["backup", "verify", str(tmp_path / "backup")]) == 0
 
 
-@pytest.mark.parametrize("flag", ["--archive-target", "--checkpoint-target"])
-def test_a_query_node_refuses_to_archive_its_own_empty_database(tmp_path, silent_port, flag):
+def test_a_query_node_refuses_to_archive_its_own_empty_database(tmp_path, silent_port):
     cluster = ["--cluster", f"etcd://127.0.0.1:{silent_port}/c", "--certificates", str(tmp_path)]
-    command = faunadb.command(
-        tmp_path / "data", silent_port, *cluster, "--checkpoint-interval", "60", flag, str(tmp_path / "target")
-    )
+    command = faunadb.command(tmp_path / "data", silent_port, *cluster, "--archive-target", str(tmp_path / "target"))
     done = subprocess.run(command, capture_output=True, text=True, env=faunadb.environment(), timeout=120)
     assert done.returncode and "cannot be used with a query node" in done.stderr
 

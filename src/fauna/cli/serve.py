@@ -27,11 +27,6 @@ from fauna.errors import StartError
 from fauna.operating_system import require_linux
 from fauna.settings import BY_NAME, KEYS, SETTINGS, Setting, Settings, load
 
-_OF_LOCAL_DATA = {
-    "archive_target": "schedule `faunadb backup --cluster` instead",
-    "checkpoint_target": "schedule `faunadb checkpoint` instead",
-}
-
 
 def configure(parser: argparse.ArgumentParser) -> None:
     add_settings(parser)
@@ -107,9 +102,10 @@ def _query_node(args: argparse.Namespace, settings: Settings) -> int:
         )
     if args.promote:
         raise StartError("--promote cannot be used with a query node, which stores no data", "omit --promote")
-    for name, instead in _OF_LOCAL_DATA.items():
-        if getattr(settings, name):
-            raise StartError(f"{name} cannot be used with a query node, which stores no data", instead)
+    if settings.archive_target:
+        raise StartError(
+            "archive_target cannot be used with a query node, which stores no data", "schedule `faunadb backup --cluster` instead"
+        )
     if settings.shards != BY_NAME["shards"].default:
         print("faunadb serve: a query node ignores --shards; give it to the data nodes", file=sys.stderr)
     from fauna.cluster.certificates import node_in

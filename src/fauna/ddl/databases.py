@@ -14,7 +14,7 @@ from fauna.sql.collation_clause import resolve
 
 
 def _check_name(work: DdlWork, name: str) -> None:
-    if is_reserved(name):
+    if is_reserved(name) and not work.context.of_server:
         raise error("DBACCESS_DENIED", *work.context.user, name)
     if not name or len(name) > NAME_MAX or name.endswith(" ") or "\0" in name:
         raise error("WRONG_DB_NAME", name)

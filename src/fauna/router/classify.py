@@ -116,8 +116,8 @@ def _must_be_supported(statement: ast.Statement, used: StatementReferences, data
     if isinstance(statement, ast.CallProcedure) and (database, *statement.name)[-2].lower() == "fauna":
         if statement.name[-1].lower() not in _PROCEDURES:
             raise unsupported(f"CALL fauna.{statement.name[-1]} on a cluster")
-    if any((schema or database).lower() == "fauna" and name.lower() in ("audit", "follower") for schema, name in used.relations):
-        raise unsupported("fauna.audit and fauna.follower on a cluster")
+    if any((schema or database).lower() == "fauna" and name.lower() == "follower" for schema, name in used.relations):
+        raise unsupported("fauna.follower on a cluster")
 
 
 def _of_write(statement: ast.Statement, route: Route) -> Route:

@@ -151,7 +151,7 @@ class RouterSession:
         """Tell whether the session's state, the catalog and the account allow a statement to pass through now."""
         session = self.session
         transactions, values = session.transactions, session.variables.values
-        if session.storage.catalog.slots.shards > 1 and route.shard < 0:
+        if session.storage.catalog.slots.shards > 1 and route.shard < 0 or session.security.audited:
             return False
         if transactions.is_xa or self._shared.shards.coordination.xa.mode.is_on and not self._is_autocommit_read(route):
             return False

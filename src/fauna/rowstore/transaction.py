@@ -17,6 +17,7 @@ import apsw
 from fauna.errors import SqlError, error
 from fauna.rowstore.row_numbers import RowNumbers
 from fauna.rowstore.server import COMMIT, ROLLBACK, Effect, Pending, Reply, Server, checked
+from fauna.rowstore.store import TABLE_LOCKS
 from fauna.shard.shard import Isolation
 from fauna.sqltypes import MustMove, Ticket
 from fauna.ticket import done_ticket
@@ -63,7 +64,6 @@ class RemoteTransaction:
 
     holds_lock = False
     spans_shards = True
-    written: Sequence[int] = ()
     slots = None
     is_worker = reads_lock = is_binding = False
 
@@ -101,6 +101,11 @@ class RemoteTransaction:
     @property
     def has_written(self) -> bool:
         return self.writes > 0
+
+    @property
+    def written(self) -> Sequence[int]:
+        """Return the shards on which its commit can take further rows.  Under LOCK TABLES, MariaDB allows no other table."""
+        return (0,) if self.has_written and not self._server.holds(TABLE_LOCKS) else ()
 
     @property
     def reads_latest(self) -> bool:

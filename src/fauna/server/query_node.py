@@ -19,6 +19,7 @@ from fauna.catalog import inet6
 from fauna.cluster.topology import host_and_port
 from fauna.coordinator.protocol import Coordinator
 from fauna.errors import FaunaError
+from fauna.router.audit_table import ClusterAuditTable
 from fauna.router.backend.connection import BackendClosed
 from fauna.router.backend.pool import Pool
 from fauna.router.backend.primary_status import PrimaryStatus
@@ -29,6 +30,7 @@ from fauna.router.metadata.accounts import GroupAccounts
 from fauna.router.metadata.catalog import GroupCatalog, drop_local_copies
 from fauna.router.metadata.catalog_store import CatalogStore
 from fauna.router.metadata.global_variables import GroupSettings
+from fauna.router.metadata.kills import IDS_PER_NODE
 from fauna.router.metadata.poller import Watch
 from fauna.router.metadata.registration import Registration, old_query_nodes
 from fauna.router.node_services import NodeServices
@@ -43,9 +45,10 @@ from fauna.server.monitors import QueryNodeMonitor
 from fauna.server.standalone import Backend, describe_ports, first_start, prepare_process
 from fauna.server.web_front_end import Membership, start_web
 from fauna.serving.ports import Ports, advertised_address
+from fauna.session.audit.rules import rules_of
 from fauna.session.client_info import ClientInfo
 from fauna.session.events.scheduler import EventScheduler
-from fauna.session.instance.instance import Instance, started_witness
+from fauna.session.instance.instance import Instance, start_auditing, started_witness
 from fauna.session.long_planning import supervise_planning
 from fauna.session.privileges.visible_changes import VisibleChanges
 from fauna.session.session import Session
@@ -104,7 +107,9 @@ def serve(settings: Settings, coordinator: Coordinator, name: str, tls: ssl.SSLC
     supervise_planning()
     inet6.follow_mariadb()
     with contextlib.closing(Ports.take(settings)) as ports:
-        instance = Instance.open(settings.data, replace(settings, checkpoint_target=""))  # its own chain is not exported
+        # Both concern the cluster, not the node's own database, so they start later.
+        instance = Instance.open(settings.data, replace(settings, checkpoint_target="", server_audit_logging=False))
+        instance.variables.set("server_audit_logging", int(settings.server_audit_logging))
         try:
             uvloop.run(_serve(instance, settings, ports, coordinator, name, tls))
         finally:
@@ -142,6 +147,9 @@ async def _serve(
     catalog.publisher.await_copies = services.chain.await_copies
     if settings.checkpoint_target and settings.checkpoint_interval:
         instance.witness = started_witness(settings, instance.checkpoints)
+    instance.audit.table = ClusterAuditTable(instance, kills.ids.start // IDS_PER_NODE)
+    await asyncio.to_thread(start_auditing, instance.audit, instance.variables)
+    globals_.on_change = lambda: instance.audit.apply(rules_of(instance.variables.values))
 
     def commands_of(connection: Connection, session: Session, capabilities: int) -> RouterCommands:
         there = capabilities & _TAKEN_ON | CLIENT_MULTI_STATEMENTS | CLIENT_MULTI_RESULTS
@@ -181,6 +189,7 @@ async def _serve(
     background.begin_shutdown()
     background.exit_after(_SHUTDOWN_S_MAX, "the data nodes or the coordinator do not answer")
     await asyncio.gather(server.shutdown(), *([web.shutdown()] if web is not None else []))
+    await asyncio.to_thread(instance.audit.close)
     for task in going_on:
         task.cancel()
     await mover.close()

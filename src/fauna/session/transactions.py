@@ -8,7 +8,7 @@ from collections.abc import Callable, Collection
 from typing import Final, NamedTuple, cast
 
 from fauna.catalog.placement import SINGLE_SHARD
-from fauna.errors import FaunaError, error
+from fauna.errors import FaunaError, SqlError, error
 from fauna.rowstore.store import RowStore
 from fauna.session.next_transaction import NextTransaction
 from fauna.session.variables import SessionVariables
@@ -29,6 +29,7 @@ class Opened(NamedTuple):
     isolation: Isolation
 
 
+_OUTCOME_UNKNOWN: Final = 1180
 _numbers: Final = itertools.count(1)
 
 
@@ -68,7 +69,12 @@ class CommitAttachments:
         """Write the pending statements and commit the transaction."""
         if self.lines:
             self.write(transaction)
-        ticket = transaction.commit()
+        try:
+            ticket = transaction.commit()
+        except SqlError as problem:
+            if problem.errno == _OUTCOME_UNKNOWN:  # the statements share the transaction's fate
+                self.committed()
+            raise
         if self.lines:
             self.committed()
         return ticket

@@ -125,7 +125,7 @@ class WindowReader:
     def _take_rows(self, event: Rows) -> None:
         table = event.table
         if table.database != SHARED:
-            if not is_reserved(table.database):
+            if not is_reserved(table.database) or (table.database, table.name) == ("fauna", "audit"):
                 pickle.dump(event, self._open.file)
         elif table.name in _READ:
             decoder = self._decoders.get(table) or self._decoders.put(table, RowDecoder(table, None))

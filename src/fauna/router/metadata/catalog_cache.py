@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import NamedTuple, Protocol
 
-from fauna.catalog.schema import Catalog, is_reserved
+from fauna.catalog.schema import Catalog
 from fauna.catalog.sqlite import store
 from fauna.errors import error
 from fauna.router.backend.catalog_version import CatalogVersion
@@ -120,7 +120,7 @@ class CatalogCache:
         renews = catalog is not None or changing != self.changing
         shared = catalog if catalog is not None else known.catalog
         if renews:
-            self._instance.storage.change_catalog(lambda local: _with_own(shared, local))
+            self._instance.storage.change_catalog(lambda local: _as_local(shared, local))
             self._instance.event_runs.changed()
         self.changing = changing  # a worker thread that sees the DDL statement ended must see its result
         self.loaded = Loaded(header, shared)
@@ -128,9 +128,6 @@ class CatalogCache:
         installed.set()
 
 
-def _with_own(shared: Catalog, local: Catalog) -> Catalog:
-    """Add the node's own system tables.  Plans are cached by a version that temporary tables raise too, so it is the node's."""
-    for database in local.databases.values():
-        if is_reserved(database.name):
-            shared = shared.with_database(database)
+def _as_local(shared: Catalog, local: Catalog) -> Catalog:
+    """Give the catalog the node's own version: plans are cached by it, and temporary tables raise it too."""
     return replace(shared, version=local.version + 1, next_id=local.next_id, on_cluster=True)

@@ -23,7 +23,7 @@ ENTRIES: Final = f"{SHARED}.catalog"
 VERSION: Final = f"{SHARED}.catalog_version"
 INTENT: Final = f"{SHARED}.catalog_intent"
 FIRST_ID: Final = 1 << 24
-"""The first id of a cluster's tables.  Lower ones are for tables of a query node's own, such as `fauna.audit`."""
+"""The first id of a cluster's tables.  Lower ones are for a query node's temporary tables."""
 DELETIONS_KEPT: Final = 1000  # versions; a node that is further behind loads everything
 _TEXT: Final = "CHARACTER SET utf8mb4 COLLATE utf8mb4_nopad_bin"
 _TABLES: Final = {

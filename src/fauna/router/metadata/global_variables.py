@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from typing import Any, Final
 
 from fauna.catalog.mariadb import SHARED
@@ -24,10 +24,12 @@ class GroupSettings:
     """The cluster's global variables on this node.
 
     number       the count of changes known here
+    on_change    is called after the shared values have been loaded
     """
 
     def __init__(self, control: ControlConnection, variables: GlobalVariables) -> None:
         self.number = 0
+        self.on_change: Callable[[], None] = lambda: None
         self._control = control
         self._variables = variables
         self._packet_bytes: int = variables.values[_PACKET]  # as configured; the primary's limit may be lower
@@ -47,6 +49,7 @@ class GroupSettings:
         self._primary_packet_bytes = self._control.packet_bytes_max
         self._variables.values |= values | {_PACKET: min(values.get(_PACKET, self._packet_bytes), self._primary_packet_bytes)}
         self.number = sum([int(times or 0) for _, times, _ in found])
+        self.on_change()
 
     async def share(self, names: Iterable[str], before: Mapping[str, Any]) -> None:
         """Publish this node's values to all nodes; on failure, restore `before`."""

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from itertools import islice
 from typing import Final
 
-from fauna.catalog.schema import Catalog, is_reserved
+from fauna.catalog.schema import Catalog
 from fauna.catalog.shard_slots import slot_function
 from fauna.catalog.slot_map import SLOTS, SlotMap
 from fauna.router.metadata.ddl_connection import Stop
@@ -26,7 +26,7 @@ class SlotRows:
     """The sharded tables of one catalog.  `layouts` has them by their tags in `moving_rows`."""
 
     def __init__(self, shards: Shards, catalog: Catalog, stop: Stop = lambda: None) -> None:
-        layouts = [Layout(each, sharded=True) for each in catalog.tables() if not each.placement and not is_reserved(each.schema)]
+        layouts = [Layout(each, sharded=True) for each in catalog.tables() if not each.placement]
         self.layouts = {moving_rows.tag_of(layout): layout for layout in layouts}
         self._shards = shards
         self._rows = Rows(shards, stop)

@@ -42,7 +42,6 @@ class ShardedTransaction:
 
     holds_lock = False
     spans_shards = True
-    written: Sequence[int] = ()
     slots = None
 
     def __init__(self, store: ShardConnections, isolation: Isolation, lock_wait_timeout_s: float, *, alone: bool) -> None:
@@ -114,6 +113,10 @@ class ShardedTransaction:
     @property
     def has_written(self) -> bool:
         return any(branch.has_written for branch in self._branches.values())
+
+    @property
+    def written(self) -> Sequence[int]:
+        return [branch.shard for branch in self.writers() if branch.written]
 
     @property
     def changes_count(self) -> int:

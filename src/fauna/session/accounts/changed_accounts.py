@@ -30,9 +30,11 @@ def change(session: State, changed: Callable[[AclSnapshot], AclSnapshot]) -> Non
         ticket.wait()
     accounts = session.instance.accounts
     changed(accounts.acl)  # raise errors and hash passwords before the shard is locked
-    record = hooks.line(session)
+    record = hooks.line(session) if session.remote is None else None
     by = f"{session.client.user}@{session.client.host}"
     accounts.change(changed, by=by, besides=() if record is None else (record,))
+    if session.remote is not None:
+        hooks.committed_on_cluster(session)
 
 
 def must_administer(session: State) -> None:

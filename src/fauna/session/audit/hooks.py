@@ -208,7 +208,16 @@ def sealed(session: State) -> None:
     if found is not None:
         besides = session.transactions.besides
         besides.lines.append(found)
-        besides.placed = session.instance.audit.placed
+        besides.placed = session.instance.audit.table.placed
+
+
+def committed_on_cluster(session: State) -> None:
+    """Write the record of a change of definitions or accounts, which a cluster does not make in a session's transaction."""
+    note = session.statement.note
+    if isinstance(note, Note) and note.row is None:
+        record = _record(session, note, DONE)
+        note.row = record.row()
+        session.instance.audit.write_now(record)
 
 
 def failed(session: State, problem: BaseException) -> None:

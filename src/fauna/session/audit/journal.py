@@ -92,6 +92,8 @@ class Journal:
 
     def close(self) -> None:
         """Write the remaining records and stop."""
+        if self._closing.is_set():
+            return
         self._closing.set()
         self._added.set()
         if self._runner is not None:

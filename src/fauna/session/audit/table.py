@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
-from typing import Any, Final, NoReturn
+from collections.abc import Callable, Collection, Sequence
+from typing import Any, Final, NoReturn, Protocol
 
 from fauna.catalog.placement import SINGLE_SHARD, placement_of
 from fauna.catalog.retention import limit_us, retention_of
@@ -22,7 +22,7 @@ from fauna.txn.storage import Storage
 NAME: Final = "audit"
 LOCK_WAIT_S: Final = 50.0
 _DEFINITION: Final = """
-CREATE TABLE fauna.audit (
+CREATE TABLE IF NOT EXISTS fauna.audit (
     id BIGINT NOT NULL PRIMARY KEY, time DATETIME(6) NOT NULL, user VARCHAR(128) NOT NULL, host VARCHAR(255) NOT NULL,
     connection BIGINT NOT NULL, event VARCHAR(32) NOT NULL, object VARCHAR(1024) NOT NULL, statement LONGTEXT NOT NULL,
     outcome VARCHAR(32) NOT NULL, count BIGINT NOT NULL
@@ -45,65 +45,104 @@ def insertion(table: Table) -> str:
     return f"INSERT INTO {table.physical} ({columns}) VALUES ({', '.join('?' * len(table.columns))})"
 
 
-def placed(storage: Storage, row: Row, shards: Collection[int]) -> tuple[int, Row] | None:
+def placed(catalog: Catalog, row: Row, shards: Collection[int], next_id: Callable[[], int]) -> tuple[int, Row] | None:
     """Return one of `shards`, and the row with an id that belongs there; None if the table has no rows on those shards."""
-    table = find(storage.catalog)
-    if table is None or spread_of(storage.catalog, table) != "HASH":
+    table = find(catalog)
+    if table is None or spread_of(catalog, table) != "HASH":
         return (SINGLE_SHARD, row) if table is not None and SINGLE_SHARD in shards else None
-    owner = shard_of(storage.catalog, placement_of(table))
+    owner = shard_of(catalog, placement_of(table))
     for _ in range(_TRIES_MAX):
         shard = owner(row[:1])
         if shard in shards:
             return shard, row
-        row = (storage.clock.next_us(), *row[1:])
+        row = (next_id(), *row[1:])
     return None
 
 
-def define(storage: Storage, retention: str, *, wait_s: float = LOCK_WAIT_S) -> None:
-    """Create the table, or update its history retention to match.  Raise error 1205 if writers block it for `wait_s`."""
-    kept, found = retention_of(retention), find(storage.catalog)
+def missing_ddl(catalog: Catalog, retention: str) -> str | None:
+    """Return the statement that creates the table or updates its history retention, if one is needed."""
+    kept, found = retention_of(retention), find(catalog)
     if found is None:
-        _run(storage, _DEFINITION.format(kept), wait_s)
-    elif found.retention != kept:
-        _run(storage, _RETENTION.format(kept), wait_s)
+        return _DEFINITION.format(kept)
+    return _RETENTION.format(kept) if found.retention != kept else None
+
+
+def expired(table: Table) -> str:
+    """Return the query for a small batch of the ids below a limit, so that deleting them does not block writers for long."""
+    key = table.columns[0].physical
+    return f"SELECT {key} FROM {table.physical} WHERE {key} < ?1 ORDER BY {key} LIMIT {_REMOVED_AT_ONCE}"
+
+
+def deletion(table: Table) -> str:
+    return f"DELETE FROM {table.physical} WHERE {table.columns[0].physical} = ?1"
+
+
+class AuditTable(Protocol):
+    """The place where a trail keeps its records."""
+
+    def define(self, wait_s: float = LOCK_WAIT_S) -> None:
+        """Create the table, or update its history retention to match.  Raise error 1205 if writers block it for `wait_s`."""
+        ...
+
+    def placed(self, row: Row, shards: Collection[int]) -> tuple[int, Row] | None:
+        """Return one of `shards` that can store a record's row, and the row as stored there."""
+        ...
+
+    def write(self, records: Sequence[Record]) -> None:
+        """Write the records durably, in one transaction per shard."""
+        ...
+
+    def remove_old(self) -> None: ...
+
+
+class LocalAuditTable:
+    """The `AuditTable` in a process's own storage."""
+
+    def __init__(self, storage: Storage, retention: str) -> None:
+        self._storage = storage
+        self._retention = retention
+
+    def define(self, wait_s: float = LOCK_WAIT_S) -> None:
+        text = missing_ddl(self._storage.catalog, self._retention)
+        if text is not None:
+            _run(self._storage, text, wait_s)
+
+    def placed(self, row: Row, shards: Collection[int]) -> tuple[int, Row] | None:
+        return placed(self._storage.catalog, row, shards, self._storage.clock.next_us)
+
+    def write(self, records: Sequence[Record]) -> None:
+        self.define()
+        storage, table = self._storage, find(self._storage.catalog)
+        assert table is not None
+        by_shard: dict[int, list[Row]] = {}
+        for record in records:
+            found = self.placed(record.row(), (SINGLE_SHARD,)) or self.placed(record.row(), range(len(storage.shards)))
+            assert found is not None
+            by_shard.setdefault(found[0], []).append(found[1])
+        for shard, rows in by_shard.items():
+            _change(storage, shard, insertion(table), rows)
+
+    def remove_old(self) -> None:
+        storage = self._storage
+        table, limit = find(storage.catalog), limit_us(retention_of(self._retention), storage.clock.now_us())
+        if table is None or not limit:
+            return
+        for shard, engine in enumerate(storage.shards):
+            while found := list(engine.autocommit_query(expired(table), (limit,), inline=False)):
+                _change(storage, shard, deletion(table), found)
 
 
 def _run(storage: Storage, text: str, wait_s: float) -> None:
     transaction = _begun(storage, wait_s)
     try:
         waited(transaction.lock)
-        plan = plan_ddl(parse(text), storage.catalog, _context())
+        plan = plan_ddl(parse(text), storage.catalog, server_context())
         transaction.published = lambda: setattr(storage, "catalog", plan.catalog)
         run_on_shards(storage, transaction, plan, range(len(storage.shards)))
         waited(transaction.commit).wait()
     except BaseException:
         transaction.rollback()
         raise
-
-
-def write(storage: Storage, records: Sequence[Record]) -> None:
-    """Write the records durably, in one transaction per shard."""
-    table = find(storage.catalog)
-    assert table is not None
-    by_shard: dict[int, list[Row]] = {}
-    for record in records:
-        found = placed(storage, record.row(), (SINGLE_SHARD,)) or placed(storage, record.row(), range(len(storage.shards)))
-        assert found is not None
-        by_shard.setdefault(found[0], []).append(found[1])
-    for shard, rows in by_shard.items():
-        _change(storage, shard, insertion(table), rows)
-
-
-def remove_old(storage: Storage, retention: str) -> None:
-    """Delete expired records in small batches, so that writers are not blocked for long."""
-    table, limit = find(storage.catalog), limit_us(retention_of(retention), storage.clock.now_us())
-    if table is None or not limit:
-        return
-    key = table.columns[0].physical
-    old = f"SELECT {key} FROM {table.physical} WHERE {key} < ?1 ORDER BY {key} LIMIT {_REMOVED_AT_ONCE}"
-    for shard, engine in enumerate(storage.shards):
-        while found := list(engine.autocommit_query(old, (limit,), inline=False)):
-            _change(storage, shard, f"DELETE FROM {table.physical} WHERE {key} = ?1", found)
 
 
 def _change(storage: Storage, shard: int, sql: str, rows: Sequence[Sequence[Any]]) -> None:
@@ -122,7 +161,7 @@ def _begun(storage: Storage, wait_s: float = LOCK_WAIT_S) -> Transaction:
     return storage.begin(Isolation.READ_COMMITTED, read_only=False, lock_wait_timeout_s=wait_s, watch=None, alone=True)
 
 
-def _context() -> DdlContext:
+def server_context() -> DdlContext:
     """Return a planning context for DDL without expressions."""
 
     def unasked(*arguments: object) -> NoReturn:

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import json
 import logging
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from typing import Any, Final
 
 from fauna.catalog.placement import SINGLE_SHARD
-from fauna.errors import SqlError
+from fauna.errors import FaunaError, SqlError
 from fauna.printable import printable_json
 from fauna.session.audit import table
 from fauna.session.audit.journal import Journal
@@ -25,12 +26,12 @@ _NAMES: Final = [column.name for column in fauna_schema.COLUMNS[table.NAME]]
 
 
 class Trail:
-    """The audit trail of an instance.  `rules` holds the current rules."""
+    """The audit trail of an instance.  `rules` holds the current rules.  A query node replaces `table`."""
 
     def __init__(self, storage: Storage, retention: str, changed: Callable[[], None]) -> None:
         """Create the trail.  `changed` is called when the rules change."""
         self._storage = storage
-        self._retention = retention
+        self.table: table.AuditTable = table.LocalAuditTable(storage, retention)
         self._changed = changed
         self.rules: Rules = NOTHING
         self._journal = Journal(self._write, self._tend)
@@ -38,21 +39,26 @@ class Trail:
     def follow(self, values: Mapping[str, Any]) -> None:
         """Apply the rules in the global variables.  The first activation is slow."""
         rules = rules_of(values)
+        if rules.on and not self._storage.read_only:
+            self._define()
+        self.apply(rules)
+
+    def apply(self, rules: Rules) -> None:
+        """Apply rules without waiting.  Records are queued until the table exists."""
         if rules.on:
-            if not self._storage.read_only:
-                self._define()
             self._journal.start()
-        self.rules = rules
-        self._changed()
+        if rules != self.rules:
+            self.rules = rules
+            self._changed()
 
     def _define(self) -> None:
         """Create the table if that is possible soon; otherwise records stay queued until it exists."""
         try:
-            table.define(self._storage, self._retention, wait_s=_SOON_S)
+            self.table.define(_SOON_S)
         except SqlError as problem:
-            if problem.errno != _LOCK_WAIT_TIMEOUT:
+            if problem.errno != _LOCK_WAIT_TIMEOUT and not self._storage.catalog.on_cluster:
                 raise
-            _LOG.warning("creating the table fauna.audit is postponed because other transactions are writing")
+            _LOG.warning("creating the table fauna.audit is postponed: %s", problem.message)
 
     def close(self) -> None:
         """Write the queued records and stop."""
@@ -81,16 +87,19 @@ class Trail:
         """Queue a record.  With `counted`, similar records are aggregated."""
         self._journal.add(record, counted=counted)
 
+    def write_now(self, record: Record) -> None:
+        """Write a record before returning.  If that fails, it stays queued."""
+        self.add(record)
+        with suppress(FaunaError):
+            self._journal.flush()
+
     # ── records written with their transaction ──
 
     def line(self, record: Record) -> tuple[str, tuple[Stored, ...]] | None:
         """Return the SQL and arguments that insert the record on the first shard, or None if the table is not there yet."""
-        found, placed = table.find(self._storage.catalog), self.placed(record.row(), (SINGLE_SHARD,))
+        found = table.find(self._storage.catalog)
+        placed = table.placed(self._storage.catalog, record.row(), (SINGLE_SHARD,), self._storage.clock.next_us)
         return (table.insertion(found), placed[1]) if found is not None and placed is not None else None
-
-    def placed(self, row: table.Row, shards: Collection[int]) -> tuple[int, table.Row] | None:
-        """Return one of `shards` that can store the row, and the row as stored there."""
-        return table.placed(self._storage, row, shards)
 
     def left(self, rows: Sequence[tuple[Any, ...]], outcome: str) -> None:
         """Queue, with this outcome, the rows that their transaction did not write."""
@@ -105,9 +114,8 @@ class Trail:
                 line = json.dumps(dict(zip(_NAMES, record.row(), strict=True)), ensure_ascii=False)
                 _LOG.warning("%s", printable_json(line))
             return
-        table.define(self._storage, self._retention)
-        table.write(self._storage, records)
+        self.table.write(records)
 
     def _tend(self) -> None:
         if not self._storage.read_only:
-            table.remove_old(self._storage, self._retention)
+            self.table.remove_old()

@@ -176,7 +176,10 @@ def _plan_on_cluster(session: State, statement: ast.Statement, draft: Catalog) -
 def _finish_on_cluster(session: State, statement: ast.Statement, plan: DdlPlan) -> Result:
     """Bring the session in line with a statement that the cluster's catalog has committed."""
     if plan.fill is not None:
-        return _fill_over_shards(session, statement, plan)
+        result = _fill_over_shards(session, statement, plan)
+        hooks.committed_on_cluster(session)
+        return result
+    hooks.committed_on_cluster(session)
     _dropping_later(session, plan, only_empty=False)
     _take_over(session, plan)
     info = f"Records: {plan.affected_rows}  Duplicates: 0  Warnings: {session.diagnostics.context.warnings_count}"

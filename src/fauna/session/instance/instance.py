@@ -222,7 +222,7 @@ class Instance:
             self.chain.index()
         try:
             if self.settings.server_audit_logging:
-                _record(self.audit, self.variables)
+                start_auditing(self.audit, self.variables)
             if self.settings.checkpoint_target and self.settings.checkpoint_interval:
                 self.witness = started_witness(self.settings, self.checkpoints)
             if self.settings.archive_target:
@@ -292,7 +292,7 @@ def _must_not_fork(path: Path, follows: bool, is_ledger: bool) -> None:
         )
 
 
-def _record(audit: Trail, variables: GlobalVariables) -> None:
+def start_auditing(audit: Trail, variables: GlobalVariables) -> None:
     """Start auditing as configured; raise StartError if the settings are invalid."""
     try:
         for name in ("server_audit_events", "server_audit_incl_tables"):
