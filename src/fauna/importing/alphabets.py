@@ -26,7 +26,7 @@ _ALL: Final = (
 _PUNCTUATION: Final = re.compile(r"(?<=\w)’|[\xa0–—…€£°µ²³®™]|(?<!\w)[«»“”„]|[«»“”„](?!\w)")
 _OTHER_SCRIPT: Final = "[\u0370-\u0e7f]"
 _MIXED_SCRIPTS: Final = re.compile(f"(?<=[A-Za-z]){_OTHER_SCRIPT}|{_OTHER_SCRIPT}(?=[A-Za-z])")
-_LONE_SIGN: Final = re.compile(r"(?<![^\W\d])[\xa1-\xbf×÷\u2010-\u2122](?![^\W\d])")
+_ISOLATED_SIGN: Final = re.compile(r"(?<![^\W\d])[\xa1-\xbf×÷\u2010-\u2122](?![^\W\d])")
 
 
 def _lower(char: str) -> str:
@@ -41,7 +41,7 @@ def is_one_language(text: str, alphabets: tuple[str, ...]) -> bool:
 def misfits(text: str) -> int:
     """Count the characters that are foreign to the closest alphabet, or to the script or letter case of their word."""
     inner_capitals = sum(a.islower() and b.isupper() and not (a + b).isascii() for a, b in zip(text, text[1:], strict=False))
-    text = _LONE_SIGN.sub(" ", _PUNCTUATION.sub(" ", text))
+    text = _ISOLATED_SIGN.sub(" ", _PUNCTUATION.sub(" ", text))
     counts = [(_lower(char), count) for char, count in Counter(text).items() if char > "\x7f"]
     foreign = min(sum(count for char, count in counts if char not in alphabet) for alphabet in _ALL)
     return foreign + inner_capitals + len(_MIXED_SCRIPTS.findall(text))

@@ -305,7 +305,7 @@ static PyObject *Syncs_ask(PyObject *object, PyObject *const *given, Py_ssize_t 
   Syncs *self = (Syncs *)object;
   uint64_t number, latest;
   if (count != 3 || Py_TYPE(given[2]) != NotifierType) {
-    PyErr_SetString(PyExc_TypeError, "ask(number, latest, bell)");
+    PyErr_SetString(PyExc_TypeError, "ask(number, latest, notifier)");
     return NULL;
   }
   if (read_numbers(given, &number, &latest) < 0) return NULL;

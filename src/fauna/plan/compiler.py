@@ -27,7 +27,7 @@ class Compiler:
             grouping = Grouping(statement, tuple(sources))
         return ShardStatement(text, parameters(sources), grouping, fixed_columns(statement, sources))
 
-    def noting(self) -> RecordingCompiler:
+    def recording(self) -> RecordingCompiler:
         return RecordingCompiler(self._dialect)
 
 

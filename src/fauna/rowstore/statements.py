@@ -79,7 +79,7 @@ class Host(Owner, Protocol):
     def await_definition(self, table: Table, wait_s: float) -> None: ...
     def continuing(self, transaction: Transaction) -> Transaction: ...
     def engine(self, *, keeps: bool = False) -> AbstractContextManager[Engine]:
-        """Lend the session's SQLite connection. keeps: it is going to hold temporary tables."""
+        """Provide the session's SQLite connection. keeps: it is going to hold temporary tables."""
         ...
 
 
@@ -313,9 +313,9 @@ class _Execution:
             here = self._transaction.peeked & self._locks.chosen
             scan, arguments = scan._replace(conditions=(Condition(ROWID, "IN"),)), [here]
         rows = self._fetcher.rows(layout, scan, arguments, lock)
-        return self._noting_rowids(layout, scan, rows) if self._locks.peeks else rows
+        return self._recording_rowids(layout, scan, rows) if self._locks.peeks else rows
 
-    def _noting_rowids(self, layout: Layout, scan: Scan, rows: Iterator[FetchedRow]) -> Iterator[FetchedRow]:
+    def _recording_rowids(self, layout: Layout, scan: Scan, rows: Iterator[FetchedRow]) -> Iterator[FetchedRow]:
         """Remember which rows this shard has, because locking another shard's key here would lock a gap."""
         peeked, places = self._transaction.peeked, [scan.fetched.index(at) for at in layout.key]
         for row in rows:

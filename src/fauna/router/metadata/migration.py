@@ -94,7 +94,7 @@ class Import:
         }
 
     def _header(self, database: str, name: str, kind: str) -> tuple[ast.CreateView, tuple[str, str]]:
-        """Return the recorded clauses of a view or routine, and its definer.  Without a record, it lends nobody privileges."""
+        """Return the recorded clauses of a view or routine, and its definer.  Without a record, it grants no privileges."""
         clauses = self._definers.get((database, name, kind), "")
         header = parse(f"CREATE {clauses or 'SQL SECURITY INVOKER'} VIEW v AS SELECT 1")
         assert isinstance(header, ast.CreateView)

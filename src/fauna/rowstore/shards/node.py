@@ -15,7 +15,7 @@ class Shards(Protocol):
     def count(self) -> int: ...
 
     def aside(self, shard: int) -> AbstractContextManager[ShardServer]:
-        """Lend a connection that belongs to no session. It is in autocommit mode, at READ UNCOMMITTED.
+        """Provide a connection that belongs to no session. It is in autocommit mode, at READ UNCOMMITTED.
 
         Its locking reads therefore take no gap locks. A transaction that is left open on it is rolled back."""
         ...

@@ -244,7 +244,7 @@ def explain(session: State, statement: ast.Explain) -> Result:
         raise unsupported(f"{'ANALYZE' if statement.analyze else 'EXPLAIN'} FORMAT={statement.format}")
     context = bind_context(session, SlotTypes())
     context.measured = statement.analyze and statement.format != ""
-    compiler = context.compiler = context.compiler.noting()
+    compiler = context.compiler = context.compiler.recording()
     plan = planned(session, context, statement.statement)
     bound = Bound(context.tables, compiler.written)
     may_explain(session, plan.requirements)
