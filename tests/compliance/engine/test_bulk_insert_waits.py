@@ -61,3 +61,22 @@ def test_a_waiting_copy_leaves_no_cursor_open(shard):
     holder.rollback()
     copier.rollback()
     assert latest(shard, "t2") == {}
+
+
+def test_others_keep_their_constraints_while_an_exchange_unwinds(shard):
+    holder, undoer, other = Actor(shard, RC), Actor(shard, RC, alone=True), Actor(shard, RC)
+    holder.put(1, 11)
+    holder.pause()
+
+    def script():
+        yield "INSERT INTO t2 VALUES (1, fauna_replaying())", ()
+        try:
+            undoer.get_locked(1)
+        finally:  # the write lock is free, and `exchange` has not returned yet
+            other.branch.statements.write("INSERT INTO t1 VALUES (3, fauna_replaying())", ())
+
+    waits(lambda: undoer.branch.statements.exchange(script(), ["t2"]))
+    other.commit()
+    holder.rollback()
+    undoer.rollback()
+    assert latest(shard)[3] == 0

@@ -523,12 +523,12 @@ class SqliteStatements:
         branch.leave_view()
         rows, writer = branch.rows, branch.work.writer
         branch.begin_statement()
+        end_ddl = branch.work.until_unlock(partial(writer.defining, False))
         try:
             self.await_rows(script, ())
             rows.keep_whole(tables)
             homes = self._shard.homes
             branch.placed = homes.version if homes is not None else 0  # it was planned under the write lock
-            writer.shapes.forget()
             writer.defining(True)
             if any(" INDEX " in sql for sql, _ in script):
                 writer.write_through()
@@ -543,8 +543,7 @@ class SqliteStatements:
             branch.end_statement(keep=False)
             raise
         finally:
-            writer.defining(False)
-            writer.shapes.forget()
+            end_ddl()
         branch.end_statement(keep=True)
         writer.change_capture.whole.add(SOMETHING)
         writer.change_capture.whole.update(tables)
@@ -555,6 +554,7 @@ class SqliteStatements:
         branch.begin_statement()
         guard = branch.work.writer.handle.guard
         changes = 0
+        end_replay = branch.work.until_unlock(partial(setattr, guard, "replaying", False))
         try:
             branch.rows.keep_whole(tables)
             guard.replaying = True
@@ -566,7 +566,7 @@ class SqliteStatements:
             branch.end_statement(keep=False)
             raise
         finally:
-            guard.replaying = False
+            end_replay()
         branch.end_statement(keep=True)
         return changes
 

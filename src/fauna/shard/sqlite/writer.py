@@ -331,6 +331,7 @@ class Writer:
     def defining(self, begins: bool) -> None:
         """Mark the start or end of DDL."""
         self.is_defining = begins
+        self.shapes.forget()
         self.uncaptured += 1
         if self.sealer is not None:
             self.sealer.captured.defining = begins

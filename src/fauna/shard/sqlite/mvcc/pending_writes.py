@@ -165,6 +165,23 @@ class PendingWrites:
             self.before_unlock()
         self.locked = False
 
+    def until_unlock(self, restore: Callable[[], None]) -> Callable[[], None]:
+        """Have `restore` run once: when the returned function is called, or before another thread gets the writer."""
+        outer, pending = self.before_unlock, [restore]
+
+        def end() -> None:
+            if pending:
+                self.before_unlock = outer
+                pending.pop()()
+
+        def unlocking() -> None:
+            end()
+            if outer is not None:
+                outer()
+
+        self.before_unlock = unlocking
+        return end
+
     def begin_statement(self) -> None:
         """Mark the start of a statement, unless it is nested in another."""
         if not self.savepoints.statements:
