@@ -44,9 +44,11 @@ tests:
 
   - interval: 1m
     input_series:
-      - {series: 'faunadb_node_shard{job="faunadb", instance="a"}', values: "1x30"}
+      - {series: 'faunadb_node_shard{job="faunadb", instance="a"}', values: "1x5 stale"}
       - {series: 'faunadb_node_shard{job="faunadb", instance="b"}', values: "0x30"}
-      - {series: 'faunadb_node_primary{job="faunadb", instance="a"}', values: "0x30"}
+      - {series: 'up{job="faunadb", instance="a"}', values: "1x5 0x25"}
+      - {series: 'up{job="faunadb", instance="b"}', values: "1x30"}
+      - {series: 'faunadb_node_primary{job="faunadb", instance="a"}', values: "1x5 stale"}
       - {series: 'faunadb_node_primary{job="faunadb", instance="b"}', values: "1x30"}
     alert_rule_test:
       - alertname: FaunaDBShardHasNoPrimary
@@ -200,3 +202,42 @@ tests:
             exp_annotations:
               summary: "a runs many statements that exceed long_query_time."
               description: "The slow log and the table fauna.statements show which ones."
+
+  - interval: 1m
+    input_series:
+      - {series: 'faunadb_coordinator_up{job="faunadb", instance="a"}', values: "0x30"}
+      - {series: 'faunadb_coordinator_up{job="faunadb", instance="b"}', values: "1x30"}
+    alert_rule_test:
+      - alertname: FaunaDBCoordinatorUnreachable
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: {job: faunadb, instance: a, severity: critical}
+            exp_annotations:
+              summary: "The query node a cannot reach the coordinator."
+              description: "No failover is possible without etcd or ZooKeeper. Check its servers and the network."
+
+  - interval: 1m
+    input_series:
+      - {series: 'faunadb_node_ledger_up{job="faunadb", instance="a"}', values: "0x30"}
+      - {series: 'faunadb_node_ledger_up{job="faunadb", instance="b"}', values: "1x30"}
+    alert_rule_test:
+      - alertname: FaunaDBLedgerDown
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: {job: faunadb, instance: a, severity: warning}
+            exp_annotations:
+              summary: "The ledger of a is not running."
+              description: "History and proofs need one ledger for each shard. The node's log gives the reason."
+
+  - interval: 1m
+    input_series:
+      - {series: 'faunadb_node_ledger_lag_seconds{job="faunadb", instance="a"}', values: "60x30"}
+      - {series: 'faunadb_node_ledger_lag_seconds{job="faunadb", instance="b"}', values: "1x30"}
+    alert_rule_test:
+      - alertname: FaunaDBLedgerLag
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: {job: faunadb, instance: a, severity: warning}
+            exp_annotations:
+              summary: "The ledger of a is more than 30 seconds behind."
+              description: "Reads of the recent past may fail, and binlogs pile up. Give the node more processor time."

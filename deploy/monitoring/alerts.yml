@@ -27,7 +27,7 @@ groups:
 
       - alert: FaunaDBShardHasNoPrimary
         expr: |
-          count_values by (job) ("shard", faunadb_node_shard)
+          count_values by (job) ("shard", last_over_time(faunadb_node_shard[1d]) and on (job, instance) up)
           unless
           count_values by (job) ("shard", faunadb_node_shard and on (job, instance) faunadb_node_primary == 1)
         for: 1m
@@ -120,3 +120,27 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} runs many statements that exceed long_query_time."
           description: "The slow log and the table fauna.statements show which ones."
+
+      - alert: FaunaDBCoordinatorUnreachable
+        expr: faunadb_coordinator_up == 0
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "The query node {{ $labels.instance }} cannot reach the coordinator."
+          description: "No failover is possible without etcd or ZooKeeper. Check its servers and the network."
+
+      - alert: FaunaDBLedgerDown
+        expr: faunadb_node_ledger_up == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The ledger of {{ $labels.instance }} is not running."
+          description: "History and proofs need one ledger for each shard. The node's log gives the reason."
+
+      - alert: FaunaDBLedgerLag
+        expr: faunadb_node_ledger_lag_seconds > 30
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The ledger of {{ $labels.instance }} is more than 30 seconds behind."
+          description: "Reads of the recent past may fail, and binlogs pile up. Give the node more processor time."

@@ -73,6 +73,8 @@ class QueryNodeMonitor(Monitor):
         yield from _client_metrics(self._instance)
         waiting = sum(not each.done() for group in self._groups for each in group.pool.waiting)
         yield gauge("backend_waiting_statements", "Statements that wait for a connection to a primary.", waiting)
+        reaches = int(self._groups[0].primary.reaches_coordinator)
+        yield gauge("coordinator_up", "Whether the coordinator has answered in the last 15 seconds.", reaches)
         known = [(each, each.primary.group) for each in self._groups if each.primary.group is not None]
 
         def by_shard(name: str, text: str, values: list[int]) -> Iterator[Metric]:

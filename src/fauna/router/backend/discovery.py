@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import logging
+import time
 from typing import Final
 
 from fauna import background
@@ -27,6 +28,7 @@ class Primary:
         self.group: Group | None = None
         self._coordinator = coordinator
         self._loop = asyncio.get_running_loop()
+        self._read_s = time.monotonic()
         self._changed = asyncio.Event()
         self._told = asyncio.Event()
         self._watching: asyncio.Task[None] | None = None
@@ -47,6 +49,10 @@ class Primary:
         """Return the host:port of the current primary, or None."""
         leader = self.group.leader if self.group is not None else None
         return leader.address if leader is not None else None
+
+    @property
+    def reaches_coordinator(self) -> bool:
+        return time.monotonic() - self._read_s < 5 * LOOK_S
 
     async def changed(self, timeout_s: float) -> None:
         """Wait until the group changes or the timeout expires."""
@@ -82,6 +88,7 @@ class Primary:
         except Exception as problem:  # noqa: BLE001 (the watch must go on; the proxy refuses an outdated epoch meanwhile)
             log.warning("could not read the group from the coordinator: %s", problem)
             return
+        self._read_s = time.monotonic()
         if group != self.group:
             self.group = group
             changed, self._changed = self._changed, asyncio.Event()
