@@ -76,6 +76,7 @@ class OrderOut(BaseModel):
     lines: list[LineOut]
 
 
+CustomerId = Annotated[int, Field(ge=0, lt=2**63)]
 Sku = Annotated[str, Field(max_length=100)]
 Quantities = Annotated[dict[Sku, Annotated[int, Field(strict=True, ge=1, le=1000)]], Body(min_length=1, max_length=100)]
 
@@ -94,7 +95,7 @@ def add_customer(given: NewCustomer) -> dict[str, int]:
 
 
 @app.put("/customers/{customer_id}/orders/{order_id}", response_model=OrderOut)
-def place_order(customer_id: int, order_id: UUID, quantities: Quantities):
+def place_order(customer_id: CustomerId, order_id: UUID, quantities: Quantities):
     """Place an order under an id that the client chooses. The transaction writes to one shard."""
     with Session.begin() as session:
         if order := session.get(Order, (customer_id, order_id)):
@@ -113,7 +114,7 @@ def place_order(customer_id: int, order_id: UUID, quantities: Quantities):
 
 
 @app.get("/customers/{customer_id}/orders", response_model=list[OrderOut])
-def orders(customer_id: int):
+def orders(customer_id: CustomerId):
     """List a customer's orders, which one shard answers."""
     with Session() as session:
         if session.get(Customer, customer_id) is None:

@@ -222,6 +222,7 @@ def test_an_unreachable_coordinator_is_one_line(tmp_path: Path, role: str, servi
     ("name", "text", "words"),
     [
         ("b.sql.gz", "", "it is empty"),
+        ("b.sql", "COMMIT RELEASE; DO 1;", "has ended the session"),
         ("b.sql", "USE shop; XA START 'x'; CALL stock(1); XA END 'x'; XA PREPARE 'x'; wrong;", "b.sql', line 1"),
         ("b.sql", "DELIMITER '//'\nALTER USER CURRENT_USER ACCOUNT LOCK//", "c.sql' cannot run as root"),
     ],

@@ -8,7 +8,7 @@ const NO_SUCH_TABLE = [1044, 1049, 1142, 1146]; // includes access denied when t
 const ACCESS_DENIED = [1142, 1143];
 
 const FORMATS = { 245: 'json', 255: 'geometry' }; // by the protocol's column type
-const MAY_BE_PARSED = /json|text|geom|point|linestring|polygon/;
+const MAY_BE_PARSED = /json|text|char|blob|binary|geom|point|linestring|polygon/;
 
 /**
  * Describes a table as `{ name, columns, primaryKey, uniqueKeys, parsed }`, the name quoted, `primaryKey` the columns in the key's order, and

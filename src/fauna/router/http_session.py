@@ -23,6 +23,7 @@ from fauna.router.dispatch import dispatch
 from fauna.router.prepared import NOT_UNDERSTOOD
 from fauna.router.session import Forward, RouterSession
 from fauna.router.streamed_reply import StreamedReply
+from fauna.session.diagnostics import Diagnostics
 from fauna.session.session import Session
 from fauna.session.statement import Params
 from fauna.sqltypes import CHARS, FLOATS, MustMove, SqlType, Stored
@@ -73,6 +74,14 @@ class RouterHttpSession:
     def status(self) -> int:
         status = self._session.status
         return status & ~SERVER_STATUS_IN_TRANS | self._server.has_transaction if self._passed else status
+
+    @property
+    def diagnostics(self) -> Diagnostics:
+        """Return the diagnostics of the last statement, which must have ended."""
+        if self._running is not None:
+            wait([self._running])
+        asyncio.run_coroutine_threadsafe(self._statements.take_outcome(), self._loop).result()
+        return self._session.diagnostics
 
     def system_variable(self, name: str, scope: str | None) -> object:
         return self._session.system_variable(name, scope)

@@ -103,6 +103,7 @@ class InitialSql:
         self._mark = mark
         self._stopped = threading.Event()
         self._running: Session | None = None
+        self._disconnected = threading.Event()  # by COMMIT RELEASE or KILL
         if scripts and not instance.accounts.names and not set(instance.storage.catalog.databases) - SYSTEM_SCHEMAS:
             mark.set()
 
@@ -113,7 +114,7 @@ class InitialSql:
         """
         if not (self._scripts and self._mark.is_set()):
             return
-        client = ClientInfo(connection_id, "root", "localhost", None, multi_statements=True)
+        client = ClientInfo(connection_id, "root", "localhost", None, multi_statements=True, disconnect=self._disconnected.set)
         self._instance.accounts.change(lambda acl: acl)  # loads what another query node has changed while this one waited
         with closing(open_session(client)) as session:
             databases = _databases(session)
@@ -194,11 +195,14 @@ class InitialSql:
         from fauna.client.statements import Splitter  # loaded on demand, to keep a server small
 
         splitter, where = Splitter(), f"'{script}'"
+        self._disconnected.clear()
         try:
             for piece in _pieces(script, splitter):
                 where = f"'{script}', line {piece.line}"
                 self._exit_if_stopped()
                 self._mark.confirm()
+                if self._disconnected.is_set():
+                    raise FaunaError("the previous statement has ended the session")
                 _execute(session, (charset_named(splitter.charset) or UTF8MB4).decode(piece.sql))
                 if _CHANGES_PARSING.match(piece.sql):
                     charset, mode = _execute(session, "SELECT @@character_set_client, @@sql_mode LIMIT 1")
@@ -206,7 +210,10 @@ class InitialSql:
             if where == f"'{script}'":
                 log.warning("init_sql: '%s' has no statements", script)
             if int(_execute(session, "SELECT @@in_transaction LIMIT 1")[0]):
-                log.warning("init_sql: '%s' ends without COMMIT, so its open transaction is rolled back", script)
+                log.warning(
+                    "init_sql: '%s' ends without COMMIT, so its open transaction is rolled back, unless XA has prepared it",
+                    script,
+                )
         except (FaunaError, OSError) as problem:
             said = f"ERROR {problem.errno}: {problem.message}" if isinstance(problem, SqlError) else str(problem)
             raise StartError(

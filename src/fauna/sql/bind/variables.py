@@ -9,6 +9,7 @@ from fauna.errors import SqlError
 from fauna.ir.expressions import ColumnRef, Const, Op, SessionValue, Typed
 from fauna.ir.operations import CallbackFunction
 from fauna.parser import ast
+from fauna.parser.trees import walk
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.bound_trees import contains
 from fauna.sql.bind.coerce import shown, to_text, unrounded
@@ -20,6 +21,7 @@ from fauna.sql.user_variables import UNDEFINED, assignment_type, type_in_variabl
 from fauna.sqltypes import BIGINT_TYPE, DECIMAL_DIGITS_MAX, FLOATS, UBIGINT_TYPE, Kind, SqlType, decimal_type, to_unsigned
 
 _GROWING_SCALE: Final = 20
+_COUNTS: Final = ("warning_count", "error_count")
 _MOVING = frozenset(
     {
         "timestamp", "last_insert_id", "identity", "insert_id", "warning_count", "error_count", "in_transaction", "last_commit",
@@ -122,6 +124,8 @@ def system_variable(binder: Binder, node: ast.SystemVariable) -> Typed:
     if system.held is None or node.name.lower() in _MOVING:
         context.volatile = True
         value = system.value(*read)
+        if node.name.lower() in _COUNTS and any(isinstance(each, ast.TableName) for each in walk(context.statement)):
+            value = 0  # opening a table clears the previous statement's conditions
     else:
         if read not in system.held:  # another session may be setting it
             system.held[read] = system.value(*read)
