@@ -67,10 +67,11 @@ def test_notes_of_a_dump(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> 
         "  `g` int AS ((if((`n` = 1),_utf8mb4'a',_utf8mb4'x') = _utf8mb4'A ')),\n"
         "  CHECK ((`s` in (_utf8mb4'a',_utf8mb4'b')))\n);\n"
         "/*!50001 CREATE ALGORITHM=UNDEFINED */\n/*!50013 DEFINER=`root`@`localhost` SQL SECURITY DEFINER */\n"
-        "/*!50001 VIEW `v` AS select (cast('a' as char charset utf8mb4) = 'A ') AS `x` */;\n"
+        "/*!50001 VIEW `v` AS select (convert('a' using utf8mb4) = 'A ') AS `x` */;\n"
         "CREATE TABLE sv (id INT) WITH SYSTEM VERSIONING;\nINSERT INTO sv VALUES (1);\n"
     )
     assert main(["import", str(tmp_path / "old.sql"), "--path", str(tmp_path / "data"), "--into", "x", "--json"]) == 0
-    generated, view, history = json.loads(capsys.readouterr().out)["notes"]
+    generated, view, history, dialect = json.loads(capsys.readouterr().out)["notes"]
     assert "g: `g` int" in generated and ": v: " in view and "utf8mb4_0900_ai_ci" in view
+    assert dialect.startswith("the expressions in g, v were written for version 8.4.3")
     assert history.startswith("sv: the dump has no history")

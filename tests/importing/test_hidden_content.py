@@ -9,6 +9,8 @@ from contextlib import closing
 import pytest
 from openpyxl import Workbook
 
+from fauna.exporting.portable import portable_table
+
 PLACES = {
     "iso8859_2": "Śląsk Świętochłowice Dąbrowa Łódź Oświęcim Grudziądz Elbląg Zamość Wrześnią Sącz Kraśnik Mrągowo Międzyrzecz",
     "cp1250": "Győr Hódmezővásárhely Gödöllő Kőszeg Mezőtúr Nagykőrös Törökszentmiklós Fűzfő Üllő Pécs Érd Kiskőrös Curaçao",
@@ -69,3 +71,35 @@ def test_a_database_with_only_a_routine_is_not_empty(importer):
     importer.clear("CREATE FUNCTION f() RETURNS INT RETURN 1")
     assert "contains f" in importer.run(importer.file("t.sql", "CREATE TABLE t (n INT);\nwrong;"), "--into", "x").told
     assert importer.texts("SELECT x.f()") == [("1",)]
+
+
+def test_null_for_a_required_string_is_reported(importer):
+    importer.clear("CREATE TABLE t (b INT, a VARCHAR(5) NOT NULL DEFAULT 'd')")
+    assert "a: NULL and missing values are stored as ''" in importer.run(importer.file("t.json", '[{"b":1},{"a":"x"}]')).told
+
+
+@pytest.mark.parametrize("verb", ["REPLACE", "INSERT IGNORE"])
+@pytest.mark.parametrize("between", [",", "; {} INTO t VALUES "])
+def test_rows_that_a_dump_loses_are_reported(importer, verb, between):
+    importer.clear()
+    dump = f"CREATE TABLE t (s CHAR(1) PRIMARY KEY);\n{verb} INTO t VALUES ('n'){between.format(verb)}('ñ');"
+    assert f"t: 1 of the rows, which {verb} has" in importer.run(importer.file("t.sql", dump), "--into", "x").told
+
+
+@pytest.mark.parametrize("version", ["8.4.3", "11.8.2-MariaDB"])
+def test_utf8mb4_keeps_the_default_collation_of_its_server(importer, version):
+    importer.clear()
+    dump = f"""-- Server version\t{version}
+CREATE TABLE `t` (
+  `s` text COLLATE utf8mb4_bin,
+  UNIQUE KEY `k` ((cast(`s` as char(30) charset utf8mb4)))
+);
+INSERT INTO t VALUES ('😀'), ('😁'), ('ß');
+CREATE FUNCTION f(x varchar(9) CHARSET utf8mb4) RETURNS int DETERMINISTIC RETURN x = 'ss';
+/*!50001 CREATE VIEW v AS SELECT cast(s as char charset utf8mb4) = 'ss' AS same FROM t */;
+"""
+    assert "dump with --databases" in importer.run(importer.file("t.sql", dump), "--into", "x").told
+    importer.db.execute("ALTER TABLE t FORCE")
+    importer.db.execute("INSERT IGNORE INTO t VALUES ('ss')")
+    assert importer.texts("SELECT f('ß'), COUNT(*), SUM(same) FROM x.v") == [("1", "3", "1")]
+    assert "/*M! collate utf8mb4_0900" in portable_table(importer.texts("SHOW CREATE TABLE t")[0][1]) or "MariaDB" in version

@@ -61,7 +61,8 @@ def test_what_a_workbook_loses(importer: Importer) -> None:
     for place, shown in {"A2": "[$$-409]0.00", "A3": "[$€-407]0.00", "B2": "[$$-409]0.00", "B3": '"$"0_)'}.items():
         sheet[place].number_format = shown
     book.save(importer.file("t.xlsx"))
-    units, times = importer.run(importer.directory / "t.xlsx").told.splitlines()
+    first, second, units, times = importer.run(importer.directory / "t.xlsx").told.splitlines()
+    assert first.startswith("column A shows a currency") and second.startswith("column B shows a currency")
     assert units.startswith("column A shows several currencies") and "milliseconds" in times and "line 3" in times
 
 

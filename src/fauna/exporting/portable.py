@@ -6,13 +6,14 @@ import re
 from typing import Final
 
 from fauna.catalog.literals import quote_plain
-from fauna.exporting.sql_text import group_end, masked
+from fauna.exporting.sql_text import group_end, masked, replaced
 
 INVISIBLE_INDEX: Final = "/*M!100600 IGNORED */ /*!80000 INVISIBLE */"
 _COLUMN: Final = re.compile(r"\s+(?P<name>`_*`) (?P<type>\w+)")
 _DEFAULT: Final = re.compile(r" DEFAULT (?P<value>(?P<function>\w+)\(|`_*`|(?P<literal>[xX]?'_*'|-?\d[\w.+-]*))")
 _IGNORED: Final = re.compile(r"\s+(?:\w+ )?KEY .* (IGNORED),?")
 _JSON_STORAGE: Final = re.compile(r"longtext(?: CHARACTER SET utf8mb4)? COLLATE utf8mb4_bin")
+_IN_CAST: Final = re.compile(r"(?<=charset utf8mb4) collate utf8mb4_0900_ai_ci(?=\))", re.IGNORECASE)  # MySQL's default
 _MARIADB_MODES: Final = frozenset({"NO_AUTO_CREATE_USER"})
 
 
@@ -29,6 +30,7 @@ def set_sql_mode(sql_mode: str) -> str:
 
 
 def _portable_line(line: str) -> str:
+    line = replaced(line, _IN_CAST, lambda found: f" /*M!{found[0]} */")
     mask = masked(line)
     if ignored := _IGNORED.fullmatch(mask):
         return line[: ignored.start(1)] + INVISIBLE_INDEX + line[ignored.end(1) :]

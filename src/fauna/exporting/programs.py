@@ -13,6 +13,7 @@ from fauna.exporting.sql_text import masked
 _TRIGGER_HEAD: Final = re.compile(
     r"""\bFOR\s+EACH\s+ROW\b\s*(?:(?:FOLLOWS|PRECEDES)\b\s*(?:`_*`|"_*"|'_*'|[\w$]+)\s*)?""", re.IGNORECASE
 )
+_UPDATE_OF: Final = re.compile(r"\bUPDATE\s+OF\b.*?(?=\bON\b)", re.IGNORECASE | re.DOTALL)  # MariaDB 11.8
 
 
 class Program(NamedTuple):
@@ -72,6 +73,8 @@ def _triggers(source: Snapshot, schema: str, left_out: list[str]) -> Iterator[Pr
         if head is None:
             left_out.append(f"the trigger {name}: its definition has no FOR EACH ROW")
             continue
+        if columns := _UPDATE_OF.search(masked(shown), 0, head.start()):
+            event = shown[columns.start() : columns.end()]
         body = shown[head.end() :]
         create = f"CREATE {source.definer_clause(definer)}TRIGGER"
         text = f"{create} {quote_name(name)} {time} {event} ON {quote_name(table)} FOR EACH ROW {body}"

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections import Counter
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field, replace
 from pathlib import Path
@@ -17,11 +18,13 @@ from fauna.importing.definitions import NOT_SUPPORTED, UNKNOWN_COLLATION, defaul
 from fauna.importing.empty_database import Databases
 from fauna.importing.encodings import SAMPLE_BYTES, recognised
 from fauna.importing.mysql_expressions import (
+    default_collation,
     dialect_notes,
     difference_notes,
     generated_columns,
     has_expressions,
     listed,
+    with_default_collation,
     with_json_types,
 )
 from fauna.importing.renaming import with_database_renamed
@@ -29,7 +32,7 @@ from fauna.importing.report import Report, Table
 from fauna.importing.substitutes import lost_encryption, with_local_sequences
 from fauna.importing.target import value_of
 from fauna.link.exceptions import Error, InterfaceError
-from fauna.link.interface import Link
+from fauna.link.interface import Answer, Link
 
 HEAD_BYTES: Final = 4096
 NO_SUCH_TABLE: Final = 1146
@@ -42,7 +45,9 @@ _DATABASE: Final = re.compile(
     _BEFORE + rb"(?P<verb>USE|(?:CREATE(?:\s+OR\s+REPLACE)?|DROP)\s+(?:DATABASE|SCHEMA))\s+(?:/\*M?!\d*\s*)?"
     rb"(?:IF\s+(?:NOT\s+)?EXISTS\s*)?(?:\*/\s*)?" + _NAME, re.IGNORECASE,
 )  # fmt: skip
-_INSERT: Final = re.compile(_BEFORE + rb"(?:INSERT|REPLACE)\s+(?:IGNORE\s+)?(?:INTO\s+)?" + _NAME, re.IGNORECASE)
+_INSERT: Final = re.compile(
+    _BEFORE + rb"(?P<verb>INSERT|REPLACE)\s+(?:DELAYED\s+)?(?P<ignore>IGNORE\s+)?(?:INTO\s+)?" + _NAME, re.IGNORECASE
+)
 _ABOUT_TABLES: Final = re.compile(
     _BEFORE + rb"(?:CREATE|ALTER|DROP|TRUNCATE|RENAME|LOCK|INSERT|REPLACE|UPDATE|DELETE|LOAD)\s", re.IGNORECASE
 )
@@ -112,6 +117,9 @@ class _Run:
     has_history: bool = False
     from_mysql_8: bool = False
     version: str = ""  # of the source server, if a comment gives it
+    has_collation: bool = False  # the dump records its database's
+    has_programs: bool = False
+    skipped: Counter[tuple[str, str]] = field(default_factory=Counter)  # by table and reason
     lacks_end: bool = False  # the dump has its program's first comment, but not yet its last
     generated: list[str] = field(default_factory=list)
     computing: list[str] = field(default_factory=list)  # the objects that have expressions
@@ -148,6 +156,8 @@ class _Run:
         if insert is not None and not self.link.in_transaction:
             self.link.run("START TRANSACTION")  # avoids one commit per row
         table = _TABLE.match(piece.sql)
+        if insert is None and default_collation(self.version) and is_faunadb(self.link):
+            piece = self._for_later_server(piece, is_table=table is not None)
         if table is not None:
             self._define(piece, _name(table), creates=table["verb"].upper() == b"CREATE")
         elif sequence := _SEQUENCE.match(piece.sql):
@@ -163,6 +173,15 @@ class _Run:
             self.has_history |= b"system_versioning_insert_history" in piece.sql
             splitter.charset, splitter.backslash_escapes = self.link.text_rules()
 
+    def _for_later_server(self, piece: Piece, *, is_table: bool) -> Piece:
+        """Keep the meaning that a statement has on MySQL 8 or MariaDB 11."""
+        text, collation = piece.sql.decode("utf-8", "surrogateescape"), default_collation(self.version)
+        if is_table and not self.has_collation and f"COLLATE={collation}" in text:
+            self._set_defaults(f"COLLATE {collation}".encode(), is_guess=True)
+        if _SET.match(piece.sql):  # fractional seconds are truncated here by default
+            text = re.sub(r",?\bTIME_TRUNCATE_FRACTIONAL\b", "", text)
+        return replace(piece, sql=with_default_collation(text, self.version).encode("utf-8", "surrogateescape"))
+
     def _adapted(self, piece: Piece, splitter: Splitter) -> Piece:
         """Return the statement with the target database in place of the dump's, and with MySQL's JSON types in a view."""
         into, source, sql = self.options.into, self.renamed or self.source, piece.sql
@@ -171,6 +190,7 @@ class _Run:
         elif program := _PROGRAM.match(sql):
             text = sql.decode("utf-8", "surrogateescape")
             self.computing.append(_name(program))
+            self.has_programs |= program["kind"].upper() != b"VIEW"
             if self.database:
                 text, notes = with_database_renamed(text, source, self.database, backslash_escapes=splitter.backslash_escapes)
                 self.report.notes += [f"line {piece.line}: {_name(program)}: {note}" for note in notes]
@@ -179,9 +199,10 @@ class _Run:
             sql = text.encode("utf-8", "surrogateescape")
         return replace(piece, sql=sql)
 
-    def _set_defaults(self, clauses: bytes) -> None:
+    def _set_defaults(self, clauses: bytes, *, is_guess: bool = False) -> None:
         """Give a database that `--into` has created the source's character set and collation."""
         into = self.options.into
+        self.has_collation |= bool(clauses.strip()) and not is_guess
         if into and clauses.strip() and self.databases.is_new(into):
             try:
                 lost = make(self.link.run, f"ALTER DATABASE {quote_name(into)} {clauses.decode()}")
@@ -210,6 +231,7 @@ class _Run:
             self._set_defaults(b" ".join(_TEXT_DEFAULTS.findall(piece.sql, chosen.end())))
             return False
         self.databases.enter(name)
+        self.has_collation |= chosen["verb"].upper().startswith(b"CREATE")
         if chosen["verb"].upper().startswith((b"USE", b"CREATE")):
             self.database = self.source = name
         return True
@@ -258,11 +280,22 @@ class _Run:
             return
         if insert is not None:
             table = _name(insert)
-            self.rows[table] = self.rows.get(table, 0) + answer.affected_rows
+            self.rows[table] = self.rows.get(table, 0) + self._added_rows(insert, answer)
             self.size += len(piece.sql)
             if self.size > COMMIT_BYTES and self.link.in_transaction:
                 self.link.run("COMMIT")
                 self.size = 0
+
+    def _added_rows(self, insert: re.Match[bytes], answer: Answer) -> int:
+        """Return how many rows a statement has added, and count those that REPLACE or IGNORE has lost."""
+        records = re.match(r"Records: (\d+)", answer.info)
+        given, affected = int(records[1]) if records else 1, answer.affected_rows
+        if insert["verb"].upper() == b"REPLACE" and affected > given:
+            self.skipped[_name(insert), "REPLACE has overwritten because their keys are equal here"] += affected - given
+            return max(2 * given - affected, 0)
+        if insert["ignore"] and affected < given:
+            self.skipped[_name(insert), "INSERT IGNORE has skipped because they break a key or check here"] += given - affected
+        return affected
 
     def _made_without(self, piece: Piece) -> bool:
         """Retry a statement with another collation, or without an unsupported clause; return whether that worked."""
@@ -325,6 +358,7 @@ def import_dump(link: Link, path: Path, name: str, options: Options, progress: C
         raise
     run.report.database = run.database
     run.report.tables += [Table(table, rows) for table, rows in run.rows.items()]
+    run.report.left_out += [f"{table}: {count:,} of the rows, which {why}" for (table, why), count in run.skipped.items()]
     run.report.notes += _closing_notes(run)
     return run.report
 
@@ -332,6 +366,12 @@ def import_dump(link: Link, path: Path, name: str, options: Options, progress: C
 def _closing_notes(run: _Run) -> Iterator[str]:
     if run.lacks_end:
         yield f"the dump lacks its last line, '{_LAST_COMMENT.decode()}': it may be truncated, and tables or rows may be missing"
+    if run.version and run.has_programs and not run.has_collation:
+        collation = value_of(run.link, "SELECT @@collation_database")
+        yield (
+            f"the dump lacks its database's collation, so the variables of stored programs use {collation}; "
+            "dump with --databases to keep it"
+        )
     for table in run.versioned:
         if run.rows.get(table) and not run.has_history:
             yield f"{table}: the dump has no history of its rows; the history begins with this import"
@@ -381,4 +421,4 @@ def _other_encoding(piece: Piece) -> str:
 def _shown(piece: Piece) -> str:
     if program := _PROGRAM.match(piece.sql):
         return f"CREATE {program['kind'].decode().upper()} {_name(program)}"
-    return " ".join(re.sub(r"/\*.*?\*/|--.*?\n", " ", piece.text[:400], flags=re.DOTALL).split())[:50]
+    return " ".join(re.sub(r"/\*M?!\d*|/\*.*?\*/|\*/|--.*?\n", " ", piece.text[:400], flags=re.DOTALL).split())[:50]

@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterable, Iterator
 from typing import Final
 
-from fauna.exporting.sql_text import group_end, masked
+from fauna.exporting.sql_text import group_end, masked, replaced
 
 _EXTRACT: Final = re.compile(r"(?<!json_unquote\()(?<![\w$.])json_extract\(")
 _COMPARED_AFTER: Final = re.compile(r" (?:[<=>]+|(?:not )?in) ")
@@ -14,6 +14,9 @@ _GENERATED: Final = re.compile(r"^\s*(`_*`)[^\n]* GENERATED ALWAYS AS \(", re.MU
 _EXPRESSION: Final = re.compile(
     r"\b(?:ALWAYS AS|CHECK|DEFAULT) \((?!json_valid\(`_*`\)\))|\bDEFAULT (?!current_timestamp)\w+\(|\bKEY [^\n]*[(,]\(",
     re.IGNORECASE,
+)
+_TYPE_IN_UTF8MB4: Final = re.compile(
+    r"(?:(?<=\))|(?<=char)|(?<=text))\s+(?:charset|character\s+set)\s+utf8mb4\b(?!\s+(?:collate|binary)\b)", re.IGNORECASE
 )
 _NAMES_MAX: Final = 20
 _DIFFERENT: Final = {
@@ -46,6 +49,20 @@ def is_other_dialect(version: str) -> bool:
     return "MariaDB" not in version or not version.removeprefix("5.5.5-").startswith("10.")
 
 
+def default_collation(version: str) -> str:
+    """Return the collation that utf8mb4 implies on a server of this version, or '' if it is the same as here."""
+    release = tuple(map(int, re.findall(r"\d+", version.removeprefix("5.5.5-"))[:2]))
+    if "MariaDB" in version:
+        return "utf8mb4_uca1400_ai_ci" if release >= (11, 5) else ""
+    return "utf8mb4_0900_ai_ci" if release >= (8, 0) else ""
+
+
+def with_default_collation(definition: str, version: str) -> str:
+    """Spell out the source's collation for the casts, parameters and variables that name only utf8mb4."""
+    collation = default_collation(version)
+    return replaced(definition, _TYPE_IN_UTF8MB4, lambda found: f"{found[0]} collate {collation}") if collation else definition
+
+
 def generated_columns(table: str) -> list[str]:
     return [table[found.start(1) + 1 : found.end(1) - 1] for found in _GENERATED.finditer(masked(table))]
 
@@ -62,7 +79,7 @@ def dialect_notes(version: str, names: Iterable[str]) -> list[str]:
         return []
     return [
         f"the expressions in {objects} were written for version {version} and now follow the rules of MariaDB 10.11; "
-        "rounding, default collations, time ranges and some functions differ, so test their results"
+        "rounding, default collations, time ranges and some functions differ or are missing, so test their results"
     ]
 
 

@@ -17,7 +17,13 @@ from fauna.exporting.visibility import hidden_objects
 from fauna.importing.checksums import Checksums
 from fauna.importing.definitions import FLAT_GEOMETRY, default_collation_notes, from_mysql, make, run_in_dependency_order
 from fauna.importing.empty_database import Databases
-from fauna.importing.mysql_expressions import dialect_notes, difference_notes, has_expressions, with_json_types
+from fauna.importing.mysql_expressions import (
+    dialect_notes,
+    difference_notes,
+    has_expressions,
+    with_default_collation,
+    with_json_types,
+)
 from fauna.importing.renaming import with_database_renamed
 from fauna.importing.report import Report, Table
 from fauna.importing.server_views import view_notes
@@ -112,7 +118,7 @@ def _bring_views(link: Link, old: Snapshot, names: list[str], report: Report) ->
     views = old.views(names, report.left_out)
 
     def create(name: str) -> str:
-        text, notes = with_database_renamed(views[name], old.database, report.database)
+        text, notes = with_database_renamed(_with_collations(link, old, views[name]), old.database, report.database)
         if not old.is_mariadb and is_faunadb(link):
             text = with_json_types(text)
         try:
@@ -131,6 +137,10 @@ def _bring_views(link: Link, old: Snapshot, names: list[str], report: Report) ->
     return {name: text for name, text in views.items() if name not in failed}
 
 
+def _with_collations(link: Link, old: Snapshot, definition: str) -> str:
+    return with_default_collation(definition, old.strings("SELECT VERSION()")[0]) if is_faunadb(link) else definition
+
+
 def _changes_default_collation(link: Link, old: Snapshot) -> bool:
     return not old.is_mariadb and is_mariadb(link) and not old.strings("SELECT VERSION()")[0].startswith("5.")
 
@@ -147,6 +157,7 @@ def _set_collation(link: Link, collation: str) -> list[str]:
 def _create_table(link: Link, old: Snapshot, name: str, sequences: list[str], report: Report) -> str:
     """Create the table, and return its definition."""
     definition, lost = with_local_sequences(old.table_definition(name, report.notes), sequences), list[str]()
+    definition = _with_collations(link, old, definition)
     report.notes += empty_member_notes(old, name)
     if _changes_default_collation(link, old):
         report.notes += [f"{name}: {note}" for note in default_collation_notes(definition) + difference_notes(definition)]
@@ -277,7 +288,7 @@ def bring_programs(link: Link, old: Snapshot, report: Report) -> list[str]:
     created = []
     for program in programs(old, report.left_out):
         text, notes = with_database_renamed(
-            program.text, old.database, report.database, backslash_escapes=program.backslash_escapes
+            _with_collations(link, old, program.text), old.database, report.database, backslash_escapes=program.backslash_escapes
         )
         if not old.is_mariadb and is_mariadb(link):
             notes += difference_notes(text)

@@ -235,6 +235,9 @@ class Schema:
             default = quote_plain(default[1:-1].replace('""', '"'))
         if column.is_text and _LITERAL.fullmatch(default) and default[0] in "+-.0123456789":  # SQLite prints 1.50 as '1.5'
             default = quote_plain(next(iter(self._file.run(f"SELECT CAST({default} AS TEXT)")))[0])
+        if default.upper().startswith("CURRENT_"):
+            effect = "is in the session's time zone instead of UTC, and is converted to"
+            self._report.notes.append(f"{table.name}.{column.name}: its default {default} {effect} {column.sql_type}")
         if _LITERAL.fullmatch(default) and not is_rounded(default.strip("'"), column.sql_type):
             return default
         self._report.left_out.append(f"{table.name}.{column.name}: its default {default}")
@@ -283,6 +286,12 @@ class Schema:
             index.unique and collation == "NOCASE" != column.collation and column.is_text and column.name not in case_sensitive
             for column, collation in zip(columns, index.collations, strict=True)
         ]
+        for column, collation in zip(columns, index.collations, strict=True):
+            if index.unique and column.is_text and collation not in (column.collation, "NOCASE"):
+                effect = f"uniqueness follows the column's collation, {column.collation}"
+                self._report.left_out.append(
+                    f"{table.name}.{column.name}: COLLATE {collation} in the index {index.name}; {effect}"
+                )
         if index.primary and table.key and not any(lowered):
             return
         label = "" if index.name.startswith("sqlite_autoindex_") else quote_name(index.name[:64])
@@ -300,6 +309,8 @@ class Schema:
         by_number: dict[int, list[tuple[Any, ...]]] = {}
         for row in self._file.run(f"PRAGMA foreign_key_list({quoted(table.name)})"):
             by_number.setdefault(row[0], []).append(row)
+        if by_number and re.search(r"(?i)\bINITIALLY\s+DEFERRED\b", self._file.definition(table.name)):
+            self._report.left_out.append(f"{table.name}: INITIALLY DEFERRED; its foreign keys are checked for each row at once")
         for rows in by_number.values():
             parent = next((each for each in tables if each.name.lower() == rows[0][2].lower()), None)
             why = "there is no such table" if parent is None else self._add_foreign_key(table, parent, rows)

@@ -109,7 +109,7 @@ def import_table(
 ) -> Report:
     """Import `path` atomically into the table `into` (database, table), creating the table if necessary."""
     source = opened(path, name, options.source())
-    bad, notices = _Bad(), Notices(source.layout.first)
+    bad, notices = _Bad(), Notices(source.layout.header + 1 if source.layout.header else source.layout.first)
     seen = _seen(source, options, bad, notices, lambda line: progress(0.0, f"{line:,} lines scanned"))
     set_modes(link)
     database, table = into[0] or value_of(link, "SELECT DATABASE()") or MAIN, into[1]
@@ -338,7 +338,13 @@ class _Rows:
     def __iter__(self) -> Iterator[Row]:
         plans = [(place, each.literal, each.nothing) for place, each in self.columns]
         filled = [(at, each) for at, (_, each) in enumerate(self.columns) if each.for_null]
+        emptied = [(place, each.name) for place, each in self.columns if each.nothing != "NULL"]
         for line, cells in self.source.rows(self.bad, Notices()):
+            for place, name in emptied:
+                if cells[place] is None:
+                    self._notices.add(
+                        f"{name}: NULL and missing values are stored as '', because the column is NOT NULL", line, ""
+                    )
             try:
                 values = [nothing if (cell := cells[place]) is None else literal(cell) for place, literal, nothing in plans]
             except ValueError:
