@@ -103,3 +103,10 @@ CREATE FUNCTION f(x varchar(9) CHARSET utf8mb4) RETURNS int DETERMINISTIC RETURN
     importer.db.execute("INSERT IGNORE INTO t VALUES ('ss')")
     assert importer.texts("SELECT f('ß'), COUNT(*), SUM(same) FROM x.v") == [("1", "3", "1")]
     assert "/*M! collate utf8mb4_0900" in portable_table(importer.texts("SHOW CREATE TABLE t")[0][1]) or "MariaDB" in version
+
+
+def test_an_ambiguous_delimiter_is_asked_for(importer):
+    importer.clear()
+    path = importer.file("t.csv", "item;price, EUR\ntea;1,50\nrice;2,25\n")
+    assert "--delimiter ',' or ';'" in importer.run(path).told
+    assert importer.run(path, "--delimiter", ";").names == ["item", "price, EUR"]

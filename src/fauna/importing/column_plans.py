@@ -201,6 +201,8 @@ def _number_notes(column: Column, mark: str) -> Iterator[str]:
                 yield f"{seen.value!r} is {numbers.number(seen.value, mark)} (line {seen.line})"
     if column.shortened.count:
         yield f"a spreadsheet may have shortened long numbers; their missing digits are stored as zeros ({column.shortened})"
+    if column.kinds["truth"].count and column.kinds["number"].count:
+        yield f"true and false are stored as 1 and 0 ({column.kinds['truth']})"
     if column.code.count:
         yield f"leading zeros are removed from the numbers ({column.code})"
 

@@ -222,7 +222,11 @@ def recognised(
         raise InterfaceError(0, f"--delimiter must be one character, not {delimiter!r}")
     delimiters = [delimiter] if delimiter else [";"] if _is_one_column_of_numbers(sample) else list(DELIMITERS)
     forms = [_with_backslashes(sample, Format(each, quotes=quotes), name, backslashes) for each in delimiters]
-    return max(forms, key=lambda form: _fitness(sample, form, name))
+    fitness = {form: _fitness(sample, form, name) for form in forms}
+    even = ["tab" if form.delimiter == "\t" else f"'{form.delimiter}'" for form in forms if fitness[form][0] == 1]
+    if len(even) > 1:
+        raise InterfaceError(0, f"{name}: several delimiters split all rows evenly: choose --delimiter {' or '.join(even)}")
+    return max(forms, key=fitness.__getitem__)
 
 
 def _is_one_column_of_numbers(sample: list[str]) -> bool:
