@@ -17,6 +17,7 @@ from functools import lru_cache, partial
 from struct import Struct
 from typing import Any, Final
 
+from fauna.catalog.values import text_of as shown_text_of
 from fauna.session.charset import COLLATION_NAMES, Charset
 from fauna.sqltypes import (
     DATE_TYPE,
@@ -305,6 +306,9 @@ def text_encoder(sql_type: SqlType, charset: Charset) -> CellEncoder:
         return _unsigned_cell if sql_type.is_big_unsigned else _int_cell
     if kind is Kind.YEAR:
         return _text_cell("{:04d}".format)
+    if sql_type.zerofill and kind in (Kind.FLOAT, Kind.DOUBLE):
+        padded = shown_text_of(sql_type)
+        return _text_cell(lambda value: str(padded(value)))
     if kind is Kind.FLOAT:
         return _text_cell(partial(float_text, scale=sql_type.scale))
     if kind is Kind.DOUBLE:

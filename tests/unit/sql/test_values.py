@@ -243,3 +243,15 @@ def test_cast_as_year_follows_mysql(bench: Bench, value: str, year: int | None) 
 
 def test_any_value_is_no_aggregate(counts: Bench) -> None:
     assert counts.run("SELECT ANY_VALUE(id) FROM counts WHERE ANY_VALUE(id) > 1 ORDER BY id") == [(2,), (3,)]
+
+
+def test_a_json_scalar_is_stored_as_its_value(bench: Bench) -> None:
+    bench.run("CREATE TABLE flags (j JSON, t BOOL AS (j->'$[0]') STORED, n INT, d DATE)")
+    bench.run("""INSERT INTO flags (j) VALUES ('[true, "7", "2024-01-02"]')""")
+    bench.run("UPDATE flags SET n = j->'$[1]', d = j->'$[2]'")
+    assert bench.run("SELECT t, n, DAY(d) FROM flags") == [(1, 7, 2)]
+
+
+def test_regular_expressions_with_options_follow_mysql(bench: Bench) -> None:
+    query = "SELECT REGEXP_SUBSTR('a', 'b'), REGEXP_SUBSTR('a', 'a', 1, 2) IS NULL, REGEXP_REPLACE('ab', 'b', '$0$0', 1)"
+    assert bench.run(query) == [("", 1, "abb")]

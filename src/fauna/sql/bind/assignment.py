@@ -15,6 +15,7 @@ from fauna.plan.context import current
 from fauna.sql.bind.coerce import hex_to_store, is_hex, is_utf8, mapped, retyped, to_text, unrounded
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.declared import in_bytes
+from fauna.sql.bind.extracted import scalar_to_store
 from fauna.sql.bind.forms import is_column
 from fauna.sql.bind.hashed import stored_hash
 from fauna.sql.bind.instants import instant_to_store
@@ -30,6 +31,7 @@ from fauna.sqltypes import (
     INT64_MAX,
     INTEGERS,
     NUMERIC,
+    TEMPORAL,
     TEXTS,
     Kind,
     SqlType,
@@ -51,6 +53,8 @@ def stored(context: BindContext, node: Typed, table: Table, column: Column, *, i
         zone = "UTC"
     if is_hex(node) and holds_numbers(column):
         node = hex_to_store(node)
+    if target.kind in NUMERIC | TEMPORAL:
+        node = scalar_to_store(node)
     if is_stored_as_shown(node.type, target) and (is_column(node) or isinstance(node, Slot) and node.declared):
         node = to_text(node, context.scope.collation)
     node = as_selected(node, node)

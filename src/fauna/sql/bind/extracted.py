@@ -53,6 +53,11 @@ def unquoted(node: Typed) -> Typed:
     return Op(node.type, node.nullable, "JSON_UNQUOTE", (node,), CallbackFunction("f_json_unquote"))
 
 
+def scalar_to_store(node: Typed) -> Typed:
+    """Prepare a value for a numeric or temporal column, which takes a JSON string's text and reads true as 1, as in MySQL."""
+    return Op(node.type, node.nullable, "JSON_STORED", (node,), CallbackFunction("json_stored")) if is_json_typed(node) else node
+
+
 def read_as_number(node: Typed, target: SqlType, mode: Mode) -> Typed:
     """Prepare a JSON scalar for use as a number: a string gives its text, and true 1.  Only CAST AS SIGNED reads the JSON."""
     if mode is Mode.CAST and target.kind in INTEGERS and not is_json_typed(node):

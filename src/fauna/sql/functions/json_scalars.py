@@ -18,6 +18,11 @@ def number_text(json: str | None) -> str | None:
     return "1" if json == "true" else json if json[:1] in "-0123456789" else "0"
 
 
+def stored_text(json: str | None) -> str | None:
+    """Return the text that a numeric or temporal column reads.  null and non-scalars are left for it to refuse."""
+    return json if json is None or json[:1] in "n[{" else number_text(json)
+
+
 def real_of(json: str | None) -> float | None:
     text = number_text(json)
     return None if text is None else min(max(double_prefix(text)[0], -sys.float_info.max), sys.float_info.max)

@@ -160,14 +160,14 @@ def regexp_like(text: Text, pattern: Text, *rest: str, regex_flags: str = "") ->
 _PIECE: Final = re.compile(r"\\(.?)|\$([0-9])|[^\\$]+|\$", re.DOTALL)
 
 
-def _template(replacement: str, groups: int) -> list[str | int]:
+def _template(replacement: str, groups: int, is_mysql: bool) -> list[str | int]:
     """Split a replacement into texts and the numbers of groups.
 
     MariaDB refers to a group as \\1 and MySQL as $1.  The latter is a reference only where MariaDB's text is hardly meant: the
     pattern has that group, and the replacement has no reference of MariaDB's.
     """
     pieces = list(_PIECE.finditer(replacement))
-    dollars = groups > 0 and not any(piece[1] and piece[1] in "0123456789" for piece in pieces)
+    dollars = (groups > 0 or is_mysql) and not any(piece[1] and piece[1] in "0123456789" for piece in pieces)
     parts: list[str | int] = []
     for piece in pieces:
         if piece[1] and piece[1] in "0123456789":
@@ -188,7 +188,9 @@ def _replace(text: Text, pattern: Text, replacement: Text, *rest: Any, regex_fla
     start = max(options[0] - 1, 0) if options else 0
     occurrence = min(options[1], len(text) + 1) if len(options) > 1 else 0
     found = compile_pattern(pattern, collation, options[2] if len(options) > 2 else "", regex_flags, not_empty=True)
-    template = _template(_latin(_pair(text, replacement)[1] if isinstance(text, bytes) else replacement), found.groups)
+    template = _template(
+        _latin(_pair(text, replacement)[1] if isinstance(text, bytes) else replacement), found.groups, bool(options)
+    )
     size = size_of(text)
 
     def finish(result: Any) -> Text | None:
@@ -220,10 +222,11 @@ def _instr(text: Text, pattern: Text, *rest: Any, regex_flags: str = "") -> int:
     return _nth(*_pair(text, pattern), options, collation, 3, regex_flags, lambda span: span[edge] + 1 if span else 0)
 
 
-def _substr(text: Text, pattern: Text, *rest: Any, regex_flags: str = "") -> Text:
+def _substr(text: Text, pattern: Text, *rest: Any, regex_flags: str = "") -> Text | None:
     *options, collation = rest
     subject, pattern = _pair(text, pattern)
-    return _nth(subject, pattern, options, collation, 2, regex_flags, lambda span: subject[slice(*span)] if span else text[:0])
+    missing = None if options else text[:0]  # only MySQL has the options, and it returns NULL
+    return _nth(subject, pattern, options, collation, 2, regex_flags, lambda span: subject[slice(*span)] if span else missing)
 
 
 def _replace_rule(args: Sequence[ArgInfo]) -> SqlType:

@@ -16,6 +16,7 @@ variable_(slot)             what a variable of the running body holds now
 refuse_row(schema, table, what), refuse_auto(schema, table)   errors of row policies
 json_(value, name, schema, table)   the value of an encrypted column, which must be JSON
 json_number, json_integer, json_real(text)  what JSON_EXTRACT has found, as a number
+json_stored(text)                           a JSON value for a numeric or temporal column
 fk_checks()                 foreign_key_checks
 b2t, decode_, encode_, recode_  bytes and character sets; d_arg(x, scale) a DECIMAL as text
 r_round, r_truncate, i_round, i_truncate    ROUND and TRUNCATE of doubles and integers
@@ -49,7 +50,7 @@ from fauna.sql.convert.timestamp import store_timestamp
 from fauna.sql.convert.timestamp import zone as session_zone
 from fauna.sql.convert.whole_numbers import leading_integer
 from fauna.sql.functions.geometry import bound
-from fauna.sql.functions.json_scalars import integer_of, number_text, real_of
+from fauna.sql.functions.json_scalars import integer_of, number_text, real_of, stored_text
 from fauna.sql.functions.json_text import is_json
 from fauna.sql.functions.time_zone import steady_offset_s
 from fauna.sql.runtime import index_bounds
@@ -389,6 +390,7 @@ _FUNCTIONS: tuple[tuple[str, Callable[..., Any], int, bool], ...] = (
     ("declared_form", _declared_form, 3, False),
     ("declared_bytes", _declared_bytes, 2, True),
     ("json_", _json, 4, True),
+    ("json_stored", stored_text, 1, True),
     ("json_number", number_text, 1, True),
     ("json_integer", integer_of, 1, True),
     ("json_real", real_of, 1, True),
