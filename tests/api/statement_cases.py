@@ -198,3 +198,20 @@ def test_the_last_page_has_the_warnings_and_the_modes_of_the_session(api: Client
     page = api.query("SET autocommit = 0, sql_mode = 'NO_BACKSLASH_ESCAPES'", session=session)
     assert (page["conditions"], page["autocommit"], page["backslash_escapes"]) == ([], False, False)
     api.ok("DELETE", f"/api/sessions/{session}")
+
+
+def test_a_procedure_runs_to_its_end_when_its_cursor_is_closed(api: Client, db: str) -> None:
+    api.query("CREATE PROCEDURE late() BEGIN SELECT * FROM t; INSERT INTO t VALUES (9, 9); END", database=db)
+    api.ok("DELETE", f"/api/cursors/{api.query('CALL late()', database=db, rows=1)['cursor']}")
+    again = api.ask("DELETE", f"/api/cursors/{api.query('CALL late()', database=db, rows=1)['cursor']}")
+    assert again.json["error"]["errno"] == 1062
+
+
+def test_the_state_is_current_after_a_result_set_or_an_error(api: Client, db: str) -> None:
+    session = api.session(database=db)
+    api.query("SET autocommit = 0", session=session)
+    assert api.query("INSERT INTO t VALUES (7, 7) RETURNING id", session=session)["in_transaction"]
+    assert not api.query("CREATE TABLE t (n INT)", session=session, inline_errors=True)["in_transaction"]
+    api.query("UPDATE t SET v = 0", session=session)
+    assert api.rows("SELECT ROW_COUNT(), ?", 1.5e-50, session=session) == [["3", "1.5e-50"]]
+    api.ok("DELETE", f"/api/sessions/{session}")

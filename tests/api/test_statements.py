@@ -58,3 +58,18 @@ def test_a_script_is_split_by_the_mode_of_each_statement(root: Client) -> None:
     statements = [r"SELECT 'a\';'", r"SELECT 'b\'", "SELECT 'c;\rd\\'"]
     found = root.ok("POST", "/api/split", {"sql": "; ".join(statements), "backslash_escapes": [True, False]})
     assert [each["sql"] for each in found["statements"]] == statements
+
+
+def test_a_statement_with_rows_reports_its_commit(api: Client, db: str) -> None:
+    session = api.session(database=db)
+    api.query("CREATE FUNCTION bump() RETURNS INT BEGIN UPDATE t SET v = v + 1; RETURN 1; END", session=session)
+    writes = ["UPDATE t SET v = 0", "INSERT INTO t VALUES (5, 5) RETURNING id", "SELECT bump()"]
+    assert len({api.query(each, session=session)["last_commit"] for each in writes}) == 3
+    api.query("SELECT SQL_CALC_FOUND_ROWS ABS(id) FROM t LIMIT 1", session=session)
+    assert api.rows("SELECT FOUND_ROWS()", session=session) == [["3"]]
+    api.ok("DELETE", f"/api/sessions/{session}")
+
+
+def test_a_statement_that_cannot_be_prepared_is_counted(root: Client) -> None:
+    assert root.query("SELECT unheard_of + ?", 1e100, inline_errors=True)["error"]["errno"] == 1054
+    assert root.rows("SELECT count, errors FROM fauna.statements WHERE statement LIKE '%unheard_of%'") == [["1", "1"]]

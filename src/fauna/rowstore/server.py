@@ -9,6 +9,7 @@ from typing import Final, NamedTuple, Protocol, TypeVar
 from fauna.errors import SqlError
 
 RawRow = Sequence[bytes | None]
+TABLE_LOCKS: Final = "locks of LOCK TABLES"
 COMMIT: Final = "COMMIT AND NO CHAIN NO RELEASE"
 ROLLBACK: Final = "ROLLBACK AND NO CHAIN NO RELEASE"
 _INTERRUPTED: Final = 1317

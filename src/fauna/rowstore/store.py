@@ -15,7 +15,7 @@ from fauna.catalog.sqlite.store import SYSTEM_TABLES
 from fauna.errors import SqlError, error
 from fauna.rowstore.named_locks import RemoteLocks
 from fauna.rowstore.sequences import RemoteSequences
-from fauna.rowstore.server import COMMIT, Effect, RawRow, Reply, Server
+from fauna.rowstore.server import COMMIT, TABLE_LOCKS, Effect, RawRow, Reply, Server
 from fauna.shard.interrupt import Watch
 from fauna.shard.shard import Isolation, Params
 from fauna.sqltypes import Row, Stored
@@ -24,7 +24,6 @@ if TYPE_CHECKING:
     from fauna.rowstore.engines import Engine, Engines
     from fauna.rowstore.statements import RemoteStatements, Transaction
 
-TABLE_LOCKS: Final = "locks of LOCK TABLES"
 _LOOK_S: Final = 0.05
 
 

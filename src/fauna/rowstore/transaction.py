@@ -16,8 +16,7 @@ import apsw
 
 from fauna.errors import SqlError, error
 from fauna.rowstore.row_numbers import RowNumbers
-from fauna.rowstore.server import COMMIT, ROLLBACK, Effect, Pending, Reply, Server, checked
-from fauna.rowstore.store import TABLE_LOCKS
+from fauna.rowstore.server import COMMIT, ROLLBACK, TABLE_LOCKS, Effect, Pending, Reply, Server, checked
 from fauna.shard.shard import Isolation
 from fauna.sqltypes import MustMove, Ticket
 from fauna.ticket import done_ticket

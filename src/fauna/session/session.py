@@ -360,6 +360,7 @@ class Session(State):
             with preparing(self, text):
                 return self.prepared.add(text)
         except SqlError as problem:
+            statement_timing.refused_at_prepare(self, text, problem.errno)
             raise without_secrets_in_error(self, text, problem) from None
 
     def execute_prepared(self, statement_id: int, params: Params, *, inline: bool) -> Result | LocalInfile:

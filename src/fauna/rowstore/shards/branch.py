@@ -16,7 +16,7 @@ from fauna.rowstore.engines import Engine
 from fauna.rowstore.fetching import UNPAGED
 from fauna.rowstore.layout import Key, Layout
 from fauna.rowstore.row_numbers import RowNumbers
-from fauna.rowstore.server import CannotPeek, Effect, RawRow, Reply
+from fauna.rowstore.server import TABLE_LOCKS, CannotPeek, Effect, RawRow, Reply
 from fauna.rowstore.shards import moving_rows
 from fauna.rowstore.shards.connections import Coordination, ShardConnections
 from fauna.rowstore.shards.deadlocks import Connection, Label, is_victim
@@ -25,7 +25,6 @@ from fauna.rowstore.shards.parallel_reads import Page, ParallelReads, estimated_
 from fauna.rowstore.shards.pinned_tables import PinnedTables
 from fauna.rowstore.shards.redo_log import RedoLog
 from fauna.rowstore.statements import EXCLUSIVE, SHARED_LOCK, RemoteStatements, Transaction
-from fauna.rowstore.store import TABLE_LOCKS
 from fauna.shard.shard import Isolation, Params
 
 _SET: Final = "SET STATEMENT "

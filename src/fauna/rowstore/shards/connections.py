@@ -9,14 +9,14 @@ from fauna.catalog.placement import placement_of
 from fauna.catalog.schema import Catalog, Table
 from fauna.errors import SqlError, error
 from fauna.rowstore.engines import Engines
-from fauna.rowstore.server import Effect, RawRow, ShardServer, ask
+from fauna.rowstore.server import TABLE_LOCKS, Effect, RawRow, ShardServer, ask
 from fauna.rowstore.shards.barrier import LOCK_WAIT_TIMEOUT
 from fauna.rowstore.shards.counters import Counters
 from fauna.rowstore.shards.deadlocks import WaitGraph
 from fauna.rowstore.shards.node import Shards
 from fauna.rowstore.shards.recovery import Recovery
 from fauna.rowstore.shards.schema import USED_BY_BRANCHES
-from fauna.rowstore.store import TABLE_LOCKS, RowStore, SessionView
+from fauna.rowstore.store import RowStore, SessionView
 from fauna.rowstore.xa.holder import XaHolder
 
 

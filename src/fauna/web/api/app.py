@@ -154,4 +154,4 @@ def _query_string(document: Any, request: Request) -> Any:
 
 
 def _is_list(annotation: Any) -> bool:
-    return get_origin(getattr(annotation, "__origin__", annotation)) is list
+    return list in (get_origin(annotation), get_origin(getattr(annotation, "__origin__", None)))

@@ -15,7 +15,7 @@ from fauna.web.series import Series
 from fauna.wire.protocol import SERVER_STATUS_AUTOCOMMIT, SERVER_STATUS_IN_TRANS
 
 LOOKED_BACK: Final = 100
-Value = None | bool | int | Decimal | str | bytes
+Value = None | bool | int | float | Decimal | str | bytes
 Cells = Sequence[str | None]
 
 

@@ -143,11 +143,9 @@ async def close_cursor(call: Call) -> d.Empty:
     """Discard the rest of a result."""
     sessions = call.services.sessions
     session = sessions.find_cursor(call.login, call.id)
-    if session.kept:
-        await session.call(Runner.discard, call.ending)
-        session.cursor = None
-    else:
-        await sessions.end_and_wait(session)
+    page = await _page(call, session, Runner.close_cursor)
+    if page.error is not None:
+        raise SqlError(page.error.errno, page.error.sqlstate, page.error.message)
     return d.Empty()
 
 

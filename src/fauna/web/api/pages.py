@@ -94,17 +94,22 @@ class Runner:
             raise
         return found
 
-    def discard(self, errno: int = 0) -> None:
-        """End the current statement without reading its remaining rows."""
+    def discard(self, errno: int = 0) -> SqlError | None:
+        """End the current statement without reading its remaining rows.  Return the error with which a procedure then ends."""
         result, self._result = self._result, None
         self._rows, self._ahead = iter(()), []
-        with contextlib.suppress(SqlError):  # nobody is left to be told
-            for _ in range(PAGE_RESULTS_MAX):  # a procedure runs to its end, as for a client that closes its cursor
-                if result is None:
-                    break
+        failure = None
+        try:
+            while result is not None:  # a procedure runs to its end, as for a client that closes its cursor
                 result.close()
-                result = None if errno else result.following()
-        self.connection.finished(errno)
+                result = None if errno or self.stopping else result.following()
+        except SqlError as problem:
+            failure = problem
+        self.connection.finished(errno or (failure.errno if failure is not None else 0))
+        return failure
+
+    def close_cursor(self) -> Page:
+        return self._page(lambda page: self._enter(None))
 
     def close(self) -> None:
         try:
@@ -127,8 +132,8 @@ class Runner:
         return page
 
     def _enter(self, database: str | None) -> None:
-        if self.has_more:
-            self.discard()
+        if self.has_more and (failure := self.discard()) is not None:
+            raise SqlError(failure.errno, failure.sqlstate, f"The statement of the discarded cursor failed: {failure.message}")
         if database is not None and database != self.connection.state().database:
             self.connection.use(database)
 
@@ -188,6 +193,8 @@ def _value(number: int, given: Any) -> Value:
             return bytes.fromhex(given["hex"])
     if isinstance(given, (dict, list)):
         raise bad_request(f'parameter {number} must be null, true, false, a number, a string or {{"hex": "00ff"}}')
+    if isinstance(given, Decimal) and abs(given.adjusted()) >= _DIGITS_MAX and Decimal(repr(float(given))) == given:
+        return float(given)
     if isinstance(given, (int, Decimal)) and abs(Decimal(given).adjusted()) >= _DIGITS_MAX:
         raise bad_request(f"parameter {number} has more than {_DIGITS_MAX} digits; send it as a string")
     found: Value = given

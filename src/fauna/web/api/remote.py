@@ -15,11 +15,14 @@ from fauna import background
 from fauna.access.acl import Name
 from fauna.bounded_cache import BoundedCache
 from fauna.catalog.literals import quote_for_any_mode, quote_name
-from fauna.errors import SqlError, error
+from fauna.errors import SqlError, error, unsupported
+from fauna.exporting.sql_text import masked
 from fauna.link.address import Address
 from fauna.link.exceptions import Error
 from fauna.link.interface import Answer
 from fauna.link.server_link import ServerLink
+from fauna.link.stored_values import bind
+from fauna.sqltypes import Kind
 from fauna.web.api.deployment import LOOKED_BACK, Cells, Identity, Outcome, SessionState, Value
 from fauna.web.api.documents import Column, Condition, MysqlAddress, Topology
 from fauna.web.api.pages import NUMERIC_TYPES
@@ -34,9 +37,11 @@ _TYPES: Final = {
     9: "mediumint", 10: "date", 11: "time", 12: "datetime", 13: "year", 16: "bit", 245: "json", 246: "decimal", 255: "geometry",
 }  # fmt: skip
 _STRING_TYPES: Final = {15: ("varchar", "varbinary"), 253: ("varchar", "varbinary"), 254: ("char", "binary")}
-# Asking for the session's state would replace the ROW_COUNT(), FOUND_ROWS() and warnings of these statements.
-_ONLY_READS: Final = re.compile(r"\s*(?:SELECT|SHOW|WITH|EXPLAIN|DESC|DESCRIBE|BEGIN)\b", re.IGNORECASE)
-_WRITES_ROWS: Final = re.compile(r"\s*(?:INSERT|UPDATE|DELETE|REPLACE)\b", re.IGNORECASE)
+_LEADING: Final = r"(?is)(?:[\s(]|(?:--|#)[^\n]*|/\*[^!].*?\*/|SET STATEMENT\b.*?\bFOR\b)*+"
+_QUERY: Final = re.compile(_LEADING + r"(?:SELECT|SHOW|WITH|TABLE|VALUES|EXPLAIN|DESC|DESCRIBE)\b")
+_WRITES_ROWS: Final = re.compile(_LEADING + r"(?:INSERT|UPDATE|DELETE|REPLACE)\b")
+_HAS_BODY: Final = re.compile(_LEADING + r"(?:CREATE|ALTER|BEGIN)\b")
+_COUNTS: Final = re.compile(r"\b(ROW_COUNT|FOUND_ROWS)\s*\(", re.IGNORECASE)
 _DENIED: Final = (1044, 1045, 1142, 1227)
 _MONITOR_S: Final = 10.0  # how long a check of the PROCESS privilege holds; each takes a connection
 _MONITORS_MAX: Final = 100
@@ -172,8 +177,9 @@ class RemoteConnection:
     def __init__(self, address: Address, killed: Callable[[], None]) -> None:
         self._link = ServerLink(address)
         self._killed = killed
-        self._is_stale = False
-        self._streaming = False
+        self._sql = ""  # the last statement, until the state after it has been read
+        self._streaming = self._is_query = False
+        self._replaced: set[str] = set()  # the functions whose values this class's own queries have replaced
         self._state = SessionState(False, address.database, None)
         self.connection_id = int(next(iter(self._link.run("SELECT CONNECTION_ID()").rows))[0])
 
@@ -184,12 +190,20 @@ class RemoteConnection:
 
     def execute(self, sql: str, params: Sequence[Value] = ()) -> _RemoteResult:
         text = f"EXECUTE IMMEDIATE {quote_for_any_mode(sql)} USING {', '.join(map(_literal, params))}" if params else sql
-        if not _ONLY_READS.match(sql) and not (self._link.in_transaction and _WRITES_ROWS.match(sql)):
-            self._is_stale = True
+        asked = self._replaced.intersection(map(str.upper, _COUNTS.findall(sql))) if self._replaced else ()
+        if asked and not _HAS_BODY.match(sql) and _COUNTS.search(masked(sql)):
+            raise unsupported(
+                f"{min(asked)}() after the previous request of `faunadb console --uri`; use the server's HTTPS port"
+            )
+        is_pending, self._is_query = bool(self._sql), False
+        self._sql = "several statements" if is_pending else sql
         with _sql_errors():
             answer = self._link.run(text, stream=True, as_text=True)
         self._streaming = answer.shape is not None
-        return _RemoteResult(answer, self._link, may_stop=bool(_ONLY_READS.match(sql)))
+        is_query = self._streaming and bool(_QUERY.match(sql))
+        self._is_query = is_query and not is_pending
+        self._replaced = set() if self._streaming else self._replaced - {"ROW_COUNT"}
+        return _RemoteResult(answer, self._link, may_stop=is_query)
 
     def finished(self, errno: int) -> None:
         self._streaming = False
@@ -197,15 +211,30 @@ class RemoteConnection:
             self._killed()
 
     def state(self) -> SessionState:
-        if self._is_stale and not self._streaming:
+        if self._sql and not self._streaming:
             with contextlib.suppress(Error):
-                database, last_commit = next(iter(self._link.run("SELECT DATABASE(), @@last_commit LIMIT 1").rows))
-                self._state, self._is_stale = SessionState(False, database, last_commit), False
-        return SessionState.of(self._link.status if self._link.open else 0, self._state.database, self._state.last_commit)
+                self._state, self._sql = self._read_state(), ""
+        return self._state if self._link.open else self._state._replace(in_transaction=False)
+
+    def _read_state(self) -> SessionState:
+        """Ask for no more than the last statement can have changed, because a query replaces ROW_COUNT() and FOUND_ROWS()."""
+        link, (_, database, last_commit, *_) = self._link, self._state
+        has_warnings = bool(self._replaced)  # after a query, only `conditions` replaces anything
+        link.ping()  # an error has no status flags, and PyMySQL drops those of a result set
+        status = link.status
+        if self._is_query:
+            if "(" in self._sql and not (link.in_transaction or has_warnings):  # a stored function may have written
+                last_commit = _texts(link, "SHOW VARIABLES LIKE 'last_commit'")[-1]
+        elif not (link.in_transaction and _WRITES_ROWS.match(self._sql)):
+            database, last_commit = _texts(link, "SELECT DATABASE(), @@last_commit LIMIT 1")
+            self._replaced = {"ROW_COUNT", "FOUND_ROWS"}
+        return SessionState.of(status, database, last_commit)
 
     def conditions(self) -> list[Condition]:
+        self._replaced.add("ROW_COUNT")
         with _sql_errors():
-            return [Condition(*row) for row in self._link.run("SHOW WARNINGS").rows]
+            rows = self._link.run("SHOW WARNINGS").rows
+        return [Condition(_text(level) or "", number, _text(message) or "") for level, number, message in rows]
 
     def interrupt(self) -> None:
         with contextlib.suppress(Error):  # the server is down or full, and the statement ends with its connection
@@ -214,6 +243,14 @@ class RemoteConnection:
     def close(self) -> None:
         with contextlib.suppress(Error):
             self._link.close()
+
+
+def _text(value: str | bytes | None) -> str | None:
+    return (value.decode("utf-8", "replace") if isinstance(value, bytes) else value) or None
+
+
+def _texts(link: ServerLink, query: str) -> list[str | None]:
+    return [_text(value) for value in next(iter(link.run(query).rows), (None,))]
 
 
 class _RemoteResult:
@@ -270,6 +307,8 @@ def _literal(value: Value) -> str:
         return "NULL"
     if isinstance(value, bytes):
         return f"X'{value.hex()}'"
+    if isinstance(value, float):
+        return f"{value:.17e}"
     if isinstance(value, Decimal):
-        return f"{value:f}"
+        return f"{value:e}" if bind(value)[0].kind is Kind.DOUBLE else f"{value:f}"
     return quote_for_any_mode(value) if isinstance(value, str) else str(int(value))
