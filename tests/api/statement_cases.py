@@ -215,3 +215,8 @@ def test_the_state_is_current_after_a_result_set_or_an_error(api: Client, db: st
     api.query("UPDATE t SET v = 0", session=session)
     assert api.rows("SELECT ROW_COUNT(), ?", 1.5e-50, session=session) == [["3", "1.5e-50"]]
     api.ok("DELETE", f"/api/sessions/{session}")
+
+
+def test_a_parameter_is_not_part_of_the_text(api: Client, db: str) -> None:
+    result = api.query("SELECT ? 'x', ? FROM t WHERE id = ?", "a", "b", 1, database=db)["results"][0]
+    assert ([each["name"] for each in result["columns"]], result["rows"]) == (["x", "?"], [["a", "b"]])

@@ -225,6 +225,7 @@ def test_syntax_that_mariadb_reads_differently_keeps_its_meaning(client: pymysql
         "SELECT REGEXP_REPLACE(j, '(9)', '$1$1') FROM t WHERE id = 1": ["99"],
         "SELECT id FROM t GROUP BY id WITH ROLLUP ORDER BY id DESC": [3, 2, 1, None],
         "SELECT (SELECT n FROM (SELECT t.id n) d) FROM t ORDER BY id": [1, 2, 3],
+        "SELECT COUNT(*) OVER () FROM t GROUP BY id WITH ROLLUP": [4, 4, 4, 4],
         "SELECT ANY_VALUE(id) FROM t ORDER BY id": [1, 2, 3],
     }.items():
         assert [value for (value,) in rows(client, query)] == expected, query

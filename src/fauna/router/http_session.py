@@ -9,12 +9,13 @@ import asyncio
 import itertools
 from collections.abc import Callable
 from concurrent.futures import FIRST_COMPLETED, Future, wait
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from decimal import Decimal
 from typing import Any, Final
 
 from fauna.catalog.values import to_python
-from fauna.parser.lexer import NO_BACKSLASH_ESCAPES, tokenize
+from fauna.errors import SqlError
+from fauna.parser.lexer import NO_BACKSLASH_ESCAPES, STRING, tokenize
 from fauna.result import LocalInfile, Result
 from fauna.router.backend.catalog_version import StaleCatalog
 from fauna.router.backend.text_results import result_of, streamed_result_of
@@ -37,6 +38,10 @@ from fauna.wire.protocol import (
 
 CAPABILITIES: Final = CLIENT_DEPRECATE_EOF | CLIENT_MULTI_RESULTS | CLIENT_MULTI_STATEMENTS | MARIADB_CLIENT_EXTENDED_METADATA
 """The capabilities of the backend session."""
+_CLAUSES: Final = {
+    "SELECT": False, "BY": False, "RETURNING": False, "FROM": True, "WHERE": True, "HAVING": True, "LIMIT": True, "SET": True,
+    "VALUES": True, "VALUE": True, "CALL": True,
+}  # fmt: skip
 _COM_QUERY: Final = b"\x03"
 
 
@@ -58,6 +63,7 @@ class RouterHttpSession:
         self._passed = False  # the last statement has passed through
         self._is_repeatable = False  # and has no effect
         self._running: Future[bytes | None] | None = None
+        self._may_pass = True
         self._receiving: StreamedReply | None = None
         self._session = session
         self._statements = statements
@@ -87,7 +93,14 @@ class RouterHttpSession:
         return self._session.system_variable(name, scope)
 
     def timed(self, errno: int) -> None:
-        self._session.timed(errno)
+        running = self._running
+        if running is None or running.done():
+            self._session.timed(errno)
+        else:  # the statement's epilogue has yet to run
+            running.add_done_callback(lambda _: self._session.timed(errno))
+
+    def refused(self, text: str, problem: SqlError) -> None:
+        self._session.refused(text, problem)
 
     def close_prepared(self, statement_id: int) -> None:
         del self._prepared[statement_id]
@@ -111,15 +124,23 @@ class RouterHttpSession:
         if inline:
             raise MustMove
         session, text = self._session, self._prepared[statement_id].text
-        passed = self._passed_through(_with_arguments(text, params, session.scope.flags))
-        return passed or session.run_prepared(session.prepared.anonymous(text), params, inline=False)
+        flags = session.scope.flags
+        passed = self._passed_through(_with_arguments(text, params, flags), may_pass=_takes_literals(text, flags))
+        if passed is not None:
+            return passed
+        try:
+            prepared = session.prepared.anonymous(text)
+        except SqlError as problem:
+            session.refused(text, problem)
+            raise
+        return session.run_prepared(prepared, params, inline=False)
 
-    def _passed_through(self, text: str) -> Result | None:
+    def _passed_through(self, text: str, *, may_pass: bool = True) -> Result | None:
         """Return the data node's result, or None if the local session must answer. A long result is read as it arrives."""
         if self._running is not None:
             wait([self._running])  # the previous statement's last packet has been read, and its epilogue follows
         long: Future[StreamedReply] = Future()
-        self._passed = True
+        self._passed, self._may_pass = True, may_pass
         running = self._running = asyncio.run_coroutine_threadsafe(self._run(text, long.set_result), self._loop)
         either: list[Future[Any]] = [long, running]
         wait(either, return_when=FIRST_COMPLETED)
@@ -129,7 +150,11 @@ class RouterHttpSession:
         if reply is None:
             self._passed = False
             return None
-        return result_of(reply, extended=self._server.extended, as_text=self._as_text)
+        try:
+            return result_of(reply, extended=self._server.extended, as_text=self._as_text)
+        except SqlError as problem:
+            self.timed(problem.errno)
+            raise
 
     def _streamed(self, reply: StreamedReply, running: Future[bytes | None]) -> Result:
         running.add_done_callback(lambda _: reply.complete())
@@ -159,6 +184,7 @@ class RouterHttpSession:
     async def _attempt(self, text: str, became_long: Callable[[StreamedReply], None]) -> bytes | None:
         statements = self._statements
         route, forwarded = statements.routed(text, several=False)
+        route = route if self._may_pass or not route.passes else replace(route, passes=False)
         found = await self._dispatched(route, forwarded)
         if found is not None:
             statements.passing(route, text, found.server)
@@ -207,10 +233,20 @@ class RouterHttpSession:
             self._receiving.break_off()
 
 
+def _takes_literals(text: str, flags: int) -> bool:
+    """Tell whether literals mean the same as the markers.  One could name a column, join a string or be a sort position."""
+    clause = ""
+    for token, following in itertools.pairwise(tokenize(text, flags)):
+        clause = token.key if token.key in _CLAUSES else clause
+        if token.key == "?" and (not _CLAUSES.get(clause) or following.kind == STRING):
+            return False
+    return True
+
+
 def _with_arguments(text: str, arguments: Params, flags: int) -> str:
     markers = [token for token in tokenize(text, flags) if token.key == "?"]
     for marker, (sql_type, value) in zip(reversed(markers), reversed(arguments), strict=True):
-        text = text[: marker.start] + _literal(sql_type, value, flags) + text[marker.end :]
+        text = text[: marker.start] + f" {_literal(sql_type, value, flags)} " + text[marker.end :]
     return text
 
 
@@ -226,5 +262,5 @@ def _literal(sql_type: SqlType, value: Stored, flags: int) -> str:
     if sql_type.kind in FLOATS:
         return f"{plain!r}e0" if "e" not in repr(plain) else repr(plain)
     if isinstance(plain, (int, Decimal)):
-        return str(plain)
+        return f"{plain:f}" if isinstance(plain, Decimal) else str(plain)
     return f"_utf8mb4 X'{str(plain).encode('utf-8', 'surrogateescape').hex()}'"

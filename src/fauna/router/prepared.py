@@ -25,7 +25,7 @@ from fauna.wire import protocol
 from fauna.wire.client_charsets import ClientCharsets
 from fauna.wire.prepared_statements import PreparedStatements
 
-NOT_UNDERSTOOD: Final = frozenset({1046, 1064, 1109, 1235, 1273, 1305, 1582, 1630})
+NOT_UNDERSTOOD: Final = frozenset({1046, 1064, 1093, 1109, 1235, 1273, 1305, 1582, 1630, 4017})
 """The errors with which MariaDB refuses, before it runs anything, syntax or functions that the local session may have."""
 Then = Callable[[Forward | None], None]
 _PREPARE: Final = Command(PREPARED)

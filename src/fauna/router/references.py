@@ -65,8 +65,8 @@ class StatementReferences:
             self.locks = True
         elif isinstance(node, _STATE_NODES) or isinstance(node, ast.Select) and node.into_variables:
             self._has_state = True
-        elif isinstance(node, ast.Select) and node.rollup and node.order_by:
-            self._differs = True
+        elif isinstance(node, ast.Select) and node.rollup:  # MariaDB cannot sort its rows, and gives windows wrong ones
+            self._differs |= bool(node.order_by) or any(isinstance(each, ast.WindowCall) for each in walk(node.items))
 
     @property
     def uses_session(self) -> bool:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 from collections.abc import Callable, Sequence
 from functools import partial
-from time import monotonic
+from time import monotonic, time
 from typing import TYPE_CHECKING, Any, cast
 
 from fauna.access.privileges import RequiredPrivilege
@@ -360,8 +360,19 @@ class Session(State):
             with preparing(self, text):
                 return self.prepared.add(text)
         except SqlError as problem:
-            statement_timing.refused_at_prepare(self, text, problem.errno)
+            self.refused(text, problem)
             raise without_secrets_in_error(self, text, problem) from None
+
+    def refused(self, text: str, problem: SqlError) -> None:
+        """Count and audit a statement that has failed before it could begin."""
+        before, self.statement = self.statement, Statement(text, (), False, time())
+        try:
+            self.statement.errno = problem.errno
+            statement_timing.observe(self, self.statement, 1)
+            if self.instance.audit.rules.on:
+                hooks.failed(self, problem)
+        finally:
+            self.statement = before
 
     def execute_prepared(self, statement_id: int, params: Params, *, inline: bool) -> Result | LocalInfile:
         return self.run_prepared(self.prepared.must_get(statement_id, "mysqld_stmt_execute"), params, inline=inline)

@@ -6,7 +6,7 @@ import mysql.connector
 import pymysql
 import pytest
 
-from tests.cluster.chain.support import behind_the_back, problems
+from tests.cluster.chain.support import behind_the_back, events, problems
 from tests.harness.local_cluster import until
 from tests.harness.server import PASSWORD
 from tests.router.shards.support import errno, run
@@ -31,6 +31,7 @@ def outcomes(client, statement):
 
 
 def test_a_write_and_its_record_are_one_transaction(audited):
+    start = repr(run(audited, "CALL fauna.changes(NULL, 1, 0)")[0][0])
     for key in range(6):
         run(audited, f"INSERT INTO t VALUES ({key}, 0)")
         assert outcomes(audited, f"INSERT INTO t VALUES ({key}, 0)") == ["OK"]
@@ -39,10 +40,9 @@ def test_a_write_and_its_record_are_one_transaction(audited):
     assert until(lambda: outcomes(audited, "UPDATE t SET n = 2"), "no record") == ["ROLLED BACK"]
     assert errno(audited, "INSERT INTO t VALUES (1, 9)") == 1062
     assert until(lambda: outcomes(audited, "INSERT INTO t VALUES (1, 9)"), "no record") == ["ERROR 1062"]
-    of = "SELECT transaction FROM fauna.changes WHERE `table` = '{}' AND op <> 'DDL'"
-    writes = set(run(audited, of.format("t")))
-    assert len(writes) == 7 and writes <= set(run(audited, of.format("audit") + " AND `database` = 'fauna'"))
-    ((update,),) = set(run(audited, of.format("t") + " AND op = 'UPDATE'"))
+    times = [{each["source"]["ts_us"] for each in events(audited, start, table)} for table in ("shop.t", "fauna.audit")]
+    assert len(times[0]) == 7 and times[0] <= times[1]
+    ((update,),) = set(run(audited, "SELECT transaction FROM fauna.changes WHERE `table` = 't' AND op = 'UPDATE'"))
     run(audited, f"FLASHBACK TRANSACTION '{update}'")
     assert run(audited, "SELECT SUM(n) FROM t") == [(0,)] and outcomes(audited, "UPDATE t SET n = 1") == ["OK"]
 
@@ -50,20 +50,21 @@ def test_a_write_and_its_record_are_one_transaction(audited):
 def test_definitions_and_accounts_are_recorded_before_the_reply(cluster, audited):
     for statement in (
         "CREATE TABLE u (id INT)",
-        "CREATE USER ann",
-        "GRANT SELECT ON shop.* TO ann",
+        "CREATE ROLE clerk",
+        "GRANT SELECT ON shop.* TO clerk",
         "CREATE TABLE v SELECT 1 AS n",
     ):
         run(audited, statement)
         assert outcomes(audited, statement) == ["OK"], statement
+    run(audited, "CREATE USER ann IDENTIFIED BY 'a long password'")
     with pytest.raises(pymysql.MySQLError):
         cluster.connect(user="ann", password="wrong")
-    with cluster.connect(user="ann", password="") as ann:
+    with cluster.connect(user="ann", password="a long password") as ann:
         assert errno(ann, "SELECT * FROM fauna.audit") == 1142
-    events = "SELECT event, outcome FROM fauna.audit WHERE user = 'ann' ORDER BY id"
+    query = "SELECT event, outcome FROM fauna.audit WHERE user = 'ann' ORDER BY id"
     expected = [("FAILED_CONNECT", "ERROR 1045"), ("CONNECT", "OK"), ("QUERY_DML", "ERROR 1142"), ("DISCONNECT", "OK")]
-    until(lambda: len(run(audited, events)) >= 4, "no records")
-    assert run(audited, events) == expected
+    until(lambda: len(run(audited, query)) >= 4, "no records")
+    assert run(audited, query) == expected
 
 
 def test_no_route_avoids_the_trail(cluster, audited):

@@ -202,3 +202,9 @@ def test_records_after_a_commit_that_failed(session: Session) -> None:
         ("INSERT INTO t VALUES (1, 'lost')", "ROLLED BACK"),
         ("INSERT INTO t VALUES (1, 'kept')", "OK"),
     ]
+
+
+def test_a_statement_that_cannot_be_prepared_is_recorded(session: Session) -> None:
+    with pytest.raises(SqlError):
+        session.prepare("DELETE FROM fauna.audit WHERE id = ?")
+    assert [outcome[:5] for _, outcome in told(session, "DELETE FROM fauna.audit%")] == ["ERROR"]

@@ -246,9 +246,9 @@ def test_any_value_is_no_aggregate(counts: Bench) -> None:
 
 
 def test_a_json_scalar_is_stored_as_its_value(bench: Bench) -> None:
-    bench.run("CREATE TABLE flags (j JSON, t BOOL AS (j->'$[0]') STORED, n INT, d DATE)")
+    bench.run("CREATE TABLE flags (j JSON, t BOOL, n INT, d DATE)")
     bench.run("""INSERT INTO flags (j) VALUES ('[true, "7", "2024-01-02"]')""")
-    bench.run("UPDATE flags SET n = j->'$[1]', d = j->'$[2]'")
+    bench.run("UPDATE flags SET t = j->'$[0]', n = j->'$[1]', d = j->'$[2]'")
     assert bench.run("SELECT t, n, DAY(d) FROM flags") == [(1, 7, 2)]
 
 

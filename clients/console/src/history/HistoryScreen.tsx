@@ -40,7 +40,7 @@ function Changes({ commit }: { commit: Commit }) {
             {rows.length > 0 && (
               <Diff
                 changes={rows.map((each) => ({
-                  title: `${each.table} · ${keyText(each.key)}`,
+                  title: `${each.database === database.value ? "" : `${each.database}.`}${each.table} · ${keyText(each.key)}`,
                   before: each.before,
                   after: each.after,
                   actions: (

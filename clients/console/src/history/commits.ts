@@ -1,5 +1,5 @@
 // Commits, as CALL fauna.commits lists them, and the changes of one commit.
-import { errno, query, records } from "../lib/api";
+import { type Cell, errno, query, records } from "../lib/api";
 import { database as selectedDatabase } from "../lib/catalog";
 import { t, tn } from "../lib/i18n";
 import { type Json, parseJson, parseRow, writeJson } from "../lib/json";
@@ -100,8 +100,17 @@ export function summary({ tables, rows, ddl }: Commit): string {
 /** Return the first changes of a commit, from the change stream, which applies the account's privileges and masks. */
 export async function loadChanges(commit: Commit, limit: number, signal: AbortSignal) {
   const read = async (tables?: string) => {
-    const sql = `CALL fauna.changes('${commit.us}.0', ${limit}, 0${tables ? `, ${text(tables)}` : ""})`;
-    return { sql, rows: (await query(sql, { signal })).rows };
+    const call = (position: string, count: number) =>
+      `CALL fauna.changes('${position}', ${count}, 0${tables ? `, ${text(tables)}` : ""})`;
+    const rows: Cell[][] = [];
+    // A reply ends early if its events are large.
+    for (let position = `${commit.us}.0`; rows.length < limit && position.startsWith(`${commit.us}.`);) {
+      const page = (await query(call(position, limit - rows.length), { signal })).rows;
+      rows.push(...page.filter(([, event]) => event));
+      if (!page.length || page.at(-1)![0] === position) break;
+      position = page.at(-1)![0]!;
+    }
+    return { sql: call(`${commit.us}.0`, limit), rows };
   };
   // The filter cannot name every table, and without it the stream needs SELECT on all databases.
   const nameable =

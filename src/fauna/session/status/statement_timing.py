@@ -40,13 +40,6 @@ def finish(session: State, errno: int) -> None:
         _record(session, statement)
 
 
-def refused_at_prepare(session: State, text: str, errno: int) -> None:
-    """Count a statement that the client cannot even prepare as one failed execution."""
-    statement = Statement(text, (), False, time())
-    statement.errno = errno
-    observe(session, statement, 1)
-
-
 def _record(session: State, statement: Statement) -> None:
     now_s, digests, batch = time(), session.instance.sessions.digests, statement.batch
     if statement.errno == _PARSE_ERROR:  # a secret without quotes would pass for a name

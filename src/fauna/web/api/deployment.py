@@ -8,6 +8,7 @@ from decimal import Decimal
 from typing import Final, Literal, NamedTuple, Protocol
 
 from fauna.access.acl import Name
+from fauna.errors import SqlError
 from fauna.session.state import STATUS_NO_BACKSLASH_ESCAPES
 from fauna.web.api.documents import Column, Condition, MysqlAddress, Scope, Topology
 from fauna.web.messages import Request
@@ -83,6 +84,10 @@ class Connection(Protocol):
     def execute(self, sql: str, params: Sequence[Value] = ()) -> TextResult: ...
     def finished(self, errno: int) -> None:
         """Record that the last statement has ended, with this error or 0."""
+        ...
+
+    def refused(self, sql: str, problem: SqlError) -> None:
+        """Record a statement that the API itself has refused."""
         ...
 
     def state(self) -> SessionState: ...

@@ -14,12 +14,14 @@ from fauna.access.acl import ROOT, StoredAccount
 from fauna.access.denied_errors import Who, must_hold
 from fauna.access.hosts import LOCALHOST, fits
 from fauna.access.privileges import RequiredPrivilege
+from fauna.catalog.literals import quote_name
 from fauna.catalog.values import text_of
 from fauna.errors import SqlError, error, unsupported
 from fauna.link.stored_values import bind
 from fauna.result import LocalInfile, Result
 from fauna.serving.blocking_calls import BlockingCalls
 from fauna.session.client_info import ClientInfo
+from fauna.session.diagnostics import Diagnostics
 from fauna.session.instance.instance import Instance
 from fauna.session.privileges.account_rules import is_expired
 from fauna.shard.chained import ChainedShard
@@ -42,9 +44,12 @@ class Session(query.Session, Protocol):
     def database(self) -> str | None: ...
     @property
     def status(self) -> int: ...
+    @property
+    def diagnostics(self) -> Diagnostics: ...
     def close_prepared(self, statement_id: int) -> None: ...
     def system_variable(self, name: str, scope: str | None) -> object: ...
     def timed(self, errno: int) -> None: ...
+    def refused(self, text: str, problem: SqlError) -> None: ...
 
 
 class LocalDeployment:
@@ -202,7 +207,14 @@ class LocalConnection:
         self.connection_id = connection_id
 
     def use(self, database: str) -> None:
-        self._session.use(database)
+        try:
+            self._session.use(database)
+        except SqlError as problem:
+            self.refused(f"USE {quote_name(database)}", problem)
+            raise
+
+    def refused(self, sql: str, problem: SqlError) -> None:
+        self._session.refused(sql, problem)
 
     def execute(self, sql: str, params: Sequence[Value] = ()) -> _LocalResult:
         session = self._session

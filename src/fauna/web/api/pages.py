@@ -139,7 +139,11 @@ class Runner:
 
     def _execute(self, sql: str, params: Sequence[Value]) -> None:
         if self.read_only:
-            read_scope.must_allow(sql)
+            try:
+                read_scope.must_allow(sql)
+            except SqlError as problem:
+                self.connection.refused(sql, problem)
+                raise
             if not self._is_restricted:
                 self.connection.execute(read_scope.RESTRICTION)
                 self._is_restricted = True

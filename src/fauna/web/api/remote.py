@@ -205,6 +205,9 @@ class RemoteConnection:
         self._replaced = set() if self._streaming else self._replaced - {"ROW_COUNT"}
         return _RemoteResult(answer, self._link, may_stop=is_query)
 
+    def refused(self, sql: str, problem: SqlError) -> None:
+        """Do nothing: only the server keeps statistics and an audit trail."""
+
     def finished(self, errno: int) -> None:
         self._streaming = False
         if not self._link.open:
