@@ -138,3 +138,36 @@ def test_the_option_that_an_import_asks_for_can_be_set(tab: Tab, db: str, sql: S
     tab.click("Import", tab.dialog)
     tab.sees("Imported 1 row")
     assert sql("SELECT * FROM prices") == (("10115", 1234),)
+
+
+@pytest.mark.parametrize(
+    ("change", "restored"),
+    [
+        ("RENAME COLUMN a TO z", False), ("RENAME COLUMN a TO b, RENAME COLUMN b TO a", False), ("MODIFY a DECIMAL(8,1)", False),
+        ("MODIFY a DECIMAL(9,4), ADD c INT", True),
+    ],
+)  # fmt: skip
+def test_a_version_is_restored_exactly_or_not_at_all(tab: Tab, db: str, sql: Sql, change: str, restored: bool) -> None:
+    sql("CREATE TABLE t (id INT PRIMARY KEY, a DECIMAL(8,3), b DECIMAL(8,3), bits BIT(9), at TIMESTAMP(3), raw BLOB, j JSON)")
+    sql(
+        "INSERT INTO t VALUES (1, 1.255, 2, 5, NOW(3), REPEAT('x', 3000), '[1]')",
+        "UPDATE t SET a = 3, b = 4",
+        f"ALTER TABLE t {change}",
+    )
+    tab.open("data", db=db, table="t", row='["1"]')
+    tab.click("Restore", tab.page.locator(".versions > li").last)
+    if restored:
+        tab.click("Restore", tab.dialog)
+        tab.sees("Restored the row.")
+        assert sql("SELECT a = 1.255 FROM t") == ((1,),)
+    else:
+        tab.sees("has been renamed or changed since this version")
+
+
+def test_json_is_exported_as_json(tab: Tab, db: str, sql: Sql) -> None:
+    sql("CREATE TABLE t (j JSON, s TEXT)", "INSERT INTO t VALUES ('[12345678901234567890]', '5')")
+    tab.open("data", db=db, table="t").click("Export")
+    tab.dialog.get_by_label("Format").select_option("jsonl")
+    with tab.page.expect_download() as download:
+        tab.click("Download")
+    assert Path(download.value.path()).read_text() == '{"j":[12345678901234567890],"s":"5"}\n'

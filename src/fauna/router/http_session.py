@@ -140,7 +140,9 @@ class RouterHttpSession:
         if self._running is not None:
             wait([self._running])  # the previous statement's last packet has been read, and its epilogue follows
         long: Future[StreamedReply] = Future()
-        self._passed, self._may_pass = True, may_pass
+        values = self._session.variables.values
+        is_utf8 = values["character_set_client"] == values["character_set_results"] == "utf8mb4"  # as HTTP's text always is
+        self._passed, self._may_pass = True, may_pass and is_utf8
         running = self._running = asyncio.run_coroutine_threadsafe(self._run(text, long.set_result), self._loop)
         either: list[Future[Any]] = [long, running]
         wait(either, return_when=FIRST_COMPLETED)

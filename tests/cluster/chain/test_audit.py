@@ -42,7 +42,7 @@ def test_a_write_and_its_record_are_one_transaction(audited):
     assert until(lambda: outcomes(audited, "INSERT INTO t VALUES (1, 9)"), "no record") == ["ERROR 1062"]
     times = [{each["source"]["ts_us"] for each in events(audited, start, table)} for table in ("shop.t", "fauna.audit")]
     assert len(times[0]) == 7 and times[0] <= times[1]
-    ((update,),) = set(run(audited, "SELECT transaction FROM fauna.changes WHERE `table` = 't' AND op = 'UPDATE'"))
+    ((update,),) = set(run(audited, "SELECT transaction FROM fauna.changes WHERE `table` = 't' AND `before` IS NOT NULL"))
     run(audited, f"FLASHBACK TRANSACTION '{update}'")
     assert run(audited, "SELECT SUM(n) FROM t") == [(0,)] and outcomes(audited, "UPDATE t SET n = 1") == ["OK"]
 

@@ -30,7 +30,7 @@ import {
   toRow,
   valuesOf,
 } from "./table";
-import { type Column, literal, readExpression, shortestFloat } from "./values";
+import { type Column, literal, readExpression, shortestFloat, unstorable } from "./values";
 
 interface Version {
   op: string;
@@ -75,6 +75,27 @@ async function loadVersions(table: Table, key: string[], signal: AbortSignal) {
   return { sql, versions, binary: new Set(own.filter((each) => each.binary && each.type !== "bit").map((each) => each.name)) };
 }
 
+/** Refuse a version whose values cannot be copied by name, because a column has been renamed or narrowed since. */
+function mustFit(table: Table, then: Table, old: Row, version: Version) {
+  const place = (within: Table, column: Column) => within.columns.findIndex((each) => each.name === column.name);
+  const hasLost = then.columns.some((each) => place(table, each) < 0);
+  for (const column of table.columns.filter((each) => !each.generated && !each.hashed && !each.encrypted)) {
+    const at = place(then, column);
+    // fauna.history follows a column through renames, and a read of the past does not.
+    const [value, listed] = [old.cells[at], version.values.get(column.name)];
+    const unpadded = (cell: Cell | undefined) =>
+      column.kind === "text" ? cell : cell?.replace(/(\.\d*?)0+$/, "$1").replace(/\.$/, "");
+    const agrees = old.digests[at] ? listed?.startsWith(value!) : unpadded(value) === unpadded(listed);
+    const isApproximate = then.columns[at]?.kind === column.kind && (column.kind === "float" || column.kind === "double");
+    if (at < 0 ? hasLost : !isApproximate && (!agrees || unstorable(column, value)))
+      throw new Error(
+        t("The column {column} has been renamed or changed since this version. Restore its values with SQL.", {
+          column: column.name,
+        }),
+      );
+  }
+}
+
 /** The dialog that restores one version. The server copies the values from the history, so masked and long values stay exact. */
 function Restore({ table, rowKey, version, close }: { table: Table; rowKey: string[]; version: Version; close(): void }) {
   const condition = ` WHERE ${keyCondition(table, rowKey)}`;
@@ -85,6 +106,7 @@ function Restore({ table, rowKey, version, close }: { table: Table; rowKey: stri
       readRows(then, version.us, condition, signal),
     ]);
     if (!old) throw new Error(t("This version cannot be read any more."));
+    mustFit(table, then, old, version);
     const kept = table.columns.filter((column) => !column.generated && then.columns.some((each) => each.name === column.name));
     // An existing row gets only the values that differ. A masked value looks unchanged, so it stays as it is.
     const differs = (column: Column) => {

@@ -557,4 +557,8 @@ export default {
     "表的列在这两个时间之间发生了变化。仅列出被写入过的行。",
   "These secret columns keep their current values: {columns}. Undo transaction reverts them too.":
     "以下机密列保持当前值：{columns}。撤销事务可以一并还原它们。",
+  "The column {column} has been renamed or changed since this version. Restore its values with SQL.":
+    "列 {column} 在此版本之后被重命名或修改过。请用 SQL 恢复它的值。",
+  "Import reads the JSON value null as NULL, and normalizes the spacing of JSON values. CSV keeps both.":
+    "导入时 JSON 值 null 会被读作 NULL，JSON 值中的空白会被规范化。CSV 则两者都保留。",
 } as Record<string, string>;

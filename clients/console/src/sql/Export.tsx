@@ -82,6 +82,11 @@ function ExportDialog({ name, sql, source, notes, close }: Props & { close(): vo
           {t("Text that a spreadsheet would run as a formula gets a leading apostrophe, which Import removes.")}
         </p>
       )}
+      {format === "jsonl" && (
+        <p class="muted">
+          {t("Import reads the JSON value null as NULL, and normalizes the spacing of JSON values. CSV keeps both.")}
+        </p>
+      )}
       <Code sql={sql} />
       {notes?.map((note) => note && <Notice kind="warning">{note}</Notice>)}
       {action.busy && <Progress>{t("{n} rows", { n: written })}</Progress>}

@@ -26,6 +26,14 @@ function distinct(names: string[]): string[] {
   });
 }
 
+function parses(json: string): boolean {
+  try {
+    return (JSON.parse(json), true);
+  } catch {
+    return false;
+  }
+}
+
 export function formatRows(format: string, { columns, rows }: Batch, first: boolean): string {
   const shown = (value: Cell, index: number) => (value !== null && columns[index].binary ? `0x${value}` : value);
   if (format === "csv") {
@@ -40,7 +48,9 @@ export function formatRows(format: string, { columns, rows }: Batch, first: bool
   const names = distinct(columns.map((column) => column.name)).map((name) => JSON.stringify(name));
   const isNumber = (value: Cell, index: number) =>
     columns[index].numeric && /^-?(0|[1-9]\d*)(\.\d+)?(e[+-]?\d+)?$/i.test(value ?? "");
-  const member = (value: Cell, index: number) =>
-    `${names[index]}:${isNumber(value, index) ? value : JSON.stringify(shown(value, index))}`;
+  function member(value: Cell, index: number) {
+    const isJson = value !== null && columns[index].type === "json" && parses(value);
+    return `${names[index]}:${isJson || isNumber(value, index) ? value!.replace(/[\r\n]+/g, " ") : JSON.stringify(shown(value, index))}`;
+  }
   return rows.map((row) => `{${row.map(member).join(",")}}\n`).join("");
 }
