@@ -13,6 +13,7 @@ from fauna.chain.encoding import (
     decode_change,
     decode_header,
 )
+from fauna.errors import SqlError
 from fauna.shard.reading_blocks import DoesNotFit
 from fauna.shard.shard import TransactionOptions
 from fauna.shard.sqlite.chain.blocks import Block
@@ -284,3 +285,27 @@ def test_a_large_block_is_taken_over_with_each_change_once(tmp_path: Path) -> No
         changes = list(source.reader.changes(block))
         replay.apply(block.header, lambda changes=changes: changes).wait()  # type: ignore[misc]
     assert copy.replayed() == source.stored()
+
+
+def _refuse(value):
+    raise SqlError(1292, "22007", "no longer accepted")
+
+
+@pytest.mark.parametrize("corrected", [lambda value: value + 1, lambda value: 0, lambda value: None, _refuse])
+def test_a_replay_keeps_generated_values_that_an_earlier_version_computed(tmp_path: Path, corrected) -> None:
+    source, copy = Database(tmp_path / "source"), Database(tmp_path / "copy")
+    connections = [each.shard.writer.handle.connection for each in (source, copy)]
+    connections[1].create_scalar_function("abs", corrected, 1, deterministic=True)
+    source.run(
+        "CREATE TABLE t1 (c0 INTEGER PRIMARY KEY, c1 INTEGER, c2 INTEGER GENERATED ALWAYS AS (abs(c1) * length(')')) STORED "
+        "NOT NULL UNIQUE, c3 TEXT DEFAULT ' GENERATED ALWAYS AS (1) STORED') STRICT",
+        "INSERT INTO t1 (c0, c1) VALUES (1, 1), (2, 2), (3, 3)",
+        "CREATE INDEX i1_1 ON t1 (c1)",
+        ddl=True,
+    )
+    source.run("UPDATE t1 SET c1 = 9 WHERE c0 = 1", "UPDATE t1 SET c1 = 1 WHERE c0 = 2", "UPDATE t1 SET c1 = 2 WHERE c0 = 1")
+    source.run("DELETE FROM t1 WHERE c0 = 3")
+    copy.take_from(source)
+    assert copy.stored() == source.stored()
+    for query in ("SELECT sql FROM sqlite_schema ORDER BY name", "PRAGMA table_xinfo(t1)", "PRAGMA integrity_check"):
+        assert connections[1].execute(query).fetchall() == connections[0].execute(query).fetchall()

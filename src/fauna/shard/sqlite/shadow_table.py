@@ -34,6 +34,7 @@ from fauna.shard.sqlite.chain.netting import encode_ddl
 from fauna.shard.sqlite.chain.sealed_tables import read_layout
 from fauna.shard.sqlite.connection import Handle, Mode
 from fauna.shard.sqlite.errors import translate
+from fauna.shard.sqlite.schema_edits import writable_schema
 from fauna.shard.sqlite.shard_parts import ShardParts
 from fauna.shard.sqlite.sorted_index import LISTED, SortedIndex
 
@@ -258,18 +259,9 @@ class ShadowTable:
             sealer.prefix = self._prefix.ending_with(self._changes(removed, added))
 
     def _edit_schema(self, script: list[tuple[str, Params]]) -> None:
-        """Write `sqlite_schema`.  Real DDL around that makes other connections reload it, and this one after a rollback."""
-        marker = self._marker
-        self._run(f"CREATE TABLE {marker} (id)")
-        self._run(f"SAVEPOINT {marker}; RELEASE {marker}")  # full-text indexes write their buffers, under their old names
-        try:
-            self._run("PRAGMA writable_schema = ON")
+        with writable_schema(self._writer.handle.connection, self._run, self._marker):
             for sql, params in script:
                 self._run(sql, params)
-        finally:
-            self._writer.handle.connection.execute(
-                f"PRAGMA writable_schema = RESET; DROP TABLE IF EXISTS {marker}", can_cache=False
-            )
 
     # -- giving up
 

@@ -30,6 +30,7 @@ from fauna.chain.encoding import (
     encode_row,
 )
 from fauna.chain.merkle import Frontier, leaf_hash
+from fauna.errors import SqlError
 from fauna.shard.reading_blocks import Changes, DoesNotFit
 from fauna.shard.shard import locked
 from fauna.shard.sqlite.chain.block_sealer import Sealer
@@ -37,6 +38,7 @@ from fauna.shard.sqlite.chain.captured import DDL
 from fauna.shard.sqlite.columns import is_without_rowid, read_columns
 from fauna.shard.sqlite.errors import translate
 from fauna.shard.sqlite.full_text import silence_triggers
+from fauna.shard.sqlite.schema_edits import without_stored_expressions, writable_schema
 from fauna.shard.sqlite.shard_parts import ShardParts
 from fauna.sqltypes import Stored, Ticket
 
@@ -85,6 +87,8 @@ class Applying:
             raise DoesNotFit(f"'{shard.path}' has no hash chain")
         self._sealer: Sealer = self._writer.sealer
         self.changed: set[str] = set()
+        self._is_verbatim = False  # stored generated columns are written, not computed
+        self._definitions: dict[str, str] = {}  # the true definitions of the tables that were edited for that
         self._branch = locked(shard)
         try:
             self._branch.statements.execute_ddl((), ())  # keeps the lock to the end, and makes earlier readers recheck
@@ -103,9 +107,8 @@ class Applying:
                 self._apply(changes)
                 self._sealer.adopt(header, changes())
             except (Malformed, _Misfit, apsw.ConstraintError, apsw.SQLError):
-                run(f"ROLLBACK TO {_BLOCK}")
+                self._rollback_to(_BLOCK)
                 run(f"RELEASE {_BLOCK}")
-                self._tables.clear()
                 self._writer.shapes.forget()
                 raise
             run(f"RELEASE {_BLOCK}")
@@ -164,6 +167,38 @@ class Applying:
     # -- changes
 
     def _apply(self, changes: Changes) -> None:
+        """Apply the changes, with the recorded values of stored generated columns.
+
+        The version that sealed the block may have computed other values, or accepted arguments that are now errors. Editing the
+        schema is slow, so the values are first computed and compared.
+        """
+        try:
+            self._in_any_order(changes)
+        except (_Recomputed, SqlError, apsw.ConstraintError):
+            self._rollback_to(_BLOCK)
+            self._is_verbatim = True
+            try:
+                self._in_any_order(changes)
+                self._restore_definitions()
+            finally:
+                self._is_verbatim = False
+
+    def _rollback_to(self, savepoint: str) -> None:
+        self._connection.execute(f"ROLLBACK TO {savepoint}")
+        self._tables.clear()
+        self._definitions.clear()
+
+    def _redefine(self, table: str, definition: str) -> None:
+        run = self._connection.execute
+        with writable_schema(self._connection, run, _SAVEPOINT):
+            run("UPDATE sqlite_schema SET sql = ? WHERE name = ?", (definition, table))
+        self._tables.pop(table, None)
+
+    def _restore_definitions(self) -> None:
+        while self._definitions:
+            self._redefine(*self._definitions.popitem())
+
+    def _in_any_order(self, changes: Changes) -> None:
         """Apply the changes in order, and if that fails, undo them and remove the old rows first.
 
         Netted changes may give a row a unique value before its previous owner drops it. Unnetted ones are in their original
@@ -174,8 +209,7 @@ class Applying:
         try:
             self._in_order(changes())
         except apsw.ConstraintError:
-            run(f"ROLLBACK TO {_SAVEPOINT}")
-            self._tables.clear()
+            self._rollback_to(_SAVEPOINT)
             self._old_rows_first(changes)
         run(f"RELEASE {_SAVEPOINT}")
 
@@ -216,6 +250,7 @@ class Applying:
         if change.kind == SCHEMA:
             if DDL.match(change.statement) is None:
                 raise _Misfit(f"the block has a schema change that is not a DDL statement: {change.statement[:100]}")
+            self._restore_definitions()
             self._tables.clear()
             self._writer.shapes.forget()
             self._connection.execute(change.statement)
@@ -232,12 +267,21 @@ class Applying:
         if table is None:
             if not self._is_there(name):
                 raise _Misfit(f"the block changes table {name}, which does not exist")
+            if self._is_verbatim:
+                definition = str(self._connection.execute("SELECT sql FROM sqlite_schema WHERE name = ?", (name,)).get)
+                if (plain := without_stored_expressions(definition)) != definition:
+                    self._redefine(name, plain)
+                    self._definitions[name] = definition
             table = self._tables[name] = _Table(self._connection, name)
         return table
 
 
 class _Misfit(Exception):
     """The reason why a block does not fit."""
+
+
+class _Recomputed(_Misfit):
+    """A stored generated column got another value than the block records."""
 
 
 def _runs(changes: Changes) -> Iterator[Callable[[], Iterator[Change]]]:
@@ -299,9 +343,18 @@ class _Table:
     def insert(self, change: Change) -> None:
         values = self._values(change)
         self._run(self._insert, (*values, change.key) if self._names_rowid else values)
+        self._check_generated(change)
 
     def update(self, change: Change) -> None:
         self._run(self._update, (*self._values(change), *self._key(change, change.row_before)))
+        self._check_generated(change)
+
+    def _check_generated(self, change: Change) -> None:
+        if len(self._written) < self._columns:
+            row, _ = decode_row(change.after)
+            found = self._run(self._select, self._key(change, row)).fetchall()
+            if [encode_row(each) for each in found] != [change.after]:
+                raise _Recomputed(f"table {self._name}, row {change.key}: expected {row}, computed {found}")
 
     def _values(self, change: Change) -> tuple[Stored, ...]:
         row, _ = decode_row(change.after)
