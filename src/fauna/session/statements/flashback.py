@@ -124,6 +124,8 @@ def _end(session: State, changes: int, preview: Preview | None) -> Result:
     if session.statement.note is not None:
         hooks.sealed(session)
     durable = session.transactions.end_statement()
+    if session.transactions.explicit:  # with autocommit=0
+        durable = session.transactions.commit()
     result = session.done(affected=changes)
     result.durable = durable
     return result
