@@ -5,13 +5,28 @@ import { useLoad } from "../lib/hooks";
 import { t } from "../lib/i18n";
 import { revision } from "../lib/live";
 import { hrefWith } from "../lib/route";
-import { asOf, qualified } from "../lib/sql";
+import { asOf, name as quoted, qualified } from "../lib/sql";
 import { exactTime, parseTime, shortTime } from "../lib/time";
 import { Diff, keyText, type RowChange } from "../ui/Diff";
 import { Await, Code, Empty, Notice } from "../ui/kit";
 import { binaryColumns, keyOf, orderBy, readByKeys, readRows, type Row, sameRow, type Table, tableAt, valuesOf } from "./table";
 
 const ROWS_MAX = 200;
+
+/** Return whether the rows that nobody wrote differ too, as they do when another table has taken the name. */
+async function differsUnwritten(older: Table, newer: Table, from: number, to: number, signal: AbortSignal) {
+  const values = older.columns
+    .filter((each) => !each.hashed && !each.encrypted && !each.generated)
+    .filter((each) => newer.columns.some((other) => other.name === each.name && other.type === each.type))
+    .map((each) => `, IFNULL(CRC32(${quoted(each.name)}), -1)`);
+  const select = `SELECT COUNT(*), SUM(CRC32(CONCAT_WS(',', 0${values.join("")}))) FROM ${newer.sql}`;
+  const [before, after] = await Promise.all(
+    [`${asOf(from)} WHERE row_end > '${exactTime(to)}'`, `${asOf(to)} WHERE row_start <= '${exactTime(from)}'`].map((rest) =>
+      queryInZone(select + rest, { signal, logged: null }),
+    ),
+  );
+  return String(before.rows) !== String(after.rows);
+}
 
 async function compare(
   db: string,
@@ -33,6 +48,7 @@ async function compare(
   const cut = before.length > ROWS_MAX || after.length > ROWS_MAX;
   const shape = (table: Table) => JSON.stringify(table.columns.map((each) => [each.name, each.type]));
   const altered = shape(older) !== shape(newer);
+  const replaced = await differsUnwritten(older, newer, from, to, signal);
   const binary = new Set([...binaryColumns(older), ...binaryColumns(newer)]);
 
   function change(old: Row | undefined, recent: Row | undefined, key?: string[]): RowChange {
@@ -56,6 +72,7 @@ async function compare(
       sql,
       cut,
       altered,
+      replaced,
       changes: [...before.map((row) => change(row, undefined)), ...after.map((row) => change(undefined, row))],
     };
 
@@ -76,7 +93,7 @@ async function compare(
   const changes = [...keys]
     .filter(([id]) => !unchanged(olds.get(id), recents.get(id)))
     .map(([id, key]) => change(olds.get(id), recents.get(id), key));
-  return { sql, cut, altered, changes };
+  return { sql, cut, altered, replaced, changes };
 }
 
 export function TimeDiff({ db, name, now, from, to }: { db: string; name: string; now?: Table; from: number; to?: number }) {
@@ -88,7 +105,7 @@ export function TimeDiff({ db, name, now, from, to }: { db: string; name: string
       <div class="page-body">
         <h2>{t("Changes from {from} to {to}", { from: shortTime(from), to: to === undefined ? t("now") : shortTime(to) })}</h2>
         <Await from={loaded}>
-          {({ sql, cut, altered, changes }) => (
+          {({ sql, cut, altered, replaced, changes }) => (
             <>
               {cut && <Notice>{t("Only the first rows are shown. The statements below return all of them.")}</Notice>}
               {altered && (
@@ -96,7 +113,12 @@ export function TimeDiff({ db, name, now, from, to }: { db: string; name: string
                   {t("The table's columns changed between these times. Only rows that were written are listed.")}
                 </Notice>
               )}
-              {changes.length || cut || altered ? (
+              {replaced && (
+                <Notice kind="warning">
+                  {t("The table was replaced or altered between these times, so more rows differ than are listed.")}
+                </Notice>
+              )}
+              {changes.length || cut || altered || replaced ? (
                 <Diff changes={changes} />
               ) : (
                 <Empty icon={Equal} text={t("No row differs between these times.")} />

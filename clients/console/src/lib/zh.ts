@@ -561,4 +561,6 @@ export default {
     "列 {column} 在此版本之后被重命名或修改过。请用 SQL 恢复它的值。",
   "Import reads the JSON value null as NULL, and normalizes the spacing of JSON values. CSV keeps both.":
     "导入时 JSON 值 null 会被读作 NULL，JSON 值中的空白会被规范化。CSV 则两者都保留。",
+  "The table was replaced or altered between these times, so more rows differ than are listed.":
+    "表在这两个时间之间被替换或修改过，因此不同的行比列出的更多。",
 } as Record<string, string>;
