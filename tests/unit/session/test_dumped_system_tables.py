@@ -58,3 +58,22 @@ def test_all_else_is_passed_over_with_a_warning(session: Session) -> None:
         run_on(session, text)
         assert len(rows(session, "SHOW WARNINGS")) == 1, text
     assert rows(session, "SELECT COUNT(*) FROM mysql.help_topic") == [(0,)]
+
+
+def test_routines_keep_their_character_set_collation_and_comment(session: Session, caplog) -> None:
+    columns = "db, type, definer, sql_data_access, returns, param_list, is_deterministic, security_type, sql_mode, comment"
+    for name, charset, body in [
+        ("latin", "latin1", b"RETURN 'K\xe4se'"),
+        ("broken", "utf8mb4", b"RETURN RETURN"),
+        ("invalid", "utf8mb4", b"RETURN `\xe4`"),
+        ("exact", "utf8mb4", b"RETURN 'a' = 'A'"),
+    ]:
+        run_on(
+            session,
+            f"INSERT INTO mysql.proc ({columns}, name, character_set_client, collation_connection, body) VALUES ('later', 'FUNCTION', "
+            f"'root@%', 'NO_SQL', 'text', '', 'NO', 'INVOKER', '', 'it''s', '{name}', '{charset}', '{charset}_bin', x'{body.hex()}')",
+        )
+    assert run_on(session, "CREATE DATABASE later").warnings >= 2
+    assert "later.broken" in caplog.text and "later.invalid" in caplog.text
+    assert rows(session, "SELECT later.latin(), later.exact(), 'a' = 'A'") == [("Käse", "0", 1)]
+    assert rows(session, "SELECT comment FROM mysql.proc WHERE db = 'later'") == [("it's",)] * 2

@@ -182,6 +182,7 @@ def _define(session: State, statement: ast.Statement) -> Result:
     result = session.guarded(lambda: run_ddl.run(session, statement))  # it may run a SELECT
     if isinstance(statement, ast.CreateDatabase) and session.dump.procedures:
         dumped_procedures.database_made(session, statement.name)
+        result.warnings = session.diagnostics.context.warnings_count
     return result
 
 
