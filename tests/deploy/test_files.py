@@ -66,6 +66,15 @@ def test_the_chart_refuses_values_that_cannot_take_effect(values: str) -> None:
         rendered("--set", values)
 
 
+@pytest.mark.parametrize(
+    "values",
+    ["query.settings.server_audit_incl_users={a,b}", "data.mariadb.x=9007199254740993", "shards=null", "data.storage=null"],
+)
+def test_the_chart_refuses_values_that_it_cannot_render(values: str) -> None:
+    with pytest.raises(AssertionError, match="schema"):
+        rendered("--set", values)
+
+
 def test_the_chart_has_the_version_of_the_package() -> None:
     assert f"appVersion: {VERSION}\n" in (CHART / "Chart.yaml").read_text()
 

@@ -43,7 +43,7 @@ query:
   serviceType: ClusterIP
   tlsSecret: ""  # an existing Secret of type kubernetes.io/tls for clients; empty: each pod has a self-signed certificate
   tlsNames: []  # further names of the self-signed certificates
-  settings: {}  # further settings, such as max_connections: 2000
+  settings: {}  # further settings, such as max_connections: 2000; write a list or a very large number as a string
   resources:
     requests: {cpu: 500m, memory: 256Mi}
     limits: {memory: 1Gi}

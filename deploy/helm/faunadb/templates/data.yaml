@@ -53,7 +53,7 @@ data:
           configMap: {name: {{ $name }}-data}
         - name: certificates
           secret:
-            secretName: {{ include "faunadb.certificates" $ }}
+            secretName: {{ include "faunadb.certificates" $ | quote }}
             defaultMode: 288  # 0440
             items:
               - {key: ca.pem, path: ca.pem}

@@ -59,7 +59,7 @@
         # A query node takes its name from its certificate, so each has its own.
         - name: certificates
           secret:
-            secretName: {{ include "faunadb.certificates" . }}
+            secretName: {{ include "faunadb.certificates" . | quote }}
             defaultMode: 288  # 0440
             items:
               {{- range until (int .Values.query.replicas) }}
