@@ -54,6 +54,8 @@ def load_keys(directory: Path, certificate: str = "", key: str = "", authority: 
         return Keys(TlsFiles(certificate, key, authority), _rsa_key(directory / RSA_KEY_FILE))
     except (OSError, ssl.SSLError, ValueError) as problem:
         hint = "check tls_cert, tls_key and tls_ca; omit the first two to have a certificate and key generated"
+        if certificate == str(directory / CERTIFICATE_FILE):
+            hint = f"check tls_ca, or delete {CERTIFICATE_FILE} and {RSA_KEY_FILE} in '{directory}' to have them generated again"
         raise StartError(f"cannot use the TLS keys: {problem}", hint) from None
 
 

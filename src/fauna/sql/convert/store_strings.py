@@ -263,8 +263,8 @@ def _text_putter(source: SqlType, target: SqlType, reporter: Reporter) -> Conver
         if not text.isascii():
             text = fit(text)
         if len(text) > limit:
-            # Only blanks cut off is no error; CHAR loses its trailing blanks anyway.
-            if text[limit:].strip(" "):
+            # Cutting off only ASCII white space is no error; CHAR loses its trailing blanks anyway.
+            if text[limit:].strip(" \t\n\v\f\r"):
                 reporter.too_long()
             elif not is_char:
                 reporter.truncated_note()
@@ -308,7 +308,7 @@ def _blob_text_putter(target: SqlType, fit: Callable[[str], str], reporter: Repo
         if len(text) * per_character > limit:
             data = raw(text, codec)
             if len(data) > limit:
-                if data[limit:].strip(b" "):
+                if data[limit:].strip():
                     reporter.too_long()
                 else:
                     reporter.truncated_note()
