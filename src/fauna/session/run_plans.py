@@ -388,7 +388,8 @@ def insert(session: State, plans: Sequence[tuple[InsertPlan, Iterable[Args]]]) -
     elif context.insert_id is not None:
         session.diagnostics.last_insert_id = counts.insert_id = context.insert_id
     session.status_counters.inserted(plan, counts)
-    session.variables.values["insert_id"] = 0
+    if counts.generated_id or counts.duplicates:  # a statement that brings its own ids leaves it to the next one
+        session.variables.values["insert_id"] = 0
     info = ""
     if many or context.warnings_count and session.variables.values["sql_warnings"]:
         info = f"Records: {counts.records}  Duplicates: {counts.duplicates}  Warnings: {context.warnings_count}"
