@@ -90,7 +90,7 @@ def configure(parser: argparse.ArgumentParser) -> None:
         "--sums",
         action="store_true",
         default=None,
-        help="import a row that looks like totals or units as data, instead of stopping",
+        help="do not stop at a row that seems to hold totals or units of measure; import it like any other",
     )
     text.add_argument("--formulas", action="store_true",
                       help="do not remove the apostrophe from escaped spreadsheet formulas, such as '=A1")  # fmt: skip

@@ -49,7 +49,9 @@ def configure(parser: argparse.ArgumentParser) -> None:
         "--shards", type=int, metavar="N", help="number of shards with which a new cluster starts [1, or that of the cluster]"
     )
     parser.add_argument(
-        "--spare", action="store_true", help="allow --shard to be the next shard, which `faunadb cluster add-shard` will fill"
+        "--spare",
+        action="store_true",
+        help="join a new, empty shard, numbered one above the last; `faunadb cluster add-shard` moves rows to it",
     )
     parser.add_argument("--host", default="127.0.0.1", metavar="ADDRESS", help="address to listen on [127.0.0.1]")
     parser.add_argument(

@@ -89,5 +89,6 @@ class NodeIdentity:
             part = f"shard {self.shard} of " if self.shard else ""
             raise StartError(
                 f"{self._directory} belongs to {part}cluster {self.cluster}, which the coordinator does not know",
-                "check --cluster; if the coordinator has lost its data, start the last primary with --found, then the others",
+                "check --cluster; if the coordinator has lost its data, register the cluster again: "
+                "start the last primary with --found, then the others",
             )
