@@ -247,3 +247,14 @@ def test_an_account_with_few_privileges_is_told_what_it_lacks(visit: Callable[..
     tab.open("data", db=db, table="pay").edit(0, 1, "Cy")
     tab.commit()
     assert sql("SELECT * FROM pay") == ((1, "Cy", 4711),)
+
+
+@pytest.mark.long
+def test_a_comparison_warns_of_a_swapped_table(tab: Tab, db: str, sql: Sql) -> None:
+    sql(
+        "CREATE TABLE t (id INT PRIMARY KEY, a INT)", "CREATE TABLE u LIKE t", "INSERT INTO u VALUES (1, 2)",
+        "INSERT INTO t VALUES (1, 1)", "RENAME TABLE t TO old, u TO t",
+    )  # fmt: skip
+    tab.open("data", db=db, table="t").click("Previous commit")
+    tab.click("Compare")
+    tab.sees("The table was replaced or altered between these times, so more rows differ than are listed.")

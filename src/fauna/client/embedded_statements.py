@@ -180,7 +180,7 @@ class EmbeddedStatements:
         if stream:
             return self._streamed(result, decoding.shape, rows, following)
         listed = list(rows)
-        answer = Answer(decoding.shape, listed, len(listed), result.insert_id, result.warnings, result.info)
+        answer = Answer(decoding.shape, listed, len(listed), result.insert_id, result.final_warnings(), result.info)
         answer.out = bool(result.status & OUT_PARAMETERS)
         return answer
 
@@ -193,7 +193,7 @@ class EmbeddedStatements:
         if stream:
             return self._streamed(result, shape, rows, following)
         listed = list(rows)
-        return Answer(shape, listed, len(listed), result.insert_id, result.warnings, result.info)
+        return Answer(shape, listed, len(listed), result.insert_id, result.final_warnings(), result.info)
 
     def _decoding(self, columns: tuple[ResultColumn, ...]) -> _Decoding:
         found = self._decodings.get(id(columns))
@@ -214,6 +214,7 @@ class EmbeddedStatements:
                 return
             try:
                 result.close()
+                answer.warnings = result.final_warnings()
                 if following is not None:
                     answer.followed_by(following)
             finally:

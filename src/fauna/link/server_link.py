@@ -15,7 +15,6 @@ import struct
 from collections import OrderedDict
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
-from functools import partial
 from typing import Any, Final
 
 import pymysql  # type: ignore[import-untyped]
@@ -194,7 +193,9 @@ class ServerLink:
         connection.query(sql, unbuffered=stream)
         result = connection._result
         if stream and result.description is not None:
-            return self._streamed(_shape_of(result), lambda: _next_unbuffered(result), self._text_results())
+            return self._streamed(
+                _shape_of(result), lambda: _next_unbuffered(result), self._text_results(), lambda: self.warnings
+            )
         answer = _text_answer(result).followed_by(self._text_results())
         if isinstance(sql, str) and sql.lstrip()[:3].upper() == "SET" and _SETS_CHARSET.search(sql):
             connection.query(_SPEAK_UTF8)  # the caller may choose the character set of literals, but not that of the transport
@@ -235,7 +236,7 @@ class ServerLink:
             return answer.followed_by(self._binary_results()) if self._more else answer
         form = prepared.form = self._read_form(packet, prepared.form)
         if stream:
-            return self._streamed(form.shape, self._binary_rows(form).__next__, self._binary_results())
+            return self._streamed(form.shape, self._binary_rows(form).__next__, self._binary_results(), lambda: self._warnings)
         answer = self._rows_answer(form)
         return answer.followed_by(self._binary_results()) if self._more else answer
 
@@ -320,15 +321,21 @@ class ServerLink:
 
     # ── streams ────────────────────────────────────────────────────────────────────────────────────────────────
 
-    def _streamed(self, shape: Shape, read: Callable[[], tuple[Any, ...] | None], following: Iterator[Answer]) -> Answer:
+    def _streamed(
+        self, shape: Shape, read: Callable[[], tuple[Any, ...] | None], following: Iterator[Answer], warnings: Callable[[], int]
+    ) -> Answer:
         self._guard.streaming = True
 
         def close() -> None:
             for _ in rows:
                 pass
 
+        def ended() -> None:
+            answer.warnings = warnings()
+            answer.followed_by(following)
+
         answer = Answer(shape, [], 0, 0, 0, close=close)
-        answer.rows = rows = self._reading(read, partial(answer.followed_by, following))
+        answer.rows = rows = self._reading(read, ended)
         return answer
 
     def _reading(self, read: Callable[[], tuple[Any, ...] | None], go_on: Callable[[], object]) -> Iterator[tuple[Any, ...]]:

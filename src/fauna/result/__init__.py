@@ -62,6 +62,10 @@ class Result:
         self.streamed_warnings: Callable[[], int] | None = None
         self.then: Callable[..., Result] | None = None
 
+    def final_warnings(self) -> int:
+        """Return the warning count of a result that has been read to its end."""
+        return self.warnings if self.streamed_warnings is None else self.streamed_warnings()
+
     def after(self, affected_rows: int, insert_id: int = 0, info: str = "") -> Result:
         """Set the outcome of a statement that changed rows, and return self."""
         self.affected_rows = affected_rows

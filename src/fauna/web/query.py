@@ -162,7 +162,7 @@ class _Lines:
     def _told(self) -> dict[str, object]:
         result = self._result
         if result.columns is not None:
-            return {"rows": self._rows, "warnings": result.warnings, "more": result.then is not None}
+            return {"rows": self._rows, "warnings": result.final_warnings(), "more": result.then is not None}
         return {
             "affected_rows": result.affected_rows, "insert_id": result.insert_id, "warnings": result.warnings,
             "info": result.info, "more": result.then is not None,

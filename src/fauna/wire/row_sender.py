@@ -116,7 +116,7 @@ class RowSender:
                 reply.sequence = stream.sequence
             result.close()
             raise stream.problem
-        warnings = result.warnings if result.streamed_warnings is None else result.streamed_warnings()
+        warnings = result.final_warnings()
         connection.write(data + replies.eof(stream.sequence, self._status(result), warnings, reply.deprecate_eof))
         if result.then is not None:
             reply.following.append(partial(self._run, result.then))

@@ -130,10 +130,12 @@ class Shell:
             self.output.write(f"--------------\n{piece.sql.decode('utf-8', 'surrogateescape')}\n--------------\n\n")
         begun = time.perf_counter()
         failed: int | None = None
+        warnings = 0  # after a statement without tables, SHOW WARNINGS still lists those of an earlier one
         try:
             answer: Answer | None = self._interruptible(lambda: self._send(piece.sql))
             while answer is not None:
                 self.printer.show(answer, piece, begun)
+                warnings += answer.warnings
                 answer = answer.next()
         except Error as problem:
             self._report(problem, place)
@@ -142,7 +144,7 @@ class Shell:
             with contextlib.suppress(Error):
                 self.link.interrupt()
             raise
-        if self.options.warnings:
+        if self.options.warnings and (warnings or failed is not None):
             self._show_warnings(failed)
         self.last = piece.text
         if failed is None:

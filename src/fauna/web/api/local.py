@@ -268,7 +268,7 @@ class _LocalResult:
 
     def outcome(self) -> Outcome:
         result = self._result
-        warnings = result.streamed_warnings() if result.streamed_warnings is not None else result.warnings
+        warnings = result.final_warnings()
         return Outcome(result.affected_rows, result.insert_id, warnings, result.info)
 
     def following(self) -> _LocalResult | None:
