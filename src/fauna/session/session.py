@@ -364,10 +364,12 @@ class Session(State):
             raise without_secrets_in_error(self, text, problem) from None
 
     def refused(self, text: str, problem: SqlError) -> None:
-        """Count and audit a statement that has failed before it could begin."""
+        """Record a statement that has failed before it could begin, in the diagnostics, the counters and the audit trail."""
         before, self.statement = self.statement, Statement(text, (), False, time())
         try:
             self.statement.errno = problem.errno
+            self.diagnostics.row_count = -1
+            self.new_context(storing=False).warn_error(without_secrets_in_error(self, text, problem), "Error")
             statement_timing.observe(self, self.statement, 1)
             if self.instance.audit.rules.on:
                 hooks.failed(self, problem)
