@@ -60,7 +60,9 @@ def rendered(*options: str, release: str = "shop") -> list[dict[str, Any]]:
     return [each for each in yaml.safe_load_all(run("helm", "template", release, CHART, *options)) if each]
 
 
-@pytest.mark.parametrize("values", ["query.tlsNames={db},query.tlsSecret=t", "query.settings.port=3307"])
+@pytest.mark.parametrize(
+    "values", ["query.tlsNames={db},query.tlsSecret=t", "query.settings.port=3307", "query.settings.tls_names=x"]
+)
 def test_the_chart_refuses_values_that_cannot_take_effect(values: str) -> None:
     with pytest.raises(AssertionError, match=values.partition("=")[0]):
         rendered("--set", values)
@@ -68,7 +70,14 @@ def test_the_chart_refuses_values_that_cannot_take_effect(values: str) -> None:
 
 @pytest.mark.parametrize(
     "values",
-    ["query.settings.server_audit_incl_users={a,b}", "data.mariadb.x=9007199254740993", "shards=null", "data.storage=null"],
+    [
+        "query.settings.server_audit_incl_users={a,b}",
+        "data.mariadb.x=9007199254740993",
+        "shards=null",
+        "data.storage=null",
+        "data.storage=20GB",
+        "image.pullSecrets[0].name=x",
+    ],
 )
 def test_the_chart_refuses_values_that_it_cannot_render(values: str) -> None:
     with pytest.raises(AssertionError, match="schema"):

@@ -59,3 +59,12 @@ def test_a_forgotten_password(tmp_path: Path) -> None:
         assert ("kept",) in server.query("SHOW DATABASES")
     finally:
         server.stop()
+
+
+def test_a_directory_that_cannot_be_entered_is_named(tmp_path, monkeypatch):
+    def denied(path):
+        raise PermissionError(13, "Permission denied")
+
+    with monkeypatch.context() as patch, pytest.raises(StartError, match="cannot open the data directory"):
+        patch.setattr(type(tmp_path), "exists", denied)  # permissions do not stop root, who may run the tests
+        must_be_free(tmp_path)

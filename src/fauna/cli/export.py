@@ -5,7 +5,8 @@
   faunadb export -u root -D shop -o shop.sql.gz                        a consistent snapshot of a whole database
   faunadb export -u root -D shop -o shop-csv/                          a directory with a CSV file per table and schema.sql
 
-`faunadb import` reads each format back without loss. In CSV, text that a spreadsheet would run as a formula is prefixed with
+`faunadb import` reads each format back. A single CSV, JSON or Excel file has no column types, so import it into an existing
+table; the export names what the format cannot hold. In CSV, text that a spreadsheet would run as a formula is prefixed with
 an apostrophe, which the import removes; --formulas turns this off.
 """
 

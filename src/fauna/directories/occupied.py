@@ -23,8 +23,12 @@ _HARMLESS: Final = re.compile(
 
 
 def holds_database(path: Path) -> bool:
-    """Return whether the directory holds a FaunaDB database."""
-    return (path / OURS).exists()
+    """Return whether the directory holds a FaunaDB database; raise StartError if this user cannot enter it."""
+    try:
+        return (path / OURS).exists()
+    except PermissionError as problem:
+        hint = f"give user {os.geteuid()} a writable directory or volume with --data"
+        raise StartError(f"cannot open the data directory '{path}': {problem.strerror}", hint) from None
 
 
 def must_hold_no_other_database(path: Path) -> None:

@@ -30,6 +30,9 @@
             {{- if has (replace "-" "_" $setting) (list "host" "port" "http" "http_port") }}
             {{- fail (printf "query.settings.%s cannot be set, because the Service and the probes depend on it" $setting) }}
             {{- end }}
+            {{- if has (replace "-" "_" $setting) (list "cluster" "certificates" "data" "root_password" "root_password_file" "tls_names") }}
+            {{- fail (printf "query.settings.%s cannot be set, because the chart derives it from other values" $setting) }}
+            {{- end }}
             - {{ printf "--%s=%s" (replace "_" "-" $setting) (include "faunadb.text" $value) | quote }}
             {{- end }}
           env: {{- include "faunadb.podName" . | nindent 12 }}
