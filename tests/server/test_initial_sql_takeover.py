@@ -74,8 +74,16 @@ def test_an_expired_lease_alone_does_not_stop_the_scripts(nodes: Nodes) -> None:
 
 def test_nothing_is_dropped_while_another_node_serves(nodes: Nodes) -> None:
     nodes.coordinator.acquire_lease(query_lease("b"), "b", 600)
-    with pytest.raises(StartError, match="query node b serves clients"):
+    with pytest.raises(StartError, match="query node b has served clients"):
         nodes.run("a", "CREATE DATABASE shop; DO unknown")
+    assert nodes.has("shop")
+
+
+@pytest.mark.parametrize("other", ["a", "b"])
+def test_nothing_is_dropped_after_another_node_has_served(nodes: Nodes, other: str) -> None:
+    without_scripts = InitialSql(nodes.instance, [], ClusterMark(nodes.coordinator, other))
+    with pytest.raises(StartError, match=f"query node {other} has served clients"):
+        nodes.run("a", "CREATE DATABASE shop; DO 0; DO unknown", lambda: without_scripts.run(None, 1))
     assert nodes.has("shop")
 
 

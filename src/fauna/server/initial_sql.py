@@ -3,7 +3,7 @@
 A mark is set before root's account exists and removed after the last script. If a script fails or the process is told to stop,
 the databases and accounts that the scripts made are dropped, and the next start runs them all again. After a crash the mark is
 found together with databases; the start is then refused, because somebody may have used them since. For the same
-reason, a query node drops nothing if another one serves clients or has taken over the scripts.
+reason, a query node drops nothing if another one has served clients or has taken over the scripts.
 """
 
 from __future__ import annotations
@@ -55,7 +55,10 @@ class Mark(Protocol):
         """Raise a FaunaError unless this process still has the sole right to run the scripts."""
 
     def serving_nodes(self) -> list[str]:
-        """Return the other processes through which clients can write."""
+        """Return the other processes through which clients can write, or could since the mark was set."""
+
+    def record_serving(self) -> None:
+        """Record that this process is about to serve clients, whether or not the scripts have completed."""
 
 
 class FileMark:
@@ -79,6 +82,9 @@ class FileMark:
 
     def serving_nodes(self) -> list[str]:
         return []
+
+    def record_serving(self) -> None:
+        """Do nothing, because no other process can be running the scripts."""
 
 
 def scripts_in(directory: str) -> list[Path]:
@@ -113,6 +119,7 @@ class InitialSql:
         Raise StartError if one fails, and SystemExit after SIGTERM.
         """
         if not (self._scripts and self._mark.is_set()):
+            self._mark.record_serving()
             return
         client = ClientInfo(connection_id, "root", "localhost", None, multi_statements=True, disconnect=self._disconnected.set)
         self._instance.accounts.change(lambda acl: acl)  # loads what another query node has changed while this one waited
@@ -146,7 +153,7 @@ class InitialSql:
             if serving := self._mark.serving_nodes():
                 log.error("%s", "the initial SQL was stopped" if self._stopped.is_set() else problem)
                 raise StartError(
-                    f"the incomplete initial SQL was not undone, because query node {serving[0]} serves clients",
+                    f"the incomplete initial SQL was not undone, because query node {serving[0]} has served clients",
                     "drop the databases and accounts that the scripts have made",
                 ) from None
             with suppress(SqlError), closing(open_session(client)) as session:  # prepared transactions would block the rest

@@ -16,6 +16,7 @@ from fauna.errors import FaunaError, StartError
 
 log = logging.getLogger("fauna")
 NAME: Final = "initial-sql"
+_SERVED: Final = "initial-sql-served"  # the first node that served clients while the scripts were pending
 _PENDING: Final = b"pending"
 _DONE: Final = b"done"
 _LEASE_S: Final = 15.0
@@ -70,7 +71,13 @@ class ClusterMark:
                 time.sleep(_LOOK_S)
 
     def serving_nodes(self) -> list[str]:
+        if (served := self._coordinator.read(_SERVED)) is not None:
+            return [served.value.decode()]
         return [lease.holder for lease in self._coordinator.leases(query_lease("")) if lease.holder != self._node]
+
+    def record_serving(self) -> None:
+        if self._is_pending():
+            self._coordinator.compare_and_set(_SERVED, None, self._node.encode())
 
     def clear(self) -> None:
         self.confirm()
