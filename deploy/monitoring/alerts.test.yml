@@ -73,6 +73,9 @@ tests:
       - {series: 'faunadb_ready{job="faunadb", instance="e"}', values: "1x30"}
       - {series: 'faunadb_node_shard{job="faunadb", instance="f"}', values: "0x30"}
       - {series: 'faunadb_ready{job="faunadb", instance="f"}', values: "1x30"}
+      - {series: 'faunadb_node_shard{job="faunadb", instance="g"}', values: "1x30"}
+      - {series: 'faunadb_ready{job="faunadb", instance="g"}', values: "1x30"}
+      - {series: 'faunadb_node_reader{job="faunadb", instance="g"}', values: "1x30"}
     alert_rule_test:
       - alertname: FaunaDBShardLacksRedundancy
         eval_time: 25m

@@ -37,7 +37,10 @@ groups:
           description: "Its rows can be neither read nor written. Run faunadb cluster check."
 
       - alert: FaunaDBShardLacksRedundancy
-        expr: count_values by (job) ("shard", faunadb_node_shard and on (job, instance) faunadb_ready == 1) < 3
+        expr: |
+          count_values by (job) (
+            "shard", faunadb_node_shard and on (job, instance) faunadb_ready == 1 unless on (job, instance) faunadb_node_reader == 1
+          ) < 3
         for: 10m
         labels: {severity: warning}
         annotations:

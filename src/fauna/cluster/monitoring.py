@@ -57,6 +57,7 @@ class AgentMonitor(Monitor):
         status, changes = self._current(), self._agent.role_changes.counts
         yield gauge("node_server_up", "Whether the node's MariaDB server answers.", status["mariadb"] is not None)
         yield gauge("node_primary", "Whether the node is the primary.", status["role"] == "primary" and status["open"])
+        yield gauge("node_reader", "Whether the node is a reader, which does not vote.", self._agent.node.member.reader)
         yield gauge("node_shard", "The number of the node's shard.", status["shard"])
         yield gauge("node_epoch", "The epoch in which the node last served clients.", status["epoch"])
         yield gauge("node_disk_free_bytes", "Free space on the disk of the node's data.", status["free_bytes"])
