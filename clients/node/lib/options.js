@@ -26,6 +26,9 @@ function read(options) {
   for (const name of ['rowsAsArray', 'nestTables']) {
     if (rest[name]) throw new TypeError(`${name} is not supported: rows are always objects`);
   }
+  // mysql2 would ignore the Python package's option, and connect without encryption.
+  const tls = rest.tls ?? new URLSearchParams(rest.uri?.split('?')[1]).get('tls');
+  if (tls && !['off', 'prefer'].includes(tls) && !rest.ssl) throw new TypeError("tls is not supported: use mysql2's option ssl");
   for (const name of Object.keys(rest)) if (rest[name] === undefined) delete rest[name];
   return { pool: { ...DEFAULTS, ...rest }, acquireTimeout };
 }

@@ -255,6 +255,7 @@ test('a connection that is lost is an error once', async () => {
 test('what connect refuses', async () => {
   await assert.rejects(fauna.connect({ ...options, password: 'wrong' }), { errno: 1045 });
   await assert.rejects(fauna.connect({ ...options, dialect: 'postgres' }), /dialect/);
+  await assert.rejects(fauna.connect(`mysql://${address.host}/?tls=require`), /option ssl/);
   await assert.rejects(fauna.connect(), /options/);
   await assert.rejects(fauna.connect({ ...options, database: 'no such database' }), { errno: 1049 });
 });
