@@ -14,7 +14,8 @@ import sys
 from typing import Any
 
 from fauna.cli.sql import add_connection, connector
-from fauna.client.tables import table
+from fauna.client.tables import sql_text, table
+from fauna.link.row import unique_names
 from fauna.printable import printable_json
 
 
@@ -34,7 +35,8 @@ def run(args: argparse.Namespace) -> int:
         link.close()
     assert answer.shape is not None
     if args.json:
-        rows = [dict(zip(answer.shape.names, map(_plain, row), strict=True)) for row in answer.rows]
+        names = unique_names(answer.shape.names)
+        rows = [dict(zip(names, map(_plain, row), strict=True)) for row in answer.rows]
         print(printable_json(json.dumps(rows, indent=1, ensure_ascii=False)))
         return 0
     for line in table(answer.shape, answer.rows):
@@ -47,5 +49,5 @@ def _plain(value: Any) -> Any:
     if isinstance(value, (bytes, bytearray)):
         return value.hex()
     if isinstance(value, (datetime.date, datetime.timedelta, decimal.Decimal)):
-        return str(value)
+        return sql_text(value)
     return value

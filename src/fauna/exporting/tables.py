@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import itertools
 import re
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator, Sequence
@@ -15,6 +14,7 @@ from fauna.exporting.output import complete, text_output
 from fauna.exporting.snapshot import Column, Snapshot
 from fauna.exporting.statements import statements
 from fauna.link.exceptions import InterfaceError
+from fauna.link.row import unique_names
 
 SCHEMA: Final = "schema.sql"
 STEP_ROWS: Final = 10_000
@@ -94,10 +94,9 @@ def _unused_time_zone(source: Snapshot) -> list[str]:
 def _make_names_unique(columns: list[Column]) -> list[str]:
     """Rename the columns that repeat a name, because a JSON object keeps one value per name; return a note for each."""
     notes = []
-    names = [column.name for column in columns]
+    names = unique_names([column.name for column in columns])
     for place, column in enumerate(columns):
-        if column.name in names[:place]:
-            names[place] = next(name for number in itertools.count(2) if (name := f"{column.name}_{number}") not in names)
+        if column.name != names[place]:
             columns[place] = replace(column, name=names[place])
             notes.append(f"the repeated name {column.name} of column {place + 1}; its values are written as {names[place]}")
     return notes

@@ -173,6 +173,17 @@ def _float_at(data: bytes, at: int) -> tuple[float, int]:
     return float(f"{_FLOAT.unpack_from(data, at)[0]:.6g}"), at + 4
 
 
+def _rounded(read: Read, decimals: int) -> Read:
+    """Return a reader that rounds to the column's declared decimals, as the text protocol does."""
+
+    def rounded(data: bytes, at: int) -> tuple[float, int]:
+        value, at = read(data, at)
+        return round(value, decimals), at
+
+    return rounded
+
+
+_NOT_FIXED: Final = 31
 _FLOAT: Final = struct.Struct("<f")
 
 
@@ -215,6 +226,8 @@ def reader(type_code: int, flags: int, charset: int, decimals: int) -> Read:
     """Return the binary-row reader for a column, which yields the Python type that PyMySQL gives for a text row."""
     if type_code in _INTEGERS:
         return _fixed(_INTEGERS[type_code][bool(flags & UNSIGNED_FLAG)])
+    if type_code == FLOAT and decimals < _NOT_FIXED:
+        return _rounded(_fixed("<f"), decimals)
     if type_code == DOUBLE:
         return _fixed("<d")
     if type_code == FLOAT:

@@ -10,7 +10,8 @@ underscore, only as row["keys"].  Of two columns with one name, the first is fou
 from __future__ import annotations
 
 import difflib
-from collections.abc import Iterator
+import itertools
+from collections.abc import Iterator, Sequence
 from functools import lru_cache
 from typing import Any, ClassVar
 
@@ -101,3 +102,12 @@ class Rows(list[Row]):
     def dicts(self) -> Iterator[dict[str, Any]]:
         """Yield each row as a dict."""
         return (dict(zip(self.columns, row, strict=True)) for row in self)
+
+
+def unique_names(given: Sequence[str]) -> list[str]:
+    """Return the names with `_2`, `_3` and so on after repeated ones, because a JSON object keeps one value per name."""
+    names = list(given)
+    for place, name in enumerate(given):
+        if name in names[:place]:
+            names[place] = next(other for number in itertools.count(2) if (other := f"{name}_{number}") not in names)
+    return names

@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterable
 from datetime import datetime
 from typing import Any, Final
 
-from fauna.catalog.values import from_python, to_python
+from fauna.catalog.values import SCALE_NOT_FIXED, from_python, to_python
 from fauna.link.exceptions import ProgrammingError
 from fauna.sqltypes import BIGINT_TYPE, INT64_MAX, INT64_MIN, INT_TYPE, Kind, ResultColumn, SqlType, Stored, varbinary, varchar
 
@@ -63,12 +63,18 @@ def refuse_zone(value: datetime) -> None:
         )  # fmt: skip
 
 
+def _converter(sql_type: SqlType) -> Callable[[Any], Any]:
+    if sql_type.kind is Kind.FLOAT and sql_type.scale < SCALE_NOT_FIXED:  # a server sends only the declared decimals
+        return lambda value: round(float(value), sql_type.scale)
+    return to_python(sql_type)
+
+
 def decoder(columns: tuple[ResultColumn, ...]) -> Decode | None:
     """Return a function that converts rows of these columns to Python values, or None if no conversion is needed."""
     converters = [
         (position, convert)
         for position, column in enumerate(columns)
-        if (convert := to_python(column.sql_type)) is not _UNCHANGED
+        if (convert := _converter(column.sql_type)) is not _UNCHANGED
     ]
     if not converters:
         return None

@@ -13,8 +13,9 @@ from fauna.client.shell import plain
 from fauna.client.shell.options import Options
 from fauna.client.shell.output import Output
 from fauna.client.statements import Piece
-from fauna.client.tables import table, vertical
+from fauna.client.tables import sql_text, table, vertical
 from fauna.link.interface import Answer, Shape
+from fauna.link.row import unique_names
 from fauna.printable import printable_json, printable_lines
 
 _ON_SCREEN: Final = {"table": table, "vertical": vertical}
@@ -95,7 +96,7 @@ def _rows(count: int) -> str:
 def _document(answer: Answer) -> dict[str, Any]:
     if answer.shape is None:
         return {"affected_rows": answer.affected_rows, "insert_id": answer.insert_id, "warnings": answer.warnings}
-    names = answer.shape.names
+    names = unique_names(answer.shape.names)
     rows = [dict(zip(names, map(_json_value, row), strict=True)) for row in answer.rows]
     return {"columns": list(names), "rows": rows, "warnings": answer.warnings}
 
@@ -104,4 +105,4 @@ def _json_value(value: Any) -> Any:
     """Convert a value for JSON: DECIMAL, dates and times become text, so that nothing is rounded, and bytes become 0x…"""
     if value is None or isinstance(value, (bool, int, float, str)):
         return value
-    return "0x" + value.hex().upper() if isinstance(value, bytes) else str(value)
+    return "0x" + value.hex().upper() if isinstance(value, bytes) else sql_text(value)
