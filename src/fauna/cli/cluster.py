@@ -417,13 +417,14 @@ def _check(args: argparse.Namespace) -> int:
 
 
 def _certificates(args: argparse.Namespace) -> int:
-    from fauna.cluster.certificates import make_authority, make_certificate
+    from fauna.cluster.certificates import make_authority, make_certificate, must_keep_authority
 
     authority = args.data / AUTHORITY
     if AUTHORITY in args.names:
         raise StartError(
             f"'{AUTHORITY}' cannot be used as a node name", "that directory holds the certificate authority; choose another name"
         )
+    must_keep_authority(authority)
     make_authority(authority)
     for name in args.names:
         make_certificate(authority, args.data / name, name, [name])

@@ -26,6 +26,16 @@ _CA_KEY: Final = "ca-key.pem"
 _VALID_DAYS: Final = 3650
 
 
+def must_keep_authority(directory: Path) -> None:
+    """Raise StartError if the CA has been removed from beside its certificates, whose nodes would reject those of a new CA."""
+    missing = [name for name in (CA, _CA_KEY) if not (directory / name).exists()]
+    if missing and any(directory.parent.glob(f"*/{CA}")):
+        raise StartError(
+            f"{directory.parent} holds certificates, but {directory / missing[0]} is missing",
+            "restore the certificate authority, or give an empty directory and replace the certificates of all nodes",
+        )
+
+
 def make_authority(directory: Path, cluster: str = "") -> None:
     """Create a cluster's CA unless it exists. `cluster` is the name in all its certificates; by default one is generated."""
     if (directory / CA).exists() and (directory / _CA_KEY).exists():

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import socket
 import ssl
+import subprocess
+import sys
 import threading
 from pathlib import Path
 
@@ -66,3 +68,12 @@ def test_what_is_there_stays_and_keys_are_private(tmp_path: Path) -> None:
     made(tmp_path, "one", "node1")
     assert {path.name: path.read_bytes() for path in node.iterdir()} == before
     assert all(path.stat().st_mode & 0o77 == 0 for path in (node / "key.pem", tmp_path / "one" / "ca-key.pem"))
+
+
+@pytest.mark.parametrize("removed", ["ca.pem", "ca-key.pem"])
+def test_the_command_does_not_replace_a_removed_authority(tmp_path, removed):
+    command = [sys.executable, "-m", "fauna", "cluster", "certificates", "--data", tmp_path]
+    subprocess.run([*command, "a"], check=True, timeout=60)
+    (tmp_path / "authority" / removed).unlink()
+    done = subprocess.run([*command, "b"], capture_output=True, text=True, timeout=60)
+    assert f"{removed} is missing" in done.stderr and not (tmp_path / "b").exists()
