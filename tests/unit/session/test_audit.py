@@ -94,7 +94,7 @@ def test_the_trail_waits_for_who_keeps_everybody_out(session: Session) -> None:
     run_on(other, "SET SESSION TRANSACTION ISOLATION LEVEL SERIALIZABLE")
     run_on(other, "BEGIN")
     run_on(other, "INSERT INTO d.t VALUES (5, 'x')")
-    session.instance.audit._retention = "5 days"
+    session.instance.audit.table._retention = "5 days"
     run_on(session, "SET GLOBAL server_audit_events = 'CONNECT'")
     run_on(other, "COMMIT")
     assert told(session, "INSERT%") == [("INSERT INTO d.t VALUES (5, 'x')", "OK")]
@@ -154,7 +154,7 @@ def test_what_fails(session: Session) -> None:
 def test_old_records_go(session: Session) -> None:
     for number in range(5):
         run_on(session, f"INSERT INTO t VALUES ({number}, 'old')")
-    session.instance.audit._retention = "1 second"
+    session.instance.audit.table._retention = "1 second"
     session.instance.audit._journal.flush()
     time.sleep(1.1)
     session.instance.audit._tend()
