@@ -94,9 +94,13 @@ def test_concurrent_upserts_lose_no_update(group: Cluster, client: pymysql.Conne
         with group.node.connect(database="relay") as connection:
             rows(connection, f"SET SESSION TRANSACTION ISOLATION LEVEL {level}", f"SET plan_all_statements = {min(writer, 1)}")
             for number in range(40):
-                rows(
-                    connection, f"INSERT INTO t (name, hits) VALUES ('n{number // 4}', 1) ON DUPLICATE KEY UPDATE hits = hits + 1"
-                )
+                upsert = f"INSERT INTO t (name, hits) VALUES ('n{number // 4}', 1) ON DUPLICATE KEY UPDATE hits = hits + 1"
+                try:
+                    rows(connection, upsert)
+                except pymysql.OperationalError as problem:
+                    # The node repeats only planned statements when InnoDB makes them the victim of a deadlock.
+                    assert (writer, problem.args[0]) == (0, 1213)
+                    rows(connection, upsert)
 
     with ThreadPoolExecutor(4) as threads:
         list(threads.map(count, range(4)))
