@@ -116,7 +116,7 @@ def test_every_result_of_a_procedure(server: Server) -> None:
         ({"sql": "SELECT ?", "params": []}, 400, 1064),
         ({"sql": "SELECT ?", "params": [1, 2]}, 400, 1210),
         ({"sql": ""}, 400, 1065),
-        ({"sql": "LOAD DATA LOCAL INFILE 'x' INTO TABLE person", "database": "shop"}, 501, 1235),
+        ({"sql": "LOAD DATA LOCAL INFILE 'x' INTO TABLE loaded", "database": "shop"}, 501, 1235),
         ({"sql": 1}, 400, 1105),
         ({"sql": "SELECT 1", "parameters": []}, 400, 1105),
         ({"sql": "SELECT ?", "params": [[1]]}, 400, 1105),
@@ -129,6 +129,7 @@ def test_every_result_of_a_procedure(server: Server) -> None:
     ],
 )
 def test_errors_are_those_of_the_mysql_port(server: Server, body: object, status: int, errno: int) -> None:
+    ask(server, "CREATE TABLE IF NOT EXISTS loaded (a INT)")
     found, lines = post(server, body)
     assert (found, lines[0]["error"]["errno"]) == (status, errno)
 
