@@ -226,12 +226,10 @@ def reader(type_code: int, flags: int, charset: int, decimals: int) -> Read:
     """Return the binary-row reader for a column, which yields the Python type that PyMySQL gives for a text row."""
     if type_code in _INTEGERS:
         return _fixed(_INTEGERS[type_code][bool(flags & UNSIGNED_FLAG)])
-    if type_code == FLOAT and decimals < _NOT_FIXED:
-        return _rounded(_fixed("<f"), decimals)
     if type_code == DOUBLE:
         return _fixed("<d")
     if type_code == FLOAT:
-        return _float_at
+        return _rounded(_fixed("<f"), decimals) if decimals < _NOT_FIXED else _float_at
     if type_code in (DECIMAL, NEWDECIMAL):
         return _decimal_at
     if type_code == DATE:

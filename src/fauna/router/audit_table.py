@@ -46,7 +46,7 @@ class ClusterAuditTable:
         return time_us * _IDS_PER_US + self._node
 
     def write(self, records: Sequence[Record]) -> None:
-        """Write the records.  Their ids are the same in every attempt, so one after an unknown outcome repeats none."""
+        """Write the records.  Their ids are the same in every attempt, so a retry creates no duplicates."""
         if table.find(self._storage.catalog) is None:
             self.define()
         with self._session() as session:

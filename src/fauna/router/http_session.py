@@ -38,7 +38,7 @@ from fauna.wire.protocol import (
 
 CAPABILITIES: Final = CLIENT_DEPRECATE_EOF | CLIENT_MULTI_RESULTS | CLIENT_MULTI_STATEMENTS | MARIADB_CLIENT_EXTENDED_METADATA
 """The capabilities of the backend session."""
-_CLAUSES: Final = {
+_CLAUSE_TAKES_LITERALS: Final = {
     "SELECT": False, "BY": False, "RETURNING": False, "FROM": True, "WHERE": True, "HAVING": True, "LIMIT": True, "SET": True,
     "VALUES": True, "VALUE": True, "CALL": True,
 }  # fmt: skip
@@ -236,11 +236,14 @@ class RouterHttpSession:
 
 
 def _takes_literals(text: str, flags: int) -> bool:
-    """Tell whether literals mean the same as the markers.  One could name a column, join a string or be a sort position."""
+    """Tell whether literals mean the same as the markers.
+
+    A literal can become a column name or a sort position, or be concatenated with the next string.
+    """
     clause = ""
     for token, following in itertools.pairwise(tokenize(text, flags)):
-        clause = token.key if token.key in _CLAUSES else clause
-        if token.key == "?" and (not _CLAUSES.get(clause) or following.kind == STRING):
+        clause = token.key if token.key in _CLAUSE_TAKES_LITERALS else clause
+        if token.key == "?" and (not _CLAUSE_TAKES_LITERALS.get(clause) or following.kind == STRING):
             return False
     return True
 

@@ -107,7 +107,7 @@ def serve(settings: Settings, coordinator: Coordinator, name: str, tls: ssl.SSLC
     supervise_planning()
     inet6.follow_mariadb()
     with contextlib.closing(Ports.take(settings)) as ports:
-        # Both concern the cluster, not the node's own database, so they start later.
+        # Checkpoints and auditing concern the cluster, not the node's own database, so they start later.
         instance = Instance.open(settings.data, replace(settings, checkpoint_target="", server_audit_logging=False))
         instance.variables.set("server_audit_logging", int(settings.server_audit_logging))
         try:
