@@ -98,7 +98,11 @@ class _Check:
             yield self._copies(table)
         elif kind != "SINGLE":
             yield self._misplaced(table)
-            yield from (self._duplicates(table, index) for index in table.indexes if index.unique)
+        for index in table.indexes:
+            # SQLite enforces a key within one shard, but an upgrade can make the values of a generated column equal.
+            is_generated = any(table.by_name[part.column.lower()].generated for part in index.parts)
+            if index.unique and (is_generated or kind not in ("SINGLE", "BROADCAST")):
+                yield self._duplicates(table, index)
         for key in table.foreign_keys:
             yield self._orphans(table, key)
             name = f"fk{table.id}_{key.number}_ci"

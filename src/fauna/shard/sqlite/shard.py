@@ -51,6 +51,7 @@ from fauna.shard.sqlite.shard_parts import ShardParts
 from fauna.shard.sqlite.statements import SqliteStatements
 from fauna.shard.sqlite.statistics import SqliteStatistics
 from fauna.shard.sqlite.two_phase.prepared_branches import PreparedBranches
+from fauna.shard.sqlite.virtual_indexes import rebuild_outdated
 from fauna.shard.sqlite.wal.checkpoint import WalCheckpointer
 from fauna.shard.sqlite.wal.group_commit import CommitDependency, GroupCommit
 from fauna.shard.sqlite.wal.preallocate import WalPreallocator
@@ -456,6 +457,7 @@ class SqliteShard(ShardParts):
         try:
             check_format(handle.connection, path)
             drop_left_shadows(handle.connection)
+            rebuild_outdated(handle.connection, path)
             return handle
         except apsw.Error as raised:
             handle.close()
