@@ -69,7 +69,7 @@ def _check_schema(scope: Scope, shard: ShardResults) -> None:
 
 
 def _schema_differences(scope: Scope, shard: ShardResults, height: int, answer: Any) -> list[str]:
-    objects, layouts, statements, _ = answer
+    objects, layouts, statements, _, empty = answer
     try:
         known = [(statement, time_us) for at, time_us, statement in shard.chain.schema if at <= height]
         expected = schema_objects.VersionsFile(known, scope.setup.configure)
@@ -78,6 +78,9 @@ def _schema_differences(scope: Scope, shard: ShardResults, height: int, answer: 
     except Exception as problem:  # noqa: BLE001 (a definition that the chain has is not one any more)
         return [f"a DDL statement in the chain cannot be replayed: {problem}"]
     wanted, found = schema_objects.kept(expected.objects), schema_objects.kept(objects)
+    # A shard that was added later has empty version tables for the layouts before it: see `Versions.have_tables`.
+    names = {each[1] for each in wanted}
+    found -= {each for each in empty if each[1] not in names}
     problems = [what for _, what in schema_objects.differences(wanted, found)]
     if list(layouts) != list(expected.layouts):
         problems.append("fauna_layouts does not match the chain")

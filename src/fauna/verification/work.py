@@ -337,11 +337,17 @@ class Worker:
             return str(problem)
 
     def read_versions_objects(self, number: int) -> tuple[list[schema_objects.Object], ...] | str:
-        """Read sqlite_schema, fauna_layouts, fauna_schema and fauna_lost from the row versions file."""
+        """Read sqlite_schema, fauna_layouts, fauna_schema and fauna_lost from the row versions file.
+
+        The fifth list has the rows of sqlite_schema that are empty version tables.
+        """
         connection = self._versions[number]
         try:
             wanted = (schema_objects.OBJECTS, schema_objects.LAYOUTS, schema_objects.STATEMENTS, schema_objects.LOST)
-            return tuple(list(connection.execute(sql)) for sql in wanted)
+            objects, *others = (list(connection.execute(sql)) for sql in wanted)
+            tables = [each for each in objects if each[0] == "table" and _OF_VERSIONS.fullmatch(str(each[1]))]
+            empty = [each for each in tables if not _one(connection, f"SELECT EXISTS (SELECT 1 FROM {each[1]!s})")]
+            return objects, *others, empty
         except (apsw.Error, FaunaError, ValueError) as problem:
             return str(problem)
 
