@@ -814,6 +814,7 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
     ),
     "ACCESS_DENIED_GLOBALLY": (1045, "28000", "Access denied for user '{}'@'{}' (using password: YES)"),
     "ACCESS_DENIED_HERE": (1698, "28000", "Access denied for user '{}'@'{}'"),
+    "MALFORMED_DEFINER": (1446, "HY000", "Invalid definer"),
     "NO_SUCH_USER": (1449, "HY000", "The user specified as a definer ('{}'@'{}') does not exist"),
     "KILL_DENIED": (1095, "HY000", "You are not owner of thread {}"),
     "VIEW_NO_EXPLAIN": (1345, "HY000", "ANALYZE/EXPLAIN/SHOW can not be issued; lacking privileges for underlying table"),

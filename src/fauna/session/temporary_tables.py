@@ -26,7 +26,7 @@ class TemporaryTables:
 
     @property
     def by_name(self) -> dict[tuple[str, str], Table]:
-        """The tables by schema and lower-case name."""
+        """The tables by schema and name."""
         return self._by_name
 
     @by_name.setter

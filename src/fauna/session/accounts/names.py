@@ -47,7 +47,9 @@ def account_or_role(session: State, acl: AclSnapshot, name: AccountName) -> Name
 
 def definer_named(session: State, name: AccountName) -> Name:
     """Return the account or role that DEFINER = names."""
-    return account_of(session, name) if name == CURRENT_ROLE else account_or_role(session, session.instance.accounts.acl, name)
+    if name == CURRENT_ROLE and not session.security.role:
+        raise error("MALFORMED_DEFINER")
+    return account_or_role(session, session.instance.accounts.acl, name)
 
 
 def lacks(session: State, requirement: RequiredPrivilege) -> bool:

@@ -325,7 +325,7 @@ def _temporary(session: State, statement: ast.Statement) -> bool:
 
 
 def _is_temporary(session: State, name: ast.TableName) -> bool:
-    return ((name.schema or session.database or ""), name.name.lower()) in session.temporaries.by_name
+    return ((name.schema or session.database or ""), name.name) in session.temporaries.by_name
 
 
 def _fill(session: State, transaction: Transaction, plan: DdlPlan) -> tuple[int, int]:

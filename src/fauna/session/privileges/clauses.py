@@ -54,7 +54,7 @@ def _references(session: State, statement: ast.Statement, clause: ast.ReferenceC
     """Require a privilege on the parent's columns, whose values a child's rows reveal."""
     for requirement in on_table(session, clause.table, "REFERENCES", instead=ANY_OF_ROWS):
         yield requirement
-        parent = session.catalog.relation(requirement.database, requirement.table)
+        parent = session.storage.catalog.relation(requirement.database, requirement.table)
         if isinstance(parent, Table) and clause.columns and all(parent.column(name) for name in clause.columns):
             yield requirement._replace(columns=tuple([parent.by_name[name.lower()].name for name in clause.columns]))
         else:

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator
 from typing import TYPE_CHECKING, Any, Final
 
+from fauna.access.acl import Name
 from fauna.access.privileges import ANY_OF_ROWS, RequiredPrivilege
 from fauna.access.subjects import GOVERNING
 from fauna.access.visibility import sees_database
@@ -50,11 +51,17 @@ def on_server(*privileges: str) -> RequiredPrivileges:
 
 
 def on_table(session: State, name: ast.TableName, *privileges: str, instead: tuple[str, ...] = ()) -> Iterator[RequiredPrivilege]:
-    """Require all `privileges` (on some column at least) or one of `instead`.  A temporary table requires none."""
-    schema = _schema(session, name)
-    if (schema, name.name) not in session.temporaries.by_name:
-        for privilege in privileges:
-            yield RequiredPrivilege(privilege, schema, name.name, (), instead=instead)
+    """Require all `privileges` (on some column at least) or one of `instead`, on the permanent object with this name."""
+    for privilege in privileges:
+        yield RequiredPrivilege(privilege, _schema(session, name), name.name, (), instead=instead)
+
+
+def unless_temporary(
+    session: State, name: ast.TableName, *privileges: str, instead: tuple[str, ...] = ()
+) -> Iterator[RequiredPrivilege]:
+    """Do `on_table` for a name that the statement resolves to the session's temporary table, if there is one."""
+    if (_schema(session, name), name.name) not in session.temporaries.by_name:
+        yield from on_table(session, name, *privileges, instead=instead)
 
 
 def _schema(session: State, name: ast.TableName) -> str:
@@ -78,14 +85,14 @@ def create_table(session: State, statement: ast.CreateTable) -> Iterator[Require
         if statement.or_replace:
             yield RequiredPrivilege("DROP", schema, name)
     if statement.like is not None:
-        yield from on_table(session, statement.like, "SELECT")
+        yield from unless_temporary(session, statement.like, "SELECT")
     yield from _on_sequences(session, statement)
 
 
 def alter_table(session: State, statement: ast.AlterTable) -> Iterator[RequiredPrivilege]:
     """List the privileges on the table itself.  Those on other tables belong to its clauses."""
     drops = any(isinstance(action, (ast.RenameTableTo, DropPartitions, TruncatePartitions)) for action in statement.actions)
-    yield from on_table(session, statement.table, *(("DROP",) if drops else ()), "INDEX" if statement.of_index else "ALTER")
+    yield from unless_temporary(session, statement.table, *(("DROP",) if drops else ()), "INDEX" if statement.of_index else "ALTER")
     yield from _on_sequences(session, statement)
 
 
@@ -105,10 +112,17 @@ def policy(session: State, statement: CreatePolicy | AlterPolicy | DropPolicy) -
 
 
 def rename_table(session: State, statement: ast.RenameTable) -> Iterator[RequiredPrivilege]:
+    """List the privileges of each step in turn: once a temporary table is renamed, its name means the permanent table."""
+    temporary = set(session.temporaries.by_name)
+    permanent = []
     for before, after in statement.renames:
-        yield from on_table(session, before, "DROP", "ALTER")
-        yield from on_table(session, after, "INSERT", "CREATE")
-    yield from moved_table(session, statement.renames)
+        if (old := (_schema(session, before), before.name)) in temporary:
+            temporary = temporary - {old} | {(_schema(session, after), after.name)}
+        else:
+            yield from on_table(session, before, "DROP", "ALTER")
+            yield from on_table(session, after, "INSERT", "CREATE")
+            permanent.append((before, after))
+    yield from moved_table(session, permanent)
 
 
 def moved_table(session: State, moves: Iterable[tuple[ast.TableName, ast.TableName]]) -> Iterator[RequiredPrivilege]:
@@ -116,14 +130,10 @@ def moved_table(session: State, moves: Iterable[tuple[ast.TableName, ast.TableNa
     moved: dict[tuple[str, str], object] = {}
     for before, after in moves:
         old, new = (_schema(session, before), before.name), (_schema(session, after), after.name)
-        table = moved[new] = moved.pop(old, None) or session.catalog.relation(*old)
+        table = moved[new] = moved.pop(old, None) or session.storage.catalog.relation(*old)
         if not isinstance(table, Table):
             continue
-        if (
-            table.row_security.enabled
-            and not table.temporary
-            and not any(lacks(session, RequiredPrivilege(name, *new)) for name in GOVERNING)
-        ):
+        if table.row_security.enabled and not any(lacks(session, RequiredPrivilege(name, *new)) for name in GOVERNING):
             yield from [RequiredPrivilege(name, *old) for name in GOVERNING]
         for column in table.columns:
             if column.secret and not lacks(session, RequiredPrivilege(DECRYPT, *new, (column.name,))):
@@ -132,11 +142,11 @@ def moved_table(session: State, moves: Iterable[tuple[ast.TableName, ast.TableNa
 
 def drop_table(session: State, statement: ast.DropTable) -> Iterator[RequiredPrivilege]:
     for name in () if statement.temporary else statement.tables:
-        yield from on_table(session, name, "DROP")
+        yield from unless_temporary(session, name, "DROP")
 
 
 def truncate_table(session: State, statement: ast.TruncateTable) -> Iterator[RequiredPrivilege]:
-    return on_table(session, statement.table, "DROP")
+    return unless_temporary(session, statement.table, "DROP")
 
 
 def create_view(session: State, statement: ast.CreateView) -> Iterator[RequiredPrivilege]:
@@ -192,7 +202,7 @@ def create_routine(session: State, statement: ast.CreateProcedure) -> Iterator[R
 
 def _definer(session: State, definer: tuple[str, str] | None) -> Iterator[RequiredPrivilege]:
     """Require SUPER or SET USER for another definer, whose privileges the object would have."""
-    if definer is not None and definer_named(session, definer) != current_account(session):
+    if definer is not None and definer_named(session, definer) not in (current_account(session), Name(session.security.role)):
         yield RequiredPrivilege("SUPER", instead=("SET USER",))
 
 
@@ -220,7 +230,7 @@ def create_trigger(session: State, statement: CreateTrigger) -> Iterator[Require
 def drop_trigger(session: State, statement: DropTrigger) -> Iterator[RequiredPrivilege]:
     """List the privileges of DROP TRIGGER, without revealing triggers to an account that has no privilege in the database."""
     schema, granted_privileges = _schema(session, statement.trigger), session.security.granted_privileges
-    found = session.catalog.trigger(schema, statement.trigger.name)
+    found = session.storage.catalog.trigger(schema, statement.trigger.name)
     if granted_privileges is not None and not sees_database(granted_privileges, schema):
         yield RequiredPrivilege("TRIGGER", schema, statement.trigger.name)
     elif found is not None:
@@ -250,7 +260,7 @@ def set_transaction(session: State, statement: ast.SetTransaction) -> Iterator[R
 
 def lock_tables(session: State, statement: ast.LockTables) -> Iterator[RequiredPrivilege]:
     for table, _ in statement.tables:
-        requirements = list(on_table(session, table.table, "SELECT"))
+        requirements = list(unless_temporary(session, table.table, "SELECT"))
         if requirements:
             yield RequiredPrivilege("LOCK TABLES", requirements[0].database)
         yield from requirements
@@ -260,7 +270,7 @@ def load_data(session: State, statement: ast.LoadData) -> Iterator[RequiredPrivi
     """List the privileges of LOAD DATA.  Its columns and assignments are checked through its INSERT plan."""
     if not statement.local and lacks(session, RequiredPrivilege("FILE")):
         raise error("ACCESS_DENIED_GLOBALLY", *session.security.effective)
-    yield from on_table(session, statement.table, "INSERT", *(("DELETE",) if statement.duplicates == "REPLACE" else ()))
+    yield from unless_temporary(session, statement.table, "INSERT", *(("DELETE",) if statement.duplicates == "REPLACE" else ()))
 
 
 def flashback_table(session: State, statement: ast.FlashbackTable) -> Iterator[RequiredPrivilege]:
@@ -272,10 +282,10 @@ def flashback_table(session: State, statement: ast.FlashbackTable) -> Iterator[R
 def admin_tables(session: State, statement: ast.AdminTables) -> Iterator[RequiredPrivilege]:
     for name in statement.tables:
         if statement.partitions is not None:
-            yield from on_table(session, name, "ALTER")
+            yield from unless_temporary(session, name, "ALTER")
         elif statement.action == "CHECK":
-            yield from on_table(session, name, "CHECK TABLE", instead=ANY_OF_TABLE)
+            yield from unless_temporary(session, name, "CHECK TABLE", instead=ANY_OF_TABLE)
         elif statement.action == "CHECKSUM":
-            yield from on_table(session, name, "SELECT")
+            yield from unless_temporary(session, name, "SELECT")
         else:
-            yield from on_table(session, name, "SELECT", "INSERT")
+            yield from unless_temporary(session, name, "SELECT", "INSERT")

@@ -129,3 +129,51 @@ def test_what_an_account_may_name(story: Story) -> None:
         w: SELECT s FROM d.hid => 1142
         x: SELECT s FROM d.hid => [('x',)]
     """)
+
+
+def test_a_temporary_table_gives_no_privilege_on_the_object_that_it_hides(story: Story) -> None:
+    story.tell("""
+        CREATE TABLE t (id INT PRIMARY KEY)
+        CREATE VIEW v AS SELECT * FROM t
+        CREATE SEQUENCE sq
+        CREATE TRIGGER tr BEFORE INSERT ON t FOR EACH ROW SET @a = 1
+        GRANT CREATE TEMPORARY TABLES ON d.* TO w
+        w: USE d
+        w: CREATE TABLE ww.x (a INT)
+        w: CREATE TEMPORARY TABLE t (id INT PRIMARY KEY)
+        w: CREATE TEMPORARY TABLE v (id INT)
+        w: CREATE TEMPORARY TABLE sq (id INT)
+        w: CREATE TEMPORARY TABLE n (id INT)
+        w: DROP TRIGGER tr => 1142
+        w: DROP VIEW v => 1142
+        w: CREATE VIEW n AS SELECT 1 => 1142
+        w: ALTER SEQUENCE sq RESTART 900 => 1142
+        w: CREATE OR REPLACE SEQUENCE sq START 77 => 1142
+        w: DROP SEQUENCE sq => 1142
+        w: ALTER TABLE ww.x ADD b INT DEFAULT NEXTVAL(d.sq) => 1142
+        w: RENAME TABLE ww.x TO d.n => 1142
+        w: ALTER TABLE ww.x RENAME TO d.n => 1142
+        w: RENAME TABLE t TO t2, t TO ww.taken => 1142
+        w: CREATE TABLE ww.c (id INT, FOREIGN KEY (id) REFERENCES d.t (id)) => 1142
+        w: FLASHBACK TABLE t TO TIMESTAMP NOW() => 1142
+        w: RENAME TABLE n TO m, m TO k
+        w: ALTER TABLE k ADD b INT
+        w: TRUNCATE t
+        w: DROP TABLE t, v, sq, k
+        SHOW TABLES => [('sq',), ('t',), ('v',)]
+    """)
+
+
+def test_the_current_role_as_a_definer(story: Story) -> None:
+    story.tell("""
+        CREATE TABLE t (id INT)
+        CREATE ROLE ra, rb
+        GRANT ra, rb TO ann
+        ann: CREATE DEFINER = CURRENT_ROLE VIEW v AS SELECT * FROM t => 1446
+        ann: SET ROLE ra
+        ann: CREATE DEFINER = rb VIEW v AS SELECT * FROM t => 1227
+        ann: CREATE DEFINER = CURRENT_ROLE VIEW v AS SELECT * FROM t
+        ann: SELECT * FROM v => 1356
+        GRANT SELECT ON t TO ra
+        ann: SELECT * FROM v => []
+    """)
