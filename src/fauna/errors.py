@@ -345,6 +345,11 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
     "POLICY_RECURSION": (1462, "HY000", "Infinite recursion detected in policy for table '{}'"),
     "POLICY_HOLDS": (1142, "42000", "{} affects all rows, but this account is subject to row policies on table `{}`.`{}`"),
     "POLICY_INVALID": (1356, "HY000", "Row policy '{}' of table '{}.{}' cannot be applied: {}"),
+    "POLICY_INCOMPLETE": (
+        1356,
+        "HY000",
+        "A row policy cannot be applied, because its result would be cut by {}; raise that limit",
+    ),
     "POLICY_REFUSES_ROW": (1369, "44000", "New row violates row-level security policy for table '{}.{}'"),
     "POLICY_REFUSES_CHANGE": (
         1369,
@@ -815,6 +820,7 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
     "ACCESS_DENIED_GLOBALLY": (1045, "28000", "Access denied for user '{}'@'{}' (using password: YES)"),
     "ACCESS_DENIED_HERE": (1698, "28000", "Access denied for user '{}'@'{}'"),
     "MALFORMED_DEFINER": (1446, "HY000", "Invalid definer"),
+    "FORBID_SCHEMA_CHANGE": (1450, "HY000", "Changing schema from '{}' to '{}' is not allowed"),
     "NO_SUCH_USER": (1449, "HY000", "The user specified as a definer ('{}'@'{}') does not exist"),
     "KILL_DENIED": (1095, "HY000", "You are not owner of thread {}"),
     "VIEW_NO_EXPLAIN": (1345, "HY000", "ANALYZE/EXPLAIN/SHOW can not be issued; lacking privileges for underlying table"),

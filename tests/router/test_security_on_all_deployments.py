@@ -77,6 +77,41 @@ SCRIPTS = {
         DROP POLICY none ON o
         DROP ROLE dp_everybody
     """,
+    "names that MariaDB takes for others": """
+        ann: CREATE VIEW `#mysql50#z` AS SELECT * FROM mine => [] | node: 1103
+        ann: RENAME TABLE mine TO `#mysql50#y` => [] | node: 1103
+        CREATE DATABASE `#mysql50#dp_x` => [] | node: 1102
+        DROP DATABASE IF EXISTS `#mysql50#dp_x`
+    """,
+    "a view stays in its database": """
+        CREATE VIEW dp_own.v AS SELECT 1 AS a
+        ann: RENAME TABLE dp_own.v TO dp.v => 1450
+        ann: RENAME TABLE dp_own.v TO dp_own.w
+    """,
+    "dropped secrets stay masked": """
+        CREATE TABLE gone (id INT PRIMARY KEY, h VARCHAR(200) HASHED)
+        ann: ALTER TABLE gone DROP h
+        ann: RENAME TABLE gone TO dp_own.gone => 1142
+        ann: RENAME TABLE gone TO renamed
+    """,
+    "settings of the reader": """
+        CREATE TABLE days (id INT PRIMARY KEY, d DATE)
+        INSERT INTO days VALUES (1, '2024-01-02'), (2, '2024-01-03'), (3, '2024-01-07'), (4, '2024-01-04')
+        CREATE FUNCTION dp_far.day_of(d DATE) RETURNS TEXT RETURN DAYNAME(d)
+        CREATE POLICY p ON days USING (DAYNAME(d) <> 'Tuesday' AND dp_far.day_of(d) <> 'Wednesday' AND WEEK(d) = 0)
+        ALTER TABLE days ENABLE ROW LEVEL SECURITY
+        GRANT EXECUTE ON dp_far.* TO dp_ann
+        ann: SET lc_time_names = 'de_DE', default_week_format = 3
+        ann: SELECT id, DAYNAME(d) FROM days => [(4, 'Donnerstag')]
+        ALTER POLICY p ON days USING (NOT FIND_IN_SET(id, (SELECT GROUP_CONCAT(n) FROM (SELECT 1 n UNION SELECT 2 UNION SELECT 3) x)))
+        ann: SELECT id FROM days => [(4,)]
+        ann: SET group_concat_max_len = 4
+        ann: SELECT id FROM days => 1356
+        ALTER POLICY p ON days USING (id NOT IN (WITH RECURSIVE c (i) AS (SELECT 1 UNION SELECT i + 1 FROM c WHERE i < 3) SELECT i FROM c))
+        ann: SELECT id FROM days => [(4,)]
+        ann: SET max_recursive_iterations = 1
+        ann: SELECT id FROM days => 1356
+    """,
     "dot before a table": """
         ann: SELECT id FROM .o => [(1,)]
         ann: INSERT INTO .o VALUES (3, 'bob@%', '', 0) => 1369

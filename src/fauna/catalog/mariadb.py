@@ -49,6 +49,11 @@ def needs_row_key(table: Table, *, sharded: bool = False) -> bool:
     return True
 
 
+def is_alias(name: str) -> bool:
+    """Tell whether MariaDB reads a name as a raw file name, which may be the file of another database or table."""
+    return name.startswith("#mysql50#")
+
+
 def is_on_server(catalog: Catalog, view: View) -> bool:
     """Tell whether MariaDB has this view and all views below it.
 

@@ -14,7 +14,7 @@ from typing import Any, Final
 from fauna.catalog.collation_revisions import current_revision
 from fauna.catalog.expressions import expression_default_text, names_in, rename_columns
 from fauna.catalog.foreign_keys import is_self_reference
-from fauna.catalog.schema import Check, Column, IndexPart, Table
+from fauna.catalog.schema import Check, Column, IndexPart, Table, View
 from fauna.ddl import alter_partitions, encrypted_columns, foreign_keys, hashed_columns, keys, partitions, policies, triggers
 from fauna.ddl.column_definition import check_column_name, define_column, with_default
 from fauna.ddl.column_revisions import in_revision_of_column
@@ -572,6 +572,8 @@ def rename_table(work: DdlWork, old: ast.TableName, new: ast.TableName) -> None:
     temporary = isinstance(relation, Table) and relation.temporary  # a temporary and a permanent table may share a name
     if (schema, new.name) in work.temporaries if temporary else work.is_taken(schema, new.name):
         raise error("TABLE_EXISTS", new.name)
+    if isinstance(relation, View) and schema != relation.schema:  # its text would name the tables of the other database
+        raise error("FORBID_SCHEMA_CHANGE", relation.schema, schema)
     work.remove(relation)
     if not isinstance(relation, Table):
         work.put(replace(relation, schema=schema, name=new.name))

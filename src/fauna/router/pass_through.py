@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
-from fauna.catalog.mariadb import is_on_server
+from fauna.catalog.mariadb import is_alias, is_on_server
 from fauna.catalog.schema import Catalog, Sequence, Table, View, is_reserved
 from fauna.errors import SqlError
 from fauna.parser import parse, parse_expression
@@ -64,7 +64,7 @@ class PassThrough:
         verdict = verdicts.get(key)
         if verdict is None:
             relation = catalog.relation(*key)
-            if relation is None or isinstance(relation, Sequence) or is_reserved(key[0]):
+            if relation is None or isinstance(relation, Sequence) or is_reserved(key[0]) or any(map(is_alias, key)):
                 return _Verdict()
             verdicts[key] = _Verdict()  # a view that reads itself
             verdict = verdicts[key] = _of_table(relation) if isinstance(relation, Table) else self._of_view(catalog, relation)

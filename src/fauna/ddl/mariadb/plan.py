@@ -9,7 +9,7 @@ from typing import Any, Final
 from fauna.catalog import difference
 from fauna.catalog.lineage import lineage
 from fauna.catalog.literals import quote_name
-from fauna.catalog.mariadb import ROW_KEY, SHARED, needs_row_key
+from fauna.catalog.mariadb import ROW_KEY, SHARED, is_alias, needs_row_key
 from fauna.catalog.schema import Catalog, Relation, Sequence, Table, View
 from fauna.catalog.triggers import Trigger
 from fauna.ddl.mariadb import definitions, programs
@@ -78,6 +78,7 @@ def server_plan(statement: ast.Statement, change: Change) -> Script:
     """Return what MariaDB must run; raise error 1235 for a definition that a cluster cannot have."""
     if SHARED in change.after.databases:
         raise error("WRONG_DB_NAME", SHARED)
+    _must_not_be_aliases(change)
     planner = _PLANNERS.get(type(statement))
     script = planner(statement, change) if planner is not None else Script()
     if isinstance(statement, (ast.CreateTable, ast.AlterTable)) and _takes_sequence_values(change):
@@ -89,6 +90,16 @@ def server_plan(statement: ast.Statement, change: Change) -> Script:
     if script.main is None and native is not None:
         return Script(native, finish=tuple([step for step in copies if step is not native]), repeats=True)
     return replace(script, finish=(*script.finish, *copies))
+
+
+def _must_not_be_aliases(change: Change) -> None:
+    """Refuse new names that MariaDB would take for the names of other objects."""
+    for name in change.after.databases.keys() - change.before.databases.keys():
+        if is_alias(name):
+            raise error("WRONG_DB_NAME", name)
+    for relation in difference.made(change.before, change.after):
+        if is_alias(relation.name) and change.before.relation(relation.schema, relation.name) is None:
+            raise error("WRONG_TABLE_NAME", relation.name)
 
 
 def _takes_sequence_values(change: Change) -> bool:

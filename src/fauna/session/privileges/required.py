@@ -92,7 +92,9 @@ def create_table(session: State, statement: ast.CreateTable) -> Iterator[Require
 def alter_table(session: State, statement: ast.AlterTable) -> Iterator[RequiredPrivilege]:
     """List the privileges on the table itself.  Those on other tables belong to its clauses."""
     drops = any(isinstance(action, (ast.RenameTableTo, DropPartitions, TruncatePartitions)) for action in statement.actions)
-    yield from unless_temporary(session, statement.table, *(("DROP",) if drops else ()), "INDEX" if statement.of_index else "ALTER")
+    yield from unless_temporary(
+        session, statement.table, *(("DROP",) if drops else ()), "INDEX" if statement.of_index else "ALTER"
+    )
     yield from _on_sequences(session, statement)
 
 
@@ -138,6 +140,8 @@ def moved_table(session: State, moves: Iterable[tuple[ast.TableName, ast.TableNa
         for column in table.columns:
             if column.secret and not lacks(session, RequiredPrivilege(DECRYPT, *new, (column.name,))):
                 yield RequiredPrivilege(DECRYPT, *old, (column.name,))
+        if table.dropped_secrets and not lacks(session, RequiredPrivilege(DECRYPT, *new)):  # its history still has them
+            yield RequiredPrivilege(DECRYPT, *old)
 
 
 def drop_table(session: State, statement: ast.DropTable) -> Iterator[RequiredPrivilege]:

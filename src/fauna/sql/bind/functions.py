@@ -81,7 +81,7 @@ from fauna.sql.bind.merge import (
 from fauna.sql.bind.names import as_stored
 from fauna.sql.bind.operators import arithmetic, bitwise, comparable, compare, integer_of
 from fauna.sql.bind.rounding_digits import constant_digits
-from fauna.sql.bind.security import session_value_name
+from fauna.sql.bind.security import session_value
 from fauna.sql.bind.stored_functions import bind_stored
 from fauna.sql.bind.unify import chosen_type, unified, unified_unrounded
 from fauna.sql.bind.varying_fraction import with_varying_fraction
@@ -406,7 +406,7 @@ def _library_op(
         all_args.append(Const(varchar(64), False, ""))  # today is the date of a TIME alone, so a table may compute this
     else:
         for name in entry.session:
-            all_args.append(SessionValue(_SESSION_TYPES.get(name, varchar(64)), True, session_value_name(context, name)))
+            all_args.append(session_value(context, name, _SESSION_TYPES.get(name, varchar(64))))
     constants: list[str | int] = []
     if entry.pass_scale:
         constants.append(result.scale)

@@ -108,7 +108,7 @@ def bind_recursive(
         must_not_have("a recursive query whose anchor member has no hash in that column", plain)
         pairs = zip(step.outputs, outputs, strict=True)
         converted = tuple(replace(o, expr=_of_seed(binder.context, o.expr, s)) for o, s in pairs)
-        step = _with_boxes(_one_deeper(replace(step, outputs=converted), sql_name), boxed, sql_name, outputs)
+        step = _with_boxes(_one_deeper(binder.context, replace(step, outputs=converted), sql_name), boxed, sql_name, outputs)
         body = BoundSetOperation(f"{RECURSIVE} {operator}", body, step, rows)
     if boxed:
         alias = f"{sql_name}c"
@@ -168,16 +168,15 @@ def _counted(seed: BoundQuery, sql_name: str) -> BoundSelect:
     return BoundSelect((*columns, _depth(Const(_DEPTH_TYPE, False, "0"))), DerivedSource(seed, alias))
 
 
-def _one_deeper(step: BoundSelect, sql_name: str) -> BoundSelect:
+def _one_deeper(context: BindContext, step: BoundSelect, sql_name: str) -> BoundSelect:
     """Make a recursive member increment the iteration count, up to max_recursive_iterations."""
     alias = next(source.alias for source in _sources(step.source) if isinstance(source, CteSource) and source.cte == sql_name)
     depth = ColumnRef(_DEPTH_TYPE, False, alias, DEPTH, DEPTH)
     next_depth = Op(BIGINT_TYPE, False, "+", (depth, Const(BIGINT_TYPE, False, 1)), Arithmetic("+", "FITTING"))
     most = SessionValue(BIGINT_TYPE, False, "max_recursive_iterations")
     allowed = Op(BOOL_TYPE, False, "<=", (next_depth, most), PLAIN["<="])
-    goes_on = Op(
-        BOOL_TYPE, False, "OR", (allowed, Op(BOOL_TYPE, False, "ENDED", (most,), CallbackFunction("recursion_ended"))), OR
-    )
+    ended = CallbackFunction("recursion_ended", (int(bool(context.policies.applying)),))
+    goes_on = Op(BOOL_TYPE, False, "OR", (allowed, Op(BOOL_TYPE, False, "ENDED", (most,), ended)), OR)
     where = goes_on if step.where is None else all_of([goes_on, step.where])
     value = Op(_DEPTH_TYPE, False, "CAST", (next_depth,), Cast("TEXT"))
     return replace(step, outputs=(*step.outputs, _depth(value)), where=where)

@@ -11,10 +11,11 @@ from fauna.access.history_privileges import required_for_history
 from fauna.access.privileges import RequiredPrivilege
 from fauna.catalog.collation_revisions import current_revision
 from fauna.catalog.schema import Table, View
-from fauna.ir.expressions import of_definer
-from fauna.sql.bind.context import BindContext, RowPolicies, SlotTypes
+from fauna.ir.expressions import Const, SessionValue, Typed, of_definer
+from fauna.sql.bind.context import BindContext, RowPolicies, SessionScope, SlotTypes
 from fauna.sql.bind.times import Period
-from fauna.sqltypes import DEFAULT_COLLATION
+from fauna.sql.functions.settings import DEFAULT_SETTINGS, FIXED_IN_POLICIES
+from fauna.sqltypes import DEFAULT_COLLATION, SqlType
 
 
 def in_view(context: BindContext, view: View, period: Period | None) -> BindContext:
@@ -35,8 +36,11 @@ def policies_in(view: View, policies: RowPolicies) -> RowPolicies:
 
 
 def in_policy(context: BindContext, table: Table) -> BindContext:
-    """Return the context for a policy's condition: the table's database and the present, whatever the session has set."""
-    scope = replace(context.scope, database=table.schema, collation=DEFAULT_COLLATION, sql_mode=frozenset())
+    """Return the context for a policy's condition: the table's database, the present and the default settings."""
+    scope = replace(
+        context.scope, database=table.schema, collation=DEFAULT_COLLATION, sql_mode=frozenset(), functions=DEFAULT_SETTINGS,
+        div_precision_increment=SessionScope().div_precision_increment,
+    )  # fmt: skip
     return replace(
         context, scope=scope, slots=SlotTypes(), notes=[], catalog=context.catalog.without_temporaries(),
         policies=replace(context.policies, applying=(*context.policies.applying, table.id)),
@@ -44,9 +48,12 @@ def in_policy(context: BindContext, table: Table) -> BindContext:
     )  # fmt: skip
 
 
-def session_value_name(context: BindContext, name: str) -> str:
-    """Return the name under which the session supplies a value to this part of the statement."""
-    return of_definer(name, context.needed.definer) if name in ("current_user", "current_role") else name
+def session_value(context: BindContext, name: str, sql_type: SqlType) -> Typed:
+    """Return a value of the session as this part of the statement sees it."""
+    if context.policies.applying and name in FIXED_IN_POLICIES:
+        return Const(sql_type, True, FIXED_IN_POLICIES[name])
+    is_own = name in ("current_user", "current_role")
+    return SessionValue(sql_type, True, of_definer(name, context.needed.definer) if is_own else name)
 
 
 def past_of_table(context: BindContext, then: Table, alias: str, period: Period) -> Table:

@@ -8,7 +8,7 @@ from typing import Final
 
 from fauna.errors import error, unsupported
 from fauna.ir.expressions import AggregateOp, Op, OrderKey, Typed, WindowOp, has_window_call, is_volatile_call
-from fauna.ir.operations import Case, LibraryAggregate
+from fauna.ir.operations import CallbackFunction, Case, LibraryAggregate
 from fauna.parser import ast
 from fauna.parser.trees import walk
 from fauna.sql.bind import functions as core
@@ -35,12 +35,19 @@ def aggregate(binder: Binder, node: ast.AggregateCall) -> Typed:
     bound = _bind_aggregate(binder, node)
     outer = as_outer_aggregate(binder.context, binder.scope, bound, may_stay=binder.aggregates is not None)
     if outer is not None:
-        return outer
+        return _uncut(binder, node, outer)
     if binder.aggregates is None:
         raise error("INVALID_GROUP_FUNC_USE")
     bound = anchored(binder.context, binder.scope, bound)
     binder.aggregates.append(bound)
-    return bound
+    return _uncut(binder, node, bound)
+
+
+def _uncut(binder: Binder, node: ast.AggregateCall | ast.Call, result: Typed) -> Typed:
+    """Make GROUP_CONCAT in a row policy fail instead of dropping values, since the reader chooses its limit."""
+    if node.name != "GROUP_CONCAT" or not binder.context.policies.applying:
+        return result
+    return Op(result.type, True, "UNCUT", (result,), CallbackFunction("uncut_", (result.type.collation,)))
 
 
 def _bind_aggregate(binder: Binder, node: ast.AggregateCall) -> Typed:
@@ -106,8 +113,9 @@ def window(binder: Binder, node: ast.WindowCall) -> Typed:
     nullable = function.name not in ("BIT_AND", "BIT_OR", "BIT_XOR")
     results = [WindowOp(function.type, nullable, function, partition, order, frame.text, extra) for frame in frames]
     if len(results) == 1:
-        return results[0]
-    return Op(function.type, True, "CASE", (*[frame.condition() for frame in frames[:-1]], *results), Case(), extra)
+        return _uncut(binder, node.function, results[0])
+    chosen = Op(function.type, True, "CASE", (*[frame.condition() for frame in frames[:-1]], *results), Case(), extra)
+    return _uncut(binder, node.function, chosen)
 
 
 class _SelectItems(SelectNames):

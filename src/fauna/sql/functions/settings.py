@@ -4,6 +4,7 @@ constants, and an expression in a table's definition always has their defaults."
 from __future__ import annotations
 
 from dataclasses import dataclass
+from typing import Final
 
 
 @dataclass(frozen=True, slots=True)
@@ -16,3 +17,11 @@ class FunctionSettings:
 
 
 DEFAULT_SETTINGS = FunctionSettings()
+FIXED_IN_POLICIES: Final[dict[str, str | int]] = {
+    "lc_time_names": DEFAULT_SETTINGS.locale,
+    "default_regex_flags": DEFAULT_SETTINGS.regex_flags,
+    "default_week_format": DEFAULT_SETTINGS.week_format,
+    "div_precision_increment": 4,
+    "block_encryption_mode": "aes-128-ecb",
+}
+"""The values that a row policy sees, so that a reader cannot change its verdict with SET."""

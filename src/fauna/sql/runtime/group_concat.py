@@ -15,11 +15,13 @@ from typing import Any, Final
 import apsw
 
 from fauna.catalog.charsets import charset_of
+from fauna.errors import error
 from fauna.plan.context import current
 from fauna.shard.work_meter import SMALL_BYTES, WorkMeter, work_meter_of
 from fauna.sql.convert.modes import report
 
 _KEPT_BYTES: Final = 64  # that a kept value takes besides its characters
+_CHARACTER_BYTES_MAX: Final = 4
 _BATCH_BYTES: Final = 32 * 1024
 
 
@@ -46,6 +48,14 @@ def _joined(parts: Sequence[Any], separator: Any, codec: str, pace: WorkMeter) -
     row = next(number for number, end in enumerate(ends, 1) if end - len(separator) > kept)
     report("CUT_VALUE_GROUP_CONCAT", row, "GROUP_CONCAT()")
     return joined[:kept]
+
+
+def _uncut(joined: Any, collation: str) -> Any:
+    """Return a result that a row policy uses, or fail if it is long enough to have been cut."""
+    data = joined.encode(charset_of(collation).codec, "replace") if isinstance(joined, str) else joined
+    if data is not None and len(data) + _CHARACTER_BYTES_MAX > _bytes_max():
+        raise error("POLICY_INCOMPLETE", "group_concat_max_len")
+    return joined
 
 
 class _GroupConcat:
@@ -168,6 +178,7 @@ class _WindowConcatIn(_WindowConcat):
 def register_group_concat(connection: apsw.Connection) -> None:
     """Make all forms known to `connection`."""
     pace = work_meter_of(connection)
+    connection.create_scalar_function("uncut_", _uncut, 2)
     forms: tuple[tuple[str, Callable[..., Any], Callable[..., Any], int], ...] = (
         ("", _GroupConcat, _WindowConcat, 5),
         ("in_", _GroupConcatIn, _WindowConcatIn, 6),

@@ -144,8 +144,10 @@ def _rows_left(alias: str, rowid: Any, *columns: Any) -> int:
     return 1
 
 
-def _recursion_ended(most: int) -> int:
+def _recursion_ended(most: int, in_policy: int) -> int:
     """Report that a WITH RECURSIVE would exceed max_recursive_iterations."""
+    if in_policy:
+        raise error("POLICY_INCOMPLETE", "max_recursive_iterations")
     context = current()
     if not any(each.errno == CONDITIONS["QUERY_RESULT_INCOMPLETE"][0] for each in context.warnings):
         context.warn("QUERY_RESULT_INCOMPLETE", "max_recursive_iterations", most)
@@ -382,7 +384,7 @@ _FUNCTIONS: tuple[tuple[str, Callable[..., Any], int, bool], ...] = (
     ("instant_", _ts_utc, 5, True),  # for generated columns, which may call deterministic functions only
     ("refuse_row", _refuse_row, 3, False),
     ("refuse_auto", _refuse_auto, 2, False),
-    ("recursion_ended", _recursion_ended, 1, False),
+    ("recursion_ended", _recursion_ended, 2, False),
     ("shape_bound", bound, 2, True),
     (READ, _rows_read, -1, False),
     (LEFT, _rows_left, -1, False),
