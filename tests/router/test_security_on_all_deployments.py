@@ -94,6 +94,18 @@ SCRIPTS = {
         ann: RENAME TABLE gone TO dp_own.gone => 1142
         ann: RENAME TABLE gone TO renamed
     """,
+    "a role that is not active": """
+        CREATE ROLE dp_reader
+        GRANT dp_reader TO dp_ann
+        CREATE TABLE hashes (id INT PRIMARY KEY, h VARCHAR(200) HASHED)
+        CREATE TABLE copied LIKE hashes
+        GRANT DECRYPT ON dp.copied TO dp_reader
+        ann: INSERT INTO copied SELECT * FROM hashes => 1143
+        ann: DROP TABLE copied
+        ann: RENAME TABLE hashes TO copied => 1143
+        ann: ALTER TABLE hashes RENAME TO copied => 1143
+        DROP ROLE dp_reader
+    """,
     "settings of the reader": """
         CREATE TABLE days (id INT PRIMARY KEY, d DATE)
         INSERT INTO days VALUES (1, '2024-01-02'), (2, '2024-01-03'), (3, '2024-01-07'), (4, '2024-01-04')

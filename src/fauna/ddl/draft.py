@@ -90,7 +90,7 @@ def finish(draft: Draft, catalog: Catalog, context: DdlContext, notes: Notes) ->
     table = replace(table, indexes=_indexes(table, resolved, context.words))
     table = replace(table, foreign_keys=_foreign_keys(draft, table, catalog, context))
     encrypted_columns.check(table, catalog, context)
-    encrypted_columns.must_decrypt_for_cascades(draft.table, table, catalog, context)
+    encrypted_columns.must_decrypt_for_cascades(draft.table, table, context)
     encrypted_columns.warn_of_plain_defaults(draft.table, table, context, notes)
     return table
 

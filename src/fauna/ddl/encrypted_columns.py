@@ -7,7 +7,7 @@ from typing import NamedTuple, NoReturn
 
 from fauna.catalog.expressions import names_in, rename_columns
 from fauna.catalog.foreign_keys import is_self_reference
-from fauna.catalog.schema import Catalog, Column, Table
+from fauna.catalog.schema import Catalog, Column, ForeignKey, Table
 from fauna.catalog.values import keeps_values
 from fauna.ddl.planned import DdlContext, Notes
 from fauna.errors import error, unsupported
@@ -35,7 +35,7 @@ def must_decrypt_for_rename(old: Table, new: Table, context: DdlContext) -> None
     before = {column.number: column for column in old.columns if column.secret}
     for column in new.columns:
         previous = before.get(column.number)
-        if previous is not None and _may_decrypt(new, column, context) and not _may_decrypt(old, previous, context):
+        if previous is not None and _could_decrypt(new, column, context) and not _may_decrypt(old, previous, context):
             raise error("SPECIFIC_ACCESS_DENIED", DECRYPT)
 
 
@@ -47,17 +47,25 @@ def must_decrypt_for_policy(table: Table, conditions: Iterable[ast.Expr | None],
             raise error("SPECIFIC_ACCESS_DENIED", DECRYPT)
 
 
-def must_decrypt_for_cascades(old: Table, new: Table, catalog: Catalog, context: DdlContext) -> None:
-    """Raise error 1227 if a new ON UPDATE CASCADE would copy values that the account cannot decrypt to a column that it can."""
-    had = {key.number for key in old.foreign_keys}
-    for key in new.foreign_keys:
-        parent = new if is_self_reference(new, key) else catalog.relation(key.ref_schema, key.ref_table)
-        if key.number in had or key.on_update != "CASCADE" or not isinstance(parent, Table):
-            continue
-        for own, source in zip(map(new.column, key.columns), map(parent.column, key.ref_columns), strict=False):
-            hidden = source is not None and source.is_encrypted and not _may_decrypt(parent, source, context)
-            if hidden and own is not None and _may_decrypt(new, own, context):
-                raise error("SPECIFIC_ACCESS_DENIED", DECRYPT)
+def must_decrypt_for_cascades(old: Table, new: Table, context: DdlContext) -> None:
+    """Raise error 1227 if a new ON UPDATE CASCADE would copy values that the account cannot decrypt to a column that it can.
+
+    The parent need not exist yet, so the privilege is required by name."""
+    had = _cascades_of_secrets(old)
+    for key, own, source in [each for place, each in _cascades_of_secrets(new).items() if place not in had]:
+        parent = (new.schema, new.name) if is_self_reference(new, key) else (key.ref_schema, key.ref_table)
+        if _could_decrypt(new, own, context) and not context.definer_privileges.may_decrypt(*parent, source):
+            raise error("SPECIFIC_ACCESS_DENIED", DECRYPT)
+
+
+def _cascades_of_secrets(table: Table) -> dict[tuple[int, int], tuple[ForeignKey, Column, str]]:
+    """List each ENCRYPTED column that a cascade writes, with its key and its source, by the numbers of key and column."""
+    return {
+        (key.number, own.number): (key, own, source)
+        for key in table.foreign_keys if key.on_update == "CASCADE"
+        for own, source in zip(map(table.column, key.columns), key.ref_columns, strict=False)
+        if own is not None and own.is_encrypted
+    }  # fmt: skip
 
 
 def warn_of_plain_defaults(old: Table, new: Table, context: DdlContext, notes: Notes) -> None:
@@ -74,6 +82,10 @@ def warn_of_plain_defaults(old: Table, new: Table, context: DdlContext, notes: N
 
 def _may_decrypt(table: Table, column: Column, context: DdlContext) -> bool:
     return context.definer_privileges.may_decrypt(table.schema, table.name, column.name)
+
+
+def _could_decrypt(table: Table, column: Column, context: DdlContext) -> bool:
+    return context.definer_privileges.could_decrypt(table.schema, table.name, column.name)
 
 
 def _is_converted(old: Column, new: Column) -> bool:

@@ -44,12 +44,14 @@ class DefinerPrivileges:
     grantee               resolves a name in a policy's TO clause to an existing account or role
     must_have_master_key  raises an error if there is no master key for column encryption
     may_decrypt           tells whether the session may read a column's plaintext, given its database, table and name
+    could_decrypt         tells the same for the session with any of its account's roles
     """
 
     must_govern: Callable[[Table], None] = lambda table: None
     grantee: Callable[[AccountName], tuple[str, str]] = lambda name: name
     must_have_master_key: Callable[[], object] = lambda: None
     may_decrypt: Callable[[str, str, str], bool] = lambda database, table, column: True
+    could_decrypt: Callable[[str, str, str], bool] = lambda database, table, column: True
 
 
 class HiddenRowIds(Protocol):

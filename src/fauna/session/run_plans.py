@@ -38,6 +38,7 @@ from fauna.session.triggers import Firing, atomic_with_triggers
 from fauna.shard.engine_errors import EngineError, NoSuchObject, Overflow, UniqueViolation
 from fauna.shard.shard import Isolation, Rows, Transaction
 from fauna.sql.bind.expression_text import with_arguments
+from fauna.sql.bind.row_policies import updates_hidden_rows
 from fauna.sql.runtime.narrow import NarrowOverflow
 from fauna.sql.user_variables import kept
 from fauna.sqltypes import MustMove, ResultColumn, Row, Stored
@@ -530,6 +531,8 @@ def explain(
         return problem.sql_error()
     values: list[Stored] = []
     if isinstance(problem, UniqueViolation) and violation.index is not None and row is not None:
+        if updates_hidden_rows(session.security.subject(), violation.table):
+            return error("DUP_ENTRY", "<hidden>", violation.index.name)
         given = dict(zip([c if isinstance(c, str) else c.name.lower() for c in columns], row, strict=False))
         values = [_key_value(session, violation.table, part.column.lower(), given) for part in violation.index.parts]
         columns = [violation.table.by_name[part.column.lower()] for part in violation.index.parts]

@@ -56,6 +56,15 @@ def lacks(session: State, requirement: RequiredPrivilege) -> bool:
     return session.security.granted_privileges is not None and session.security.granted_privileges.lacks(requirement)
 
 
+def could_hold(session: State, *requirements: RequiredPrivilege) -> bool:
+    """Tell whether the session has all these privileges now, or would have them after some SET ROLE."""
+    acl, security = session.instance.accounts.acl, session.security
+    held = [security.granted_privileges]
+    if (account := acl.accounts.get(security.effective)) is not None:
+        held += [acl.granted_privileges(account.name, role) for role in acl.reached(account.document)]
+    return any(each is None or each.first_lacking(requirements) is None for each in held)
+
+
 def must_see_accounts(session: State) -> None:
     """Raise error 1044 unless the session may see other accounts, which as in MariaDB requires SELECT on `mysql`."""
     if lacks(session, RequiredPrivilege("SELECT", "mysql")):

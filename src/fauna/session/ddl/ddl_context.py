@@ -14,10 +14,11 @@ from fauna.ir.operations import Converted
 from fauna.parser import ast
 from fauna.parser.ast.accounts import AccountName
 from fauna.parser.deparse import deparse
+from fauna.parser.privilege_words import DECRYPT
 from fauna.plan.plan import Plan
 from fauna.plan.query import QueryPlan
 from fauna.plan.required_privileges import RequiredPrivileges
-from fauna.session.accounts.names import account_or_role
+from fauna.session.accounts.names import account_or_role, could_hold
 from fauna.session.binding import planned
 from fauna.session.ddl.table_expressions import compile_expression, convert_constant, fresh_context, parse_expression
 from fauna.session.evaluation import evaluate
@@ -69,6 +70,7 @@ def ddl_context(session: State) -> DdlContext:
             grantee=lambda name: grantee(session, name),
             must_have_master_key=session.instance.secrets.open,
             may_decrypt=session.security.may_decrypt,
+            could_decrypt=lambda database, table, name: could_hold(session, RequiredPrivilege(DECRYPT, database, table, (name,))),
         ),
     )
 

@@ -14,7 +14,7 @@ from fauna.errors import SqlError, error
 from fauna.parser import ast
 from fauna.parser.trees import walk
 from fauna.plan.required_privileges import RequiredPrivileges
-from fauna.session.accounts.names import lacks
+from fauna.session.accounts.names import could_hold, lacks
 from fauna.session.privileges.definers import must_exist
 from fauna.sql.bind.context import BindContext
 
@@ -54,7 +54,7 @@ def must_hold_all(session: State, requirements: RequiredPrivileges) -> None:
 
 def must_keep_masks(session: State, copies: Iterable[tuple[RequiredPrivilege, RequiredPrivilege]]) -> None:
     """Raise error 1143 if a hash would be copied from a column that is masked for the session to one that is not."""
-    must_hold(session, [source for target, source in copies if not lacks(session, target)])
+    must_hold(session, [source for target, source in copies if could_hold(session, target)])
 
 
 def _must_have_definer(session: State, definer: str) -> None:

@@ -22,7 +22,7 @@ from fauna.parser.ast.routines import AlterRoutine
 from fauna.parser.ast.triggers import CreateTrigger, DropTrigger
 from fauna.parser.privilege_words import DECRYPT
 from fauna.parser.trees import walk
-from fauna.session.accounts.names import current_account, definer_named, lacks
+from fauna.session.accounts.names import could_hold, current_account, definer_named, lacks
 from fauna.session.privileges.definers import with_kept_clauses
 
 if TYPE_CHECKING:
@@ -135,12 +135,12 @@ def moved_table(session: State, moves: Iterable[tuple[ast.TableName, ast.TableNa
         table = moved[new] = moved.pop(old, None) or session.storage.catalog.relation(*old)
         if not isinstance(table, Table):
             continue
-        if table.row_security.enabled and not any(lacks(session, RequiredPrivilege(name, *new)) for name in GOVERNING):
+        if table.row_security.enabled and could_hold(session, *[RequiredPrivilege(name, *new) for name in GOVERNING]):
             yield from [RequiredPrivilege(name, *old) for name in GOVERNING]
         for column in table.columns:
-            if column.secret and not lacks(session, RequiredPrivilege(DECRYPT, *new, (column.name,))):
+            if column.secret and could_hold(session, RequiredPrivilege(DECRYPT, *new, (column.name,))):
                 yield RequiredPrivilege(DECRYPT, *old, (column.name,))
-        if table.dropped_secrets and not lacks(session, RequiredPrivilege(DECRYPT, *new)):  # its history still has them
+        if table.dropped_secrets and could_hold(session, RequiredPrivilege(DECRYPT, *new)):  # its history still has them
             yield RequiredPrivilege(DECRYPT, *old)
 
 

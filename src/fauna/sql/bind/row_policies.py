@@ -97,6 +97,12 @@ def policies_for(subject: Subject, table: Table, command: Command) -> list[Polic
     ]  # fmt: skip
 
 
+def updates_hidden_rows(subject: Subject, table: Table) -> bool:
+    """Tell whether the subject may be able to update rows that it cannot read."""
+    updating = policies_for(subject, table, "UPDATE")
+    return bool(updating) and updating != policies_for(subject, table, "SELECT")
+
+
 def _met(context: BindContext, table: Table, columns: Columns, policies: Iterable[tuple[Policy, str]], bind_in: BindIn) -> Typed:
     permissive: list[Typed] = []
     restrictive: list[Typed] = []

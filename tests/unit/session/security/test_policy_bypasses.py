@@ -101,3 +101,14 @@ def test_a_cascade_into_a_unique_key(story: Story) -> None:
         UPDATE par SET id = 5 WHERE id = 1
         SELECT pid FROM ch ORDER BY id => [(5,), (2,)]
     """)
+
+
+def test_a_duplicate_key_error_quotes_no_hidden_row(story: Story) -> None:
+    story.tell("""
+        CREATE TABLE t (id INT PRIMARY KEY, g INT, s VARCHAR(20), UNIQUE (g, s))
+        INSERT INTO t VALUES (1, 1, 'HID'), (2, 2, 'HID')
+        CREATE POLICY a ON t FOR UPDATE USING (TRUE)
+        ALTER TABLE t ENABLE ROW LEVEL SECURITY
+    """)
+    assert story.answer("ann", "UPDATE t SET g = 1").message == "Duplicate entry '<hidden>' for key 'g'"
+    assert story.answer("root", "UPDATE t SET g = 1").message == "Duplicate entry '1-HID' for key 'g'"

@@ -125,3 +125,14 @@ def test_definers_and_upserts(story: Story) -> None:
     story.tell("DROP ROLE r")
     refusal = story.answer("ann", "SELECT * FROM v")
     assert type(refusal) is SqlError and refusal.errno == 1045  # not fatal
+
+
+def test_a_cascade_from_a_parent_that_does_not_exist_yet(story: Story) -> None:
+    key = "FOREIGN KEY (k) REFERENCES d.later (k) ON UPDATE CASCADE"
+    story.tell(f"""
+        GRANT SELECT ON d.* TO w
+        w: SET foreign_key_checks = 0
+        w: CREATE TABLE ww.c (k CHAR(9) ENCRYPTED DETERMINISTIC, {key}) => 1227
+        GRANT DECRYPT ON d.* TO w
+        w: CREATE TABLE ww.c (k CHAR(9) ENCRYPTED DETERMINISTIC, {key})
+    """)
