@@ -25,6 +25,7 @@ from fauna.backup.progress import Step, unwatched
 from fauna.backup.secrets import passphrase
 from fauna.cli.cluster_data_check import examine_data
 from fauna.cli.doctor import Finding
+from fauna.cluster.mariadb.clone import POSITION_FILE, replace_with
 from fauna.cluster.peer_client import Peers
 from fauna.cluster.status import ClusterTarget, asked
 from fauna.cluster.tls import client_context
@@ -167,6 +168,24 @@ def test_it_has_all_that_was_acknowledged_and_any_moment_since(bank: Bank, tmp_p
         assert before <= audit(nodes) < after
     with pytest.raises(BackupError, match="does not cover that time: the backup covers"):
         restore(tmp_path / "b", tmp_path / "new", SECRET, first.at_us - 1, unwatched)
+
+
+def test_a_copy_of_a_replica_may_be_ahead_of_its_recorded_position(
+    bank: Bank, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def lagging(process, copy) -> None:
+        replace_with(process, copy)
+        file = process.place.data / POSITION_FILE
+        prefix, _, number = file.read_text().rpartition("-")
+        file.write_text(f"{prefix}-{int(number) - 1}")
+
+    until(lambda: len(bank.acknowledged) > 10, what="some transfers")
+    take(bank.nodes, tmp_path / "b")
+    before = set(bank.acknowledged)
+    assert take(bank.nodes, tmp_path / "b").kind == CHANGES
+    monkeypatch.setattr("fauna.backup.cluster.restore.replace_with", lagging)
+    with restored(bank, tmp_path / "b") as nodes:
+        assert audit(nodes) >= before
 
 
 @pytest.mark.long

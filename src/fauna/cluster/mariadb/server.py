@@ -8,7 +8,7 @@ import time
 from typing import Final
 
 from fauna.cluster.failover import decide
-from fauna.cluster.failover.gtid import position_of
+from fauna.cluster.failover.gtid import furthest, position_of
 from fauna.cluster.mariadb.clone import POSITION_FILE
 from fauna.cluster.mariadb.lag import ReplicationLag
 from fauna.cluster.mariadb.limits import reserve_connections
@@ -87,9 +87,15 @@ class Server:
         self._take_position_of_copy()
 
     def _take_position_of_copy(self) -> None:
+        """Set the position of a new copy.
+
+        mariadb-backup reads a replica's position from memory, where it advances only after a commit, so the copy may hold later
+        transactions. The copy's own `gtid_slave_pos` is committed with them.
+        """
         file = self.process.place.data / POSITION_FILE
         if file.exists():
-            self.sql.run("STOP SLAVE", "RESET SLAVE ALL", f"SET GLOBAL gtid_slave_pos = '{file.read_text()}'")
+            position = furthest(file.read_text(), self.sql.positions()[1])
+            self.sql.run("STOP SLAVE", "RESET SLAVE ALL", f"SET GLOBAL gtid_slave_pos = '{position}'")
             file.unlink()
 
     def shut(self) -> None:
