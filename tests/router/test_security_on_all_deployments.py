@@ -79,7 +79,8 @@ SCRIPTS = {
     """,
     "names that MariaDB takes for others": """
         ann: CREATE VIEW `#mysql50#z` AS SELECT * FROM mine => [] | node: 1103
-        ann: RENAME TABLE mine TO `#mysql50#y` => [] | node: 1103
+        ann: CREATE TABLE unmoved (a INT)
+        ann: RENAME TABLE unmoved TO `#mysql50#y` => [] | node: 1103
         CREATE DATABASE `#mysql50#dp_x` => [] | node: 1102
         DROP DATABASE IF EXISTS `#mysql50#dp_x`
     """,
@@ -109,10 +110,9 @@ SCRIPTS = {
     "settings of the reader": """
         CREATE TABLE days (id INT PRIMARY KEY, d DATE)
         INSERT INTO days VALUES (1, '2024-01-02'), (2, '2024-01-03'), (3, '2024-01-07'), (4, '2024-01-04')
-        CREATE FUNCTION dp_far.day_of(d DATE) RETURNS TEXT RETURN DAYNAME(d)
-        CREATE POLICY p ON days USING (DAYNAME(d) <> 'Tuesday' AND dp_far.day_of(d) <> 'Wednesday' AND WEEK(d) = 0)
+        CREATE FUNCTION day_of(d DATE) RETURNS TEXT RETURN DAYNAME(d)
+        CREATE POLICY p ON days USING (DAYNAME(d) <> 'Tuesday' AND day_of(d) <> 'Wednesday' AND WEEK(d) = 0)
         ALTER TABLE days ENABLE ROW LEVEL SECURITY
-        GRANT EXECUTE ON dp_far.* TO dp_ann
         ann: SET lc_time_names = 'de_DE', default_week_format = 3
         ann: SELECT id, DAYNAME(d) FROM days => [(4, 'Donnerstag')]
         ALTER POLICY p ON days USING (NOT FIND_IN_SET(id, (SELECT GROUP_CONCAT(n) FROM (SELECT 1 n UNION SELECT 2 UNION SELECT 3) x)))
@@ -123,6 +123,8 @@ SCRIPTS = {
         ann: SELECT id FROM days => [(4,)]
         ann: SET max_recursive_iterations = 1
         ann: SELECT id FROM days => 1356
+        ann: SET lc_time_names = DEFAULT, default_week_format = DEFAULT
+        ann: SET group_concat_max_len = DEFAULT, max_recursive_iterations = DEFAULT
     """,
     "dot before a table": """
         ann: SELECT id FROM .o => [(1,)]

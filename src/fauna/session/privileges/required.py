@@ -116,26 +116,30 @@ def policy(session: State, statement: CreatePolicy | AlterPolicy | DropPolicy) -
 def rename_table(session: State, statement: ast.RenameTable) -> Iterator[RequiredPrivilege]:
     """List the privileges of each step in turn: once a temporary table is renamed, its name means the permanent table."""
     temporary = set(session.temporaries.by_name)
-    permanent = []
     for before, after in statement.renames:
         if (old := (_schema(session, before), before.name)) in temporary:
             temporary = temporary - {old} | {(_schema(session, after), after.name)}
         else:
             yield from on_table(session, before, "DROP", "ALTER")
             yield from on_table(session, after, "INSERT", "CREATE")
-            permanent.append((before, after))
-    yield from moved_table(session, permanent)
+    yield from moved_table(session, statement.renames)
 
 
 def moved_table(session: State, moves: Iterable[tuple[ast.TableName, ast.TableName]]) -> Iterator[RequiredPrivilege]:
     """Keep an account from escaping row policies or masks by moving rows to a name on which it holds more."""
     moved: dict[tuple[str, str], object] = {}
+    temporary = dict(session.temporaries.by_name)
     for before, after in moves:
         old, new = (_schema(session, before), before.name), (_schema(session, after), after.name)
-        table = moved[new] = moved.pop(old, None) or session.storage.catalog.relation(*old)
+        table: object
+        if old in temporary:
+            table = temporary[new] = temporary.pop(old)
+        else:
+            table = moved[new] = moved.pop(old, None) or session.storage.catalog.relation(*old)
         if not isinstance(table, Table):
             continue
-        if table.row_security.enabled and could_hold(session, *[RequiredPrivilege(name, *new) for name in GOVERNING]):
+        has_policies = table.row_security.enabled and not table.temporary
+        if has_policies and could_hold(session, *[RequiredPrivilege(name, *new) for name in GOVERNING]):
             yield from [RequiredPrivilege(name, *old) for name in GOVERNING]
         for column in table.columns:
             if column.secret and could_hold(session, RequiredPrivilege(DECRYPT, *new, (column.name,))):
