@@ -14,6 +14,7 @@ from fauna.session.status.information import show_context
 from fauna.sqltypes import BIGINT_TYPE, Kind, ResultColumn, Row, SqlType, varchar
 
 _OPENS_TABLE = frozenset({"COLUMNS", "INDEX", "CREATE TABLE", "CREATE VIEW"})
+_WITHOUT_SELECT_LIMIT = ("CREATE", "PROCESSLIST", "PRIVILEGES", "MASTER", "SLAVE", "BINARY")
 
 
 def columns_of(session: State, statement: ast.Statement) -> tuple[ResultColumn, ...] | None:
@@ -63,6 +64,8 @@ def show(session: State, statement: ast.Show | ast.Describe) -> Result:
         kept = session.run_statement(ast.QueryStatement(result.filter), (), False)
         assert isinstance(kept, Result)
         rows = result.kept([int(position) for (position,) in kept.rows])  # type: ignore[arg-type]
+    if isinstance(statement, ast.Describe) or not statement.what.startswith(_WITHOUT_SELECT_LIMIT):
+        rows = rows[: min(len(rows), int(session.variables.values["sql_select_limit"]))]
     return Result(_of_tables(result.columns), iter(rows), status=session.status, ready=True)
 
 

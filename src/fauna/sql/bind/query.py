@@ -702,8 +702,9 @@ class QueryBinder:
         alias = self.context.new_alias()
         columns: list[tuple[str, Typed]] = []
         for output in outputs:
-            origin = output.expr if view is not None and isinstance(output.expr, ColumnRef) else None
-            column = origin.column if origin else None
+            # A derived table needs the definition only of a date: IS NULL finds the zero date of a NOT NULL column.
+            keeps_column = view is not None or output.expr.type.kind in (Kind.DATE, Kind.DATETIME)
+            column = output.expr.column if keeps_column and isinstance(output.expr, ColumnRef) else None
             columns.append(
                 (
                     output.name,

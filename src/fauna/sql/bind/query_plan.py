@@ -68,7 +68,7 @@ def bind_query_plan(context: BindContext, query: ast.Query, into: tuple[str, ...
         bound = _displayed(bound)
     if context.measured:
         bound = measured(bound)
-    if context.scope.select_limit is not None and isinstance(bound, (BoundSelect, BoundSetOperation)) and bound.limit is None:
+    if context.scope.select_limit is not None and bound.limit is None:
         bound = replace(bound, limit=Const(BIGINT_TYPE, False, context.scope.select_limit))
     locks, locking = inner_locks(context), _own_locking(context, bound)
     match: tuple[LockedRows, ...] = ()

@@ -7,42 +7,9 @@ collations' work, not this module's.
 
 from __future__ import annotations
 
-import unicodedata
 from functools import cache
-from typing import Final
 
-from fauna.sql.runtime.collation import language_fold, translated
-
-_SPECIAL: Final = {"ß": "S", "ſ": "S", "ı": "I", "ẞ": "S"}
-
-
-class _Folded(dict[int, str]):
-    """A lazily filled map from a character to its representative, bounded by the number of characters."""
-
-    def __init__(self, *, accents: bool) -> None:
-        super().__init__()
-        self._accents = accents
-
-    def __missing__(self, code: int) -> str:
-        char = chr(code)
-        if code > 0xFFFF:
-            folded = "\ufffd"  # general_ci gives all characters beyond the BMP one weight
-        else:
-            folded = _SPECIAL.get(char) or _upper(char)
-            if not self._accents:
-                base = unicodedata.normalize("NFD", folded)[0]
-                folded = _SPECIAL.get(base) or _upper(base)
-        self[code] = folded
-        return folded
-
-
-def _upper(char: str) -> str:
-    upper = char.upper()
-    return upper if len(upper) == 1 else char
-
-
-_CI: Final = _Folded(accents=False)
-_CI_AS: Final = _Folded(accents=True)
+from fauna.sql.runtime.collation import search_fold
 
 
 @cache
@@ -52,14 +19,7 @@ def is_case_insensitive(collation: str) -> bool:
 
 def fold(text: str, collation: str) -> str:
     """Return `text` with every character replaced by its representative; of the same length."""
-    if not is_case_insensitive(collation):
-        return text
-    by_language = language_fold(collation)
-    if by_language is not None:
-        return by_language(text)
-    if text.isascii():
-        return text.upper()
-    return translated(text, _CI_AS if "_as_" in collation else _CI)
+    return search_fold(collation)(text) if is_case_insensitive(collation) else text
 
 
 def pads(collation: str) -> bool:

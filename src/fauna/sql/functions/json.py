@@ -10,7 +10,6 @@ from fauna.catalog.values import format_double, format_time
 from fauna.errors import error
 from fauna.sql.convert.modes import report
 from fauna.sql.functions import json_text
-from fauna.sql.functions.collate import fold
 from fauna.sql.functions.json_text import (
     JSON_COST,
     NOTHING,
@@ -341,7 +340,7 @@ def _search(text: str | None, mode: str | None, wanted: str | None, *rest: Any) 
     escape = rest_args[0] if rest_args and rest_args[0] else "\\"
     want_all = _one_or_all(mode, "json_search")
     document = _document(text, 1, "json_search")
-    matches = like("utf8mb4_bin", fold(wanted, collation), escape)
+    matches = like(collation, wanted, escape)
     starts = [Hit("$", document)]
     if len(rest_args) > 1:
         paths = [(path, index) for index, path in enumerate(rest_args[1:], 5) if path is not None]
@@ -350,7 +349,7 @@ def _search(text: str | None, mode: str | None, wanted: str | None, *rest: Any) 
     def search() -> str | None:
         found: list[str] = []
         for start in starts:
-            _search_in(start, lambda each: matches(fold(each, collation)), found)
+            _search_in(start, matches, found)
         quoted = [json_text.string_value(path) for path in dict.fromkeys(found if want_all else found[:1])]
         return _limited(dump(quoted if len(quoted) > 1 else quoted[0]), "json_search") if quoted else None
 

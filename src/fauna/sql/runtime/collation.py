@@ -25,6 +25,7 @@ theirs) are known by name only: error 1235.  big5_chinese_ci sorts as it compare
 
 from __future__ import annotations
 
+import re
 import zlib
 from collections.abc import Callable, Mapping, Sequence
 from functools import lru_cache
@@ -618,6 +619,9 @@ def _padded_key(key: str, space: str) -> str:
 # ── LIKE ───────────────────────────────────────────────────────────────────────────────────────────────────────
 
 
+_BEYOND_BMP: Final = re.compile("[\U00010001-\U0010ffff]")
+
+
 class _Representatives(dict[int, str]):
     """Code point -> one character that stands for all of the same weights; ASCII letters stand in upper case."""
 
@@ -669,15 +673,15 @@ def _fold(table: str) -> Fold:
 
 
 @lru_cache(maxsize=128)
-def language_fold(collation: str) -> Fold | None:
-    """Return the function that replaces each character by its representative in a collation with letters of its own.
+def search_fold(collation: str) -> Fold:
+    """Return the function that replaces each character by one that stands for all characters equal to it.
 
-    Those are the collations of a language, and all of the character sets before Unicode.  None for any other."""
-    found = find_collation(collation)
-    table = _table_name(collation) if found is not None else None
-    if found is None or table is None:
-        return None
-    return _fold(table) if table in _LANGUAGES or found.charset not in _UNICODE_CHARSETS else None
+    It differs from LIKE's where a table ends at the BMP: all characters beyond it are equal, yet LIKE tells them apart."""
+    table = _character_table(collation)
+    fold = _fold(table)
+    if _table(table)[0x10000] != "\ufffd":
+        return fold
+    return lambda text: fold(text if text.isascii() else _BEYOND_BMP.sub("\U00010000", text))
 
 
 def folds_of_pages(collation: str) -> Callable[[int], list[str]] | None:
