@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import json
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 
 import mysql.connector
+import pymysql
 import pytest
 
 from fauna.chain import proof
@@ -249,6 +251,15 @@ def test_a_query_node_with_a_wrong_clock_does_not_move_the_chain_into_the_future
     with behind_the_back(cluster, cluster.primary()) as server:
         run(server, "SET sql_log_bin = 1", f"{CommitStamp(4 * 10**15, 'ahead@h').comment()}INSERT INTO shop.t VALUES (1)")
     until(lambda: run(client, "SELECT * FROM t FOR SYSTEM_TIME AS OF NOW(6)"), "the row is in the future")
+
+
+def test_an_unsupported_collation_affects_only_its_table(client):
+    run(client, "CREATE TABLE thai (id INT PRIMARY KEY, s VARCHAR(9) COLLATE utf8mb4_thai_520_w2)")
+    with suppress(pymysql.NotSupportedError):  # on several shards, the query node would have to compare the texts
+        run(client, "INSERT INTO thai VALUES (1, 'x')")
+    run(client, "CREATE TABLE t (id INT PRIMARY KEY)", "INSERT INTO t VALUES (1)")
+    assert len(run(client, "SELECT * FROM t FOR SYSTEM_TIME ALL")) == 1
+    assert errno(client, "SELECT id FROM thai FOR SYSTEM_TIME ALL") == 1235
 
 
 def test_the_console_has_history(cluster, client):

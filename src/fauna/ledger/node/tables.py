@@ -14,7 +14,8 @@ from fauna.catalog.sqlite.columns import ROWID, column_class, column_collation
 from fauna.ledger.row_copy import selection
 from fauna.rowstore.layout import Layout, rowid_of
 from fauna.rowstore.values import held_type
-from fauna.sqltypes import Kind, Row
+from fauna.sql.runtime.collation import is_supported
+from fauna.sqltypes import CHARS, Kind, Row
 
 _SCRATCH_COLUMNS: Final = ("fauna_new_", f"{ROW_KEY}_new", "db_row_hash_")  # of a running ALTER TABLE, or of a long unique key
 _SHARD_BITS: Final = 48
@@ -30,7 +31,8 @@ def first_rowid(shard: int) -> int:
 
 
 def has_history(table: Table) -> bool:
-    return not table.native and bool(Layout(table).key)
+    texts = [column.sql_type for column in table.columns if column.sql_type.kind in CHARS]
+    return not table.native and all(is_supported(each.collation) for each in texts) and bool(Layout(table).key)
 
 
 def is_stored(column: Column) -> bool:

@@ -17,7 +17,9 @@ from fauna.router.chain.remote_shard import RemoteLayout, RemoteShard
 from fauna.txn.history import Past, not_kept
 
 _TIMES_CACHED: Final = 256
-_NO_HISTORY: Final = "the history of a table that only MariaDB understands, or that has no key, on a cluster"
+_NO_HISTORY: Final = (
+    "the history of a table that only MariaDB understands, or that has no key or an unsupported collation, on a cluster"
+)
 
 
 class ClusterPast(Past):

@@ -178,7 +178,8 @@ class _WindowConcatIn(_WindowConcat):
 def register_group_concat(connection: apsw.Connection) -> None:
     """Make all forms known to `connection`."""
     pace = work_meter_of(connection)
-    connection.create_scalar_function("uncut_", _uncut, 2)
+    uncut: Callable[..., Any] = _uncut
+    connection.create_scalar_function("uncut_", uncut, 2)
     forms: tuple[tuple[str, Callable[..., Any], Callable[..., Any], int], ...] = (
         ("", _GroupConcat, _WindowConcat, 5),
         ("in_", _GroupConcatIn, _WindowConcatIn, 6),
