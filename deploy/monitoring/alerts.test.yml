@@ -148,7 +148,7 @@ tests:
           - exp_labels: {job: faunadb, instance: a, severity: warning}
             exp_annotations:
               summary: "The disk of a is nearly full, or will be within four hours."
-              description: "A primary with a full disk steps down. Free some space."
+              description: "With a full disk, a server refuses writes and a primary steps down. Free some space."
 
   - interval: 1m
     input_series:

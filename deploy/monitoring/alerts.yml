@@ -86,7 +86,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The disk of {{ $labels.instance }} is nearly full, or will be within four hours."
-          description: "A primary with a full disk steps down. Free some space."
+          description: "With a full disk, a server refuses writes and a primary steps down. Free some space."
 
       - alert: FaunaDBConnectionsNearLimit
         expr: faunadb_connections / faunadb_connections_limit > 0.8

@@ -53,6 +53,10 @@ def test_every_way_of_running_a_statement_counts_in_one_digest(server: Server) -
         assert int(server.query("SHOW GLOBAL STATUS LIKE 'Fauna_reader_thread_selects'")[0][1]) > 100
 
 
+def test_a_server_reports_its_free_disk_space(server: Server) -> None:
+    assert scrape(faunadb.http_port(server))["faunadb_node_disk_free_bytes"] > 1 << 20
+
+
 def test_lock_waits_and_streamed_rows_are_timed(server: Server) -> None:
     with server.connect() as holder:
         holder.query("BEGIN")

@@ -64,6 +64,8 @@ data:
 coordinator:
   # The address of your own etcd or ZooKeeper, such as etcd://host:2379/shop. Empty: the chart runs three etcd members.
   address: ""
+  # An existing Secret with the files that the address names below /run/secrets/coordinator, such as a password; empty: none.
+  secret: ""
   storage: 2Gi
   storageClass: ""
   resources:

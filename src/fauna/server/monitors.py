@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import shutil
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING
 
@@ -42,6 +43,8 @@ class ServerMonitor(Monitor):
         yield counter("row_lock_waits", "Waits for a row lock.", total["Innodb_row_lock_waits"])
         yield counter("row_lock_wait_seconds", "Time spent waiting for row locks.", total["Innodb_row_lock_time"] / 1000)
         yield counter("deadlocks", "Transactions that ended with error 1213.", total["Innodb_deadlocks"])
+        free = shutil.disk_usage(instance.storage.directory.path).free
+        yield gauge("node_disk_free_bytes", "Free space on the disk of the node's data.", free)
         shards = {str(number): shard.paging() for number, shard in enumerate(instance.storage.shards)}
         yield counter("commits", "Commits that wrote to a shard's log.", {n: each.commits for n, each in shards.items()}, "shard")
         yield counter("log_syncs", "Syncs of a shard's log.", {n: each.syncs for n, each in shards.items()}, "shard")

@@ -29,6 +29,9 @@ faunadb/shard: {{ .shard | quote }}
 {{- end }}
 
 {{- define "faunadb.coordinator" -}}
+{{- if and .Values.coordinator.secret (not .Values.coordinator.address) -}}
+{{- fail "coordinator.secret applies only to your own coordinator: remove it or set coordinator.address" -}}
+{{- end -}}
 {{- $members := list -}}
 {{- range until 3 -}}
 {{- $members = append $members (printf "%s-etcd-%d.%s" (include "faunadb.name" $) . (include "faunadb.domain" $)) -}}

@@ -45,8 +45,15 @@ data:
             - {name: data, mountPath: /var/lib/faunadb}
             - {name: settings, mountPath: /var/lib/faunadb/mariadb.cnf, subPath: mariadb.cnf, readOnly: true}
             - {name: certificates, mountPath: /etc/faunadb/tls, readOnly: true}
+            {{- if $.Values.coordinator.secret }}
+            - {name: coordinator, mountPath: /run/secrets/coordinator, readOnly: true}
+            {{- end }}
             - {name: tmp, mountPath: /tmp}
       volumes:
+        {{- with $.Values.coordinator.secret }}
+        - name: coordinator
+          secret: {secretName: {{ quote . }}, defaultMode: 288}
+        {{- end }}
         - name: tmp
           emptyDir: {}
         - name: settings

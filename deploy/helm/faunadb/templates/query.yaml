@@ -53,8 +53,15 @@
             {{- if .Values.initSql.configMap }}
             - {name: init-sql, mountPath: /docker-entrypoint-initdb.d, readOnly: true}
             {{- end }}
+            {{- if $.Values.coordinator.secret }}
+            - {name: coordinator, mountPath: /run/secrets/coordinator, readOnly: true}
+            {{- end }}
             - {name: tmp, mountPath: /tmp}
       volumes:
+        {{- with $.Values.coordinator.secret }}
+        - name: coordinator
+          secret: {secretName: {{ quote . }}, defaultMode: 288}
+        {{- end }}
         - name: data
           emptyDir: {}
         - name: tmp
