@@ -19,7 +19,7 @@ from fauna.catalog.literals import constant_text, quote_name
 from fauna.catalog.placement import placement_of
 from fauna.catalog.schema import Catalog, Column, ForeignKey, Index, Table
 from fauna.catalog.shard_slots import slot_function
-from fauna.catalog.sqlite.columns import column_class, column_collation
+from fauna.catalog.sqlite.columns import column_class, column_collation, key_part_text
 from fauna.encryption import keyring
 from fauna.shard.sqlite.connection import Configure
 from fauna.shard.sqlite_files import connect
@@ -132,10 +132,7 @@ class _Check:
         columns = [table.by_name[part.column.lower()] for part in index.parts]
         shown = _with_primary_key(table, columns)
         self._collect("found", table, shown)
-        parts = ", ".join(
-            column.physical if part.length is None else f"substr({column.physical}, 1, {part.length}){column_collation(column)}"
-            for column, part in zip(columns, index.parts, strict=True)
-        )
+        parts = ", ".join(key_part_text(column, part.length) for column, part in zip(columns, index.parts, strict=True))
         counted = f"SELECT *, count(*) OVER (PARTITION BY {parts}) AS equal FROM found WHERE {_present(columns)}"
         return self._report("duplicates", table, index.name, shown, f"({counted}) WHERE equal > 1", parts)
 

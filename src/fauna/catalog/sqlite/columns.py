@@ -40,5 +40,11 @@ def column_collation(column: Column) -> str:
     return "" if column.is_encrypted else collate_clause(column.sql_type)
 
 
+def key_part_text(column: Column, length: int | None, value: str = "") -> str:
+    """Return the expression that a key compares: the column, or `value` in its place, cut to a prefix of `length`."""
+    value = value or column.physical
+    return value if length is None else f"substr({value}, 1, {length}){column_collation(column)}"
+
+
 def collate_clause(sql_type: SqlType) -> str:
     return f" COLLATE {sql_type.collation}" if sql_type.kind in CHARS and sql_type.collation else ""

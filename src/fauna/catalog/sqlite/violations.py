@@ -10,7 +10,7 @@ from typing import Final, Literal
 from fauna.catalog import foreign_keys
 from fauna.catalog.literals import plain_text
 from fauna.catalog.schema import Catalog, Check, Column, ForeignKey, Index, Table
-from fauna.catalog.sqlite.columns import column_collation
+from fauna.catalog.sqlite.columns import key_part_text
 from fauna.catalog.sqlite.encrypted_columns import revealed
 from fauna.errors import SqlError, error
 from fauna.sqltypes import Kind, Stored, from_unsigned
@@ -157,10 +157,7 @@ def find_duplicate(table: Table, index: Index) -> str:
     parts = [column for part in index.parts if (column := table.column(part.column)) is not None]
     columns = [column.physical for column in parts]
     shown = [revealed(table, column, "") if column.is_encrypted else column.physical for column in parts]
-    keys = [
-        f"substr({column.physical}, 1, {part.length}){column_collation(column)}" if part.length is not None else column.physical
-        for column, part in zip(parts, index.parts, strict=True)
-    ]
+    keys = [key_part_text(column, part.length) for column, part in zip(parts, index.parts, strict=True)]
     present = " AND ".join(f"{name} IS NOT NULL" for name in columns)
     return (
         f"SELECT {', '.join(shown)} FROM {table.physical} WHERE {present} GROUP BY {', '.join(keys)} HAVING count(*) > 1 LIMIT 1"

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from fauna.catalog.schema import Column, Table
-from fauna.catalog.sqlite.columns import column_collation
+from fauna.catalog.sqlite.columns import column_collation, key_part_text
 from fauna.catalog.sqlite.encrypted_columns import assignments, decrypted, held, looked_for, referred
 from fauna.ir import row_statements as r
 from fauna.ir.expressions import Typed
@@ -130,10 +130,7 @@ def _same_key(statement: r.DeleteDuplicates) -> str:
         for part in key.parts:
             column = table.by_name[part.column.lower()]
             left, place = f"a0.{column.physical}", looked_for(table, column, f"?{statement.given.index(column) + 1}")
-            if part.length is not None:
-                left = f"substr({left}, 1, {part.length})"
-                place = f"substr({place}, 1, {part.length}){column_collation(column)}"
-            parts.append(f"{left} = {place}")
+            parts.append(f"{key_part_text(column, part.length, left)} = {key_part_text(column, part.length, place)}")
         tests.append("(" + " AND ".join(parts) + ")")
     return " OR ".join(tests)
 
