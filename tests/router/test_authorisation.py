@@ -87,6 +87,8 @@ def errno(connection: pymysql.Connection, *statements: str) -> int:
         ('DO "a\\" # b"', ANSI_QUOTES, 'DO "a\\"  '),
         ("DO 1 /*!40101 +2 */ /*!101116 +3 */ /*M!100100 +4*/", 0, "DO 1 +2 +4 "),
         ("SELECT 1 /* a */ + 2, b /* c */", 0, "SELECT 1   + 2 AS `1 /* a */ + 2`, b  "),
+        ("DO 0--/**/1, 2---#\n3", 0, "DO 0- - 1, 2- - - \n3"),
+        ("DO 0/*!--*/1, 0--/*!1*/", 0, "DO 0 - - 1, 0- - 1 "),
         ("/*!999999 nothing */", 0, "DO 0"),
     ],
 )

@@ -46,6 +46,8 @@ SCRIPTS = {
     "comments": """
         ann: BEGIN
         ann: UPDATE o SET n = 2 # note
+        ann: UPDATE o SET n = 0--/**/1 WHERE id = 9
+        ann: SELECT n FROM o => [(2,)]
         ann: DELETE FROM o -- tidy up
         ann: SELECT ROW_COUNT() => [(1,)]
         ann: ROLLBACK
@@ -106,6 +108,17 @@ SCRIPTS = {
         ann: RENAME TABLE hashes TO copied => 1143
         ann: ALTER TABLE hashes RENAME TO copied => 1143
         DROP ROLE dp_reader
+    """,
+    "a revoked role": """
+        CREATE ROLE dp_former
+        GRANT dp_former TO dp_ann
+        ann: SET ROLE dp_former
+        ann: SELECT CURRENT_ROLE() => [('dp_former',)]
+        REVOKE dp_former FROM dp_ann
+        ann: SELECT CURRENT_ROLE() => [(None,)]
+        ann: CREATE DEFINER = CURRENT_ROLE VIEW dp_own.as_role AS SELECT 1 => 1446
+        ann: CREATE DEFINER = dp_former VIEW dp_own.as_role AS SELECT 1 => 1227
+        DROP ROLE dp_former
     """,
     "settings of the reader": """
         CREATE TABLE days (id INT PRIMARY KEY, d DATE)

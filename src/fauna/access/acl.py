@@ -222,6 +222,11 @@ class AclSnapshot:
         wanted = account.document.default_role
         return wanted if wanted in self.reached(account.document) else ""
 
+    def has_role(self, name: Name, role: str) -> bool:
+        """Tell whether a role is granted to an account or role, directly, indirectly or through PUBLIC."""
+        documents = (self.document(name), self.document(Name(PUBLIC)))
+        return any(document is not None and role in self.reached(document) for document in documents)
+
     def reached(self, document: Document) -> list[str]:
         """Return the roles granted directly or indirectly, each once."""
         found: list[str] = []

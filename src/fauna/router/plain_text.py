@@ -7,6 +7,7 @@ own version which executable comments belong to the statement.
 from __future__ import annotations
 
 import re
+from collections.abc import Iterator
 from functools import cache
 from typing import Final
 
@@ -45,11 +46,24 @@ def without_comments(text: str, flags: int) -> str:
     comments = _comments(text, flags) if may_have_comments(text) else []
     if not comments:
         return text
-    edits = [(start, end, " ") for start, end in comments]
+    edits = list(_blanks(text, comments))
     plain = _edited(text, edits)
     if _QUERY_START.match(plain) and any(_may_be_in_name(text, each) for each in comments):
         plain = _edited(text, edits + _aliases(text, flags, comments))
+    if may_have_comments(plain) and _comments(plain, flags):
+        raise unsupported("a comment in this position, on a cluster")
     return plain if plain.strip(AROUND) else "DO 0"
+
+
+def _blanks(text: str, comments: list[Span]) -> Iterator[tuple[int, int, str]]:
+    """Yield the edits that blank the comments.  Minus signs before one are spaced out, because `-- ` would begin a comment."""
+    position = 0
+    for start, end in comments:
+        first = start
+        while first > position and text[first - 1] == "-":
+            first -= 1
+        yield first, end, "- " * (start - first) or " "
+        position = end
 
 
 def _edited(text: str, edits: list[tuple[int, int, str]]) -> str:
