@@ -39,7 +39,7 @@ NO_SUCH_TABLE: Final = 1146
 COMMIT_BYTES: Final = 16 << 20
 # MySQL's warnings that mean that a value was changed.
 _CHANGED_VALUES: Final = frozenset({1264, 1265, 1292, 1300, 1366, 1406})
-_BEFORE: Final = rb"(?:\s++|--[^\n]*+\n|#[^\n]*+\n|/\*(?!M?!)(?:[^*]++|\*(?!/))*+\*/|/\*M?!\d*+\s*+)*+"
+_BEFORE: Final = rb"(?:\s++|--[^\n]*+\n|#[^\n]*+\n|/\*(?!M?!)(?:[^*]++|\*(?!/)|(?!))*+\*/|/\*M?!\d*+\s*+|(?!))*+"
 _NAME: Final = rb"(?:`(?P<quoted>(?:[^`]|``)+)`|(?P<plain>[^\s`;(/]+))"
 _DATABASE: Final = re.compile(
     _BEFORE + rb"(?P<verb>USE|(?:CREATE(?:\s+OR\s+REPLACE)?|DROP)\s+(?:DATABASE|SCHEMA))\s+(?:/\*M?!\d*\s*)?"
@@ -57,7 +57,8 @@ _SET: Final = re.compile(_BEFORE + rb"SET\s", re.IGNORECASE)
 # Replication statements: they concern the old server's log, not the data, and need replication privileges.
 _REPLICATION: Final = re.compile(_BEFORE + rb"SET\s+@@GLOBAL\.GTID_PURGED|" + _BEFORE + rb"CHANGE\s+MASTER\s", re.IGNORECASE)
 _PROGRAM: Final = re.compile(
-    _BEFORE + rb"CREATE(?:[\s*/!\d]|OR\s+REPLACE|AGGREGATE|(?:ALGORITHM|DEFINER)\s*=\s*(?:`[^`]*`|\S)++|SQL\s+SECURITY\s+\w+)++"
+    _BEFORE + rb"CREATE(?:[\s*/!\d]|OR\s+REPLACE|AGGREGATE|(?:ALGORITHM|DEFINER)\s*=\s*(?:`[^`]*`|\S|(?!))++"
+    rb"|SQL\s+SECURITY\s+\w+|(?!))++"
     rb"(?P<kind>VIEW|TRIGGER|FUNCTION|PROCEDURE|EVENT)\s+(?:IF\s+NOT\s+EXISTS\s+)?(?:(?:`[^`]+`|\w+)\.)?" + _NAME, re.IGNORECASE,
 )  # fmt: skip
 _ALTER_DATABASE: Final = re.compile(

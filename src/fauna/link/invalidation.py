@@ -11,7 +11,7 @@ from typing import Final
 
 # Unknown keywords invalidate: preparing again costs a round trip, but a stale statement gives a wrong result.
 _KEEPS: Final = re.compile(
-    r"""(?: [\s(] | --[ \t][^\n]*(?:\n|$) | \#[^\n]*(?:\n|$) | /\*(?!M?!)(?:(?!\*/).)*\*/ )*+
+    r"""(?: [\s(] | --[ \t][^\n]*(?:\n|$) | \#[^\n]*(?:\n|$) | /\*(?!M?!)(?:(?!\*/).)*\*/ |(?!))*+
     (?: (?: SELECT | INSERT | UPDATE | DELETE | REPLACE | WITH | VALUES | CALL | DO | LOAD | SHOW | EXPLAIN | DESCRIBE | DESC
           | BEGIN | START | COMMIT | ROLLBACK | SAVEPOINT | RELEASE | KILL | XA ) \b
       | SET \s+ (?: STATEMENT \b | (?:SESSION\s+|LOCAL\s+)?TRANSACTION \b | (?:autocommit\b | @(?!@)) [^,]* $ ) )""",

@@ -14,7 +14,7 @@ READ_MAX: Final = 4096
 UNREADABLE: Final = "(not valid SQL)"
 _VALUE: Final = r"(?:-?\?|NULL|DEFAULT)"
 _LIST: Final = re.compile(rf"\b(IN|VALUES?) ?\( ?{_VALUE}(?: ?, ?{_VALUE})* ?(?:\)|[-, ]*\w*$)", re.I)
-_MORE_ROWS: Final = re.compile(rf"(?<=\(\.\.\.\))(?: ?, ?\( ?{_VALUE}(?: ?, ?{_VALUE})* ?\))*+(?: ?,[-(?, \w]*$)?", re.I)
+_MORE_ROWS: Final = re.compile(rf"(?<=\(\.\.\.\))(?: ?, ?\( ?{_VALUE}(?: ?, ?{_VALUE})* ?\)|(?!))*+(?: ?,[-(?, \w]*$)?", re.I)
 
 
 def digest_text(text: str, flags: int) -> str:

@@ -84,7 +84,7 @@ NAME_CHAR: Final = r"0-9A-Za-z_$\x80-\U0010ffff"
 AROUND: Final = "; \t\r\n\v\f\0"
 """The characters that may surround a statement without being part of it."""
 
-GAP: Final = r"(?:[ \t\r\n\v\f]++|(?:--(?=[\x00-\x20]|\Z)|\#)[^\n]*+|(?>/\*(?!M?!)[\s\S]*?\*/))*+"
+GAP: Final = r"(?:[ \t\r\n\v\f]++|(?:--(?=[\x00-\x20]|\Z)|\#)[^\n]*+|(?>/\*(?!M?!)[\s\S]*?\*/)|(?!))*+"
 """A regular expression for what may separate two tokens: white space and comments that are not executed."""
 
 ESCAPES: Final = {"0": "\0", "n": "\n", "t": "\t", "r": "\r", "b": "\b", "Z": "\x1a", "%": "\\%", "_": "\\_"}
@@ -122,11 +122,12 @@ def _undouble(body: str, quote: str, flags: int) -> str:
 def string_pattern(quote: str, flags: int) -> str:
     """A regular expression for a whole string in these quotes.
 
-    Its repeats are possessive: others would keep memory for every escape, to come back to it.
+    Its repeats are possessive: others would keep memory for every escape, to come back to it.  `|(?!)` ends every
+    possessive group in this package: before Python 3.11.5, a failed last repetition otherwise leaves the position advanced.
     """
     if flags & NO_BACKSLASH_ESCAPES:
-        return f"{quote}[^{quote}]*+(?:{quote}{quote}[^{quote}]*+)*+{quote}"
-    return rf"{quote}[^{quote}\\]*+(?:(?:\\.|{quote}{quote})[^{quote}\\]*+)*+{quote}"
+        return f"{quote}[^{quote}]*+(?:{quote}{quote}[^{quote}]*+|(?!))*+{quote}"
+    return rf"{quote}[^{quote}\\]*+(?:(?:\\.|{quote}{quote})[^{quote}\\]*+|(?!))*+{quote}"
 
 
 def _token_pattern(flags: int) -> re.Pattern[str]:
@@ -145,7 +146,7 @@ def _token_pattern(flags: int) -> re.Pattern[str]:
         (?P<word>(?![xXbBnN]')[A-Za-z_$\x80-\U0010ffff]{name}*|(?<={name}\.){name}+|(?<=`\.){name}+)
         |(?P<op>[(),=;?\[\]{{}}+%^~]|\*(?!/)|->>|->|-(?!-(?:[\x00-\x20]|\Z))|<=>|<<|>>|<=|>=|<>|!=|:=|&&|\|\||[<>!&|:]|\\N
             |\.(?![0-9])|(?<={name})\.|(?<=`)\.|/(?!\*)|@@)
-        |(?P<hex>0x[0-9A-Fa-f]+(?!{name})|[xX]'(?:[0-9A-Fa-f]{{2}})*+')
+        |(?P<hex>0x[0-9A-Fa-f]+(?!{name})|[xX]'(?:[0-9A-Fa-f]{{2}}|(?!))*+')
         |(?P<bit>0b[01]+(?!{name})|[bB]'[01]*+')
         |(?P<float>(?:[0-9]+(?:\.[0-9]*)?|\.[0-9]+)[eE][-+]?[0-9]+)
         |(?P<decimal>[0-9]+\.[0-9]*|\.[0-9]+)
@@ -310,7 +311,7 @@ def tokenize(text: str, flags: int = 0) -> list[Token]:
 
 
 _MARKERS: Final = re.compile(
-    r"('(?:[^'\\]++|\\.)*+'|\"(?:[^\"\\]++|\\.)*+\"|`[^`]*+`|/\*(?!M?!).*?\*/)|/\*M?!(?:[0-9]{6}|[0-9]{5})?|\*/", re.S
+    r"('(?:[^'\\]++|\\.|(?!))*+'|\"(?:[^\"\\]++|\\.|(?!))*+\"|`[^`]*+`|/\*(?!M?!).*?\*/)|/\*M?!(?:[0-9]{6}|[0-9]{5})?|\*/", re.S
 )
 
 
