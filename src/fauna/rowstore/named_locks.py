@@ -6,6 +6,7 @@ connection id, from which IS_USED_LOCK reads that id.
 
 from __future__ import annotations
 
+import time
 from collections import Counter
 from collections.abc import Callable
 from hashlib import blake2b
@@ -17,14 +18,17 @@ from fauna.sql.functions.user_locks import LOCKS_MAX
 
 HELD: Final = "locks of GET_LOCK"
 _ID_BITS: Final = range(32)
+_PAST_DEADLINE_S: Final = 0.01
 _FOR_EVER_S: Final = 365 * 86_400
 
 
 class RemoteLocks:
     """The named locks of one session. Implements `plan.context.NamedLocks`."""
 
-    def __init__(self, server: Server) -> None:
+    def __init__(self, server: Server, deadline_s: Callable[[], float]) -> None:
+        """deadline_s: when the running statement exceeds max_statement_time, on the monotonic clock; 0 for never."""
         self._server = server
+        self._deadline_s = deadline_s
         self._counts: Counter[str] = Counter()
 
     def _held(self) -> Counter[str]:
@@ -44,6 +48,8 @@ class RemoteLocks:
             bits = [bit for bit in _ID_BITS if connection_id >> bit & 1 and not held]
             markers = "".join([f" AND GET_LOCK({_marker('CONNECTION_ID()', bit)}, 0)" for bit in bits])
             wait_s = _FOR_EVER_S if timeout_s < 0 else min(timeout_s, _FOR_EVER_S)
+            if deadline_s := self._deadline_s():
+                wait_s = min(wait_s, max(deadline_s - time.monotonic(), 0) + _PAST_DEADLINE_S)
             self._server.hold(HELD, taken=True)  # the pool must not reassign the connection between the reply and this thread
             try:
                 (got,) = first_row(self._server, f"SELECT IF(GET_LOCK({lock}, {wait_s:.6f}), 1{markers}, 0) LIMIT 1", waits=True)

@@ -74,7 +74,7 @@ class RowStore:
         self.server = server
         self.watch = session.watch
         self.sequences = RemoteSequences(server)
-        self.named_locks = RemoteLocks(server)
+        self.named_locks = RemoteLocks(server, lambda: self.watch.deadline_s)
         self.temporary_writes = 0  # the number of statements that have written a temporary table
         self._session = session
         self._engines = engines
