@@ -120,6 +120,22 @@ SCRIPTS = {
         ann: CREATE DEFINER = dp_former VIEW dp_own.as_role AS SELECT 1 => 1227
         DROP ROLE dp_former
     """,
+    "warnings of a policy": """
+        CREATE TABLE coded (id INT PRIMARY KEY, g VARCHAR(20), n INT)
+        INSERT INTO coded VALUES (1, '1', 0), (2, 'HIDDEN', 0), (3, '1', 0)
+        CREATE POLICY p ON coded USING (g = 1 AND INET_ATON(g) IS NOT NULL)
+        ALTER TABLE coded ENABLE ROW LEVEL SECURITY
+        ann: SELECT id FROM coded ORDER BY id => [(1,), (3,)]
+        ann: SHOW WARNINGS => []
+        ann: UPDATE coded SET n = 1
+        ann: SHOW WARNINGS => []
+        ann: UPDATE coded SET n = CONCAT(n, 'x') + 0 => 1292
+        ann: SELECT SUM(CONCAT(id, 'x')) FROM coded => [(4.0,)]
+        ann: SELECT @@warning_count => [(2,)]
+        ann: UPDATE coded SET g = 1 + CONCAT(n, 'x') * 0 => 1292
+        ann: UPDATE coded SET g = 1 + CONCAT(n, 'x') * RAND() * 0 => 1292
+        ann: UPDATE coded SET g = '2' => 1369
+    """,
     "settings of the reader": """
         CREATE TABLE days (id INT PRIMARY KEY, d DATE)
         INSERT INTO days VALUES (1, '2024-01-02'), (2, '2024-01-03'), (3, '2024-01-07'), (4, '2024-01-04')
@@ -240,6 +256,9 @@ SCRIPTS = {
         ann: SELECT JSON_SEARCH(JSON_ARRAY(REPEAT('a', 200)), 'one', '%a%a%a%a%a%a%a%a%a%a%b') FROM mine => [(None,)]
         ann: SELECT LENGTH(GROUP_CONCAT(REPEAT(o.s, 300000))) FROM o, mine => [(1048576,)]
         ann: SELECT JSON_CONTAINS(a, a) FROM (SELECT CONCAT('[', REPEAT('1,', 2000), '2]') AS a FROM mine) AS d => [(1,)]
+        SELECT GET_LOCK('held', 0) => [(1,)]
+        ann: SET STATEMENT max_statement_time = 0.05 FOR SELECT GET_LOCK('held', 3000) => [(None,)]
+        SELECT RELEASE_LOCK('held') => [(1,)]
         ann: CREATE TABLE p (a INT) PARTITION BY HASH (a) PARTITIONS 100000000 => 1499
         ann: SET STATEMENT max_statement_time = 0.01 FOR SELECT COUNT(*) FROM mine WHERE SLEEP(9) + SLEEP(9) = 0 => 1969
     """,

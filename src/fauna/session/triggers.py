@@ -92,7 +92,8 @@ def _linked(session: State, table: Table, trigger: Trigger) -> tuple[Body, Linke
         connection = trigger.collation_connection
         settings = (trigger.sql_mode, trigger.character_set_client, charset_of(connection).name, connection)
         collation = trigger.database_collation or session.storage.catalog.databases[table.schema].collation
-        return Linked(body.code, RoutineEnvironment(table.schema, settings, trigger.definer, collation), trigger.name)
+        environment = RoutineEnvironment(table.schema, settings, trigger.definer, collation, of_write=True)
+        return Linked(body.code, environment, trigger.name)
 
     return body, session.bodies.of(trigger, link)
 

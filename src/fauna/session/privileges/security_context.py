@@ -77,6 +77,10 @@ class SecurityContext:
         user, _, host = definer.rpartition("@")
         return found.name if found is not None else Name(user, host)
 
+    def is_other_account(self, definer: str) -> bool:
+        """Tell whether an object's definer differs from the effective account.  "" means that it runs as its caller."""
+        return bool(definer) and self._account_of(definer) != self.effective
+
     def principal_of(self, definer: str) -> Principal:
         """Return the principal inside an object of that definer.  As in MariaDB, only the definer keeps an active role there."""
         if not definer or definer == self.definer:

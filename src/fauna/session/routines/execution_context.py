@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
+from fauna.session.as_of import DEFAULT
 from fauna.session.privileges.definers import act_as, must_exist
 from fauna.session.privileges.security_context import Principal
 from fauna.session.routines.linked import RoutineEnvironment
@@ -16,24 +17,31 @@ if TYPE_CHECKING:
 
 # Variables that are local to a routine, as in MySQL: the caller's values are restored afterwards.
 OWN: Final = ("sql_mode", "character_set_client", "character_set_connection", "collation_connection", "sql_select_limit")
+_AS_OF: Final = "system_versioning_asof"
 _ALL_ROWS: Final = (1 << 64) - 1  # a client's sql_select_limit does not apply in a body
 
 
 class ExecutionContext(NamedTuple):
-    """An execution context: the database, the values of OWN, and the principal."""
+    """An execution context: the database, the values of OWN, and the principal.
+
+    as_of  the value of `system_versioning_asof`; None leaves it as it is
+    """
 
     database: str | None
     settings: tuple[Any, ...]
     principal: Principal
+    as_of: str | None = None
 
 
 def inside(session: State, surroundings: RoutineEnvironment, invoker: str = "") -> ExecutionContext:
-    """Return the execution context of a body that starts now."""
-    values = session.variables.values
+    """Return the execution context of a body that starts now.
+
+    A caller cannot make a trigger or another account's routine read the past: their checks would see outdated rows."""
+    values, security = session.variables.values, session.security
     settings = surroundings.settings or tuple([values[name] for name in OWN[:-1]])
-    return ExecutionContext(
-        surroundings.database, (*settings, _ALL_ROWS), session.security.principal_of(surroundings.definer or invoker)
-    )
+    principal = security.principal_of(surroundings.definer or invoker)
+    reads_present = values[_AS_OF] != DEFAULT and (surroundings.of_write or security.is_other_account(principal.definer))
+    return ExecutionContext(surroundings.database, (*settings, _ALL_ROWS), principal, DEFAULT if reads_present else None)
 
 
 class ScopeSwitch(NamedTuple):
@@ -46,10 +54,18 @@ class ScopeSwitch(NamedTuple):
     audited: bool
 
 
+def _apply(session: State, context: ExecutionContext) -> None:
+    session.database = context.database
+    session.variables.values.update(zip(OWN, context.settings, strict=True))
+    if context.as_of is not None:
+        session.variables.values[_AS_OF] = context.as_of
+
+
 def exchange(session: State, other: ExecutionContext) -> ExecutionContext:
     """Switch the session to `other` and return its previous context."""
     values, security = session.variables.values, session.security
-    present = ExecutionContext(session.database, tuple([values[name] for name in OWN]), security.principal)
+    as_of = None if other.as_of is None else values[_AS_OF]
+    present = ExecutionContext(session.database, tuple([values[name] for name in OWN]), security.principal, as_of)
     switches = other.principal.definer != security.definer
     if not switches and other.principal.role != security.role:  # SET ROLE outlasts a body that runs as its caller
         other = other._replace(principal=present.principal)
@@ -59,16 +75,14 @@ def exchange(session: State, other: ExecutionContext) -> ExecutionContext:
     is_current = not session.scope_is_old and origin.catalog is session.storage.catalog
     known = hops.get(other) if is_current else None
     if isinstance(known, ScopeSwitch) and known.origin is origin and known.acl is acl:
-        session.database = other.database
-        values.update(zip(OWN, other.settings, strict=True))
+        _apply(session, other)
         security.switch(other.principal, known.granted_privileges, acl)
         security.audited = known.audited
         session.scope, session.diagnostics.reusable = known.scope, None
         return present
     if switches and other.principal.definer:
         must_exist(acl, other.principal.definer)
-    session.database = other.database
-    values.update(zip(OWN, other.settings, strict=True))
+    _apply(session, other)
     granted_privileges, audited = security.granted_privileges, security.audited
     act_as(session, other.principal)
     session.scope_changed()

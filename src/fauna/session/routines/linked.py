@@ -36,12 +36,14 @@ class RoutineEnvironment(NamedTuple):
     definer    the `user@host` whose privileges apply; "" means the caller's
     settings   sql_mode, character_set_client, character_set_connection, collation_connection; None means the caller's
     collation  the default collation of string types
+    of_write   the body is part of a write, as a trigger is, and so reads current data
     """
 
     database: str | None
     settings: tuple[str, str, str, str] | None = None
     definer: str = ""
     collation: str = ""
+    of_write: bool = False
 
 
 class Linked:

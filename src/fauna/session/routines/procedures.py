@@ -9,7 +9,7 @@ from fauna.access.privileges import RequiredPrivilege
 from fauna.catalog.charsets import charset_of
 from fauna.catalog.literals import NAME_MAX
 from fauna.catalog.schema import Parameter, Procedure
-from fauna.errors import error
+from fauna.errors import error, unsupported
 from fauna.parser import ast
 from fauna.session.privileges.check import must_hold
 from fauna.session.privileges.definers import as_definer
@@ -97,6 +97,8 @@ def called(session: State, name: tuple[str, ...], values: Sequence[Value], targe
         raise error("NO_DB")
     if len(name[-1]) > NAME_MAX or len(schema) > NAME_MAX:
         raise error("WRONG_DB_NAME", schema) if len(schema) > NAME_MAX else error("TOO_LONG_IDENT", name[-1])
+    if schema.lower() == "fauna" and len(name) > 1:
+        raise unsupported(f"CALL fauna.{name[-1]} inside a routine or compound statement")
     must_hold(session, (RequiredPrivilege("EXECUTE", schema, name[-1].lower(), None, "PROCEDURE"),))
     procedure = session.catalog.procedure(schema, name[-1])
     if procedure is None:

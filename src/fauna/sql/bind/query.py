@@ -67,7 +67,7 @@ from fauna.sql.bind.recursion import bind_recursive, in_binding_order, is_recurs
 from fauna.sql.bind.row_policies import CHANGES, allowed, as_now, has_hidden_rows, reject_if_policies_apply
 from fauna.sql.bind.scope import Allowed, Scope, ScopeSource, SelectState
 from fauna.sql.bind.secrets.conditions import view_on_authority
-from fauna.sql.bind.security import in_view, past_of_table, past_of_view
+from fauna.sql.bind.security import VIEW_DEPTH_MAX, in_view, past_of_table, past_of_view
 from fauna.sql.bind.security_barrier import (
     after_grouping,
     allowed_or_none,
@@ -94,7 +94,6 @@ from fauna.sql.information_schema.performance_schema import no_rows
 from fauna.sql.runtime.declared import DECLARED, TEXTUAL
 from fauna.sqltypes import BIGINT_TYPE, CHARS, INT64_MAX, Kind, SqlType, Stored
 
-VIEW_DEPTH_MAX: Final = 32
 NON_UNIQ: Final = 1052
 
 

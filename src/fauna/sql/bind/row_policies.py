@@ -27,6 +27,7 @@ from fauna.sql.bind.operators import all_of, any_of
 from fauna.sql.bind.scope import Scope, ScopeSource
 from fauna.sql.bind.secrets.conditions import policy_on_authority
 from fauna.sql.bind.security import in_policy
+from fauna.sql.bind.security_barrier import quietly
 from fauna.sql.bind.system_time import in_later_type, known_to_policies
 from fauna.sqltypes import BOOL_TYPE
 
@@ -130,7 +131,7 @@ def _bound(context: BindContext, table: Table, columns: Columns, policy: Policy,
         node = policy_on_authority(inner, node, policy.author)
     context.alias_count, context.volatile = inner.alias_count, context.volatile or inner.volatile
     context.needed.take(inner.needed, besides=table)
-    return node
+    return quietly(node)
 
 
 def _unmasked(node: Typed) -> Typed:

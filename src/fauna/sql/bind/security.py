@@ -6,16 +6,21 @@ Names in either never resolve to temporary tables, which the reader could fill w
 from __future__ import annotations
 
 from dataclasses import replace
+from typing import Final
 
 from fauna.access.history_privileges import required_for_history
 from fauna.access.privileges import RequiredPrivilege
 from fauna.catalog.collation_revisions import current_revision
 from fauna.catalog.schema import Table, View
 from fauna.ir.expressions import Const, SessionValue, Typed, of_definer
+from fauna.parser import ast
+from fauna.parser.trees import walk
 from fauna.sql.bind.context import BindContext, RowPolicies, SessionScope, SlotTypes
 from fauna.sql.bind.times import Period
 from fauna.sql.functions.settings import DEFAULT_SETTINGS, FIXED_IN_POLICIES
 from fauna.sqltypes import DEFAULT_COLLATION, SqlType
+
+VIEW_DEPTH_MAX: Final = 32
 
 
 def in_view(context: BindContext, view: View, period: Period | None) -> BindContext:
@@ -74,10 +79,20 @@ def past_of_view(context: BindContext, then: View, period: Period) -> View:
     """Return a view of the past as it is read.  Neither today's grants on its name nor its definer stand for a former text."""
     past, now = context.times.past, context.catalog.relation(then.schema, then.name)
     if past is None or isinstance(now, View) and _meaning(now) == _meaning(then):
-        return then
+        # A range combines versions that never existed together, such as a revoked membership and a later row.
+        return replace(then, security="INVOKER") if period.kind != "AS OF" and _combines_tables(context, then, period) else then
     level = "SERVER" if past.was_database_dropped(then.schema, period.until) else "DATABASE"
     period.asker.tables[RequiredPrivilege("SELECT", then.schema, then.name, level=level)] = None
     return replace(then, security="INVOKER")
+
+
+def _combines_tables(context: BindContext, view: View, period: Period, depth: int = 0) -> bool:
+    """Tell whether a view names several tables, itself or through the one view that it reads."""
+    names = [node.table for node in walk(context.parse_view(view.text)) if isinstance(node, ast.NamedTable)]
+    if len(names) != 1 or depth >= VIEW_DEPTH_MAX:
+        return bool(names)
+    inner = period.catalog.relation(names[0].schema or view.schema, names[0].name)
+    return isinstance(inner, View) and _combines_tables(context, inner, period, depth + 1)
 
 
 def _meaning(view: View) -> tuple[object, ...]:

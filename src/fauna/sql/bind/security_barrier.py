@@ -7,7 +7,7 @@ Leakproof terms such as comparisons stay unchanged, so that indexes serve them.
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from typing import Final
 
@@ -29,7 +29,21 @@ from fauna.ir.expressions import (
     Typed,
     ValueList,
 )
-from fauna.ir.operations import Among, Between, Case, Collated, Comparison, Is, Like, Logic, Named, NotZero, OnlyValue, Same
+from fauna.ir.operations import (
+    Among,
+    Between,
+    Case,
+    Collated,
+    Comparison,
+    Is,
+    Like,
+    Logic,
+    Named,
+    Native,
+    NotZero,
+    OnlyValue,
+    Same,
+)
 from fauna.parser import ast
 from fauna.parser.trees import walk
 from fauna.sql.bind.binder import Binder
@@ -50,6 +64,23 @@ def behind(allowed: Sequence[Typed], condition: Typed) -> Typed:
     return all_of([
         term if is_leakproof(term) else Op(BOOL_TYPE, True, "CASE", (first, term), Case()) for term in terms
     ])  # fmt: skip
+
+
+def quietly(policy: Typed) -> Typed:
+    """Return a policy's condition without the warnings of its terms that compute with columns.  They run on hidden rows too."""
+    terms = conjuncts(policy)
+    if not any(map(_may_quote, terms)):
+        return policy
+    return all_of([Op(BOOL_TYPE, True, "QUIETLY", (term,), Native("QUIETLY")) if _may_quote(term) else term for term in terms])
+
+
+def _may_quote(term: Typed) -> bool:
+    computed = [node for node in _nodes(term) if isinstance(node, Op) and not isinstance(node.operation, _LEAKPROOF)]
+    return any(isinstance(inner, ColumnRef) for node in computed for inner in _nodes(node))
+
+
+def _nodes(tree: Typed) -> Iterable[object]:
+    return walk(tree, without=(Table, Column, SqlType))
 
 
 def is_leakproof(node: Typed) -> bool:

@@ -59,6 +59,7 @@ from fauna.sql.runtime.declared import bytes_of, checked, compared
 from fauna.sql.runtime.functions_in_c import register_scalar
 from fauna.sql.runtime.group_concat import register_group_concat
 from fauna.sql.runtime.group_rows import GroupRows
+from fauna.sql.runtime.quiet import register_quiet
 from fauna.sql.user_variables import kept
 from fauna.sqltypes import Kind, SqlType, scaled_of, to_unsigned
 
@@ -432,5 +433,6 @@ def register_statement_callbacks(connection: apsw.Connection) -> None:
     countdown: Callable[..., int] = itertools.count(0, -1).__next__
     connection.create_scalar_function("countdown_", countdown, 0)
     register_group_concat(connection)
+    register_quiet(connection)
     connection.create_aggregate_function("first_", _First, 1)
     connection.create_aggregate_function("a_group_rows", GroupRows, -1)

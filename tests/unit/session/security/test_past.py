@@ -207,3 +207,60 @@ def test_an_idle_xa_transaction_does_not_tell_that_a_hidden_row_exists(story: St
         ann: CALL fauna.history('d.o', 2) => 1399
         ann: CALL fauna.history('d.o', 3) => 1399
     """)
+
+
+def test_a_caller_cannot_make_other_code_read_the_past(story: Story) -> None:
+    story.tell("""
+        CREATE TABLE members (name VARCHAR(20))
+        CREATE TABLE counted (n INT)
+        INSERT INTO members VALUES ('former'), ('current')
+        CREATE PROCEDURE listed() SELECT COUNT(*) FROM members
+        CREATE FUNCTION total() RETURNS INT RETURN (SELECT COUNT(*) FROM members)
+        CREATE TRIGGER counts BEFORE INSERT ON counted FOR EACH ROW BEGIN DECLARE n INT; SELECT COUNT(*) INTO n FROM members; SET NEW.n = n; END
+    """)  # noqa: E501
+    moment = story.rows("root", "SELECT NOW(6)")[0][0]
+    story.tell(f"""
+        DELETE FROM members WHERE name = 'former'
+        ann: SET system_versioning_asof = '{moment}'
+        ann: CALL listed() => [(1,)]
+        ann: SELECT total(), total(), COUNT(*) FROM members => [(1, 1, 2)]
+        ann: INSERT INTO counted VALUES (0)
+        ann: SELECT COUNT(*) FROM members => [(2,)]
+        SET system_versioning_asof = '{moment}'
+        CALL listed() => [(2,)]
+        INSERT INTO counted VALUES (0)
+        SET system_versioning_asof = DEFAULT
+        SELECT n FROM counted => [(1,), (1,)]
+    """)
+
+
+def test_a_range_does_not_combine_a_former_membership_with_later_rows(story: Story) -> None:
+    story.tell("""
+        CREATE DATABASE far
+        CREATE TABLE far.members (name VARCHAR(20))
+        CREATE TABLE far.notes (s TEXT)
+        INSERT INTO far.members VALUES ('ann')
+        CREATE VIEW notes AS SELECT s FROM far.notes WHERE EXISTS (SELECT 1 FROM far.members WHERE name = 'ann')
+        CREATE VIEW again AS SELECT s FROM notes
+        CREATE VIEW members AS SELECT name FROM far.members
+        DELETE FROM far.members
+        INSERT INTO far.notes VALUES ('later')
+        ann: SELECT * FROM notes FOR SYSTEM_TIME AS OF NOW(6) => []
+        ann: SELECT * FROM notes FOR SYSTEM_TIME ALL => 1356
+        ann: SELECT * FROM again FOR SYSTEM_TIME ALL => 1356
+        ann: SELECT * FROM members FOR SYSTEM_TIME ALL => [('ann',)]
+        SELECT * FROM again FOR SYSTEM_TIME ALL => [('later',)]
+    """)
+
+
+def test_a_policy_reads_a_virtual_column_that_was_added_later(story: Story) -> None:
+    story.tell("""
+        CREATE TABLE t (id INT PRIMARY KEY, name VARCHAR(20))
+        INSERT INTO t VALUES (1, 'ann'), (2, 'bob')
+        ALTER TABLE t ADD owner VARCHAR(20) AS (UPPER(name)) VIRTUAL
+        CREATE POLICY p ON t USING (owner IS NULL OR owner = 'ANN')
+        ALTER TABLE t ENABLE ROW LEVEL SECURITY
+        ann: CALL fauna.history('t', 1)
+        ann: CALL fauna.history('t', 2) => 1032
+        BEGIN NOT ATOMIC CALL fauna.history('t', 1); END => 1235
+    """)

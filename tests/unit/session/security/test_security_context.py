@@ -35,8 +35,8 @@ def test_temporary_tables_do_not_stand_in_for_those_of_policies_and_views(story:
         ann2: SET system_versioning_asof = NOW(6)
         UPDATE members SET tenant = 3 - tenant
         ann2: SELECT n FROM doc2 => [(20,)]
-        ann2: SELECT tenant_of('ann@%') => [(1,)]
-        ann2: SELECT tenant_of(login) FROM members WHERE tenant = 1 => [(1,)]
+        ann2: SELECT tenant_of('ann@%') => [(2,)]
+        ann2: SELECT login, tenant_of(login) FROM members WHERE tenant = 1 => [('ann@%', 2)]
     """)
 
 
