@@ -14,7 +14,7 @@ from fauna.catalog.schema import Catalog, Column, Table, View
 from fauna.ddl.ddl_work import DdlWork
 from fauna.ddl.encrypted_columns import must_decrypt_for_policy
 from fauna.ddl.planned import DdlContext
-from fauna.ddl.policy_names import with_qualified_names
+from fauna.ddl.qualified_names import with_qualified_names
 from fauna.errors import error, unsupported
 from fauna.parser import ast, parse
 from fauna.parser.ast.accounts import UNSAID, AccountName

@@ -10,6 +10,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 
 from fauna.ddl.planned import SelectedColumn
+from fauna.ddl.qualified_names import bare_names, item_name, merges_columns
 from fauna.parser import ast
 from fauna.parser.trees import rebuilt, walk
 
@@ -47,6 +48,16 @@ def with_names(query: ast.Query, names: Sequence[str]) -> ast.Query | None:
     return replace(query, items=items)
 
 
+def uses_names(query: ast.Query, names: Sequence[str]) -> bool:
+    """Tell whether making `names` the aliases could change what a name in the query means."""
+    first = query
+    while isinstance(first, ast.SetOperation):
+        first = first.left
+    old = [item_name(item).lower() for item in first.items] if isinstance(first, ast.Select) else []
+    changed = {name for pair in zip(old, map(str.lower, names), strict=False) if pair[0] != pair[1] for name in pair}
+    return not changed.isdisjoint(bare_names(query))
+
+
 def _settled(query: ast.Query, select_columns: SelectColumns) -> ast.Query:
     if isinstance(query, ast.SetOperation):
         # The sides of a set operation may use the WITH of the whole, so columns cannot be asked of them alone.
@@ -59,7 +70,7 @@ def _settled(query: ast.Query, select_columns: SelectColumns) -> ast.Query:
     if sources is None:
         return query
     known = {alias: [name for name, *_ in select_columns(_star_of(query, alias))] for alias in sources}
-    merged = _merges(query.source)
+    merged = merges_columns(query.source)
     items: list[ast.SelectItem] = []
     for item in query.items:
         if merged and isinstance(item.expr, ast.Star) and not item.expr.parts:
@@ -84,11 +95,6 @@ def _sources(ref: ast.TableRef) -> list[str] | None:
         if left is not None and right is not None and len({*left, *right}) == len(left) + len(right):
             return left + right
     return None
-
-
-def _merges(ref: ast.TableRef) -> bool:
-    """Return whether NATURAL or USING merges two columns into one."""
-    return isinstance(ref, ast.Join) and (ref.natural or bool(ref.using) or _merges(ref.left) or _merges(ref.right))
 
 
 def _star_of(query: ast.Select, alias: str) -> ast.Select:

@@ -10,7 +10,8 @@ from fauna.catalog.view_names import kept
 from fauna.ddl.column_definition import check_column_name
 from fauna.ddl.create_table import inheriting, selected_column, with_implicit_default
 from fauna.ddl.ddl_work import DdlWork
-from fauna.ddl.view_text import settled, with_names
+from fauna.ddl.qualified_names import with_resolved_names
+from fauna.ddl.view_text import settled, uses_names, with_names
 from fauna.errors import error
 from fauna.parser import ast
 from fauna.parser.deparse import deparse_query
@@ -41,8 +42,9 @@ def create_view(work: DdlWork, statement: ast.CreateView) -> None:
     names = statement.columns or _distinct_names(statement.query, [name for name, *_ in selected])
     _check_names(names)
     elsewhere = work.context.database if work.context.database != schema else None
-    query = settled(statement.query, work.context.select_columns, elsewhere)
-    named = with_names(query, names)
+    resolved = with_resolved_names(work.catalog, work.context.database or "", statement.query)
+    query = settled(resolved, work.context.select_columns, elsewhere)
+    named = None if statement.columns and uses_names(query, names) else with_names(query, names)
     columns = tuple(
         _with_default(_shown(selected_column(column, at, sql_type, nullable, form), sql_type, form), origin)
         for at, (column, (_, sql_type, nullable, form, _, origin)) in enumerate(zip(names, selected, strict=True), 1)
