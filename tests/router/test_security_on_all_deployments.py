@@ -256,6 +256,11 @@ SCRIPTS = {
         ann: SELECT JSON_SEARCH(JSON_ARRAY(REPEAT('a', 200)), 'one', '%a%a%a%a%a%a%a%a%a%a%b') FROM mine => [(None,)]
         ann: SELECT LENGTH(GROUP_CONCAT(REPEAT(o.s, 300000))) FROM o, mine => [(1048576,)]
         ann: SELECT JSON_CONTAINS(a, a) FROM (SELECT CONCAT('[', REPEAT('1,', 2000), '2]') AS a FROM mine) AS d => [(1,)]
+        ann: SET max_allowed_packet = 1 << 30 => 1227
+        BEGIN
+        INSERT INTO mine VALUES ('open')
+        ann: SET STATEMENT max_statement_time = 0.05 FOR LOCK TABLES mine WRITE => 1969
+        ROLLBACK
         SELECT GET_LOCK('held', 0) => [(1,)]
         ann: SET STATEMENT max_statement_time = 0.05 FOR SELECT GET_LOCK('held', 3000) => [(None,)]
         SELECT RELEASE_LOCK('held') => [(1,)]

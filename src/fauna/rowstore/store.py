@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import time
 from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, contextmanager
@@ -228,7 +229,7 @@ class RowStore:
         if locks:
             self.server.hold(TABLE_LOCKS, taken=True)
             try:
-                self._control(f"LOCK TABLES {', '.join(locks)} WAIT {max(round(timeout_s), 0)}")
+                self._control(f"LOCK TABLES {', '.join(locks)} WAIT {max(math.ceil(timeout_s), 0)}")
             except BaseException:
                 self.server.hold(TABLE_LOCKS, taken=False)
                 raise

@@ -110,6 +110,8 @@ def _set_variable(session: State, item: ast.SetSystemVariable) -> Any:
         value = checked(variable, value, given)
         session.transactions.set_next(*((value, None) if isinstance(value, str) else (None, bool(value))))
         return None
+    if name == "max_allowed_packet" and checked(variable, value, given) > session.instance.variables.values[name]:
+        must_hold(session, required_to_set(name, of_server=True))  # otherwise any account could lift the limit
     was_auto = variables.values["autocommit"]
     variables.set(given, value)
     if name == "autocommit" and variables.values["autocommit"] and not was_auto:
