@@ -12,7 +12,7 @@ from typing import Final, Literal
 
 from fauna.catalog.schema import Column, Table
 from fauna.catalog.slot_map import SlotMap
-from fauna.ir.operations import CallbackFunction, Operation
+from fauna.ir.operations import Arithmetic, CallbackFunction, Operation
 from fauna.sqltypes import CHARS, Kind, SqlType, Stored
 
 Convert = Callable[[Stored], Stored]
@@ -433,11 +433,17 @@ def same_value(one: Typed, other: Typed, assumed: list[tuple[Slot, Slot]] | None
     if isinstance(one, SessionValue) and isinstance(other, SessionValue):
         return one.name == other.name
     if isinstance(one, Op) and isinstance(other, Op):
-        is_same_call = (one.name, one.operation, len(one.args)) == (other.name, other.operation, len(other.args))
+        is_same_call = _call_of(one) == _call_of(other)
         return is_same_call and all(same_value(a, b, assumed) for a, b in zip(one.args, other.args, strict=True))
     if isinstance(one, Const) or type(one) is not type(other):
         return one == other
     return replace(one, type=other.type, nullable=other.nullable) == other
+
+
+def _call_of(node: Op) -> tuple[str, Operation, int]:
+    """Return what identifies a call.  The text for an error message does not, because it names each marker."""
+    operation = replace(node.operation, shown="") if isinstance(node.operation, Arithmetic) else node.operation
+    return node.name, operation, len(node.args)
 
 
 def has_lateral(source: Source | None) -> bool:

@@ -258,7 +258,7 @@ class State:
         if name in ("last_insert_id", "identity"):
             return self.diagnostics.last_insert_id
         if name == "warning_count":
-            return len(self.diagnostics.context.listed)
+            return self.diagnostics.context.warnings_count or len(self.diagnostics.context.listed)
         if name == "error_count":
             return sum(w.level == "Error" for w in self.diagnostics.context.listed)
         if name == "in_transaction":

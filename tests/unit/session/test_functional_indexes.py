@@ -128,3 +128,9 @@ def test_an_index_does_not_change_the_answer(session: Session) -> None:
     run_on(session, "SET lc_time_names = 'de_DE'")
     assert rows(session, "SELECT id FROM u WHERE MONTHNAME(d) = 'Dezember'") == [(1,)]
     assert rows(session, "SELECT id FROM u WHERE MONTHNAME(d) = 'December'") == []
+
+
+def test_an_index_does_not_change_a_json_comparison(session: Session) -> None:
+    run_on(session, "CREATE TABLE u (id INT PRIMARY KEY, j JSON, KEY ((j->'$.a' = 1)))")
+    run_on(session, """INSERT INTO u VALUES (1, '{"a": 1}'), (2, '{"a": "1"}')""")
+    assert rows(session, "SELECT id FROM u WHERE j->'$.a' = 1") == [(1,)]

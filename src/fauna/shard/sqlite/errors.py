@@ -6,7 +6,7 @@ from typing import Final
 
 import apsw
 
-from fauna.errors import FaunaError, SqlError, error
+from fauna.errors import FaunaError, SqlError, error, unsupported
 from fauna.shard.engine_errors import (
     Busy,
     CheckViolation,
@@ -105,6 +105,8 @@ def _sql(text: str) -> FaunaError:
     for words, condition in _SAID_WHEN_RUN:
         if words in text:
             return error(condition)
+    if text.startswith("circular reference"):
+        return unsupported("a recursive reference in a nested join, or with DISTINCT")
     if text.startswith(_TOO_DEEP):
         return error("STACK_OVERRUN_NEED_MORE", _DEPTH_MAX)
     if text.startswith(_TOO_MANY_ARGUMENTS):

@@ -12,6 +12,7 @@ from fauna.sql.bind.coerce import (
     Constant,
     converted,
     mapped,
+    members_as_text,
     numeric_operand,
     shown,
     to_bytes,
@@ -110,8 +111,7 @@ def _summand(arg: Typed) -> Typed:
 def _extreme(name: str, arg: Typed) -> Typed:
     if word := "json" if is_json_typed(arg) else declared_word(arg):
         return AggregateOp(arg.type, True, name, (arg,), LibraryAggregate("DECLARED_EXTREME", (word, int(name != "MIN"))))
-    if arg.type.kind in (Kind.ENUM, Kind.SET):
-        arg = to_text(arg, arg.type.collation or "utf8mb4_general_ci")
+    arg = members_as_text(arg)
     return AggregateOp(arg.type, True, name, (arg,), Extreme(name != "MIN", _collation(arg)), extra_scale=extra_scale(arg))
 
 

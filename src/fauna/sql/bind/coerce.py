@@ -46,6 +46,7 @@ from fauna.sqltypes import (
     DATE_TYPE,
     DATETIMES,
     DECIMAL_SCALE_MAX,
+    DEFAULT_COLLATION,
     DOUBLE_TYPE,
     FLOATS,
     INTEGERS,
@@ -360,6 +361,11 @@ def to_text(node: Typed, collation: str) -> Typed:
     if kind in CHARS or kind in BYTES:
         return node
     return converted(node, SqlType(Kind.VARCHAR, display_length(value_type(node)), collation=collation))
+
+
+def members_as_text(node: Typed) -> Typed:
+    """Convert an ENUM or SET to text, as functions and subqueries return it.  Other values stay as they are."""
+    return to_text(node, node.type.collation or DEFAULT_COLLATION) if node.type.kind in (Kind.ENUM, Kind.SET) else node
 
 
 def to_bytes(node: Typed) -> Typed:

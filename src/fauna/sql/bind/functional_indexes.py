@@ -47,6 +47,8 @@ def _is_expression_of(binder: Binder, node: ast.Expr, source: ScopeSource, colum
     indexed = query.items[0].expr
     if _names(indexed) != _names(node) or any(isinstance(part, _NOT_INDEXED) for part in walk(node)):
         return False
+    if _uses_json_type(node):
+        return False
     text, indexed_text = _text(node), _text(indexed)
     if _LITERAL.sub("?", text) != _LITERAL.sub("?", indexed_text):
         return False
@@ -59,6 +61,15 @@ def _is_expression_of(binder: Binder, node: ast.Expr, source: ScopeSource, colum
         if not isinstance(found, ColumnRef) or found.source != source.alias or found.type.kind is Kind.TIMESTAMP:
             return False
     return text == indexed_text
+
+
+def _uses_json_type(expr: ast.Expr) -> bool:
+    """Tell whether the expression may depend on the JSON type of `->`.  An index stores it as JSON_EXTRACT, which is text."""
+    parts = list(walk(expr))
+    converted = [part.operand for part in parts if isinstance(part, ast.Cast)]
+    converted += [arg for part in parts if isinstance(part, ast.Call) and part.name.startswith("JSON_") for arg in part.args]
+    arrows = [part for part in parts if isinstance(part, ast.Call) and part.written == "->"]
+    return not set(map(id, arrows)) <= set(map(id, converted))
 
 
 def _names(expr: ast.Expr) -> list[str]:

@@ -47,6 +47,7 @@ from fauna.sql.bind.coerce import (
     is_hex,
     is_utf8,
     may_be_bytes,
+    members_as_text,
     numeric_operand,
     rescaled,
     retyped,
@@ -404,7 +405,7 @@ def _library_op(
     all_args: list[Typed] = list(bound)
     if entry.name == "EXTRACT" and bound[-1].type.kind in (Kind.DATE, Kind.DATETIME):
         all_args.append(Const(varchar(64), False, ""))  # today is the date of a TIME alone, so a table may compute this
-    else:
+    elif entry.name != "WEEK" or len(bound) == 1:  # with a mode, WEEK needs no setting
         for name in entry.session:
             all_args.append(session_value(context, name, _SESSION_TYPES.get(name, varchar(64))))
     constants: list[str | int] = []
@@ -918,7 +919,7 @@ def window_function(binder: Binder, node: ast.Call) -> Typed:
     if name == "NTILE":
         return Op(SqlType(Kind.BIGINT, 21), True, name, (to_integer(args[0]),), Window(name))
     if name in ("LAG", "LEAD"):
-        value = shown(args[0])
+        value = members_as_text(shown(args[0]))
         bound: list[Typed] = [value]
         if len(args) > 1:
             bound.append(to_integer(args[1]))
@@ -928,10 +929,10 @@ def window_function(binder: Binder, node: ast.Call) -> Typed:
             value = retyped(both[0], merged)
         return Op(value.type, True, name, tuple(bound), Window(name))
     if name in ("FIRST_VALUE", "LAST_VALUE"):
-        value = shown(args[0])
+        value = members_as_text(shown(args[0]))
         return Op(value.type, True, name, (value,), Window(name))
     if name == "NTH_VALUE":
-        value = shown(args[0])
+        value = members_as_text(shown(args[0]))
         return Op(value.type, True, name, (value, to_integer(args[1])), Window(name))
     raise unsupported(f"{name} as a window function")
 

@@ -28,7 +28,7 @@ from fauna.parser.trees import walk
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.bound_trees import contains, everything
 from fauna.sql.bind.call_effects import has_call_with_effects
-from fauna.sql.bind.coerce import unrounded
+from fauna.sql.bind.coerce import members_as_text, unrounded
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.extracted import compared_as
 from fauna.sql.bind.forms import output_form
@@ -48,7 +48,7 @@ _SWAPPED = {"=": "<>", "<>": "=", "<": ">=", ">=": "<", ">": "<=", "<=": ">"}
 def subquery(binder: Binder, node: ast.Subquery) -> Typed:
     query = _bind_subquery(binder, node.query)
     is_volatile = any(is_random_call(part) or _has_effect(binder, part) for part in everything(query))
-    return only_value(_for_each_row(binder, query) if is_volatile else query)
+    return members_as_text(only_value(_for_each_row(binder, query) if is_volatile else query))
 
 
 def _bind_subquery(binder: Binder, node: ast.Query) -> BoundQuery:
@@ -121,7 +121,7 @@ def value_over(query: BoundQuery, alias: str, value: Typed) -> Typed:
 def row_of(binder: Binder, query: BoundQuery) -> list[Typed]:
     """Return each value of a subquery that stands for a row."""
     if len(query.outputs) == 1:
-        return [only_value(query)]
+        return [members_as_text(only_value(query))]
     alias, query = binder.context.new_alias(), with_instants(binder.context, query)
     return [value_over(query, alias, column) for column in columns_of(binder.context, query, alias)]
 
