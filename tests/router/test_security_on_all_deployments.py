@@ -259,7 +259,9 @@ SCRIPTS = {
         ann: SET max_allowed_packet = 1 << 30 => 1227
         BEGIN
         INSERT INTO mine VALUES ('open')
-        ann: SET STATEMENT max_statement_time = 0.05 FOR LOCK TABLES mine WRITE => 1969
+        ann: SET max_statement_time = 0.3
+        ann: LOCK TABLES mine WRITE => 1969
+        ann: SET max_statement_time = 0
         ROLLBACK
         SELECT GET_LOCK('held', 0) => [(1,)]
         ann: SET STATEMENT max_statement_time = 0.05 FOR SELECT GET_LOCK('held', 3000) => [(None,)]

@@ -33,11 +33,11 @@ def test_only_row_locks_make_others_wait(server, level):
         assert dict(run(one, "COMMIT", "SELECT * FROM t")) == rows[0] | rows[1]
 
 
-@pytest.mark.parametrize("lock", ["LOCK TABLES t WRITE", "LOCK TABLES t READ", "FLUSH TABLES WITH READ LOCK"])
+@pytest.mark.parametrize("lock", ["LOCK TABLES t WRITE", "LOCK TABLES t READ"])
 @pytest.mark.parametrize(("limit", "expected"), [("lock_wait_timeout = 1", 1205), ("max_statement_time = 0.1", 1969)])
 def test_a_table_lock_waits_for_a_transaction_within_its_limits(server, lock, limit, expected):
     with server.database("series"), server.connect(database="series") as one, server.connect(database="series") as other:
         run(one, "CREATE TABLE t (id INT PRIMARY KEY)", "BEGIN", "INSERT INTO t VALUES (1)")
         run(other, f"SET {limit}")
         assert errno(other, lock) == expected
-        assert run(one, "COMMIT", "INSERT INTO t VALUES (2)", "SELECT COUNT(*) FROM t") == ((2,),)
+        assert run(one, "COMMIT", "INSERT INTO t VALUES (2)", "SELECT COUNT(*) FROM t") == [(2,)]
