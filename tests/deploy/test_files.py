@@ -33,7 +33,7 @@ EVERYTHING = (
     "image.pullSecrets={p},query.tlsSecret=t,query.settings.max_allowed_packet=134217728,query.nodeSelector.disk=ssd,"
     "query.settings.event_scheduler=true,query.settings.slow_query_log=false,"
     "data.storageClass=fast,data.tolerations[0].operator=Exists,coordinator.address=zookeeper://zk:2181/shop,"
-    "coordinator.secret=z"
+    "coordinator.secret=z,chain=false"
 )
 
 

@@ -9,6 +9,9 @@ image:
 # The number of shards. It cannot be changed after the installation.
 shards: 2
 
+# Keep the history that time travel, undo and proofs need.
+chain: true
+
 # An existing Secret with root's password for a new cluster.
 rootPassword:
   secret: faunadb-root

@@ -18,14 +18,23 @@ import argparse
 import contextlib
 import sys
 import tempfile
+from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
+from typing import Final
 
 from fauna import background
 from fauna.directories.occupied import must_be_free, must_be_writable
 from fauna.errors import StartError
 from fauna.operating_system import require_linux
 from fauna.settings import BY_NAME, KEYS, SETTINGS, Setting, Settings, load
+
+_NOT_FOR_QUERY_NODES: Final = {
+    "give it to the data nodes": ("shards", "chain"),
+    "set it in the data nodes' mariadb.cnf": ("innodb_ft_min_token_size", "innodb_ft_max_token_size", "innodb_stats_auto_recalc"),
+    "it applies only to a standalone server": ("online_ddl_min_rows", "private_views", "archive_interval"),
+    "give the key to `faunadb backup --cluster`": ("backup_key_file", "backup_passphrase_file"),
+}
 
 
 def configure(parser: argparse.ArgumentParser) -> None:
@@ -93,6 +102,16 @@ def run(args: argparse.Namespace) -> int:
     return int(serve(settings))
 
 
+def ignored_by_query_node(settings: Settings) -> Iterator[str]:
+    """Yield a warning for each given setting that concerns stored data, which a query node does not have."""
+    for advice, names in _NOT_FOR_QUERY_NODES.items():
+        for name in names:
+            if getattr(settings, name) != BY_NAME[name].default:
+                yield f"a query node ignores --{name.replace('_', '-')}; {advice}"
+    if settings.encrypt or settings.encrypt_key_file or settings.encrypt_key_command or settings.encrypt_key:
+        yield "the encryption key covers only this query node's cache, not the cluster's data; encrypt the data nodes' disks"
+
+
 def _query_node(args: argparse.Namespace, settings: Settings) -> int:
     """Run a query node. Without --data it uses a temporary directory, since all of its state comes from the replica group."""
     require_linux("a query node")
@@ -106,8 +125,8 @@ def _query_node(args: argparse.Namespace, settings: Settings) -> int:
         raise StartError(
             "archive_target cannot be used with a query node, which stores no data", "schedule `faunadb backup --cluster` instead"
         )
-    if settings.shards != BY_NAME["shards"].default:
-        print("faunadb serve: a query node ignores --shards; give it to the data nodes", file=sys.stderr)
+    for line in ignored_by_query_node(settings):
+        print(f"faunadb serve: {line}", file=sys.stderr)
     from fauna.cluster.certificates import node_in
     from fauna.cluster.tls import client_context
     from fauna.coordinator.addresses import reach_coordinator

@@ -19,8 +19,9 @@ from fauna.cluster.failover.fence import FenceState
 from fauna.cluster.failover.observer import Node
 from fauna.cluster.identity import NodeIdentity
 from fauna.cluster.mariadb.process import Place
+from fauna.cluster.mariadb.run_as import RunAs
 from fauna.cluster.mariadb.server import Server
-from fauna.cluster.mariadb.settings import FILE_NAME, must_be_safe
+from fauna.cluster.mariadb.settings import FILE_NAME, must_be_safe, must_be_understood
 from fauna.cluster.peer_client import Peers, Reply
 from fauna.cluster.peer_handlers import Refused
 from fauna.cluster.proxy.kill import end_statement
@@ -69,6 +70,7 @@ class DataNode:
         try:
             if (options.data / FILE_NAME).exists():
                 must_be_safe(options.data / FILE_NAME)  # check before cloning starts
+                must_be_understood(options.data.absolute() / FILE_NAME, RunAs.of(options.data.absolute()))
             enroll(coordinator, options.name, options.placement, node_identity, restored=Restored.read(options.data))
         except BaseException:
             node_identity.close()

@@ -2,12 +2,20 @@
 
 from __future__ import annotations
 
+import io
+import shutil
+from contextlib import nullcontext
 from pathlib import Path
 
 import pytest
 
-from fauna.cluster.mariadb.settings import DEFAULTS, SAFE, defaults, differences, must_be_safe
+from fauna.cli.serve import ignored_by_query_node
+from fauna.cluster.mariadb.clone import CopyFailed, pieces, replace_with
+from fauna.cluster.mariadb.process import Place, ServerProcess
+from fauna.cluster.mariadb.run_as import RunAs
+from fauna.cluster.mariadb.settings import DEFAULTS, SAFE, defaults, differences, must_be_safe, must_be_understood
 from fauna.errors import StartError
+from fauna.settings import Settings
 
 
 @pytest.mark.parametrize(
@@ -62,3 +70,28 @@ def test_the_operators_file_overrides_defaults_in_any_spelling(tmp_path: Path) -
     )
     left_out = {option.removeprefix("--loose-").split("=")[0] for option in everything - set(defaults(file))}
     assert left_out == {"max-connections", "binlog-expire-logs-seconds", "slave-parallel-threads", "max-binlog-cache-size"}
+
+
+@pytest.mark.parametrize("line", ["sql_select_limit=3", "innodb_buffer_pool_size=x1", "no_such_switch", "max_connections=9"])
+def test_mariadb_is_asked_whether_it_understands_the_file(tmp_path: Path, line: str) -> None:
+    if shutil.which("mariadbd", path="/usr/sbin:/usr/bin") is None:
+        pytest.skip("MariaDB is not installed")
+    file = tmp_path / "mariadb.cnf"
+    file.write_text(f"[mariadb]\nloose_other=1\n{line}\n")
+    with nullcontext() if line == "max_connections=9" else pytest.raises(StartError, match="MariaDB rejects a setting"):
+        must_be_understood(file, RunAs.of(tmp_path))
+    assert list(tmp_path.iterdir()) == [file]
+
+
+def test_a_clone_deletes_nothing_if_its_source_sends_nothing(tmp_path: Path) -> None:
+    (tmp_path / "mariadb" / "mysql").mkdir(parents=True)
+    process = ServerProcess(Place(tmp_path, "127.0.0.1", 0, 1, acknowledges=True, certificates=None))
+    with pytest.raises(CopyFailed, match="interrupted"):
+        replace_with(process, pieces(io.BytesIO()))
+    assert process.is_installed
+
+
+def test_a_query_node_warns_of_the_settings_that_it_ignores() -> None:
+    assert list(ignored_by_query_node(Settings())) == []
+    warnings = list(ignored_by_query_node(Settings(chain=False, innodb_ft_min_token_size=1, encrypt_key_file="key")))
+    assert len(warnings) == 3 and "--chain" in warnings[0] and "not the cluster's data" in warnings[2]

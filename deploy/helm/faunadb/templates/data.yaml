@@ -34,6 +34,7 @@ data:
             - --host=0.0.0.0
             - --advertise-address=$(POD_NAME).{{ include "faunadb.domain" $ }}
             - --http-port=8443
+            - --chain={{ ternary "on" "off" $.Values.chain }}
             - --log-format={{ $.Values.logFormat }}
           env: {{- include "faunadb.podName" $ | nindent 12 }}
           ports:

@@ -9,6 +9,7 @@ import shutil
 import struct
 import subprocess
 from collections.abc import Callable, Iterator
+from itertools import chain
 from pathlib import Path
 from typing import IO, Final
 
@@ -30,7 +31,7 @@ RESTORED: Final = "restored"
 
 
 class CopyFailed(FaunaError):
-    """An incomplete or unusable copy. The previous data is already gone."""
+    """An incomplete or unusable copy. The previous data may already be gone."""
 
 
 def take(process: ServerProcess, admit: Callable[[], None]) -> Iterator[bytes]:
@@ -87,8 +88,12 @@ def pieces(line: IO[bytes]) -> Iterator[bytes]:
 
 
 def replace_with(process: ServerProcess, copy: Iterator[bytes]) -> None:
-    """Kill the server and replace its files with the copy. A crash in between leaves no server."""
-    data = process.place.data
+    """Kill the server and replace its files with the copy. A crash in between leaves no server.
+
+    Nothing is deleted before the copy has begun to arrive: the source may be down for the same reason as this server."""
+    data, first = process.place.data, next(copy, None)
+    if first is None:
+        raise CopyFailed("the copy is empty")
     process.kill()
     if data.exists():
         (data / "incomplete").touch()
@@ -103,7 +108,7 @@ def replace_with(process: ServerProcess, copy: Iterator[bytes]) -> None:
         )
         assert unpack.stdin is not None
         try:
-            for piece in copy:
+            for piece in chain([first], copy):
                 unpack.stdin.write(piece)
         finally:
             unpack.stdin.close()

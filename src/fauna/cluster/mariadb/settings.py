@@ -7,10 +7,13 @@ conflicting setting is still refused by name, so that the operator does not rely
 from __future__ import annotations
 
 import re
+import subprocess
+import tempfile
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import Final
 
+from fauna.cluster.mariadb.run_as import RunAs
 from fauna.errors import StartError
 
 FILE_NAME: Final = "mariadb.cnf"
@@ -73,6 +76,7 @@ REFUSED: Final[Mapping[str, str]] = {
     "enforce_storage_engine": "every table is InnoDB, because other engines are not crash-safe",
     "default_storage_engine": "every table is InnoDB, because other engines are not crash-safe",
 }  # fmt: skip
+_REJECTED: Final = re.compile(r"\[ERROR\] [^\n]*?((?:unknown (?:variable|option)|ambiguous option|Error while setting) [^\n]*)")
 _OPTION: Final = re.compile(r"\s*([\w-]+)\s*(?:=\s*(.*?)\s*)?$")
 _SECTIONS: Final = {"mysqld", "mariadb", "mariadbd", "server", "galera"}
 _SAME: Final = {"1": "ON", "TRUE": "ON", "YES": "ON", "0": "OFF", "FALSE": "OFF", "NO": "OFF"}
@@ -82,6 +86,19 @@ def must_be_safe(file: Path) -> None:
     """Raise StartError, with the reason, for the first setting in the operator's file that would endanger data."""
     for name, value, where in _settings_in(file):
         _must_be_safe(name, value, where)
+
+
+def must_be_understood(file: Path, run_as: RunAs) -> None:
+    """Raise StartError if MariaDB rejects a setting in the operator's file. Otherwise its start would fail like damaged data."""
+    with tempfile.TemporaryDirectory(dir=run_as.directory) as empty:
+        run_as.own(Path(empty))
+        options = f"--defaults-file={run_as.seen(file)}", f"--datadir={run_as.seen(Path(empty))}", "--skip-log-error"
+        done = subprocess.run(
+            run_as.command("mariadbd", *options, "--help", "--verbose"), stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
+            stderr=subprocess.PIPE, text=True, errors="replace", check=False,
+        )  # fmt: skip
+    if rejected := _REJECTED.search(done.stderr):
+        raise StartError(f"{file}: MariaDB rejects a setting: {rejected[1]}", "correct or remove that line")
 
 
 def defaults(file: Path) -> list[str]:

@@ -13,6 +13,7 @@ from fauna.router.backend.pool import Pool
 from fauna.router.backend.text_rows import Row
 from fauna.sqltypes import MustMove
 
+TOKEN_SIZES: Final = ("innodb_ft_min_token_size", "innodb_ft_max_token_size")
 _AGAIN_S: Final = 0.1
 _CREATE_WAIT_S: Final = 300
 
@@ -21,10 +22,12 @@ class ControlConnection:
     """The control connection.  It runs one statement at a time on the event loop; other threads use `ask_from_thread`.
 
     packet_bytes_max  the primary's max_allowed_packet
+    token_sizes       its values of TOKEN_SIZES
     """
 
     def __init__(self, pool: Pool) -> None:
         self.packet_bytes_max = 0
+        self.token_sizes: dict[str, int] = {}
         self._pool = pool
         self._loop = asyncio.get_running_loop()
         self._loop_thread = threading.get_ident()
@@ -52,7 +55,9 @@ class ControlConnection:
             try:
                 backend = await self._pool.connect(CLIENT_DEPRECATE_EOF)
                 await backend.ask("SET lock_wait_timeout = 1")  # a client may have locked the table being queried
-                self.packet_bytes_max = int((await backend.ask("SELECT @@max_allowed_packet"))[0][0] or 0)
+                (row,) = await backend.ask(f"SELECT @@max_allowed_packet, @@{', @@'.join(TOKEN_SIZES)}")
+                self.packet_bytes_max, *sizes = [int(value or 0) for value in row]
+                self.token_sizes = dict(zip(TOKEN_SIZES, sizes, strict=True))
                 return backend
             except (BackendClosed, BackendRefused) as problem:
                 if self._loop.time() > deadline:

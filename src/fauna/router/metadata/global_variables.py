@@ -47,6 +47,7 @@ class GroupSettings:
         found = await self._control.ask(f"SELECT name, number, value FROM {SETTINGS}")
         values: dict[str, Any] = {name or "": json.loads(value or "null") for name, _, value in found}
         self._primary_packet_bytes = self._control.packet_bytes_max
+        values |= self._control.token_sizes  # a planned search must find the words that MariaDB's index has
         self._variables.values |= values | {_PACKET: min(values.get(_PACKET, self._packet_bytes), self._primary_packet_bytes)}
         self.number = sum([int(times or 0) for _, times, _ in found])
         self.on_change()
