@@ -15,6 +15,8 @@ def audit():
     if (OWN / "key.pem").exists() and key.strip() != (OWN / "key.pem").read_text().strip():
         raise fauna.ProofError("the bank's key has changed")
     checkpoint = (DELIVERY / "checkpoint.json").read_text()
+    if not checkpoint.startswith("{"):  # the verifier would take any other text for a file name
+        raise fauna.ProofError("checkpoint.json does not contain a checkpoint")
     if (OWN / "checkpoint.json").exists() and checkpoint != (OWN / "checkpoint.json").read_text():
         later = fauna.verify_consistency(DELIVERY / "consistency.json", OWN / "checkpoint.json", public_key=key)
         if json.loads(later.to_text()) != json.loads(checkpoint):

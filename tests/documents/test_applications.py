@@ -170,6 +170,10 @@ def test_the_auditor_rejects_a_replayed_change_and_replaced_files(tmp_path: Path
         from subprocess import getstatusoutput
         bank.AUDITORS_CHECKPOINT.parent.mkdir()
         shutil.copy("delivery/key.pem", "auditor")
+        shutil.move("delivery/checkpoint.json", "named")
+        (bank.DELIVERY / "checkpoint.json").write_text("named")
+        assert "REJECTED" in getstatusoutput("python auditor.py")[1]
+        shutil.move("named", "delivery/checkpoint.json")
         assert getstatusoutput("python auditor.py")[0] == 0
         with bank.database.connect(path="data", database="bank") as db:
             for balance in (9000, 3000):
