@@ -57,7 +57,7 @@ data:
   replicas: 3  # for each shard; before lowering it, read the README
   storage: 20Gi
   storageClass: ""
-  mariadb: {}  # the settings of mariadb.cnf, such as innodb_buffer_pool_size: 1G
+  mariadb: {}  # the settings of mariadb.cnf, such as innodb_buffer_pool_size: 1G; for defaults of sessions use SET GLOBAL
   resources:
     requests: {cpu: 500m, memory: 1Gi}
     limits: {memory: 2Gi}

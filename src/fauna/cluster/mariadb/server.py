@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 import os
 import threading
 import time
@@ -15,7 +16,7 @@ from fauna.cluster.mariadb.limits import reserve_connections
 from fauna.cluster.mariadb.process import START_S_MAX, Place, ServerProcess
 from fauna.cluster.mariadb.progress import BINLOG, STALLED_S, CommitProgress, end_of_log
 from fauna.cluster.mariadb.relay_logs import apply_relay_logs
-from fauna.cluster.mariadb.settings import differences
+from fauna.cluster.mariadb.settings import FILE_NAME, RESET, differences, session_defaults
 from fauna.cluster.mariadb.source import Source, numeric_address
 from fauna.cluster.mariadb.sql import ANSWER_S_MAX, ServerFailed, ServerSql
 from fauna.cluster.mariadb.versions import refuse_downgrade, upgrade_system_tables
@@ -23,6 +24,7 @@ from fauna.cluster.prerequisites import explained
 from fauna.cluster.topology import host_and_port
 from fauna.errors import FaunaError, StartError
 
+log = logging.getLogger("fauna")
 # With less free space a server does not request the lease: its binlog, and so every commit, would soon block.
 ROOM_BYTES_MIN: Final = 64 << 20
 SHUT_S_MAX: Final = 0.5
@@ -77,6 +79,7 @@ class Server:
                 raise explained(failed, self.process.run_as.place)
             time.sleep(0.02)
         self.process.started()
+        self._ignore_session_defaults()
         upgrade_system_tables(self.process, self.sql)
         wrong = differences({row["Variable_name"]: row["Value"] for row in self.sql.run("SHOW GLOBAL VARIABLES")})
         if wrong:
@@ -85,6 +88,12 @@ class Server:
         self.sql.defer_transaction_limit()
         apply_relay_logs(self.process, self.sql)
         self._take_position_of_copy()
+
+    def _ignore_session_defaults(self) -> None:
+        for name, where in session_defaults(self.process.place.directory / FILE_NAME):
+            log.warning("%s: %s is ignored on a data node; set it with SET GLOBAL through a query node", where, name)
+            if name in RESET:
+                self.sql.run(f"SET GLOBAL {name} = DEFAULT", "DO 0")  # DO closes the connection, which has the old value
 
     def _take_position_of_copy(self) -> None:
         """Set the position of a new copy.

@@ -76,6 +76,18 @@ REFUSED: Final[Mapping[str, str]] = {
     "enforce_storage_engine": "every table is InnoDB, because other engines are not crash-safe",
     "default_storage_engine": "every table is InnoDB, because other engines are not crash-safe",
 }  # fmt: skip
+# Session variables that decide a statement's result. A query node sends only the values that differ from the defaults, so a
+# server must have the defaults.
+RESET: Final = (
+    "auto_increment_increment", "auto_increment_offset", "check_constraint_checks", "default_regex_flags", "default_week_format",
+    "div_precision_increment", "foreign_key_checks", "group_concat_max_len", "innodb_lock_wait_timeout", "lc_messages",
+    "lc_time_names", "lock_wait_timeout", "max_error_count", "max_join_size", "max_recursive_iterations", "max_sort_length",
+    "max_sp_recursion_depth", "max_statement_time", "old_mode", "sql_auto_is_null", "sql_mode", "sql_notes", "sql_safe_updates",
+    "explicit_defaults_for_timestamp", "updatable_views_with_limit",
+)  # fmt: skip
+_OVERRIDDEN: Final = (
+    "autocommit", "character_set_server", "collation_server", "default_time_zone", "event_scheduler", "transaction_isolation",
+)  # fmt: skip
 _REJECTED: Final = re.compile(r"\[ERROR\] [^\n]*?((?:unknown (?:variable|option)|ambiguous option|Error while setting) [^\n]*)")
 _OPTION: Final = re.compile(r"\s*([\w-]+)\s*(?:=\s*(.*?)\s*)?$")
 _SECTIONS: Final = {"mysqld", "mariadb", "mariadbd", "server", "galera"}
@@ -99,6 +111,12 @@ def must_be_understood(file: Path, run_as: RunAs) -> None:
         )  # fmt: skip
     if rejected := _REJECTED.search(done.stderr):
         raise StartError(f"{file}: MariaDB rejects a setting: {rejected[1]}", "correct or remove that line")
+
+
+def session_defaults(file: Path) -> Iterator[tuple[str, str]]:
+    """Yield the name and location of each setting in the operator's file that only SET GLOBAL on a query node can change."""
+    for name, _, where in _settings_in(file):
+        yield from [(known, where) for known in (*RESET, *_OVERRIDDEN) if _means(name, known)][:1]
 
 
 def defaults(file: Path) -> list[str]:

@@ -1,0 +1,26 @@
+"""A data node's mariadb.cnf cannot change what a passed-through statement means."""
+
+import shutil
+
+from fauna.cluster.mariadb.process import Place
+from fauna.cluster.mariadb.server import Server
+from fauna.cluster.mariadb.settings import RESET
+from tests.cluster.replica_group import free_port
+from tests.cluster.test_replica_group import pytestmark  # noqa: F401
+
+
+def test_they_are_reset_with_a_warning(tmp_path, caplog):
+    values = {"lc_messages": "de_DE", "lc_time_names": "de_DE", "default_regex_flags": "DOTALL", "sql_mode": "ANSI"}
+    values |= {"old_mode": "ZERO_DATE_TIME_CAST", "max_statement_time": "77", "div_precision_increment": "8"}
+    lines = [f"loose-{name}={values.get(name, 1)}" for name in RESET]
+    (tmp_path / "mariadb.cnf").write_text("\n".join(["[mariadb]", *lines, "default-time-zone=+05:00", "sort_buffer_size=1M"]))
+    server = Server(Place(tmp_path, "127.0.0.1", free_port(), 1, acknowledges=True, certificates=None))
+    server.process.install()
+    try:
+        server.start(is_primary=True)
+        [row] = server.sql.run("SELECT @@group_concat_max_len AS a, @@div_precision_increment AS b, @@sort_buffer_size AS c")
+        assert [int(value) for value in row.values()] == [1 << 20, 4, 1 << 20]
+    finally:
+        server.process.kill()
+        shutil.rmtree(tmp_path / "mariadb")
+    assert caplog.text.count("is ignored on a data node") == len(RESET) + 1
