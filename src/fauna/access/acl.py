@@ -222,10 +222,10 @@ class AclSnapshot:
         wanted = account.document.default_role
         return wanted if wanted in self.reached(account.document) else ""
 
-    def has_role(self, name: Name, role: str) -> bool:
-        """Tell whether a role is granted to an account or role, directly, indirectly or through PUBLIC."""
-        documents = (self.document(name), self.document(Name(PUBLIC)))
-        return any(document is not None and role in self.reached(document) for document in documents)
+    def lacks_role(self, name: Name, role: str) -> bool:
+        """Tell whether an account exists and is not granted a role.  One that is being renamed does not exist for a moment."""
+        document = self.document(name)
+        return document is not None and role not in self.reached(document)
 
     def reached(self, document: Document) -> list[str]:
         """Return the roles granted directly or indirectly, each once."""

@@ -115,7 +115,7 @@ class SecurityContext:
     def _granted_privileges(self) -> GrantedPrivileges | None:
         """Return the principal's privileges, after deactivating a role that it no longer has."""
         acl = self._accounts.acl
-        if self.role and not acl.has_role(self.effective, self.role):
+        if self.role and acl.lacks_role(self.effective, self.role):
             self.role = ""
         if self.definer:
             return acl.granted_privileges(self.effective, self.role) if self.role else acl.definer_privileges(self.definer)
