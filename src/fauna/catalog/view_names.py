@@ -20,8 +20,10 @@ def kept(query: ast.Query, schema: str, catalog: Catalog) -> ast.Query:
 
 
 def without_database(query: ast.Query, schema: str) -> ast.Query | None:
-    """Return the query without its own database's name; None if it also reads another database."""
-    if any(isinstance(node, ast.TableName) and node.schema not in (None, schema) for node in walk(query)):
+    """Return the query without its own database's name; None if it reads another database, or a WITH would hide a table."""
+    ctes = {node.name.lower() for node in walk(query) if isinstance(node, ast.Cte)}
+    qualified = [node for node in walk(query) if isinstance(node, ast.TableName) and node.schema is not None]
+    if any(table.schema != schema or table.name.lower() in ctes for table in qualified):
         return None
     changed = _rewritten(query, _Own(schema), {})
     assert isinstance(changed, ast.Query)

@@ -8,11 +8,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import replace
+from typing import Any
 
 from fauna.ddl.planned import SelectedColumn
 from fauna.ddl.qualified_names import bare_names, item_name, merges_columns
 from fauna.parser import ast
-from fauna.parser.trees import rebuilt, walk
+from fauna.parser.trees import rebuilt, replaced, walk
 
 SelectColumns = Callable[[ast.Query], Sequence[SelectedColumn]]
 
@@ -33,6 +34,26 @@ def settled(query: ast.Query, select_columns: SelectColumns, schema: str | None)
     placed = rebuilt(query, place)
     assert isinstance(placed, ast.Query)
     return placed
+
+
+def with_hidden_tables_qualified(query: ast.Query, schema: str) -> ast.Query:
+    """Add `schema` to each table that has the name of a common table expression, where that is not in scope."""
+    names = {node.name.lower() for node in walk(query) if isinstance(node, ast.Cte)}
+
+    def visit(tree: Any, visible: frozenset[str]) -> Any:
+        def change(node: Any) -> object | None:
+            if isinstance(node, ast.NamedTable) and node.table.schema is None and node.table.name.lower() in names - visible:
+                return replace(node, table=ast.TableName(node.table.name, schema))
+            if not isinstance(node, (ast.Select, ast.SetOperation)) or (with_ := node.with_) is None:
+                return None
+            own = [cte.name.lower() for cte in with_.ctes]
+            ctes = [visit(cte, visible.union(own if with_.recursive else own[:at])) for at, cte in enumerate(with_.ctes)]
+            return replace(visit(replace(node, with_=None), visible.union(own)), with_=replace(with_, ctes=tuple(ctes)))
+
+        return replaced(tree, change)
+
+    found: ast.Query = visit(query, frozenset()) if names else query
+    return found
 
 
 def with_names(query: ast.Query, names: Sequence[str]) -> ast.Query | None:

@@ -1,7 +1,8 @@
-"""CREATE VIEW, ALTER VIEW, DROP VIEW.  A view is its text; its columns are kept as they were when it was made."""
+"""CREATE VIEW, ALTER VIEW, DROP VIEW.  A view is its text; its columns are also stored, as they were at its creation."""
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
 
 from fauna.catalog.literals import NAME_MAX
@@ -10,8 +11,9 @@ from fauna.catalog.view_names import kept
 from fauna.ddl.column_definition import check_column_name
 from fauna.ddl.create_table import inheriting, selected_column, with_implicit_default
 from fauna.ddl.ddl_work import DdlWork
+from fauna.ddl.planned import SelectedColumn
 from fauna.ddl.qualified_names import with_resolved_names
-from fauna.ddl.view_text import settled, uses_names, with_names
+from fauna.ddl.view_text import settled, uses_names, with_hidden_tables_qualified, with_names
 from fauna.errors import error
 from fauna.parser import ast
 from fauna.parser.deparse import deparse_query
@@ -42,13 +44,11 @@ def create_view(work: DdlWork, statement: ast.CreateView) -> None:
     names = statement.columns or _distinct_names(statement.query, [name for name, *_ in selected])
     _check_names(names)
     elsewhere = work.context.database if work.context.database != schema else None
-    resolved = with_resolved_names(work.catalog, work.context.database or "", statement.query)
+    database = work.context.database or ""
+    resolved = with_resolved_names(work.catalog, database, with_hidden_tables_qualified(statement.query, database))
     query = settled(resolved, work.context.select_columns, elsewhere)
     named = None if statement.columns and uses_names(query, names) else with_names(query, names)
-    columns = tuple(
-        _with_default(_shown(selected_column(column, at, sql_type, nullable, form), sql_type, form), origin)
-        for at, (column, (_, sql_type, nullable, form, _, origin)) in enumerate(zip(names, selected, strict=True), 1)
-    )
+    columns = described_columns(names, selected)
     stored = rebuilt(kept(named or query, schema, work.catalog), _with_json_type)
     assert isinstance(stored, ast.Query)
     text = deparse_query(stored)
@@ -70,6 +70,14 @@ def create_view(work: DdlWork, statement: ast.CreateView) -> None:
             work.context.character_set_client,
             work.context.collation_connection,
         )
+    )
+
+
+def described_columns(names: Sequence[str], selected: Sequence[SelectedColumn]) -> tuple[Column, ...]:
+    """Return the columns of a view as DESCRIBE shows them."""
+    return tuple(
+        _with_default(_shown(selected_column(column, at, sql_type, nullable, form), sql_type, form), origin)
+        for at, (column, (_, sql_type, nullable, form, _, origin)) in enumerate(zip(names, selected, strict=True), 1)
     )
 
 

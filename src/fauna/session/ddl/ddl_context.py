@@ -97,7 +97,7 @@ def grantee(session: State, name: AccountName) -> Name:
 
 def select_columns(session: State, query: ast.Query) -> list[SelectedColumn]:
     """Return the columns of a table that is created from a query."""
-    columns = _columns(session, planned(session, fresh_context(session), ast.QueryStatement(query)))
+    columns = columns_of_plan(session, planned(session, fresh_context(session), ast.QueryStatement(query)))
     found = secrets_of(QueryBinder(fresh_context(session)).bind(query))
     return [
         column._replace(secret=column.secret or "ENCRYPTED") if secrets else column
@@ -115,7 +115,7 @@ def view_columns(session: State, statement: ast.Statement, query: ast.Query) -> 
     def ask(session: State, requirements: RequiredPrivileges) -> None:
         may_name(session, RequiredPrivileges(requirements.tables, (), ()) if is_probe else requirements)
 
-    return _columns(session, planned(session, fresh_context(session), ast.QueryStatement(query), ask))
+    return columns_of_plan(session, planned(session, fresh_context(session), ast.QueryStatement(query), ask))
 
 
 def columns_in(session: State, catalog: Catalog, query: ast.Query) -> list[SelectedColumn]:
@@ -127,7 +127,7 @@ def columns_in(session: State, catalog: Catalog, query: ast.Query) -> list[Selec
     return [_selected(catalog, column) for column in plan.columns]
 
 
-def _columns(session: State, plan: Plan) -> list[SelectedColumn]:
+def columns_of_plan(session: State, plan: Plan) -> list[SelectedColumn]:
     assert isinstance(plan, QueryPlan)
     return [_selected(session.catalog, column) for column in plan.columns]
 

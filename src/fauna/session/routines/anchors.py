@@ -21,7 +21,9 @@ def column_types(session: State, schema: str, table: str) -> dict[str, SqlType]:
     if not (isinstance(relation, Table) and relation.temporary):
         must_hold(session, (RequiredPrivilege("SELECT", schema, table, ()),))
     if isinstance(relation, View):
-        return {column.name.lower(): variable_type(column.sql_type) for column in relation.result_columns}
+        from fauna.session.ddl.view_columns import described_view  # it imports the routines' interpreter
+
+        return {column.name.lower(): variable_type(column.sql_type) for column in described_view(session, relation)}
     if not isinstance(relation, Table):
         raise error("NO_SUCH_TABLE", schema, table)
     return {column.name.lower(): variable_type(column.sql_type, column.declared) for column in relation.declared_columns}

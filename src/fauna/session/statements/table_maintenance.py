@@ -7,13 +7,14 @@ from typing import Final
 
 from fauna.access.acl import AclSnapshot
 from fauna.catalog.partitioning import Partitioning
-from fauna.catalog.schema import Table
+from fauna.catalog.schema import Table, View
 from fauna.errors import SqlError, error
 from fauna.parser import ast
 from fauna.parser.deparse import quote_name
 from fauna.result import Result
 from fauna.rowstore.store import RowStore
 from fauna.session.accounts.changed_accounts import change
+from fauna.session.ddl.view_columns import present_columns
 from fauna.session.state import State
 from fauna.session.statements.lock_tables import lock_for_flush
 from fauna.session.statements.show import table_result
@@ -136,6 +137,9 @@ def _admin_rows(session: State, action: str, label: str, verb: str, relation: ob
         else:
             for (text,) in found[:10]:
                 yield (label, verb, "error", text)
+    elif action == "CHECK" and isinstance(relation, View) and present_columns(session, relation) is None:
+        yield (label, verb, "Error", error("VIEW_INVALID", relation.schema, relation.name).message)
+        yield (label, verb, "error", "Corrupt")
     elif action == "REPAIR":
         yield (label, verb, "note", "The storage engine for the table doesn't support repair")
     else:

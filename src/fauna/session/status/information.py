@@ -26,6 +26,7 @@ from fauna.session.accounts import show_policies
 from fauna.session.accounts.names import lacks
 from fauna.session.ddl.cluster_catalog import ServerStatistics, TableFacts
 from fauna.session.ddl.table_expressions import compile_expression, parse_expression
+from fauna.session.ddl.view_columns import described_view
 from fauna.session.instance.instance import Instance
 from fauna.session.privileges.check import must_hold
 from fauna.session.privileges.row_visibility import is_held
@@ -71,6 +72,7 @@ def info_context(session: State) -> InfoContext:
         last_executed=instance.event_runs.last_executed,
         transactions=partial(open_transactions, session),
         partition_rows=partial(_partition_rows, session, subject, facts),
+        view_columns=partial(described_view, session),
     )
 
 

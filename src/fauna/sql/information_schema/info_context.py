@@ -10,7 +10,7 @@ from fauna.access.acl import NOBODY, AclSnapshot
 from fauna.access.privileges import GrantedPrivileges, RequiredPrivilege
 from fauna.access.visibility import on_column, sees_all_tables, sees_column, sees_constraints
 from fauna.catalog.events import Event
-from fauna.catalog.schema import Catalog, Procedure, Table, View
+from fauna.catalog.schema import Catalog, Column, Procedure, Table, View
 from fauna.sql.information_schema.name_filters import ALL, Names, Wanted
 from fauna.sql.information_schema.open_transactions import OpenTransaction
 from fauna.sqltypes import SqlType, Stored
@@ -99,6 +99,7 @@ class InfoContext:
     last_executed        returns an event's last run since the server started
     transactions         the open transactions
     partition_rows       a table's row counts, by partition and subpartition position
+    view_columns         returns a view's present columns
     """
 
     catalog: Catalog
@@ -122,6 +123,7 @@ class InfoContext:
     user_variables: Callable[[], Iterable[tuple[str, SqlType, Stored]]] = lambda: ()
     transactions: Callable[[], Iterable[OpenTransaction]] = lambda: ()
     partition_rows: Callable[[Table], Mapping[tuple[int, int], int]] = _no_rows
+    view_columns: Callable[[View], tuple[Column, ...]] = lambda view: view.result_columns
 
     @property
     def sees_accounts(self) -> bool:

@@ -193,7 +193,7 @@ def columns(context: InfoContext, own: Mapping[str, tuple[ResultColumn, ...]]) -
             for at, column in enumerate(relation.declared_columns, 1):
                 yield from _column(context, relation, at, column, keys.get(column.name, ""))
         else:
-            found = relation.result_columns if isinstance(relation, View) else SEQUENCE_COLUMNS
+            found = context.view_columns(relation) if isinstance(relation, View) else SEQUENCE_COLUMNS
             for at, column in enumerate(found, 1):
                 yield from _column(context, relation, at, column, "")
 

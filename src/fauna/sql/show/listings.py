@@ -460,7 +460,7 @@ def _columns(statement: ast.Show, context: ShowContext) -> ShowResult:
         columns, keys = relation.declared_columns, objects.column_keys(relation)
     else:
         privileges = partial(_on_column, context.info, relation)
-        columns = relation.result_columns if isinstance(relation, View) else SEQUENCE_COLUMNS
+        columns = context.info.view_columns(relation) if isinstance(relation, View) else SEQUENCE_COLUMNS
     rows: list[Row] = [_column_row(column, keys.get(column.name, ""), held) for column in columns if (held := privileges(column))]
     if statement.full:
         return ShowResult(_COLUMN_HEADS, rows)
