@@ -10,7 +10,7 @@ FROM ${BASE} AS base
 # policy-rc.d keeps packages from starting their services during the build.
 RUN printf '#!/bin/sh\nexit 101\n' > /usr/sbin/policy-rc.d && chmod +x /usr/sbin/policy-rc.d \
     && apt-get update \
-    && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends python3 ca-certificates tini \
+    && DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends python3 ca-certificates tini tzdata \
     && rm -rf /var/lib/apt/lists/* /var/cache/apt/* \
     && groupadd --gid 10001 faunadb \
     && useradd --uid 10001 --gid 10001 --home-dir /var/lib/faunadb --shell /usr/sbin/nologin faunadb \

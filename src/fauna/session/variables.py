@@ -480,9 +480,13 @@ def shown(value: Value) -> str:
 
 
 class GlobalVariables:
-    """The server's global values; shared by all sessions, changed by SET GLOBAL."""
+    """The server's global values; shared by all sessions, changed by SET GLOBAL.
+
+    system_zone  the name under which sessions use the zone SYSTEM
+    """
 
     def __init__(self, overrides: Mapping[str, Value] | None = None) -> None:
+        self.system_zone = "SYSTEM"
         self.values: dict[str, Value] = {v.name: v.default for v in VARIABLES.values()}
         self.values.update(overrides or {})
 

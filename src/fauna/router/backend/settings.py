@@ -65,7 +65,8 @@ class SharedSettings:
 
     def _assigned(self, names: Iterable[str]) -> dict[str, str]:
         values = self._session.variables.values
-        zone = "+00:00" if self._session.zone() == "UTC" else values["time_zone"]
+        zone = self._session.zone()
+        zone = "+00:00" if zone == "UTC" else zone
         return {
             name: f"{_NAMES_THERE.get(name, name)}={_written(zone if name == 'time_zone' else values[name])}" for name in names
         }

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import logging
 from collections.abc import Callable, Iterable, Mapping
 from typing import Any, Final
 
@@ -11,7 +12,10 @@ from fauna.errors import unsupported
 from fauna.parser.deparse import quote_string
 from fauna.router.metadata.connection import ControlConnection
 from fauna.session.variables import GlobalVariables
+from fauna.sql.convert import timestamp
 
+log = logging.getLogger("fauna")
+_INSTANTS: Final = [f"{year}-{month:02}-20 12:00:00" for year in range(1975, 2038, 10) for month in (1, 3, 7, 10)]
 SETTINGS: Final = f"{SHARED}.settings"
 _PACKET: Final = "max_allowed_packet"
 _MADE: Final = (
@@ -38,7 +42,18 @@ class GroupSettings:
     async def start(self) -> None:
         if not await self._control.ask(f"SHOW TABLES IN {SHARED} LIKE 'settings'"):
             await self._control.ask(_MADE)
+        await self._compare_system_zones()
         await self.take(-1)
+
+    async def _compare_system_zones(self) -> None:
+        """Keep statements in the zone SYSTEM from passing through if the primary would show other local times."""
+        if timestamp.is_utc("SYSTEM"):
+            return  # it is sent as an offset
+        calls = ", ".join([f"CAST(CONVERT_TZ('{each}', '+00:00', 'SYSTEM') AS CHAR)" for each in _INSTANTS])
+        (there,) = await self._control.ask(f"SELECT {calls}")
+        if list(there) != [timestamp.timestamp_from_utc(each, "SYSTEM", 0) for each in _INSTANTS]:
+            log.warning("The data nodes have another system time zone, so statements in the zone SYSTEM cannot pass through")
+            self._variables.system_zone = timestamp.OWN_SYSTEM_ZONE
 
     async def take(self, number: int) -> None:
         """Load the shared values, unless version `number` and the primary's packet limit are already known."""

@@ -7,11 +7,15 @@ becomes the first moment after the gap, and one that occurs twice is the earlier
 from __future__ import annotations
 
 import datetime
+import io
 import os
 import re
-from functools import lru_cache
+import struct
+import time
+from contextlib import suppress
+from functools import cache, lru_cache
 from typing import Final
-from zoneinfo import ZoneInfo, ZoneInfoNotFoundError
+from zoneinfo import ZoneInfo, ZoneInfoNotFoundError, available_timezones
 
 from fauna.errors import error
 from fauna.plan.context import current
@@ -21,6 +25,8 @@ from fauna.sqltypes import Kind, SqlType, Stored, datetime_type
 TIMESTAMP_MIN: Final = "1970-01-01 00:00:01"
 TIMESTAMP_MAX: Final = "2038-01-19 03:14:07"
 OFFSET_HOURS_MAX: Final = 14
+OWN_SYSTEM_ZONE: Final = "SYSTEM OF THE QUERY NODE"
+"""The name of the system's zone where the data nodes have another. MariaDB rejects it, like any named zone."""
 _OFFSET: Final = re.compile(r"([+-])(\d{1,2}):(\d{2})", re.ASCII)
 _UTC_FILES: Final = frozenset(
     {"UTC", "Etc/UTC", "UCT", "Etc/UCT", "Universal", "Etc/Universal", "Zulu", "Etc/Zulu", "GMT", "Etc/GMT"}
@@ -34,7 +40,7 @@ _HOUR: Final = datetime.timedelta(hours=1)
 @lru_cache(maxsize=256)
 def zone(name: str) -> datetime.tzinfo:
     """Return the zone a session's time_zone names: 'SYSTEM', '+02:00', 'Europe/Berlin'.  Raises 1298."""
-    if name.upper() == "SYSTEM":
+    if name.upper() in ("SYSTEM", OWN_SYSTEM_ZONE):
         return _system_zone()
     if name in _UTC_FILES:
         return datetime.UTC
@@ -47,23 +53,39 @@ def zone(name: str) -> datetime.tzinfo:
     try:
         return ZoneInfo(name)
     except (ZoneInfoNotFoundError, ValueError, OSError):
+        if (known := zone_names().get(name.lower(), name)) != name:
+            return zone(known)
         raise error("UNKNOWN_TIME_ZONE", name) from None
 
 
 def _system_zone() -> datetime.tzinfo:
-    """TZ of the environment, else the machine's."""
-    named = os.environ.get("TZ", "").lstrip(":")
-    place = os.path.realpath("/etc/localtime")
-    name = named or (place.partition("/zoneinfo/")[2])
+    """Return the zone that TZ names or describes, else that of /etc/localtime.  What cannot be read is UTC, as in C."""
+    name = os.environ.get("TZ", "").lstrip(":")
     if name in _UTC_FILES:
         return datetime.UTC
-    try:
+    with suppress(ZoneInfoNotFoundError, OSError, ValueError):
         if name:
             return ZoneInfo(name)
-        with open(place, "rb") as file:
-            return ZoneInfo.from_file(file)
-    except (ZoneInfoNotFoundError, OSError, ValueError):
+    if time.timezone == 0 and not time.daylight:
         return datetime.UTC
+    try:
+        # The content counts: a container's /etc/localtime is mounted over the file that the link names.
+        with open(name or "/etc/localtime", "rb") if name[:1] in ("", "/") else _of_rule(name) as file:
+            return ZoneInfo.from_file(file)
+    except (OSError, ValueError):
+        return datetime.UTC
+
+
+def _of_rule(rule: str) -> io.BytesIO:
+    """Return a zone file (RFC 8536) without transitions, whose times follow a POSIX rule such as JST-9."""
+    block = b"TZif2" + bytes(15) + struct.pack(">6l", 0, 0, 0, 0, 1, 4) + bytes(6) + b"UTC\0"
+    return io.BytesIO(2 * block + f"\n{rule}\n".encode())
+
+
+@cache
+def zone_names() -> dict[str, str]:
+    """Return the names of the time zone database, by their lower-case forms."""
+    return {name.lower(): name for name in available_timezones()}
 
 
 @lru_cache(maxsize=256)

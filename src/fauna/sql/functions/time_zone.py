@@ -6,10 +6,12 @@ import re
 import time
 from collections.abc import Callable
 from datetime import UTC, datetime, timedelta, timezone, tzinfo
-from functools import cache, lru_cache
+from functools import lru_cache
 from typing import Final
-from zoneinfo import ZoneInfo, available_timezones
+from zoneinfo import ZoneInfo
 
+from fauna.sql.convert import timestamp
+from fauna.sql.convert.timestamp import OWN_SYSTEM_ZONE
 from fauna.sql.functions.calendar import US_PER_DAY, set_from_microseconds
 from fauna.sql.functions.temporal_parse import Fields
 
@@ -21,29 +23,6 @@ _NAME_MAX = 255  # a longer name must not stay in the cache
 _NAME = re.compile(r"[A-Za-z0-9_+\-]+(?:/[A-Za-z0-9_+\-]+)*")
 
 
-class SystemZone(tzinfo):
-    """The machine's own zone, as the C library knows it."""
-
-    def utcoffset(self, when: datetime | None) -> timedelta:
-        if when is None:
-            return timedelta(0)
-        local = time.localtime(time.mktime((*when.timetuple()[:6], 0, 0, 0 if when.fold else -1)))
-        return timedelta(seconds=local.tm_gmtoff)
-
-    def fromutc(self, when: datetime) -> datetime:
-        seconds = (when.replace(tzinfo=UTC) - datetime(1970, 1, 1, tzinfo=UTC)) // timedelta(seconds=1)
-        return when + timedelta(seconds=time.localtime(seconds).tm_gmtoff)
-
-    def dst(self, _when: datetime | None) -> timedelta:
-        return timedelta(0)
-
-    def tzname(self, _when: datetime | None) -> str:
-        return "SYSTEM"
-
-
-_SYSTEM: Final = SystemZone()
-
-
 def zone_of(name: str) -> tzinfo | None:
     """Return the zone called `name`, or None.  Offsets run from -12:59 to +13:00 as in MariaDB."""
     return _zone_of(name) if len(name) <= _NAME_MAX else None
@@ -51,8 +30,8 @@ def zone_of(name: str) -> tzinfo | None:
 
 @lru_cache(maxsize=256)
 def _zone_of(name: str) -> tzinfo | None:
-    if name.upper() == "SYSTEM":
-        return UTC if time.timezone == 0 and not time.daylight else _SYSTEM
+    if name.upper() in ("SYSTEM", OWN_SYSTEM_ZONE):
+        return timestamp.zone(name)
     match = _OFFSET.fullmatch(name)
     if match:
         minutes = int(match[2]) * 60 + int(match[3])
@@ -71,14 +50,8 @@ def _named(name: str) -> tzinfo | None:
     try:
         return ZoneInfo(name)
     except (ValueError, OSError, KeyError):
-        known = _names().get(name.lower())
+        known = timestamp.zone_names().get(name.lower())
         return None if known is None else ZoneInfo(known)
-
-
-@cache
-def _names() -> dict[str, str]:
-    """Zone names by their lower case: MySQL does not mind how they are written."""
-    return {name.lower(): name for name in available_timezones()}
 
 
 def local_from_unix(seconds: int, microsecond: int, zone: tzinfo) -> Fields:
