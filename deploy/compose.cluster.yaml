@@ -120,6 +120,7 @@ services:
     stop_grace_period: 1m
     command: [serve, "--cluster=etcd://etcd1,etcd2,etcd3/faunadb", --data=/var/lib/faunadb, --certificates=/etc/faunadb/tls/query]
     environment:
+      FAUNADB_INIT_SQL: ${FAUNADB_INIT_SQL-/docker-entrypoint-initdb.d}
       FAUNADB_ROOT_PASSWORD_FILE: /run/secrets/root_password
       FAUNADB_ADVERTISE_ADDRESS: query
       FAUNADB_TLS_NAMES: ${TLS_NAMES:-}
@@ -127,7 +128,11 @@ services:
     volumes:
       - query:/var/lib/faunadb
       - certificates:/etc/faunadb/tls:ro
-      - ${INIT_SQL:-./init}:/docker-entrypoint-initdb.d:ro
+      - type: bind
+        source: ${INIT_SQL:-./init}
+        target: /docker-entrypoint-initdb.d
+        read_only: true
+        bind: {create_host_path: false}
     ports:
       - ${LISTEN:-127.0.0.1}:${MYSQL_PORT:-3306}:3306
       - ${LISTEN:-127.0.0.1}:${HTTPS_PORT:-8443}:8443

@@ -19,12 +19,17 @@ services:
     mem_limit: ${MEMORY:-1g}
     stop_grace_period: 1m
     environment:
+      FAUNADB_INIT_SQL: ${FAUNADB_INIT_SQL-/docker-entrypoint-initdb.d}
       FAUNADB_ROOT_PASSWORD_FILE: /run/secrets/root_password
       FAUNADB_TLS_NAMES: server,${TLS_NAMES:-}
     secrets: [root_password]
     volumes:
       - data:/var/lib/faunadb
-      - ${INIT_SQL:-./init}:/docker-entrypoint-initdb.d:ro
+      - type: bind
+        source: ${INIT_SQL:-./init}
+        target: /docker-entrypoint-initdb.d
+        read_only: true
+        bind: {create_host_path: false}
     ports:
       - ${LISTEN:-127.0.0.1}:${MYSQL_PORT:-3306}:3306
       - ${LISTEN:-127.0.0.1}:${HTTPS_PORT:-8443}:8443

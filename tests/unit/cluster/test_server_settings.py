@@ -22,6 +22,9 @@ from fauna.settings import Settings
     ("line", "named"),
     [
         ("sync_binlog = 0", "sync_binlog"),
+        ("innodb_rollback_on_timeout", "innodb_rollback_on_timeout"),
+        ("innodb_flush_method=nosync", "innodb_flush_method"),
+        ("init_connect=DO 1", "init_connect"),
         ("sync-binlog=100", "sync_binlog"),
         ("loose-sync-binlog=0", "sync_binlog"),
         ("innodb_flush_log_at_trx_commit=2 # faster", "innodb_flush_log_at_trx_commit"),

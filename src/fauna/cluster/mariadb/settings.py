@@ -37,6 +37,7 @@ SAFE: Final[Mapping[str, str]] = {
     "slave_ddl_exec_mode": "STRICT",
     "slave_exec_mode": "STRICT",
     "relay_log_purge": "ON",
+    "innodb_rollback_on_timeout": "OFF",  # a shard would end its part of a transaction that goes on
 }
 # The operator's file overrides these. `limits` adjusts the connection and transaction limits on the running server.
 DEFAULTS: Final[Mapping[str, str]] = {
@@ -69,6 +70,7 @@ REFUSED: Final[Mapping[str, str]] = {
     **dict.fromkeys(("binlog_do_db", "binlog_ignore_db", "replicate_do_db", "replicate_ignore_db", "replicate_do_table",
                      "replicate_ignore_table", "replicate_wild_do_table", "replicate_wild_ignore_table", "replicate_rewrite_db",
                      "slave_skip_errors", "sql_log_bin"), _HOLES),
+    "init_connect": "it would also run for the agent and the replicas",
     "binlog_storage_engine": "no replica would acknowledge commits",
     "skip_grant_tables": "anybody could read and write everything",
     "innodb_force_recovery": "the server would run with damaged files; clone another member instead",
@@ -83,7 +85,7 @@ RESET: Final = (
     "div_precision_increment", "foreign_key_checks", "group_concat_max_len", "innodb_lock_wait_timeout", "lc_messages",
     "lc_time_names", "lock_wait_timeout", "max_error_count", "max_join_size", "max_recursive_iterations", "max_sort_length",
     "max_sp_recursion_depth", "max_statement_time", "old_mode", "sql_auto_is_null", "sql_mode", "sql_notes", "sql_safe_updates",
-    "explicit_defaults_for_timestamp", "updatable_views_with_limit",
+    "completion_type", "explicit_defaults_for_timestamp", "updatable_views_with_limit",
 )  # fmt: skip
 _OVERRIDDEN: Final = (
     "autocommit", "character_set_server", "collation_server", "default_time_zone", "event_scheduler", "transaction_isolation",
@@ -173,6 +175,8 @@ def _must_be_safe(name: str, value: str, where: str) -> None:
     for known, why in REFUSED.items():
         if _means(name, known):
             raise StartError(f"{where}: the setting {known} is not allowed: {why}", "remove that line")
+    if _means(name, "innodb_flush_method") and value in ("NOSYNC", "LITTLESYNC", "2", "3"):
+        raise StartError(f"{where}: innodb_flush_method={value} is not allowed: commits could be lost", "remove that line")
     for known, safe in SAFE.items():
         if _means(name, known) and _plain(value) != _plain(safe):
             raise StartError(
