@@ -135,7 +135,8 @@ class _Resolver(NamedTuple):
     def _selected(self, alias: str, query: ast.Query, renamed: tuple[str, ...], scope: _Scope) -> _Source:
         """Return the source that has a query's columns."""
         while isinstance(query, ast.SetOperation):
-            query, scope = query.left, _with_ctes(scope, query.with_)
+            scope = _with_ctes(scope, query.with_)
+            query = query.left
         names = renamed or (self._item_names(query, scope) if isinstance(query, ast.Select) else None)
         if names is None:
             return _Source(alias, None)

@@ -41,7 +41,7 @@ def with_hidden_tables_qualified(query: ast.Query, schema: str) -> ast.Query:
     names = {node.name.lower() for node in walk(query) if isinstance(node, ast.Cte)}
 
     def visit(tree: Any, visible: frozenset[str]) -> Any:
-        def change(node: Any) -> object | None:
+        def change(node: Any) -> Any:
             if isinstance(node, ast.NamedTable) and node.table.schema is None and node.table.name.lower() in names - visible:
                 return replace(node, table=ast.TableName(node.table.name, schema))
             if not isinstance(node, (ast.Select, ast.SetOperation)) or (with_ := node.with_) is None:
