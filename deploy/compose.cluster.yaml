@@ -66,6 +66,7 @@ services:
     restart: "no"
     network_mode: none
     mem_limit: 256m
+    tmpfs: ["/tmp:mode=1777", /var/lib/faunadb]
     command: [cluster, certificates, --data=/etc/faunadb/tls, query, shard0a, shard0b, shard0c, shard1a, shard1b, shard1c]
     volumes: ["certificates:/etc/faunadb/tls", "authority:/etc/faunadb/tls/authority"]
 

@@ -12,8 +12,10 @@ from tests.cluster.test_replica_group import pytestmark  # noqa: F401
 def test_they_are_reset_with_a_warning(tmp_path, caplog):
     values = {"lc_messages": "de_DE", "lc_time_names": "de_DE", "default_regex_flags": "DOTALL", "sql_mode": "ANSI"}
     values |= {"old_mode": "ZERO_DATE_TIME_CAST", "max_statement_time": "77", "div_precision_increment": "8"}
+    values |= {"innodb_ft_server_stopword_table": "d/t"}
     lines = [f"loose-{name}={values.get(name, 1)}" for name in RESET]
-    (tmp_path / "mariadb.cnf").write_text("\n".join(["[mariadb]", *lines, "default-time-zone=+05:00", "sort_buffer_size=1M"]))
+    lines += ["default-time-zone=+05:00", "sort_buffer_size=1M", "big_tables=0"]
+    (tmp_path / "mariadb.cnf").write_text("\n".join(["[mariadb]", *lines]))
     server = Server(Place(tmp_path, "127.0.0.1", free_port(), 1, acknowledges=True, certificates=None))
     server.process.install()
     try:
@@ -24,3 +26,4 @@ def test_they_are_reset_with_a_warning(tmp_path, caplog):
         server.process.kill()
         shutil.rmtree(tmp_path / "mariadb")
     assert caplog.text.count("is ignored on a data node") == len(RESET) + 1
+    assert caplog.text.count("is not tested with") == caplog.text.count("is not tested with big_tables") == 1

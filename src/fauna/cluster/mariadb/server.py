@@ -16,7 +16,7 @@ from fauna.cluster.mariadb.limits import reserve_connections
 from fauna.cluster.mariadb.process import START_S_MAX, Place, ServerProcess
 from fauna.cluster.mariadb.progress import BINLOG, STALLED_S, CommitProgress, end_of_log
 from fauna.cluster.mariadb.relay_logs import apply_relay_logs
-from fauna.cluster.mariadb.settings import FILE_NAME, RESET, differences, session_defaults
+from fauna.cluster.mariadb.settings import FILE_NAME, RESET, differences, session_defaults, untested
 from fauna.cluster.mariadb.source import Source, numeric_address
 from fauna.cluster.mariadb.sql import ANSWER_S_MAX, ServerFailed, ServerSql
 from fauna.cluster.mariadb.versions import refuse_downgrade, upgrade_system_tables
@@ -79,7 +79,7 @@ class Server:
                 raise explained(failed, self.process.run_as.place)
             time.sleep(0.02)
         self.process.started()
-        self._ignore_session_defaults()
+        self._review_own_settings()
         upgrade_system_tables(self.process, self.sql)
         wrong = differences({row["Variable_name"]: row["Value"] for row in self.sql.run("SHOW GLOBAL VARIABLES")})
         if wrong:
@@ -89,8 +89,11 @@ class Server:
         apply_relay_logs(self.process, self.sql)
         self._take_position_of_copy()
 
-    def _ignore_session_defaults(self) -> None:
-        for name, where in session_defaults(self.process.place.directory / FILE_NAME):
+    def _review_own_settings(self) -> None:
+        file = self.process.place.directory / FILE_NAME
+        for name, where in untested(file):
+            log.warning("%s: FaunaDB is not tested with %s, and query nodes do not know of it; results may differ", where, name)
+        for name, where in session_defaults(file):
             log.warning("%s: %s is ignored on a data node; set it with SET GLOBAL through a query node", where, name)
             if name in RESET:
                 self.sql.run(f"SET GLOBAL {name} = DEFAULT", "DO 0")  # DO closes the connection, which has the old value

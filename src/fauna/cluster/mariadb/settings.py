@@ -75,6 +75,7 @@ REFUSED: Final[Mapping[str, str]] = {
     "skip_grant_tables": "anybody could read and write everything",
     "innodb_force_recovery": "the server would run with damaged files; clone another member instead",
     "innodb_read_only": _ROLE,
+    "transaction_read_only": _ROLE,
     "enforce_storage_engine": "every table is InnoDB, because other engines are not crash-safe",
     "default_storage_engine": "every table is InnoDB, because other engines are not crash-safe",
 }  # fmt: skip
@@ -85,11 +86,18 @@ RESET: Final = (
     "div_precision_increment", "foreign_key_checks", "group_concat_max_len", "innodb_lock_wait_timeout", "lc_messages",
     "lc_time_names", "lock_wait_timeout", "max_error_count", "max_join_size", "max_recursive_iterations", "max_sort_length",
     "max_sp_recursion_depth", "max_statement_time", "old_mode", "sql_auto_is_null", "sql_mode", "sql_notes", "sql_safe_updates",
-    "completion_type", "explicit_defaults_for_timestamp", "updatable_views_with_limit",
+    "completion_type", "explicit_defaults_for_timestamp", "updatable_views_with_limit", "innodb_ft_enable_stopword",
+    "innodb_ft_server_stopword_table", "innodb_strict_mode",
 )  # fmt: skip
 _OVERRIDDEN: Final = (
     "autocommit", "character_set_server", "collation_server", "default_time_zone", "event_scheduler", "transaction_isolation",
 )  # fmt: skip
+# Settings of memory, disks, threads and logs, which cannot change a result.
+_TUNING: Final = re.compile(
+    r"innodb_(buffer_pool|log_|io_|flush|\w+_threads|stats_|open_files|file_per|max_|lru_|adaptive|print_|ft_m.._token|use_native)"
+    r"|\w+_(buffer_size|cache|cache_size|cache_instances)$|(max_heap|tmp)_table_size|thread_|open_files_limit|back_log"
+    r"|performance_schema|(log_)?slow_|long_query_time|log_(error|warnings)|general_log|net_|skip_name_resolve|name_resolve"
+)
 _REJECTED: Final = re.compile(r"\[ERROR\] [^\n]*?((?:unknown (?:variable|option)|ambiguous option|Error while setting) [^\n]*)")
 _OPTION: Final = re.compile(r"\s*([\w-]+)\s*(?:=\s*(.*?)\s*)?$")
 _SECTIONS: Final = {"mysqld", "mariadb", "mariadbd", "server", "galera"}
@@ -119,6 +127,14 @@ def session_defaults(file: Path) -> Iterator[tuple[str, str]]:
     """Yield the name and location of each setting in the operator's file that only SET GLOBAL on a query node can change."""
     for name, _, where in _settings_in(file):
         yield from [(known, where) for known in (*RESET, *_OVERRIDDEN) if _means(name, known)][:1]
+
+
+def untested(file: Path) -> Iterator[tuple[str, str]]:
+    """Yield the name and location of each setting in the operator's file whose effect on results is not known."""
+    known = (*SAFE, *DEFAULTS, *_SYNONYMS, *RESET, *_OVERRIDDEN)
+    for name, _, where in _settings_in(file):
+        if not _TUNING.match(name) and not any(_means(name, each) for each in known):
+            yield name, where
 
 
 def defaults(file: Path) -> list[str]:
