@@ -6,7 +6,6 @@ warning list, is in `current()`, which the executor sets for the thread before e
 
 from __future__ import annotations
 
-import threading
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
@@ -14,6 +13,7 @@ from typing import Any, Final, Protocol
 
 from fauna.access.secrets.hashes import Hashes
 from fauna.errors import CONDITIONS, SqlError
+from fauna.shard import statement_thread
 
 
 @dataclass(frozen=True, slots=True)
@@ -176,14 +176,14 @@ class StatementContext:
                 self.warnings.append(warning)
 
 
-this_thread: Final = threading.local()
-"""Thread-local storage whose `context` is that of the running statement."""
+this_thread: Final = statement_thread.this_thread
 _idle: Final = StatementContext()
+_replaying: Final = StatementContext(strict=False, muted=True, warnings_max=0)
 
 
 def current() -> StatementContext:
     """Return the context of the statement that this thread is running."""
-    return getattr(this_thread, "context", _idle)
+    return getattr(this_thread, "context", _idle) or _replaying
 
 
 @contextmanager

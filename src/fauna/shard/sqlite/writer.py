@@ -29,6 +29,7 @@ from fauna.shard.sqlite.settings import EngineSettings
 from fauna.shard.sqlite.statement_journals import journaled
 from fauna.shard.sqlite.wal.checkpoint import WalCheckpointer
 from fauna.shard.sqlite.wal.group_commit import GroupCommit
+from fauna.shard.statement_thread import leniently
 from fauna.sqltypes import MustMove, Row
 from fauna.ticket import OneShot, done_ticket
 
@@ -145,6 +146,7 @@ class Writer:
         """End the empty transaction that `read` leaves open, for a holder of the write lock that needs the log exclusively."""
         self.rollback()
 
+    @leniently()
     def repeat(self, changes: Sequence[Change]) -> None:
         """Replay frozen changes. Their rows are locked, so they should apply; raise error 1213 if one does not."""
         guard = self.handle.guard

@@ -40,6 +40,7 @@ from fauna.shard.sqlite.errors import translate
 from fauna.shard.sqlite.full_text import silence_triggers
 from fauna.shard.sqlite.schema_edits import without_stored_expressions, writable_schema
 from fauna.shard.sqlite.shard_parts import ShardParts
+from fauna.shard.statement_thread import leniently
 from fauna.sqltypes import Stored, Ticket
 
 _BLOCK: Final = "fauna_block"
@@ -166,6 +167,7 @@ class Applying:
 
     # -- changes
 
+    @leniently()
     def _apply(self, changes: Changes) -> None:
         """Apply the changes, with the recorded values of stored generated columns.
 

@@ -26,6 +26,7 @@ from fauna.shard.sqlite.mvcc.row_copy import replace_rows
 from fauna.shard.sqlite.mvcc.write_set import Change
 from fauna.shard.sqlite.open_results import OpenResults
 from fauna.shard.sqlite.reader_pool import AnyRows, run_inline
+from fauna.shard.statement_thread import leniently
 from fauna.sqltypes import MustMove, Row
 
 if TYPE_CHECKING:
@@ -140,6 +141,7 @@ class MixedMode:
                 raise
         return handle.connection.execute(sql, params)
 
+    @leniently()
     def _put_back(self, table: str) -> None:
         """Restore the rows that others have changed, except those that this transaction has overwritten since."""
         changed, writer = self._changed[table], self._work.writer

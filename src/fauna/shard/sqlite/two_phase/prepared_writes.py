@@ -32,6 +32,7 @@ from fauna.shard.sqlite.two_phase.prepared_records import (
     part_of,
 )
 from fauna.shard.sqlite.writer import Writer, has_large
+from fauna.shard.statement_thread import leniently
 from fauna.ticket import OneShot
 
 _SORTED_AT_ONCE: Final = 1 << 16
@@ -116,6 +117,7 @@ class PreparedWrites:
             writer.change_capture.repeating = False
         return writer.commit()
 
+    @leniently()
     def redo(self, gtrid: str, prepared: PreparedRecord) -> None:
         """Begin an engine transaction that applies the prepared changes and deletes the record.
 
