@@ -57,9 +57,20 @@ def _depends_on_zone(old: Table, new: Table) -> bool:
 
 
 def converts_timestamps(old: Table, new: Table) -> bool:
-    """Tell whether a column becomes a TIMESTAMP or stops being one."""
+    """Tell whether a column becomes a TIMESTAMP or stops being one, or a new one converts the instants of existing rows."""
     was = {column.number: column.sql_type.kind is Kind.TIMESTAMP for column in old.columns}
-    return any(each.number in was and was[each.number] != (each.sql_type.kind is Kind.TIMESTAMP) for each in new.columns)
+    return any(
+        was[each.number] != (each.sql_type.kind is Kind.TIMESTAMP) if each.number in was else _converts_rows(each, new)
+        for each in new.columns
+    )
+
+
+def _converts_rows(column: Column, table: Table) -> bool:
+    """Tell whether a column's expression converts other columns between local time and an instant."""
+    text = column.default_expr or column.generated
+    read = [table.column(name) for name in names_in(parse_expression(text))] if text else []
+    has_instant = any(each is not None and each.sql_type.kind is Kind.TIMESTAMP for each in (column, *read))
+    return bool(read) and (has_instant or any(call in text.lower() for call in ("unix_timestamp(", "from_unixtime(")))
 
 
 class _Change:

@@ -117,7 +117,7 @@ class ClusterDdl:
 
     def _planned(self, session: State, statement: ast.Statement, plan: Planner, *, copies_view: bool = True) -> _Work:
         seen = self._cache.loaded
-        draft, zone = seen.draft, str(session.variables.values["time_zone"])
+        draft, zone = seen.draft, "+00:00" if session.zone() == "UTC" else session.zone()
         change = Change(
             draft, draft, session.database, session.temporaries.by_name, zone, copies_view and draft.slots.shards == 1
         )
@@ -202,7 +202,7 @@ class ClusterDdl:
         before, after = work.seen.catalog, work.plan.catalog
         pairs = zip(difference.lost_tables(before, after), difference.made_tables(before, after), strict=False)
         if not timestamp.is_utc(name) and any(converts_timestamps(old, new) for old, new in pairs):
-            raise unsupported(f"converting a TIMESTAMP column in the time zone {name} on a cluster; set time_zone to an offset")
+            raise unsupported(f"converting stored times in the time zone {name} on a cluster; set time_zone to an offset")
         offset = datetime.datetime.now(timestamp.zone(name)).strftime("%z")
         return f"{offset[:3]}:{offset[3:5]}"
 
