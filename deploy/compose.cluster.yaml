@@ -31,6 +31,8 @@ x-data-node: &data-node
   image: localhost/faunadb-node
   mem_limit: ${MEMORY:-1g}
   stop_grace_period: 2m
+  environment:
+    TZ: ${TZ:-UTC}
   entrypoint:
     - tini
     - --
@@ -121,6 +123,7 @@ services:
     stop_grace_period: 1m
     command: [serve, "--cluster=etcd://etcd1,etcd2,etcd3/faunadb", --data=/var/lib/faunadb, --certificates=/etc/faunadb/tls/query]
     environment:
+      TZ: ${TZ:-UTC}
       FAUNADB_INIT_SQL: ${FAUNADB_INIT_SQL-/docker-entrypoint-initdb.d}
       FAUNADB_ROOT_PASSWORD_FILE: /run/secrets/root_password
       FAUNADB_ADVERTISE_ADDRESS: query

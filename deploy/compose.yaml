@@ -19,6 +19,7 @@ services:
     mem_limit: ${MEMORY:-1g}
     stop_grace_period: 1m
     environment:
+      TZ: ${TZ:-UTC}
       FAUNADB_INIT_SQL: ${FAUNADB_INIT_SQL-/docker-entrypoint-initdb.d}
       FAUNADB_ROOT_PASSWORD_FILE: /run/secrets/root_password
       FAUNADB_TLS_NAMES: server,${TLS_NAMES:-}

@@ -13,7 +13,7 @@ from fastapi.exceptions import RequestValidationError
 from fastapi.responses import JSONResponse
 from models import Base, Customer, Line, Order, Product
 from pydantic import BaseModel, Field
-from sqlalchemy import create_engine, func, make_url, select
+from sqlalchemy import URL, create_engine, func, make_url, select
 from sqlalchemy.dialects.mysql import insert
 from sqlalchemy.exc import IntegrityError, OperationalError
 from sqlalchemy.orm import sessionmaker
@@ -29,7 +29,8 @@ PRODUCTS = [
 if url := os.environ.get("DATABASE_URL"):
     engine = create_engine(make_url(url).set(drivername="faunadb"), pool_pre_ping=True)
 else:
-    engine = create_engine(f"faunadb:///{Path(__file__).parent / 'data'}", connect_args={"settings": Settings(shards=4)})
+    directory = URL.create("faunadb", database=str(Path(__file__).parent / "data"))
+    engine = create_engine(directory, connect_args={"settings": Settings(shards=4)})
 Session = sessionmaker(engine, expire_on_commit=False)
 
 

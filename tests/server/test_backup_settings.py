@@ -6,7 +6,14 @@ import subprocess
 
 import fauna
 from fauna.cli import main
+from fauna.server.secret_files import environment_warnings
 from tests.harness import faunadb
+
+
+def test_variables_without_effect_are_reported():
+    assert not list(environment_warnings({"TZ": "Europe/Berlin", "FAUNADB_ENCRYPT_KEY": "key"}))
+    key, zone = environment_warnings({"TZ": "Europe/Berln", "FAUNADB_ENCRYPT_KEY": ""})
+    assert "FAUNADB_ENCRYPT_KEY is empty" in key and "Europe/Berln" in zone
 
 
 def test_the_key_file_of_the_environment_encrypts_a_backup(tmp_path, monkeypatch):

@@ -40,6 +40,7 @@ topologyKey: kubernetes.io/hostname
 networkPolicy: true
 clusterDomain: cluster.local
 logFormat: text  # or json
+timeZone: UTC  # the system time zone of all pods
 
 query:
   replicas: 2

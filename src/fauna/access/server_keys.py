@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import datetime
 import ipaddress
+import logging
 import os
 import ssl
 from collections.abc import Sequence
@@ -22,6 +23,7 @@ from fauna.directories import write_private
 from fauna.encryption.private_keys import password_of, pem
 from fauna.errors import StartError
 
+log = logging.getLogger("fauna")
 CERTIFICATE_FILE: Final = "server-cert.pem"
 KEY_FILE: Final = "server-key.pem"
 RSA_KEY_FILE: Final = "private_key.pem"  # MySQL's name for caching_sha2_password's own key pair
@@ -49,7 +51,10 @@ def load_keys(directory: Path, certificate: str = "", key: str = "", authority: 
             raise StartError("tls_cert and tls_key must be given together")
         if not certificate:
             certificate, key = str(directory / CERTIFICATE_FILE), str(directory / KEY_FILE)
-            if not (os.path.exists(certificate) and os.path.exists(key)) or _is_over(Path(certificate), names):
+            exists = os.path.exists(certificate) and os.path.exists(key)
+            if not exists or _is_over(Path(certificate), names):
+                if exists:
+                    log.warning("Replacing %s, which expires or has other names; copy it to clients", certificate)
                 _make_certificate(Path(certificate), Path(key), names)
         return Keys(TlsFiles(certificate, key, authority), _rsa_key(directory / RSA_KEY_FILE))
     except (OSError, ssl.SSLError, ValueError) as problem:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+import shutil
 import threading
 import time
 from collections.abc import Callable, Iterator
@@ -147,7 +148,7 @@ class PeerHandlers:
             "utc_us": time.time_ns() // 1000,
             "faunadb": VERSION,
             "mariadb": None,
-            "free_bytes": self._server.free_bytes(),
+            "free_bytes": shutil.disk_usage(self._server.process.place.directory).free,
             "ledger": self.ledger_status(),
         }
         if process.running:

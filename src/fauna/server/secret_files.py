@@ -1,14 +1,21 @@
-"""An early check of the secret files that a server reads late, so that a failed start has changed nothing."""
+"""Early checks of the secrets and variables that a server reads late, so that a failed start has changed nothing."""
 
 from __future__ import annotations
 
 import ssl
+from collections.abc import Iterator, Mapping
 from pathlib import Path
+from typing import Final
 
 from fauna.backup.runner import secret_of
 from fauna.encryption.private_keys import password_of
 from fauna.errors import FaunaError, StartError
-from fauna.settings import Settings
+from fauna.settings import BY_NAME, Settings
+from fauna.sql.convert import timestamp
+
+_OPTIONAL_SECRETS: Final = (
+    "encrypt_key", "encrypt_key_file", "encrypt_key_command", "backup_passphrase", "backup_passphrase_file", "backup_key_file",
+)  # fmt: skip
 
 
 def check_secret_files(settings: Settings) -> None:
@@ -27,6 +34,16 @@ def check_secret_files(settings: Settings) -> None:
                 reason = getattr(problem, "strerror", None) or problem
                 hint = "give PEM files; omit tls_cert and tls_key to have a certificate and key generated"
                 raise StartError(f"cannot use the TLS keys: {name} '{path}': {reason}", hint) from None
+
+
+def environment_warnings(environment: Mapping[str, str]) -> Iterator[str]:
+    """Yield a warning for each variable that is set but has no effect, as when a compose file passes on an unset one."""
+    for name in _OPTIONAL_SECRETS:
+        if environment.get(variable := BY_NAME[name].environment) == "":
+            yield f"{variable} is empty, so it encrypts nothing"
+    zone = environment.get("TZ", "").lstrip(":")
+    if zone[:1].isalpha() and "/" in zone and "," not in zone and zone not in timestamp.zone_names().values():
+        yield f"TZ={zone} is not a known time zone, so the system time zone is UTC"
 
 
 def _load(name: str, path: str, settings: Settings) -> None:

@@ -8,6 +8,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import logging
+import os
 import shutil
 import signal
 import sys
@@ -33,7 +34,7 @@ from fauna.printable import start_logging
 from fauna.server.dataclass_memory import release_replaced_classes
 from fauna.server.initial_sql import FileMark, InitialSql, scripts_in
 from fauna.server.monitors import ServerMonitor
-from fauna.server.secret_files import check_secret_files
+from fauna.server.secret_files import check_secret_files, environment_warnings
 from fauna.serving.memory import allow_deep_calls, pin_mmap_threshold
 from fauna.serving.ports import Ports
 from fauna.session.client_info import ClientInfo
@@ -214,6 +215,8 @@ def prepare_process(settings: Settings) -> None:
     """
     check_secret_files(settings)
     start_logging(settings.log_level.upper(), "%(asctime)s %(levelname)s %(name)s: %(message)s", settings.log_format)
+    for warning in environment_warnings(os.environ):
+        log.warning(warning)
     release_replaced_classes()
     background.supervise()
     if statement_timing.observe not in OBSERVERS:

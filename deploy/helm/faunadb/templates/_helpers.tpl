@@ -140,6 +140,8 @@ resources: {{- toYaml .values.resources | nindent 2 }}
 {{- define "faunadb.podName" -}}
 - name: POD_NAME
   valueFrom: {fieldRef: {fieldPath: metadata.name}}
+- name: TZ
+  value: {{ quote .Values.timeZone }}
 {{- end }}
 
 {{/* The probes of a query node or data node. A query node opens its port only after the initial SQL. */}}

@@ -51,7 +51,7 @@ def stream(process: ServerProcess, *options: str) -> Iterator[bytes]:
     with (process.place.directory / "backup.log").open("ab") as log:
         backup = subprocess.Popen(
             process.run_as.command("mariadb-backup", "--no-defaults", "--backup", "--stream=xbstream", f"--datadir={data}",
-                                   "--socket=socket", "--user=root", f"--target-dir={data}", *options),
+                                   "--socket=socket", "--user=root", f"--target-dir={data}", f"--tmpdir={data}", *options),
             cwd=process.place.data, stdout=subprocess.PIPE, stderr=log, stdin=subprocess.DEVNULL, env=client_environment(),
         )  # fmt: skip
         try:
@@ -113,7 +113,9 @@ def replace_with(process: ServerProcess, copy: Iterator[bytes]) -> None:
         finally:
             unpack.stdin.close()
             unpack.wait()
-        prepare = process.run_as.command("mariadb-backup", "--no-defaults", "--prepare", f"--target-dir={seen}")
+        prepare = process.run_as.command(
+            "mariadb-backup", "--no-defaults", "--prepare", f"--target-dir={seen}", f"--tmpdir={seen}"
+        )
         if unpack.returncode or subprocess.run(prepare, cwd=data, stdout=log, stderr=log, check=False).returncode:
             said = (process.place.directory / "copy.log").read_text("utf-8", "replace")[-300:].strip()
             raise CopyFailed(f"cannot install the copy: {said}")
