@@ -51,7 +51,9 @@ CMD ["node", "--help"]
 
 FROM base AS server
 COPY --from=build /opt/faunadb /opt/faunadb
-ENV FAUNADB_DATA=/var/lib/faunadb \
+# Sorts and large writes spill to TMPDIR. A container's /tmp is often a tmpfs, which counts towards its memory limit.
+ENV TMPDIR=/var/lib/faunadb \
+    FAUNADB_DATA=/var/lib/faunadb \
     FAUNADB_HOST=0.0.0.0 \
     FAUNADB_INIT_SQL=/docker-entrypoint-initdb.d
 USER 10001:10001
