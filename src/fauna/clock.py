@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import logging
 import threading
 from datetime import UTC, datetime, timedelta
 from time import monotonic, time_ns
 from typing import Final, Protocol
 
 _EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
+_AHEAD_US_MAX: Final = 10_000_000
 
 
 class Clock(Protocol):
@@ -55,11 +57,12 @@ class HybridClock:
     back.
     """
 
-    __slots__ = ("_clock", "_last_us", "_lock")
+    __slots__ = ("_clock", "_has_warned", "_last_us", "_lock")
 
     def __init__(self, clock: Clock | None = None) -> None:
         self._clock: Clock = clock if clock is not None else SystemClock()
         self._last_us = 0
+        self._has_warned = False
         self._lock = threading.Lock()
 
     def next_us(self) -> int:
@@ -77,7 +80,15 @@ class HybridClock:
 
     def now_us(self) -> int:
         """Return the current time, which is never earlier than any time issued so far."""
-        return max(self._clock.utc_us(), self._last_us)
+        now_us, last_us = self._clock.utc_us(), self._last_us
+        if now_us >= last_us:
+            return now_us
+        if last_us - now_us > _AHEAD_US_MAX and not self._has_warned:
+            self._has_warned = True
+            logging.getLogger("fauna").warning(
+                "The system clock is behind the latest commit; NOW() stays at %s UTC until the clock reaches it", shown(last_us)
+            )
+        return last_us
 
     def has_come(self, time_us: int) -> bool:
         """Return whether `time_us` is not in the future."""
