@@ -17,6 +17,7 @@ _TABLE_LOCKS = "MariaDB holds the table locks, and the query node plans DDL befo
 _REPLICATION = "a query node does not describe itself as a data node"
 _RELEVANCE = "a planned search has no word statistics"
 _ROW_NUMBER = "the conditions of a passed-through statement have no ROW_NUMBER"
+_GENERATED_WARNINGS = "MariaDB computes the generated columns of a planned write, and its warnings are not relayed"
 _ROW_ORDER = "without ORDER BY the rows come in another order"
 
 # (script, line) -> why
@@ -41,6 +42,7 @@ DIFFERENT_WHEN_PLANNED = {
     ("fulltext/natural_language", 15): _RELEVANCE,
     ("query/set_operations_sorted", 119): _ROW_ORDER,
     ("query/set_operations_within", 94): _ROW_ORDER,
+    **{("write/ignored_generated_values", line): _GENERATED_WARNINGS for line in (6, 16, 26, 42, 50)},
 }
 # Of tests/oracle and tests/drivers, with FAUNA_QUERY_NODE=1.
 PRIVILEGE_DIFFERENCES = {
