@@ -33,6 +33,7 @@ DIFFERENT = {
     **{("transactions/lock_tables", line): _GLOBAL_READ_LOCK for line in (49, 168, 173, 178, 180)},
     **{("transactions/one_row", line): _SNAPSHOT for line in (242, 245, 251)},
     **{("transactions/queue_snapshot", line): _SNAPSHOT for line in (17, 22, 29)},
+    ("write/ignored_generated_values", 50): _GENERATED_WARNINGS,
     **{("write/load_and_locks", line): _REPLICATION for line in (80, 82)},
 }
 # With plan_all_statements, besides those.
@@ -42,7 +43,7 @@ DIFFERENT_WHEN_PLANNED = {
     ("fulltext/natural_language", 15): _RELEVANCE,
     ("query/set_operations_sorted", 119): _ROW_ORDER,
     ("query/set_operations_within", 94): _ROW_ORDER,
-    **{("write/ignored_generated_values", line): _GENERATED_WARNINGS for line in (6, 16, 26, 42, 50)},
+    **{("write/ignored_generated_values", line): _GENERATED_WARNINGS for line in (6, 16, 26, 42)},
 }
 # Of tests/oracle and tests/drivers, with FAUNA_QUERY_NODE=1.
 PRIVILEGE_DIFFERENCES = {
