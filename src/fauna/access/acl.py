@@ -223,7 +223,7 @@ class AclSnapshot:
         return wanted if wanted in self.reached(account.document) else ""
 
     def lacks_role(self, name: Name, role: str) -> bool:
-        """Tell whether an account exists and is not granted a role.  One that is being renamed does not exist for a moment."""
+        """Tell whether an existing account is not granted a role.  An account is briefly missing during RENAME USER."""
         document = self.document(name)
         return document is not None and role not in self.reached(document)
 

@@ -30,6 +30,11 @@ SUBSTITUTE_COLLATIONS: Final = {
 _LONG: Final = TEXTS | BLOBS | {Kind.JSON}
 
 
+def server_zone(zone: str) -> str:
+    """Return a session's time zone as MariaDB accepts it: without time zone tables, it knows UTC only as an offset."""
+    return "+00:00" if zone == "UTC" else zone
+
+
 def server_collation(collation: str) -> str:
     """Return MariaDB's name for a collation of the catalog."""
     name = public_name(collation)

@@ -441,7 +441,7 @@ def same_value(one: Typed, other: Typed, assumed: list[tuple[Slot, Slot]] | None
 
 
 def _call_of(node: Op) -> tuple[str, Operation, int]:
-    """Return what identifies a call.  The text for an error message does not, because it names each marker."""
+    """Return the identity of a call, without its text for error messages, which differs between markers."""
     operation = replace(node.operation, shown="") if isinstance(node.operation, Arithmetic) else node.operation
     return node.name, operation, len(node.args)
 

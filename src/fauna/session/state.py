@@ -45,8 +45,7 @@ from fauna.shard.engine_errors import NoSuchObject
 from fauna.shard.interrupt import Watch
 from fauna.shard.shard import Statements
 from fauna.sql.bind.context import SessionScope
-from fauna.sql.convert import timestamp
-from fauna.sql.convert.timestamp import zone
+from fauna.sql.convert.timestamp import is_utc, zone
 from fauna.sql.functions.information import leave_the_event_loop
 from fauna.sql.functions.settings import FunctionSettings
 from fauna.sqltypes import MustMove, SqlType, Stored
@@ -247,7 +246,7 @@ class State:
         """Return the session's time zone, normalizing every spelling of UTC to "UTC"."""
         name = str(self.variables.values["time_zone"])
         if name == "SYSTEM":
-            return "UTC" if timestamp.is_utc(name) else self.instance.variables.system_zone
+            return "UTC" if is_utc(name) else self.instance.variables.system_zone
         return "UTC" if name in ("+00:00", "-00:00", "UTC") else name
 
     @property

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Iterable
 from typing import TYPE_CHECKING, Final, NoReturn
 
@@ -106,8 +105,7 @@ def request(session: State, wanted: Accesses, *, timeout_s: float | None = None,
     watch, transactions = session.watch, session.transactions
     if timeout_s is None:
         timeout_s = float(session.variables.values["lock_wait_timeout"])
-    if watch.deadline_s:
-        timeout_s = min(timeout_s, watch.deadline_s - time.monotonic())
+    timeout_s = watch.capped(timeout_s)
     begun = not locking and transactions.current is not None
     wait = session.table_locks.request(session.client.connection_id, wanted, timeout_s, in_transaction=begun, locking=locking)
     if wait is not None:

@@ -323,9 +323,7 @@ class Transactions:
 
     def _lock_wait_timeout_s(self) -> float:
         """Return the lock wait timeout, capped by the statement's remaining time."""
-        wait_s = float(self._variables.values["innodb_lock_wait_timeout"])
-        deadline_s = self._watch.deadline_s
-        return max(0.0, min(wait_s, deadline_s - time.monotonic())) if deadline_s else wait_s
+        return self._watch.capped(float(self._variables.values["innodb_lock_wait_timeout"]))
 
     def pause(self, *, retried: bool = False) -> None:
         """End a statement in an open transaction, allowing others to write meanwhile.

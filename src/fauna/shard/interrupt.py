@@ -45,6 +45,10 @@ class Watch:
         self.stats: StatementStats | None = None
         self.worked: Callable[[StatementStats], None] | None = None
 
+    def capped(self, wait_s: float) -> float:
+        """Return a timeout, shortened to the time that max_statement_time leaves the statement."""
+        return max(0.0, min(wait_s, self.deadline_s - time.monotonic())) if self.deadline_s else wait_s
+
     def interrupt(self) -> None:
         """Stop the running statement, or its wait for a lock, with error 1317.  Any thread may call it."""
         self.interrupted = True

@@ -17,7 +17,7 @@ _UNSET: Final[Any] = object()
 def leniently() -> Iterator[None]:
     """Evaluate without errors or warnings for bad values, while rows that were accepted earlier are written again.
 
-    The engine computes their generated columns anew, and the statement that wrote them may have had IGNORE or a lax mode.
+    The engine computes their generated columns again, and the statement that wrote them may have had IGNORE or a lax mode.
     """
     before = getattr(this_thread, "context", _UNSET)
     is_outside = before is _UNSET or before is None

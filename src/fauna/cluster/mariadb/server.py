@@ -96,7 +96,8 @@ class Server:
         for name, where in session_defaults(file):
             log.warning("%s: %s is ignored on a data node; set it with SET GLOBAL through a query node", where, name)
             if name in RESET:
-                self.sql.run(f"SET GLOBAL {name} = DEFAULT", "DO 0")  # DO closes the connection, which has the old value
+                # A connection that has run DO is not reused, which discards its session's copy of the old value.
+                self.sql.run(f"SET GLOBAL {name} = DEFAULT", "DO 0")
 
     def _take_position_of_copy(self) -> None:
         """Set the position of a new copy.

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
-from fauna.catalog.mariadb import server_collation
+from fauna.catalog.mariadb import server_collation, server_zone
 from fauna.parser.deparse import quote_string
 from fauna.session.remote.limits import STEERING
 from fauna.session.state import State
@@ -65,8 +65,7 @@ class SharedSettings:
 
     def _assigned(self, names: Iterable[str]) -> dict[str, str]:
         values = self._session.variables.values
-        zone = self._session.zone()
-        zone = "+00:00" if zone == "UTC" else zone
+        zone = server_zone(self._session.zone())
         return {
             name: f"{_NAMES_THERE.get(name, name)}={_written(zone if name == 'time_zone' else values[name])}" for name in names
         }

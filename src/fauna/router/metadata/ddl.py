@@ -10,6 +10,7 @@ from typing import Final, NamedTuple
 
 from fauna.catalog import difference
 from fauna.catalog.literals import quote_text
+from fauna.catalog.mariadb import server_zone
 from fauna.catalog.schema import View
 from fauna.catalog.sqlite import store
 from fauna.ddl.mariadb.alter import converts_timestamps
@@ -117,7 +118,7 @@ class ClusterDdl:
 
     def _planned(self, session: State, statement: ast.Statement, plan: Planner, *, copies_view: bool = True) -> _Work:
         seen = self._cache.loaded
-        draft, zone = seen.draft, "+00:00" if session.zone() == "UTC" else session.zone()
+        draft, zone = seen.draft, server_zone(session.zone())
         change = Change(
             draft, draft, session.database, session.temporaries.by_name, zone, copies_view and draft.slots.shards == 1
         )

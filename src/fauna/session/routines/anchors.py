@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from fauna.access.privileges import RequiredPrivilege
 from fauna.catalog.schema import Table, View
 from fauna.errors import error
+from fauna.session.ddl.view_columns import described_view
 from fauna.session.privileges.check import must_hold
 from fauna.sql.bind.stored_functions import variable_type
 from fauna.sqltypes import SqlType
@@ -21,8 +22,6 @@ def column_types(session: State, schema: str, table: str) -> dict[str, SqlType]:
     if not (isinstance(relation, Table) and relation.temporary):
         must_hold(session, (RequiredPrivilege("SELECT", schema, table, ()),))
     if isinstance(relation, View):
-        from fauna.session.ddl.view_columns import described_view  # it imports the routines' interpreter
-
         return {column.name.lower(): variable_type(column.sql_type) for column in described_view(session, relation)}
     if not isinstance(relation, Table):
         raise error("NO_SUCH_TABLE", schema, table)

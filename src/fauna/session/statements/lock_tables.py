@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Iterator
 from dataclasses import replace
 from typing import Final
@@ -76,7 +75,7 @@ def _commit(session: State) -> None:
     """Commit and wait: the next lock holder must see the commit, which on several shards is visible only once durable."""
     transactions = session.transactions
     if transactions.current is not None and not transactions.explicit:
-        return  # this statement's own transaction, which knows how its wait has ended
+        return  # a retry keeps the statement's own transaction, which reports the timeout or KILL of its wait
     ticket = transactions.commit()
     if ticket is not None:
         ticket.wait()
@@ -138,8 +137,7 @@ def _acquire(session: State, wanted: Accesses, statement: ast.LockTables) -> Non
     """Wait for other table locks, then for the transactions that have locked rows of these tables."""
     locks, number = session.table_locks, session.client.connection_id
     timeout_s = statement.wait_s if statement.wait_s is not None else float(session.variables.values["lock_wait_timeout"])
-    if session.watch.deadline_s:
-        timeout_s = min(timeout_s, max(session.watch.deadline_s - time.monotonic(), 0))
+    timeout_s = session.watch.capped(timeout_s)
     if session.remote is not None:
         session.remote.lock_tables(lock_clauses(session.storage.catalog, wanted, statement, session.database), timeout_s)
         return

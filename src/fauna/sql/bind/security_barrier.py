@@ -67,7 +67,7 @@ def behind(allowed: Sequence[Typed], condition: Typed) -> Typed:
 
 
 def quietly(policy: Typed) -> Typed:
-    """Return a policy's condition without the warnings of its terms that compute with columns.  They run on hidden rows too."""
+    """Suppress the warnings of a policy's terms that compute with columns, because those terms also run on hidden rows."""
     terms = conjuncts(policy)
     if not any(map(_may_quote, terms)):
         return policy
@@ -86,7 +86,7 @@ def _nodes(tree: Typed) -> Iterable[object]:
 def is_leakproof(node: Typed) -> bool:
     """Return whether the expression reveals nothing about a row except its truth value."""
     if isinstance(node, QueryOp):
-        inside = walk(node, without=(Table, Column, SqlType))
+        inside = _nodes(node)
         return all(map(is_leakproof, node.args)) and not any(map(_tells_that_it_ran, inside))
     if isinstance(node, Op):
         return isinstance(node.operation, _LEAKPROOF) and all(map(is_leakproof, node.args))
@@ -101,7 +101,7 @@ def is_leakproof_over(condition: Typed, source: Source | None) -> bool:
 def reads_computed(condition: Typed, source: Source | None) -> bool:
     """Tell whether a condition names a column of a derived table or a view whose expression is not leakproof."""
     derived = {each.alias: each.query for each in _derived_in(source)}
-    for node in walk(condition, without=(Table, Column, SqlType)) if derived else ():
+    for node in _nodes(condition) if derived else ():
         if isinstance(node, ColumnRef) and node.source in derived:
             query = derived[node.source]
             places = [place for place, output in enumerate(query.outputs) if output.alias == node.physical]

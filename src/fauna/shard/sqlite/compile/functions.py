@@ -27,8 +27,8 @@ NATIVE: Final[dict[str, str]] = {
     "HALF OPEN": "likelihood({0}, 0.33)",
     # A unary plus removes the affinity of a column.
     "UNTYPED": "(+{0})",
+    "QUIETLY": "quiet_end_(quiet_begin_(), {0})",  # see `sql.runtime.quiet`
     # The second operand is the ending, followed by '$', which the first one does not contain.
-    "QUIETLY": "quiet_end_(quiet_begin_(), {0})",
     "WITHOUT ENDING": "rtrim(replace({0}||'$', {1}, ''), '$')",
     # Functions of a DATE or DATETIME, which are stored as text.
     "DATE": "substr({0},1,10)",
