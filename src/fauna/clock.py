@@ -9,7 +9,7 @@ from time import monotonic, time_ns
 from typing import Final, Protocol
 
 _EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
-_AHEAD_US_MAX: Final = 10_000_000
+_BEHIND_US_MAX: Final = 10_000_000
 
 
 class Clock(Protocol):
@@ -57,12 +57,12 @@ class HybridClock:
     back.
     """
 
-    __slots__ = ("_clock", "_has_warned", "_last_us", "_lock")
+    __slots__ = ("_behind_since_us", "_clock", "_last_us", "_lock")
 
     def __init__(self, clock: Clock | None = None) -> None:
         self._clock: Clock = clock if clock is not None else SystemClock()
         self._last_us = 0
-        self._has_warned = False
+        self._behind_since_us = 0
         self._lock = threading.Lock()
 
     def next_us(self) -> int:
@@ -80,15 +80,30 @@ class HybridClock:
 
     def now_us(self) -> int:
         """Return the current time, which is never earlier than any time issued so far."""
+        return max(self._clock.utc_us(), self._last_us)
+
+    def statement_s(self) -> float:
+        """Return the time of NOW() in seconds: `now_us`, or the system clock if that is far behind the latest commit."""
         now_us, last_us = self._clock.utc_us(), self._last_us
-        if now_us >= last_us:
-            return now_us
-        if last_us - now_us > _AHEAD_US_MAX and not self._has_warned:
-            self._has_warned = True
+        if now_us < last_us and not self._is_far_behind(now_us):
+            now_us = last_us
+        return now_us / 1_000_000
+
+    def is_out_of_order(self, time_us: int) -> bool:
+        """Return whether `time_us` may be a reading of a system clock that is far behind. It would precede earlier commits."""
+        now_us = self._clock.utc_us()
+        return self._is_far_behind(now_us) and self._behind_since_us - 1_000_000 <= time_us <= now_us
+
+    def _is_far_behind(self, now_us: int) -> bool:
+        if self._last_us - now_us <= _BEHIND_US_MAX:
+            return False
+        if not 0 < self._behind_since_us <= now_us:
+            self._behind_since_us = now_us
             logging.getLogger("fauna").warning(
-                "The system clock is behind the latest commit; NOW() stays at %s UTC until the clock reaches it", shown(last_us)
+                "The system clock is behind the latest commit; commit times stay at %s UTC until the clock reaches it",
+                shown(self._last_us),
             )
-        return last_us
+        return True
 
     def has_come(self, time_us: int) -> bool:
         """Return whether `time_us` is not in the future."""

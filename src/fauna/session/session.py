@@ -188,7 +188,7 @@ class Session(State):
         limit_s = self.variables.values["max_statement_time"]
         watch = self.watch
         deadline_s = watch.deadline_s if limit_s and watch.stop_waiting is not None else 0.0  # a wait does not extend the limit
-        running = lifecycle.begin(self, text, params, inline, self.storage.clock.now_us() / 1_000_000)
+        running = lifecycle.begin(self, text, params, inline, self.storage.clock.statement_s())
         running.is_unsent = True
         previous = self.untimed
         if previous is not None and previous.retried:
@@ -436,7 +436,7 @@ class Session(State):
         inline = self.statement.inline
         if self.security.restricted:
             must_go_on(self, statement.text, again=True)
-        self.statement = Statement(statement.text, params, inline, self.storage.clock.now_us() / 1_000_000)
+        self.statement = Statement(statement.text, params, inline, self.storage.clock.statement_s())
         return self._run_begun(self.statement, statement, params, inline, 0)
 
     def _run_begun(

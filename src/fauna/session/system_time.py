@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from fauna.catalog.lineage import Fate, present_table
 from fauna.catalog.schema import Catalog, Table
 from fauna.catalog.sqlite.row_versions import Layout
+from fauna.clock import shown
 from fauna.errors import error
 from fauna.plan.plan import CachedPlan, Moment, Plan
 from fauna.session.as_of import microseconds
@@ -161,4 +162,13 @@ def _time(session: State, moment: Moment, args: Sequence[Stored]) -> int | None:
         if given is not None:
             raise error("WRONG_TEMPORAL_LITERAL", "DATETIME", given)
         return None
-    return microseconds(str(text), moment.zone)
+    return named_time(session, str(text), moment.zone)
+
+
+def named_time(session: State, text: str, zone: str) -> int:
+    """Return a time that a statement names, in microseconds; raise error 1525 if the commits before it cannot be told."""
+    us, clock = microseconds(text, zone), session.storage.clock
+    if clock.is_out_of_order(us):
+        latest = shown(clock.now_us())
+        raise error("WRONG_SYSTEM_TIME", text, f"the system clock is behind the latest commit ({latest} UTC); name a commit time")
+    return us

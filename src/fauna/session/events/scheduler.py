@@ -166,7 +166,7 @@ class EventScheduler:
 
     def _carry_out(self, session: Session, event: Event) -> None:
         try:
-            session.statement = Statement(event.body, (), False, self._instance.storage.clock.now_us() / 1_000_000)
+            session.statement = Statement(event.body, (), False, self._instance.storage.clock.statement_s())
             running = Running(session, Frame(_linked(self._instance, event), []))
             while True:
                 if self._closing:

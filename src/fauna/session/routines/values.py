@@ -40,7 +40,7 @@ def begin_statement(session: State, frame: Frame, given: list[Value]) -> Stateme
     if session.transactions.within:
         running.used, running.writes, running.assigns = around.used, around.writes, around.assigns
     else:
-        running.started_s = session.storage.clock.now_us() / 1_000_000
+        running.started_s = session.storage.clock.statement_s()
     return running
 
 

@@ -35,13 +35,13 @@ from fauna.execute.engine import COMPILER
 from fauna.parser import ast
 from fauna.parser.privilege_words import DECRYPT
 from fauna.result import Result
-from fauna.session.as_of import microseconds
 from fauna.session.audit import hooks
 from fauna.session.ddl import cross_shard_keys
 from fauna.session.evaluation import evaluate
 from fauna.session.privileges.check import must_hold
 from fauna.session.privileges.row_visibility import must_read_past, must_see_all
 from fauna.session.statements.flashback_preview import COLUMNS, LISTED, Difference, Preview, encoded
+from fauna.session.system_time import named_time
 from fauna.shard.chained import ChainedShard
 from fauna.shard.shard import Params, Transaction
 from fauna.sql.distribute.place import found_place, spread_keys, spread_of
@@ -61,7 +61,7 @@ def table(session: State, statement: ast.FlashbackTable) -> Result:
     text = evaluate(session, _as_datetime(statement.moment))[1]
     if text is None:
         raise error("WRONG_SYSTEM_TIME", str(evaluate(session, statement.moment)[1]), "expected a date and time")
-    time_us = microseconds(str(text), session.zone())
+    time_us = named_time(session, str(text), session.zone())
     transaction = _begin(session, statement.mode)
     try:
         return _table(session, transaction, statement.table, time_us, statement.mode)
