@@ -140,6 +140,7 @@ class ColumnRef(Typed):
     unwritten: bool = False
     coercible: bool = False  # a derived column of literals, whose collation gives way to that of a table's column
     implicit: bool = False
+    explicit: bool = False  # a derived column whose collation comes from a COLLATE clause
     boolean: bool = False  # a derived column that JSON takes for true or false
     shown_as: SqlType | None = None  # of a derived column that holds an unrounded quotient: its displayed type
     authority: str = ""
@@ -315,6 +316,7 @@ class OutputColumn:
     coercible: bool = False  # as in ColumnRef, where `expr` does not determine it
     implicit: bool = False  # likewise
     shown_as: SqlType | None = None  # as in ColumnRef
+    explicit: bool = False  # likewise
 
 
 @dataclass(frozen=True, slots=True)

@@ -263,7 +263,7 @@ def coercibility(node: Typed, *, lenient: bool = False) -> int:
     if not lenient and isinstance(node, (Slot, Const, SessionValue, Op, ColumnRef)) and node.implicit:
         return IMPLICIT
     if isinstance(node, ColumnRef):
-        return LITERAL if node.coercible else IMPLICIT
+        return EXPLICIT if node.explicit else LITERAL if node.coercible else IMPLICIT
     if is_column(node) or isinstance(node, Slot) and node.declared:
         return IMPLICIT
     if isinstance(node, (Slot, Const)):
@@ -292,6 +292,8 @@ def coercibility(node: Typed, *, lenient: bool = False) -> int:
         return min(strings) if strings else IMPLICIT
     if isinstance(node, QueryOp):
         output = node.query.outputs[0]
+        if is_explicit(output):
+            return EXPLICIT
         return LITERAL if is_coercible(output) and (lenient or not is_implicit(output)) else IMPLICIT
     return LITERAL
 
@@ -301,6 +303,11 @@ def is_coercible(output: OutputColumn) -> bool:
     if isinstance(output.expr, Op) and isinstance(output.expr.operation, Named):  # of a set operation
         return output.coercible
     return coercibility(output.expr, lenient=True) >= LITERAL
+
+
+def is_explicit(output: OutputColumn) -> bool:
+    """Return whether a query's column has its collation from a COLLATE clause."""
+    return output.explicit or coercibility(output.expr) == EXPLICIT
 
 
 def is_implicit(output: OutputColumn) -> bool:

@@ -55,7 +55,7 @@ from fauna.sql.bind.joins import expand_star, merge_columns
 from fauna.sql.bind.json_comparison import grouped_by_json_value
 from fauna.sql.bind.json_table import bind_json_table
 from fauna.sql.bind.lateral import by_position, check_reach, is_lateral, lateral_scope, lateral_source, packed_rows
-from fauna.sql.bind.merge import aggregate_collation, is_coercible, is_implicit
+from fauna.sql.bind.merge import aggregate_collation, is_coercible, is_explicit, is_implicit
 from fauna.sql.bind.names import loaded
 from fauna.sql.bind.number_rows import number_rows
 from fauna.sql.bind.operators import all_of, compare
@@ -438,7 +438,7 @@ class QueryBinder:
             exprs = [output.expr for output in column]
             word = common_word(exprs, [output_form(output) for output in column], "UNION")
             forms.append(word or common_form(column))
-            coercible.append((all(map(is_coercible, column)), any(map(is_implicit, column))))
+            coercible.append((all(map(is_coercible, column)), any(map(is_implicit, column)), any(map(is_explicit, column))))
             if word:
                 types.append(DECLARED[word.upper()])
                 conversions.append(partial(as_declared, word=word, quiet=True))
@@ -458,7 +458,9 @@ class QueryBinder:
             )
             result = BoundSetOperation(operator, result, member, outputs)
         described = zip(result.outputs, forms, coercible, strict=True)
-        outputs = tuple([replace(o, form=form, coercible=weak, implicit=own) for o, form, (weak, own) in described])
+        outputs = tuple(
+            [replace(o, form=form, coercible=weak, implicit=own, explicit=named) for o, form, (weak, own, named) in described]
+        )
         result = replace(result, outputs=outputs)
         assert isinstance(result, BoundSetOperation)
         scope = Scope(parent=parent, clause="ORDER")
@@ -718,6 +720,7 @@ class QueryBinder:
                         column,
                         form=merged_form(output, query),
                         coercible=is_coercible(output),
+                        explicit=is_explicit(output),
                         implicit=is_implicit(output),
                         boolean=is_merged_boolean(output, query, view),
                         shown_as=output.shown_as,

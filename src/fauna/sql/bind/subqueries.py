@@ -34,7 +34,7 @@ from fauna.sql.bind.extracted import compared_as
 from fauna.sql.bind.forms import output_form
 from fauna.sql.bind.hashed import must_not_have
 from fauna.sql.bind.instants import INSTANT, column_in_session_zone, in_session_zone, with_instants
-from fauna.sql.bind.merge import is_coercible, is_implicit
+from fauna.sql.bind.merge import is_coercible, is_explicit, is_implicit
 from fauna.sql.bind.operators import all_of, any_of, compare, is_test, not_
 from fauna.sql.bind.outer_references import as_subquery_operand
 from fauna.sql.bind.quotients import as_quotient, before_rounding, keeps_digits
@@ -104,7 +104,7 @@ def columns_of(context: BindContext, query: BoundQuery, alias: str) -> list[Type
 def _column_of(output: OutputColumn, alias: str, *, nullable: bool) -> ColumnRef:
     return ColumnRef(
         output.expr.type, nullable, alias, output.alias, output.name,
-        form=output_form(output), coercible=is_coercible(output), implicit=is_implicit(output),
+        form=output_form(output), coercible=is_coercible(output), implicit=is_implicit(output), explicit=is_explicit(output),
     )  # fmt: skip
 
 

@@ -176,7 +176,7 @@ def _onerow(count: int, value: Any) -> Any:
 
 
 def _row_key(*values: Any) -> Any:
-    return None if None in values else repr(values)
+    return None if None in values else repr(values).encode()  # text would take on a COLLATE within an operand
 
 
 def _tsl(value: Any, zone: str, digits: int) -> Any:

@@ -8,7 +8,7 @@ from typing import Final
 
 from fauna.catalog.literals import sqlite_literal
 from fauna.ir.expressions import ColumnRef, Typed
-from fauna.ir.operations import Among, Between, Comparison, Free, Is, Like, Logic, NotZero, Operation, WithTiesTest
+from fauna.ir.operations import Among, Between, Comparison, Free, InSubquery, Is, Like, Logic, NotZero, Operation, WithTiesTest
 from fauna.shard.sqlite.compile.text import chained, collated
 from fauna.sqltypes import CHARS, to_wide
 
@@ -16,19 +16,30 @@ COMPARISONS: Final = {"=": "=", "<=>": "IS", "<>": "<>", "<": "<", "<=": "<=", "
 _COLLATE: Final = " COLLATE "
 
 
-def with_column_collation(operation: Operation, first: Typed, operands: Sequence[str]) -> Operation:
-    """Name the collation of a comparison that relies on its column's, if another operand contains a COLLATE.
+def with_column_collation(operation: Operation, args: Sequence[Typed], operands: Sequence[str]) -> Operation:
+    """Name the collation of a comparison that relies on its column's, if one of the `operands` contains a COLLATE.
 
     SQLite lets a COLLATE at any depth of an operand, even in the condition of a CASE, override the column's collation."""
-    if not isinstance(operation, (Comparison, Between, Among)) or not isinstance(first, ColumnRef):
-        return operation
-    if first.table is None or first.type.kind not in CHARS:
-        return operation
-    if not any(_may_override(operand, first.type.collation) for operand in operands):
-        return operation
+    if isinstance(operation, InSubquery):
+        return replace(operation, among=_among_by_columns(operation.among, args, operands))
     if isinstance(operation, Among):
-        return replace(operation, collations=(first.type.collation,)) if operation.collations == ("",) else operation
-    return operation if operation.collation else replace(operation, collation=first.type.collation)
+        return _among_by_columns(operation, args, operands)
+    if isinstance(operation, (Comparison, Between)) and not operation.collation:
+        collation = _overridden(args[0], operands)
+        return replace(operation, collation=collation) if collation else operation
+    return operation
+
+
+def _among_by_columns(operation: Among, args: Sequence[Typed], operands: Sequence[str]) -> Among:
+    named = [collation or _overridden(arg, operands) for collation, arg in zip(operation.collations, args, strict=False)]
+    return replace(operation, collations=tuple(named))
+
+
+def _overridden(node: Typed, operands: Sequence[str]) -> str:
+    """Return the collation of a table's text column if an operand may override it, else ""."""
+    if not isinstance(node, ColumnRef) or node.table is None or node.type.kind not in CHARS:
+        return ""
+    return node.type.collation if any(_may_override(operand, node.type.collation) for operand in operands) else ""
 
 
 def _may_override(operand: str, collation: str) -> bool:

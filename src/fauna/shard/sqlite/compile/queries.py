@@ -132,7 +132,7 @@ class Emitter:
             if column is not None:
                 operation = by_column(operation)
             elif args:
-                operation = with_column_collation(operation, node.args[0], args)
+                operation = with_column_collation(operation, node.args, args)
             if over:
                 return over_rows(operation, args, over, "")
             # ShortCircuit repeats an operand's text, but evaluates it at most once, and only if it is needed.
@@ -212,7 +212,8 @@ class Emitter:
         args, query = [self.expr(a) for a in node.args], node.query
         if isinstance(node.operation, OnlyValue) and query.limit is None and not isinstance(query, BoundValues):
             query = replace(query, limit=Const(SqlType(Kind.BIGINT), False, 2))  # a second row is enough to refuse it
-        return subquery(node.operation, args, self.query(query))
+        text = self.query(query)
+        return subquery(with_column_collation(node.operation, node.args, [*args, f"({text})"]), args, text)
 
     def _collated(self, node: Typed) -> str:
         text = self.expr(node)
