@@ -43,6 +43,19 @@ SETUP = """
     ann: USE dp
 """
 SCRIPTS = {
+    "plans of views": """
+        CREATE VIEW shown AS SELECT code, RIGHT(s, 1) AS last FROM dp_far.hid
+        ann: SELECT * FROM shown => [(1, 'N')]
+        ann: EXPLAIN EXTENDED SELECT * FROM shown WHERE code = 1 => 1345
+        EXPLAIN SELECT * FROM shown
+        DROP VIEW shown
+    """,
+    "a hashed column for old rows": """
+        CREATE TABLE old AS SELECT 1 AS id
+        ALTER TABLE old ADD pw VARCHAR(200) HASHED NOT NULL => [] | node: 1235
+        SELECT COUNT(*) FROM old WHERE pw = '' => [(1,)] | node: 1054
+        DROP TABLE old
+    """,
     "comments": """
         ann: BEGIN
         ann: UPDATE o SET n = 2 # note

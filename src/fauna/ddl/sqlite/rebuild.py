@@ -175,12 +175,20 @@ def added_checks(old: Table, new: Table) -> list[Check]:
 
 def _keeps_places(old: Table, new: Table) -> bool:
     """Return whether the key columns to which encrypted values are bound stay the same."""
-    if not any(column.is_encrypted and not column.is_deterministic for column in old.columns):
+    if not _has_bound_values(old):
         return True
     before, after = key_columns(old), key_columns(new)
     return [(column.number, column.secret) for column in before] == [(column.number, column.secret) for column in after] and all(
-        keeps_values(one.sql_type, other.sql_type) for one, other in zip(before, after, strict=True)
+        keeps_values(one.sql_type, other.sql_type)
+        and one.declared == other.declared
+        and one.auto_increment >= other.auto_increment
+        for one, other in zip(before, after, strict=True)
     )
+
+
+def _has_bound_values(table: Table) -> bool:
+    """Return whether the table has ciphertext that is bound to the primary key."""
+    return any(column.is_encrypted and not column.is_deterministic for column in table.columns)
 
 
 def _addable(column: Column) -> bool:
@@ -354,6 +362,8 @@ def rewrites_secrets(old: Table, new: Table) -> bool:
         if previous is None:
             if column.is_encrypted and not _addable(column):
                 return True
+            if column.is_hashed and (column.default is not None or not column.nullable):
+                return True
         elif previous.is_encrypted or column.is_encrypted:
             if not _keeps_ciphertext(old, new, previous, column):
                 return True
@@ -377,12 +387,12 @@ def _copied_value(work: DdlWork, old: Table, new: Table, column: Column, previou
         text = f"declared({text}, {place})"
     if column.auto_increment and not previous.auto_increment:
         by_engine = column is new.rowid_column and _series(work) == (1, 1, 0)  # SQLite numbers a NULL rowid in this way
-        return _given_number(work, text) if by_engine else _numbered(work, old, text)
+        return _given_number(work, text) if by_engine and not _has_bound_values(new) else _numbered(work, old, text)
     if previous.nullable and not column.nullable and column.sql_type.kind is Kind.TIMESTAMP:
         return f"coalesce({text}, {sqlite_literal(_now(work, column))})"
     if previous.nullable and not column.nullable and not work.context.strict:
         zero = 0 if column.sql_type.kind is Kind.ENUM else implicit_default(column)  # the empty value, not the first member
-        return f"coalesce({text}, null_for({sqlite_literal(column.name)}, {sqlite_literal(zero)}))"
+        return f"coalesce({text}, null_for({sqlite_literal(column.name)}, {sqlite_literal(_hashed(column, zero))}))"
     return text
 
 

@@ -68,9 +68,9 @@ def _must_have_definer(session: State, definer: str) -> None:
 
 
 def may_explain(session: State, requirements: RequiredPrivileges) -> None:
-    """Raise error 1345 without SHOW VIEW: the plan of a view reveals its definition."""
+    """Raise error 1345 without SHOW VIEW and the privileges of the view's query: a plan reveals definitions and values."""
     for view in requirements.views:
-        if lacks(session, RequiredPrivilege("SHOW VIEW", view.schema, view.name)):
+        if any(lacks(session, each) for each in (RequiredPrivilege("SHOW VIEW", view.schema, view.name), *view.requirements)):
             raise error("VIEW_NO_EXPLAIN")
 
 

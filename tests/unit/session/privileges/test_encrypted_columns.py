@@ -227,6 +227,14 @@ def test_alter_converts_as_for_a_plain_column(db, before, value, after, expected
     assert [row["v"] for row in db.query("SELECT v FROM converted ORDER BY id")] == [expected, None]
 
 
+@pytest.mark.parametrize("kind", ["INT", "BIGINT UNSIGNED"])
+def test_rows_that_alter_renumbers_stay_readable(db, kind):
+    db.execute(f"CREATE OR REPLACE TABLE renumbered (id {kind} PRIMARY KEY, v VARCHAR(9) ENCRYPTED)")
+    db.execute("INSERT INTO renumbered VALUES (0, 'zero'), (5, 'five')")
+    db.execute(f"ALTER TABLE renumbered MODIFY id {kind} AUTO_INCREMENT")
+    assert [(row["id"], row["v"]) for row in db.query("SELECT * FROM renumbered ORDER BY id")] == [(1, "zero"), (5, "five")]
+
+
 @pytest.mark.parametrize(
     ("kind", "key", "neighbour", "of_no_row"),
     [
