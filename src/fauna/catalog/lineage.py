@@ -21,6 +21,13 @@ class Fate(NamedTuple):
     table: Table
     level: GrantLevel = ""
 
+    @property
+    def granted(self) -> Table:
+        """The definition without the names that now mean other objects, so that no grant on those applies to it."""
+        if not self.level:
+            return self.table
+        return replace(self.table, name="", schema=self.table.schema if self.level == "DATABASE" else "")
+
 
 def lineage(table: Table) -> int:
     """Return the id that the table was created with."""

@@ -189,8 +189,9 @@ class _HistoryAccess:
         self._now: Table
 
     def today(self, table: Table) -> Table:
-        self._now = must_read_past(self._session, table)
-        return self._now
+        fate = must_read_past(self._session, table)
+        self._now = fate.granted
+        return fate.table
 
     def reveal(self, table: Table, column: Column, row: Mapping[str, Stored]) -> Stored:
         """Return a secret value as a SELECT gives it."""

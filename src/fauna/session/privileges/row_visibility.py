@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from fauna.access.history_privileges import required_for_history
 from fauna.access.privileges import GrantedPrivileges
 from fauna.access.subjects import Subject
+from fauna.catalog.lineage import Fate
 from fauna.catalog.schema import Table
 from fauna.changes import event as events
 from fauna.changes.transaction_events import Told
@@ -113,19 +114,19 @@ class RowVisibility:
         session = self._session
         with self._in_this_thread():
             fate = fate_of(session, table, session.scope.catalog)
-        now, may_decrypt = fate.table, session.security.may_decrypt
+        now, may_decrypt = fate.granted, session.security.may_decrypt
         hidden = {each.number for each in now.columns if each.secret and not may_decrypt(now.schema, now.name, each.name)}
         hidden.update(() if may_decrypt(now.schema, now.name, "") else now.dropped_secrets)
         masked = frozenset([each.name for each in table.columns if each.number in hidden and not each.secret])
-        plan = visibility_plan(bind_context(session, SlotTypes()), table, now)
+        plan = visibility_plan(bind_context(session, SlotTypes()), table, fate.table)
         return _Visible(table, not granted_privileges.lacks(required_for_history(fate)), plan, masked)
 
 
-def must_read_past(session: State, then: Table) -> Table:
-    """Raise error 1142 unless the session may read all columns of a table's past.  Return its latest definition."""
+def must_read_past(session: State, then: Table) -> Fate:
+    """Raise error 1142 unless the session may read all columns of a table's past.  Return what has become of it."""
     fate = fate_of(session, then, session.storage.catalog)
     must_hold(session, (required_for_history(fate),))
-    return fate.table
+    return fate
 
 
 def is_held(subject: Subject, table: Table) -> bool:

@@ -172,7 +172,7 @@ def _table(session: State, transaction: Transaction, name: ast.TableName, time_u
 
 def _must_own_past(session: State, then: Table, now: Table) -> None:
     """Refuse rows of another table that had the name, unless the session may see all of them in plain text."""
-    last = must_read_past(session, then)
+    last = must_read_past(session, then).table
     if last.id != now.id:
         must_see_all(session, [last], "FLASHBACK")
         must_hold(

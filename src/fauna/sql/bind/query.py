@@ -600,8 +600,9 @@ class QueryBinder:
         self.context.needed.secrets.update([(table.schema, table.name, c.name) for c in table.columns if c.secret])
         past, now, schema = None, table, table.schema
         if period is not None:
-            now = past_of_table(self.context, table, alias, period)
-            table, past = past_table(self.context, table, period, now)
+            fate = past_of_table(self.context, table, alias, period)
+            now = fate.table
+            table, past = past_table(self.context, table, period, fate.granted)
         columns: list[tuple[str, Typed]] = [
             (c.name, ColumnRef(c.sql_type, c.nullable, alias, c.physical, c.name, name, table, c)) for c in table.columns
         ]

@@ -11,6 +11,7 @@ from typing import Final
 from fauna.access.history_privileges import required_for_history
 from fauna.access.privileges import RequiredPrivilege
 from fauna.catalog.collation_revisions import current_revision
+from fauna.catalog.lineage import Fate
 from fauna.catalog.schema import Table, View
 from fauna.ir.expressions import Const, SessionValue, Typed, of_definer
 from fauna.parser import ast
@@ -61,18 +62,18 @@ def session_value(context: BindContext, name: str, sql_type: SqlType) -> Typed:
     return SessionValue(sql_type, True, of_definer(name, context.needed.definer) if is_own else name)
 
 
-def past_of_table(context: BindContext, then: Table, alias: str, period: Period) -> Table:
-    """Require the privileges for a table's past, which are those on what it is today.  Return its latest definition."""
+def past_of_table(context: BindContext, then: Table, alias: str, period: Period) -> Fate:
+    """Require the privileges for a table's past, which are those on what it is today.  Return what has become of it."""
     assert context.times.past is not None
     fate = context.times.past.fate(then)
-    now, needed = fate.table, context.needed
+    now, needed = fate.granted, context.needed
     needed.tables[required_for_history(fate, ())] = None
     if fate.level:  # a view does not pass on an earlier table that had the name of its own
         period.asker.tables[required_for_history(fate)] = None
     needed.past[alias] = {column.number: column.name for column in now.columns}
     hidden = {column.number for column in (*then.columns, *now.columns) if column.secret}
     needed.secrets.update([(now.schema, now.name, column.name) for column in now.columns if column.number in hidden])
-    return now
+    return fate
 
 
 def past_of_view(context: BindContext, then: View, period: Period) -> View:

@@ -244,9 +244,10 @@ def _values(context: BindContext, table: Table, known: Table, now: Table, layout
     nodes: list[tuple[str, Typed]] = []
     scope = Scope(clause=STORED_CLAUSE)
     scope.add(ScopeSource(table.name, table.schema, "", nodes))
-    secret = _masked_now(now)
+    # `hashed.carried` knows a HASHED column only by the name that it had.
+    secret = _masked_now(now) | {each.number for each in table.columns if each.is_hashed and names.get(each.number) != each.name}
     for column in table.columns:
-        was, name = numbers.get(column.number), names.get(column.number, column.name)
+        was, name = numbers.get(column.number), names.get(column.number, "")  # no grant names a dropped column
         if column.generated and not column.stored:
             node: Typed = generated_value(context, table, column, scope)
         elif was is None or was.physical not in layout.columns:

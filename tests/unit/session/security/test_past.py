@@ -264,3 +264,32 @@ def test_a_policy_reads_a_virtual_column_that_was_added_later(story: Story) -> N
         ann: CALL fauna.history('t', 2) => 1032
         BEGIN NOT ATOMIC CALL fauna.history('t', 1); END => 1235
     """)
+
+
+def test_decrypt_on_a_reused_name_does_not_cover_the_past(story: Story) -> None:
+    story.tell("""
+        CREATE TABLE t (id INT PRIMARY KEY, e VARCHAR(20) ENCRYPTED, h VARCHAR(200) HASHED)
+        INSERT INTO t VALUES (1, 'old', 'pw')
+        CREATE TABLE r LIKE t
+        INSERT INTO r SELECT * FROM t
+        CREATE TABLE n AS SELECT * FROM t
+    """)
+    then = "FOR SYSTEM_TIME AS OF '{}'".format(story.rows("root", "SELECT NOW(6)")[0][0])
+    story.tell(f"""
+        ALTER TABLE t DROP e, DROP h
+        ALTER TABLE t ADD e VARCHAR(20) ENCRYPTED, ADD h VARCHAR(200) HASHED
+        CREATE OR REPLACE TABLE r LIKE t
+        GRANT SELECT ON d.* TO u
+        GRANT DECRYPT (e, h) ON d.t TO u
+        GRANT DECRYPT ON d.r TO u
+        ALTER TABLE n RENAME COLUMN h TO kept
+        ALTER TABLE n ADD h VARCHAR(200) HASHED
+        GRANT DECRYPT (h) ON d.n TO u
+        u: SELECT h FROM d.n {then} => [('<secret>',)]
+        u: SELECT e, h FROM d.t {then} => [('<secret>', '<secret>')]
+        u: SELECT e, h FROM d.r {then} => [('<secret>', '<secret>')]
+        GRANT DECRYPT ON d.t TO u
+        u: SELECT e FROM d.t {then} => [('old',)]
+        GRANT DECRYPT ON d.* TO u
+        u: SELECT e FROM d.r {then} => [('old',)]
+    """)
