@@ -56,6 +56,9 @@ SCRIPTS = {
         SELECT COUNT(*) FROM old WHERE pw = '' => [(1,)] | node: 1054
         DROP TABLE old
     """,
+    "the hidden row key": """
+        ann: SELECT (SELECT fauna_row FROM mine) FROM (SELECT 42 AS fauna_row) x => [(42,)]
+    """,
     "comments": """
         ann: BEGIN
         ann: UPDATE o SET n = 2 # note

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Final
 
+from fauna.catalog.mariadb import ROW_KEY
 from fauna.parser import ast
 from fauna.parser.trees import walk
 from fauna.sql.bind.functions import is_native
@@ -61,6 +62,8 @@ class StatementReferences:
                 self._differs |= node.written == "->" or node.name == "REGEXP_REPLACE"  # JSON types, and $1
             else:
                 self.functions[node.schema, node.name] = None
+        elif isinstance(node, ast.Name):
+            self._differs |= node.parts[-1].lower() == ROW_KEY  # MariaDB could resolve it to the hidden column
         elif isinstance(node, ast.Locking):
             self.locks = True
         elif isinstance(node, _STATE_NODES) or isinstance(node, ast.Select) and node.into_variables:

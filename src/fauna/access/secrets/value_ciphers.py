@@ -63,7 +63,8 @@ def decode(data: bytes) -> int | float | str | bytes:
 
 def place(column: str, key: tuple[Stored, ...] = ()) -> bytes:
     """Return the associated data of a value: its column and the primary key of its row."""
-    parts = [column.encode(), *[b"" if part is None else encode(part) for part in key]]
+    stored = [0.0 if part == 0 and type(part) is float else part for part in key]  # the engines store -0.0 as 0.0
+    parts = [column.encode(), *[b"" if part is None else encode(part) for part in stored]]
     return b"".join([len(part).to_bytes(4, "big") + part for part in parts])
 
 

@@ -227,6 +227,12 @@ def test_alter_converts_as_for_a_plain_column(db, before, value, after, expected
     assert [row["v"] for row in db.query("SELECT v FROM converted ORDER BY id")] == [expected, None]
 
 
+def test_a_key_of_negative_zero(db):
+    db.execute("CREATE OR REPLACE TABLE zeros (id DOUBLE PRIMARY KEY, v VARCHAR(9) ENCRYPTED)")
+    db.execute("INSERT INTO zeros VALUES (-0e0, 'zero')")
+    assert db.query("SELECT v FROM zeros")[0]["v"] == "zero"
+
+
 @pytest.mark.parametrize("kind", ["INT", "BIGINT UNSIGNED"])
 def test_rows_that_alter_renumbers_stay_readable(db, kind):
     db.execute(f"CREATE OR REPLACE TABLE renumbered (id {kind} PRIMARY KEY, v VARCHAR(9) ENCRYPTED)")
