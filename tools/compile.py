@@ -63,7 +63,8 @@ MODULES = [
     session/privileges/security_context session/reading session/run_plans session/sequences session/session
     session/session_values session/state session/state_changes session/statement session/statements/dispatch
     session/statements/transaction session/statements/xa
-    session/status/digests session/status/statement_timing metrics/latency
+    session/status/digests session/status/global_counters session/status/session_counters session/status/statement_timing
+    metrics/latency shard/sqlite/statement_stats
     session/temporary_tables session/transactions session/variables
     shard/conflict shard/deadlines shard/interrupt shard/keyed_change shard/memory_rows shard/row_locks shard/sqlite/branch
     shard/sqlite/chain/block_sealer shard/sqlite/chain/blocks shard/sqlite/chain/captured shard/sqlite/chain/netting

@@ -34,7 +34,7 @@ class Latencies:
 
     def add(self, bucket: int, duration_us: int, count: int) -> None:
         """Add `count` statements of this duration. `bucket` is `bucket_of(duration_us)`, which histograms can share."""
-        self.buckets[bucket] += count
+        self.buckets[bucket] = self.buckets[bucket] + count  # mypyc compiles `+=` on an item to a generic call
         self.total_us += duration_us * count
         if duration_us > self.max_us:
             self.max_us = duration_us

@@ -157,7 +157,7 @@ class _Offload:
                 self._count(place, batch.executions)
                 total += batch.executions
                 end_batch(session, batch)
-        session.status_counters[RELAYED] += total
+        session.status_counters.count(RELAYED, total)
         return total
 
     def _count(self, place: int, times: int) -> None:

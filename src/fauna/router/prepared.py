@@ -118,7 +118,7 @@ class RouterPrepared:
         if reply[4] != 0:
             return None if int.from_bytes(reply[5:7], "little") in NOT_UNDERSTOOD else reply
         session = self._statements.session
-        session.status_counters["Com_stmt_prepare"] += 1
+        session.status_counters.count("Com_stmt_prepare")
         number = self._last = session.prepared.take_number()
         self._server.remembered.add_prepared(number, command, reply)
         self._on_server[number] = statement

@@ -228,7 +228,7 @@ class RouterSession:
 
     def asked(self, counter: str, times: int = 1) -> None:
         """Count a client's commands.  `counter` is `ASKED` for texts, else the counter of executions."""
-        self.session.status_counters[counter] += times
+        self.session.status_counters.count(counter, times)
         self.session.instance.sessions.counters.questions += times
 
     def passing(self, route: Route, text: str, server: BackendSession | None = None) -> None:
@@ -244,7 +244,7 @@ class RouterSession:
     def count(self, route: Route, times: int, server: BackendSession | None = None) -> None:
         """Record statements that have passed through."""
         for name in route.counted:
-            self.session.status_counters[name] += times
+            self.session.status_counters.count(name, times)
         self._answered = server or self.server
         self._answered.unread |= route.outcome | (MAY_GIVE_IDS if route.outcome & INSERTS and self._may_give_ids(route) else 0)
         self._forwarded = True

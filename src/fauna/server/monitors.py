@@ -38,11 +38,11 @@ class ServerMonitor(Monitor):
         for each in instance.sessions.all_status_counters():
             total.add(each)
         yield from _client_metrics(instance)
-        rows = {change: total[f"Innodb_rows_{change}"] for change in ("inserted", "updated", "deleted")}
+        rows = {change: total.get(f"Innodb_rows_{change}") for change in ("inserted", "updated", "deleted")}
         yield counter("rows_changed", "Rows that statements have changed.", rows, "change")
-        yield counter("row_lock_waits", "Waits for a row lock.", total["Innodb_row_lock_waits"])
-        yield counter("row_lock_wait_seconds", "Time spent waiting for row locks.", total["Innodb_row_lock_time"] / 1000)
-        yield counter("deadlocks", "Transactions that ended with error 1213.", total["Innodb_deadlocks"])
+        yield counter("row_lock_waits", "Waits for a row lock.", total.get("Innodb_row_lock_waits"))
+        yield counter("row_lock_wait_seconds", "Time spent waiting for row locks.", total.get("Innodb_row_lock_time") / 1000)
+        yield counter("deadlocks", "Transactions that ended with error 1213.", total.get("Innodb_deadlocks"))
         free = shutil.disk_usage(instance.storage.directory.path).free
         yield gauge("node_disk_free_bytes", "Free space on the disk of the node's data.", free)
         shards = {str(number): shard.paging() for number, shard in enumerate(instance.storage.shards)}

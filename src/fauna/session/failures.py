@@ -66,7 +66,7 @@ def failed(
         if problem.errno in STOPPED:
             problem = session.watch.stop_reason() or problem  # the statement may have timed out while it waited
         if problem.errno == _DEADLOCK and undoes:
-            session.status_counters["Innodb_deadlocks"] += 1
+            session.status_counters.count("Innodb_deadlocks")
         if problem.errno in _INTERRUPTED and explicit and not session.transactions.explicit:
             problem = error("STOPPED_WITH_TRANSACTION", problem.message)  # the client must not go on as if it were open
         problem = with_arguments(problem, args, types)

@@ -55,7 +55,7 @@ def run(session: State, plan: Plan, args: Args, forms: PacketForms | None = None
     """Run `plan` once.  With `forms`, a query's result may be returned as packets."""
     if isinstance(plan, QueryPlan):
         result = query(session, plan, args, forms) if not plan.requirements.hashes else _with_known_hashes(session, plan, args)
-        session.status_counters["Com_select"] += 1
+        session.status_counters.count("Com_select")
         return result
     if isinstance(plan, InsertPlan):
         return insert(session, [(plan, (args,))])

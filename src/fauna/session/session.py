@@ -452,7 +452,7 @@ class Session(State):
             if isinstance(statement.statement, CACHED):
                 result = self._run_again(statement, params)
                 return result if result is not None else self.run_cached(statement, params, self.packet_forms)
-            return self.run_statement(statement.statement, params, inline)
+            return dispatch.run(self, statement.statement)
         except (MustWait, MustMove):
             self._put_off(running)
             raise

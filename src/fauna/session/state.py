@@ -36,6 +36,7 @@ from fauna.session.privileges.visibility import must_see
 from fauna.session.routines.cache import RoutineCache
 from fauna.session.sequences import SessionSequences
 from fauna.session.statement import Params, Statement
+from fauna.session.status.digests import Digests
 from fauna.session.status.session_counters import StatusCounters
 from fauna.session.system_tables import SYSTEM_SCHEMAS
 from fauna.session.temporary_tables import TemporaryTables
@@ -97,6 +98,7 @@ class State:
     executor         runs the session's plans
     hashes           the hashes computed for the running statement
     status_counters  the counters for SHOW STATUS
+    digests          where its statements are timed; None for the server's own sessions
     bodies           the linked bodies of routines and triggers
     with_ddl         is called in the transaction of a DDL statement, with the new catalog
     """
@@ -112,6 +114,7 @@ class State:
         self.asked: native.Generation = native.generation()
         self.watch = Watch(instance.settings.max_statement_memory)
         self.status_counters: StatusCounters = StatusCounters()
+        self.digests: Digests | None = instance.sessions.digests if client.account is not None or client.timed else None
         self.watch.waited = self.status_counters.waited_for_row
         self.watch.worked = self.status_counters.worked
         self.hashes: Hashes = Hashes(instance.means.hashing, leave_the_event_loop)

@@ -19,6 +19,7 @@ from fauna.session.charset import Charset
 from fauna.session.client_info import ClientInfo
 from fauna.session.state_changes import StateChanges
 from fauna.session.statement import Batch
+from fauna.session.status.session_counters import StatusCounters
 from fauna.sqltypes import ResultColumn, SqlType, Stored
 
 Param = tuple[SqlType, Stored]
@@ -73,9 +74,7 @@ class Session(Protocol):
     @property
     def status(self) -> int: ...
     @property
-    def status_counters(self) -> dict[str, int]:
-        """Return the session's counters by their SHOW STATUS names; missing ones are zero."""
-        ...
+    def status_counters(self) -> StatusCounters: ...
 
     def timed(self, errno: int) -> None:
         """Record that the last statement's result has been sent, or the error `errno` in its place."""

@@ -53,6 +53,7 @@ class PreparedStatements:
         self._execution = execution
         self._cursors = cursors
         self._counters = counters
+        self._status_counters = reply.session.status_counters
         self._bulk_operations = bulk_operations
         self._statements: dict[int, PreparedStatement] = {}
         self._last: PreparedStatement | None = None
@@ -83,7 +84,7 @@ class PreparedStatements:
         https://dev.mysql.com/doc/dev/mysql-server/latest/page_protocol_com_stmt_prepare.html
         """
         text = self._charsets.decoded(payload[1:])
-        self._session.status_counters["Com_stmt_prepare"] += 1
+        self._status_counters.count("Com_stmt_prepare")
         self._last = None
         prepare, prepared = partial(self._session.prepare, text), partial(self._prepared, may_set(text))
         if len(payload) > PREPARED_INLINE_BYTES_MAX:
@@ -129,7 +130,7 @@ class PreparedStatements:
         https://dev.mysql.com/doc/dev/mysql-server/latest/page_protocol_com_stmt_execute.html
         """
         self._counters.questions += 1
-        self._session.status_counters["Com_stmt_execute"] += 1
+        self._status_counters.count("Com_stmt_execute")
         statement_id, flags = commands.execute_head(payload)
         statement = self._must_get(statement_id, "mysqld_stmt_execute")
         if not flags:
@@ -244,7 +245,7 @@ class PreparedStatements:
     def com_stmt_bulk_execute(self, payload: bytes) -> None:
         """Handle MariaDB's COM_STMT_BULK_EXECUTE: one statement with many sets of arguments."""
         self._counters.questions += 1
-        self._session.status_counters["Com_stmt_execute"] += 1
+        self._status_counters.count("Com_stmt_execute")
         statement_id, flags = commands.bulk_head(payload)
         statement = self._must_get(statement_id, "mysqld_stmt_execute")
         sends_types = flags == protocol.STMT_BULK_FLAG_CLIENT_SEND_TYPES
@@ -292,7 +293,7 @@ class PreparedStatements:
         statement = self.find(commands.ComStmtClose.parse(payload).statement_id)
         if statement is None:
             return
-        self._session.status_counters["Com_stmt_close"] += 1
+        self._status_counters.count("Com_stmt_close")
         if statement is self._last:
             self._last = None
         statement.reset()

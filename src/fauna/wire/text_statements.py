@@ -34,6 +34,7 @@ class TextStatements:
         self._charsets = charsets
         self._execution = execution
         self._counters = counters
+        self._status_counters = reply.session.status_counters
         self._offloaded = offloaded
 
     def com_query(self, payload: bytes) -> None:
@@ -42,7 +43,7 @@ class TextStatements:
         https://dev.mysql.com/doc/dev/mysql-server/latest/page_protocol_com_query.html
         """
         self._counters.questions += 1
-        self._session.status_counters[ASKED] += 1
+        self._status_counters.count(ASKED)
         self.answer(payload)
 
     def answer(self, payload: bytes) -> None:

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import threading
 import time
-from collections import Counter
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass, field
 
@@ -18,6 +17,7 @@ from fauna.result import LocalInfile, Result
 from fauna.result.packets import PacketForms, PacketQuery
 from fauna.session.charset import COLLATION_NAMES, Charset, charset_of_collation
 from fauna.session.client_info import ClientInfo
+from fauna.session.status.session_counters import StatusCounters
 from fauna.sqltypes import BIGINT_TYPE, INT_TYPE, MustMove, MustWait, ResultColumn, Row, SqlType, varchar
 from fauna.wire.backend import Param
 
@@ -128,7 +128,7 @@ class MemorySession:
         self.connection_id = client.connection_id
         self.database = client.database
         self.killed = False
-        self.status_counters: Counter[str] = Counter()
+        self.status_counters = StatusCounters()
         self.status = AUTOCOMMIT
         charset = charset_of_collation(client.charset_collation_id).name
         self.variables: dict[str, object] = {

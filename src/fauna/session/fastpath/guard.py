@@ -46,7 +46,7 @@ def may_run(session: State, scope_key: int, requirements: RequiredPrivileges) ->
 
 def selected(session: State, context: StatementContext, rows: int) -> None:
     """Update the counters and diagnostics after a query that found `rows` rows."""
-    session.status_counters["Com_select"] += 1
+    session.status_counters.count("Com_select")
     diagnostics = session.diagnostics
     diagnostics.row_count = -1
     diagnostics.found_rows = rows

@@ -156,7 +156,7 @@ class Sessions:
         questions = self.counters.questions + self.counters.offloaded_count().selects
         return (
             f"Uptime: {uptime}  Threads: {len(self._by_id)}  Questions: {questions}  "
-            f"Slow queries: {sum(each.get('Slow_queries', 0) for each in self.all_status_counters())}  Opens: 0  Open tables: 0  "
+            f"Slow queries: {sum(each.get('Slow_queries') for each in self.all_status_counters())}  Opens: 0  Open tables: 0  "
             f"Queries per second avg: {questions / max(uptime, 1):.3f}"
         )
 

@@ -106,7 +106,7 @@ def run(session: State, statement: ast.Statement) -> Result | LocalInfile:
     result = kind.run(session, statement)
     name = counted(statement)
     if name is not None:
-        session.status_counters[name] += 1
+        session.status_counters.count(name)
     if isinstance(result, Result) and result.columns:
         session.diagnostics.row_count = -1  # for any statement that returns rows
     return result

@@ -198,7 +198,7 @@ class _Load:
                 raise
         if counts.generated_id:
             session.diagnostics.last_insert_id = counts.generated_id
-        session.status_counters["Innodb_rows_inserted"] += counts.records - (0 if replacing else counts.duplicates)
+        session.status_counters.count("Innodb_rows_inserted", counts.records - (0 if replacing else counts.duplicates))
         counts.insert_id = 0
         deleted, skipped = (counts.duplicates, 0) if replacing else (0, counts.duplicates)
         info = f"Records: {counts.records}  Deleted: {deleted}  Skipped: {skipped}  Warnings: {context.warnings_count}"

@@ -62,6 +62,7 @@ class Digests:
         self._lock = threading.Lock()  # guards changes to `_by_text`
         self._by_text: dict[tuple[str | None, str], Digest] = {}
         self._by_key: BoundedCache[tuple[str | None, str], Digest] = BoundedCache(2 * DIGESTS_MAX)
+        self._latest: BoundedCache[str, Digest] = BoundedCache(2 * DIGESTS_MAX)  # saves building and hashing a tuple
 
     def find(self, database: str | None, key: str, text: str, flags: int, now_s: float) -> Digest:
         """Return a statement's digest. `key` is its key in the plan cache, or "" if the caller does not have that."""
@@ -69,9 +70,12 @@ class Digests:
         key = key or text
         if len(key) > READ_MAX:
             key = key[:READ_MAX]
+        found = self._latest.get(key)
+        if found is not None and found.database == database:
+            return found
         found = self._by_key.get((database, key))
         if found is not None:
-            return found
+            return self._latest.put(key, found)
         if not is_known and "?" not in key:  # its literals differ each time, unlike those of a prepared statement
             normalized = normalize(key, flags)
             if normalized is not None and normalized.digest and normalized.digest != key:
@@ -94,6 +98,7 @@ class Digests:
         for digest in sorted(self._by_text.values(), key=lambda each: each.last_s)[: DIGESTS_MAX // 8]:
             del self._by_text[digest.database, digest.text]
         self._by_key.clear()
+        self._latest.clear()
 
     def rows(self) -> Iterator[Row]:
         """Yield the rows of `fauna.statements`, the highest total time first."""

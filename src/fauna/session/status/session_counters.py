@@ -10,8 +10,7 @@ request.
 
 from __future__ import annotations
 
-from collections import defaultdict
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 from typing import Final
 
 from fauna.execute.run import Counts
@@ -33,60 +32,72 @@ ASKED: Final = "texts that were sent"
 _PREPARED_OFFLOADED: Final = "of these prepared"
 
 
-class StatusCounters(defaultdict[str, int]):
-    """Counters by their SHOW STATUS names; one that was never incremented is absent."""
+class StatusCounters:
+    """Counters by their SHOW STATUS names. A subclass of `dict` would take three times as long to count in compiled code."""
+
+    __slots__ = ("_counts",)
 
     def __init__(self) -> None:
-        super().__init__(int)
+        self._counts: dict[str, int] = {}
 
-    def add(self, other: Mapping[str, int]) -> None:
-        for name, value in list(other.items()):
-            self[name] += value
+    def get(self, name: str) -> int:
+        return self._counts.get(name, 0)
+
+    def count(self, name: str, times: int = 1) -> None:
+        counts = self._counts
+        counts[name] = counts.get(name, 0) + times
+
+    def add(self, other: StatusCounters) -> None:
+        for name, value in other._counts.copy().items():
+            self.count(name, value)
+
+    def clear(self) -> None:
+        self._counts.clear()
 
     def changed(self, word: str, rows: int) -> None:
         """Count an INSERT, UPDATE or DELETE that changed `rows` rows."""
         com, changed = _CHANGES[word]
-        self[com] += 1
-        self[changed] += rows
+        self.count(com)
+        self.count(changed, rows)
 
     def add_offloaded(self, answered: OffloadedCounts) -> None:
-        self[OFFLOADED] += answered.selects
-        self[_PREPARED_OFFLOADED] += answered.prepared
+        self.count(OFFLOADED, answered.selects)
+        self.count(_PREPARED_OFFLOADED, answered.prepared)
 
     @property
     def offloaded_count(self) -> OffloadedCounts:
-        return OffloadedCounts(self.get(OFFLOADED, 0), self.get(_PREPARED_OFFLOADED, 0))
+        return OffloadedCounts(self.get(OFFLOADED), self.get(_PREPARED_OFFLOADED))
 
     @property
     def questions(self) -> int:
-        return self.get(ASKED, 0) + self.get("Com_stmt_execute", 0) + self.get(OFFLOADED, 0)
+        return self.get(ASKED) + self.get("Com_stmt_execute") + self.get(OFFLOADED)
 
     def waited_for_row(self, waited_s: float) -> None:
-        self["Innodb_row_lock_waits"] += 1
-        self["Innodb_row_lock_time"] += round(waited_s * 1000)
+        self.count("Innodb_row_lock_waits")
+        self.count("Innodb_row_lock_time", round(waited_s * 1000))
 
     def worked(self, stats: StatementStats, statements: int = 1) -> None:
         """Add the combined stats of `statements` executions of one plan."""
         if stats.rows_scanned:
-            self["Handler_read_rnd_next"] += stats.rows_scanned
-            self["Select_scan"] += statements
+            self.count("Handler_read_rnd_next", stats.rows_scanned)
+            self.count("Select_scan", statements)
         if stats.sorts:
-            self["Sort_scan" if stats.rows_scanned else "Sort_range"] += statements
+            self.count("Sort_scan" if stats.rows_scanned else "Sort_range", statements)
         if stats.rows_indexed:
-            self["Select_full_join"] += statements
+            self.count("Select_full_join", statements)
         if stats.sorts or stats.rows_indexed:
-            self["Created_tmp_tables"] += statements
+            self.count("Created_tmp_tables", statements)
         if stats.spills:
-            self["Created_tmp_disk_tables"] += statements
-            self["Sort_merge_passes"] += stats.spills
+            self.count("Created_tmp_disk_tables", statements)
+            self.count("Sort_merge_passes", stats.spills)
 
     def inserted(self, plan: InsertPlan, counts: Counts) -> None:
         """Count an INSERT or REPLACE.  `duplicates` are rows that already existed; a replacement counts as an update."""
         com = "Com_insert" if plan.replacement is None else "Com_replace"
-        self[com if plan.selected is None else f"{com}_select"] += 1
-        self["Innodb_rows_inserted"] += counts.records - counts.duplicates
+        self.count(com if plan.selected is None else f"{com}_select")
+        self.count("Innodb_rows_inserted", counts.records - counts.duplicates)
         if not plan.ignore:
-            self["Innodb_rows_updated"] += counts.duplicates
+            self.count("Innodb_rows_updated", counts.duplicates)
 
 
 _CHANGES: Final = {
@@ -106,11 +117,11 @@ def change_of(plan: Plan) -> str:
 
 def counted(statement: ast.Statement) -> str | None:
     """Return the counter of a statement that `run_plans` does not run, or None if MariaDB has none."""
-    if isinstance(statement, ast.Show):
+    if type(statement) is ast.Show:
         return _SHOWN.get(statement.what)
-    if isinstance(statement, ast.AdminTables):
+    if type(statement) is ast.AdminTables:
         return f"Com_{statement.action.lower()}" if statement.partitions is None else "Com_alter_table"
-    if isinstance(statement, ast.Rollback) and statement.savepoint is not None:
+    if type(statement) is ast.Rollback and statement.savepoint is not None:
         return "Com_rollback_to_savepoint"
     name = _COUNTED.get(type(statement))
     return _OF_FUNCTIONS[name] if name in _OF_FUNCTIONS and _is_of_function(statement) else name
@@ -192,13 +203,14 @@ _NAMES: Final = frozenset(
 )
 
 
-def shown(all_status_counters: Iterable[Mapping[str, int]], offloaded_count: OffloadedCounts) -> list[tuple[str, str]]:
+def shown(all_status_counters: Iterable[StatusCounters], offloaded_count: OffloadedCounts) -> list[tuple[str, str]]:
     """Return the total of every counter.  `offloaded_count` covers these sessions' statements that worker threads served."""
     total = StatusCounters()
     for each in all_status_counters:
         total.add(each)
-    total.add({"Com_select": offloaded_count.selects, "Com_stmt_execute": offloaded_count.prepared})
-    rows = [(name, str(total.get(name, 0))) for name in _NAMES]
+    total.count("Com_select", offloaded_count.selects)
+    total.count("Com_stmt_execute", offloaded_count.prepared)
+    rows = [(name, str(total.get(name))) for name in _NAMES]
     rows.append((OFFLOADED, str(offloaded_count.selects)))
-    rows.append(("Innodb_row_lock_time_avg", str(total["Innodb_row_lock_time"] // (total["Innodb_row_lock_waits"] or 1))))
-    return rows + [(handler, str(total.get(name, 0))) for name, handler in _OF_ROWS.items()]
+    rows.append(("Innodb_row_lock_time_avg", str(total.get("Innodb_row_lock_time") // (total.get("Innodb_row_lock_waits") or 1))))
+    return rows + [(handler, str(total.get(name))) for name, handler in _OF_ROWS.items()]

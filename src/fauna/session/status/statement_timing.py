@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Final
 
 from fauna.parser.digest_text import UNREADABLE
 from fauna.session.statement import Statement
-from fauna.session.status.digests import Digest
+from fauna.session.status.digests import Digest, Digests
 
 if TYPE_CHECKING:
     from fauna.session.state import State
@@ -23,7 +23,7 @@ _PARSE_ERROR: Final = 1064
 
 def observe(session: State, statement: Statement, count: int) -> None:
     """Time a statement or a batch; see `lifecycle.OBSERVERS`. The server's own sessions are left out."""
-    if session.client.account is None and not session.client.timed:
+    if session.digests is None:
         return
     if statement.is_unsent:
         session.untimed = statement
@@ -41,7 +41,8 @@ def finish(session: State, errno: int) -> None:
 
 
 def _record(session: State, statement: Statement) -> None:
-    now_s, digests, batch = time(), session.instance.sessions.digests, statement.batch
+    now_s, digests, batch = time(), session.digests, statement.batch
+    assert digests is not None
     if statement.errno == _PARSE_ERROR:  # a secret without quotes would pass for a name
         digest = digests.named(None, UNREADABLE, now_s)
     else:
@@ -52,18 +53,19 @@ def _record(session: State, statement: Statement) -> None:
         digests.errors += 1
     if batch is None:
         duration_us = int((now_s - statement.received_s) * 1_000_000)
-        _add(session, digest, duration_us if duration_us > 0 else 0, 1, statement.errno, now_s)
+        _add(session, digests, digest, duration_us if duration_us > 0 else 0, 1, statement.errno, now_s)
     else:
         for duration_us, count in batch.durations:
-            _add(session, digest, duration_us, count, 0, now_s)
+            _add(session, digests, digest, duration_us, count, 0, now_s)
 
 
-def _add(session: State, digest: Digest, duration_us: int, count: int, errno: int, now_s: float) -> None:
+def _add(session: State, digests: Digests, digest: Digest, duration_us: int, count: int, errno: int, now_s: float) -> None:
     digest.add(duration_us, count, now_s)
     values = session.variables.values
-    if duration_us >= values["long_query_time"] * 1_000_000:
-        session.status_counters["Slow_queries"] += count
-        session.instance.sessions.digests.slow += count
+    slow_s: float = values["long_query_time"]
+    if duration_us >= slow_s * 1_000_000:
+        session.status_counters.count("Slow_queries", count)
+        digests.slow += count
         if values["slow_query_log"] and session.instance.variables.values["slow_query_log"]:
             _log(session, digest, duration_us, count, errno)
 
