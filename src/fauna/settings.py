@@ -648,12 +648,15 @@ def _from_file(path: Path | None) -> dict[str, Value]:
 
 def _from_environment(environment: Mapping[str, str]) -> dict[str, Value]:
     values: dict[str, Value] = {}
-    for key, value in environment.items():
-        if not key.startswith(ENV_PREFIX) or key in _ENV_OTHER or _ENV_KUBERNETES.match(key):
-            continue
+    for key in sorted(setting_variables(environment)):
         setting = must_get(key.removeprefix(ENV_PREFIX).lower(), key)
-        values[setting.name] = setting.parse(value, key)
+        values[setting.name] = setting.parse(environment[key], key)
     return values
+
+
+def setting_variables(environment: Mapping[str, str]) -> set[str]:
+    """Return the names of the environment variables that are meant as server settings."""
+    return {key for key in environment if key.startswith(ENV_PREFIX) and key not in _ENV_OTHER and not _ENV_KUBERNETES.match(key)}
 
 
 def _from_flags(flags: Mapping[str, object]) -> dict[str, Value]:

@@ -271,3 +271,15 @@ def test_the_sdk_goes_on_after_set_names(database: Server, charset: str) -> None
         cursor.execute(f"SET NAMES {charset}")
         cursor.execute("SELECT CHARSET('x')")
         assert cursor.fetchall() == [(charset,)]
+
+
+@pytest.mark.parametrize("padding", [0, 2_000_000])
+def test_set_names_applies_to_the_rest_of_a_multi_statement_text(database: Server, padding: int) -> None:
+    options = database.connect_options() | {"client_flag": CLIENT.MULTI_STATEMENTS, "charset": "latin1"}
+    shown = f"SELECT HEX(CONVERT(LEFT('é{' ' * padding}', 1) USING utf8mb4))"
+    with contextlib.closing(pymysql.connect(**options)) as connection, connection.cursor() as cursor:
+        cursor.execute(f"{shown}; SET NAMES utf8mb4; {shown}; SET NAMES latin1; {shown}".encode())
+        found = [*cursor.fetchall()]
+        while cursor.nextset():
+            found += cursor.fetchall()
+    assert found == [("C383",), ("C3A9",), ("C383",)]

@@ -59,6 +59,11 @@ SCRIPTS = {
     "the hidden row key": """
         ann: SELECT (SELECT fauna_row FROM mine) FROM (SELECT 42 AS fauna_row) x => [(42,)]
     """,
+    "the reader's mode in a view": r"""
+        CREATE VIEW open_rows AS SELECT s FROM (SELECT 'pub' AS s UNION SELECT 'hr_pay') x WHERE s NOT LIKE 'hr\_%'
+        ann: SET STATEMENT sql_mode = 'NO_BACKSLASH_ESCAPES' FOR SELECT s, @unset FROM open_rows => [('pub', None)]
+        DROP VIEW open_rows
+    """,
     "comments": """
         ann: BEGIN
         ann: UPDATE o SET n = 2 # note

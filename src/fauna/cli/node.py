@@ -23,7 +23,7 @@ from fauna.directories.occupied import must_be_writable
 from fauna.errors import StartError
 from fauna.operating_system import require_linux
 from fauna.printable import start_logging
-from fauna.settings import split_address
+from fauna.settings import setting_variables, split_address
 
 _PORT: Final = 4306
 
@@ -144,6 +144,8 @@ def run(args: argparse.Namespace) -> int:
     server_context(args.certificates)
     must_be_writable(args.data)
     coordinator = reach_coordinator(args.cluster)
+    if ignored := sorted(setting_variables(os.environ) - {"FAUNADB_LOG_FORMAT"}):
+        logging.getLogger("fauna").warning("A data node ignores %s; see faunadb node --help", ", ".join(ignored))
     try:
         node = DataNode(options, coordinator)
         if args.http_port is not None:

@@ -64,6 +64,8 @@ def insert(p: Stream) -> Insert:
     except SqlError as problem:
         problem.in_row = problem.in_row or 1
         raise
+    if columns == () and (source is not None or any(rows)):  # an empty list before values stands for all columns
+        columns = None
     row_alias, alias_columns = _row_alias(p) if p.at("AS") and source is None else (None, ())
     on_duplicate: tuple[Assignment, ...] = ()
     if not replace_ and p.accept_words("ON", "DUPLICATE"):

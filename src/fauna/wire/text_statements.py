@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from functools import partial
 
+from fauna.errors import unsupported
 from fauna.result import Result
 from fauna.session.charset import LONG_BYTES
 from fauna.session.status.global_counters import Counters
@@ -52,7 +53,7 @@ class TextStatements:
         execution.formats = charsets.text
         execution.cursor_for = None
         if len(payload) > LONG_BYTES:
-            self._reply.work(partial(self._read_long, payload), self._run_texts)
+            self._reply.work(partial(self._read_long, payload), partial(self._run_texts, payload))
             return
         if charsets.client_utf8:
             try:
@@ -65,7 +66,7 @@ class TextStatements:
         if self.multi_statements and ";" in text:
             texts = self._session.split(text)
             if len(texts) > 1:
-                self._run_texts(texts)
+                self._run_texts(payload, texts)
                 return
             if texts:
                 text = texts[0]
@@ -86,12 +87,28 @@ class TextStatements:
         text = self._session.read(payload, 1, self._charsets.client)
         return self._session.split(text) if self.multi_statements and ";" in text else [text]
 
-    def _run_texts(self, texts: list[str]) -> None:
+    def _run_texts(self, payload: bytes, texts: list[str]) -> None:
         """Run the first statement now, and each of the others after the previous result."""
-        texts.reverse()
-        text = texts.pop()
-        self._reply.following = [partial(self.run, following) for following in texts]
-        self.run(text)
+        decoded = {self._charsets.client.name: texts}
+        self._reply.following = [partial(self._run_later, payload, decoded, at) for at in range(len(texts) - 1, 0, -1)]
+        self.run(texts[0])
+
+    def _run_later(self, payload: bytes, decoded: dict[str, list[str]], at: int) -> None:
+        """Run a further statement, decoded in the character set that the earlier ones have chosen.
+
+        decoded: the payload's statements, by character set."""
+        name = self._charsets.client.name
+
+        def keep(texts: list[str]) -> None:
+            if len(texts) != len(next(iter(decoded.values()))):
+                raise unsupported("a multi-statement text that splits differently after its SET; send the SET on its own")
+            decoded[name] = texts
+            self.run(texts[at])
+
+        if name in decoded:
+            self.run(decoded[name][at])
+        else:
+            self._reply.work(partial(self._read_long, payload), keep)
 
     def run(self, text: str) -> None:
         execution = self._execution

@@ -27,7 +27,8 @@ VIEW_DEPTH_MAX: Final = 32
 def in_view(context: BindContext, view: View, period: Period | None) -> BindContext:
     """Return the context for a view's text: its database and collation, and its definer's privileges and row policies."""
     collation = current_revision(view.collation_connection) or context.scope.collation
-    scope = replace(context.scope, database=view.schema, collation=collation)
+    modes = context.scope.sql_mode - {"NO_BACKSLASH_ESCAPES"}  # the reader must not change what the view's patterns match
+    scope = replace(context.scope, database=view.schema, collation=collation, sql_mode=modes)
     return replace(
         context, scope=scope, slots=SlotTypes(), view_depth=context.view_depth + 1, notes=[],
         times=replace(context.times, period=period, of_session=False), needed=context.needed.inside(view),
