@@ -239,8 +239,8 @@ def _told(
         end = None if each.row_end == CURRENT else each.row_end
         before = told[-1] if told else None
         follows = before is not None and before.row_end_us == each.row_start
-        if before is not None and follows and before.values == values:
-            told[-1] = replace(before, row_end_us=end)  # the row only moved
+        if before is not None and follows and before.values == values and not _has_other_secrets(before, each):
+            told[-1] = replace(before, row_end_us=end, table=each.table, stored=each.stored)  # the row only moved
             continue
         if before is not None and before.row_end_us is not None and not follows:
             told.append(deleted(before, each.row_start))
@@ -251,6 +251,14 @@ def _told(
         told.append(deleted(told[-1], None))
     told.reverse()
     return told
+
+
+def _has_other_secrets(before: Version, after: _Found) -> bool:
+    """Tell whether a secret column was written, which the caller's masks do not show.  ALTER encrypts equal values anew."""
+    if before.table is None or before.table.id != after.table.id:
+        return False
+    names = [column.physical for column in after.table.columns if column.secret and column.physical in before.stored]
+    return any(before.stored[name] != after.stored.get(name) for name in names)
 
 
 def _deleted(

@@ -204,9 +204,14 @@ class RowStore:
 
     def query(self, table: Table, sql: str, params: Params) -> list[Row]:
         """Run a short query on each shard that has rows of the table."""
+        return list(self.rows(table, sql, params))
+
+    def rows(self, table: Table, sql: str, params: Params) -> Iterator[Row]:
+        """Yield a query's rows from each shard that has rows of the table."""
         shards = self.shards_of(table)
         with self.reading(None, shards) as reading:
-            return [row for shard in shards for row in reading.reader(shard).query(sql, params, (), inline=False)]
+            for shard in shards:
+                yield from reading.reader(shard).query(sql, params, (), inline=False)
 
     def query_plan(self, sql: str, params: Params) -> Iterator[Row]:
         """Return SQLite's plan for a query."""

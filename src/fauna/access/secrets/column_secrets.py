@@ -45,6 +45,7 @@ from fauna.sqltypes import Stored
 FindMaster = Callable[[], MasterKey | None]
 _KNOWN_MAX: Final = 10_000
 """The maximum number of unwrapped keys in the cache."""
+_MOVED: Final = b"moved"
 _WRAPPED_AT_ONCE: Final = 500
 _TIME_BYTES: Final = 7
 _LOOK_AGAIN_S: Final = 1.0
@@ -73,6 +74,11 @@ def _must_be_named(master: MasterKey, name: str) -> None:
             f"the given master key ({master.name}) differs from the one that encrypted columns were written with ({name})",
             "provide the original master key; nothing has been changed",
         )
+
+
+def row_key_numbers(values: Iterable[Stored]) -> set[bytes]:
+    """Return the numbers of the row keys with which stored values are encrypted."""
+    return {number_of_key(value) for value in values if isinstance(value, bytes) and value[:1] == bytes([RANDOMISED])}
 
 
 class ColumnSecrets:
@@ -298,10 +304,12 @@ class ColumnSecrets:
         return self.encrypt(value, name, column, *row) if cipher is None else cipher.encrypt(value, place(column, row))
 
     def encrypt_moved(self, before: Any, value: Any, name: str, column: str, *row: Stored) -> bytes | None:
-        """Encrypt a value for a row whose primary key has changed."""
+        """Encrypt a value for a row whose primary key has changed.
+
+        The change may be rolled back, so the key is filed where no new row with that primary key will pick it up."""
         if before is not None and self._cipher_of(before) is not None:
             keys = self.open()
-            keys.move(number_of_key(before), keys.hash_of_row(place(column.partition(".")[0], row)))
+            keys.move(number_of_key(before), keys.hash_of_row(_MOVED + place(column.partition(".")[0], row)))
             with self._lock:
                 self._by_place.clear()
         return self.encrypt_again(before, value, name, column, *row)
@@ -355,16 +363,21 @@ class ColumnSecrets:
 
     # -- shredding
 
-    def shred(self, table: str, rows: Sequence[tuple[Stored, ...]], values: Sequence[bytes]) -> int:
-        """Destroy the keys of rows and of their former `values`, and return the number of keys.  table: the prefix of the
-        columns' secret names; rows: primary keys.
-        """
+    def keys_of(self, table: str, rows: Sequence[tuple[Stored, ...]], *, moved: bool) -> set[bytes]:
+        """Return the numbers of the keys that were made for these primary keys, or else of those that were `moved` to them.
+
+        table: the prefix of the columns' secret names."""
+        keys = self._store
+        if keys is None or not keys.master:
+            return set()
+        return keys.numbers_of([keys.hash_of_row((_MOVED if moved else b"") + place(table, row)) for row in rows])
+
+    def shred(self, numbers: Iterable[bytes]) -> int:
+        """Destroy keys, and return how many of them existed."""
         keys = self._store
         if keys is None or not keys.master:
             return 0
-        hashes = [keys.hash_of_row(place(table, row)) for row in rows]
-        numbers = [number_of_key(value) for value in values if value[:1] == bytes([RANDOMISED])]
-        count = keys.shred(hashes, numbers, time.time_ns() // 1000)
+        count = keys.shred(numbers, time.time_ns() // 1000)
         self.forget()
         return count
 

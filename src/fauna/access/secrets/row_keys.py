@@ -206,11 +206,15 @@ class RowKeys:
 
     # -- shredding
 
-    def shred(self, rows: Iterable[bytes], numbers: Iterable[bytes], at_us: int) -> int:
-        """Durably destroy the keys of all columns of `rows`, and the keys with these numbers.  Return their count."""
+    def numbers_of(self, rows: Iterable[bytes]) -> set[bytes]:
+        """Return the numbers of the keys of all columns of `rows`."""
+        with self._lock:
+            return {number for row in rows for (number,) in self._run("SELECT number FROM keys WHERE of_row = ?", (row,))}
+
+    def shred(self, numbers: Iterable[bytes], at_us: int) -> int:
+        """Durably destroy the keys with these numbers.  Return how many existed."""
         with self._changing():
-            found = {number for row in rows for (number,) in self._run("SELECT number FROM keys WHERE of_row = ?", (row,))}
-            found |= {number for number in numbers if self._run("SELECT 1 FROM keys WHERE number = ?", (number,))}
+            found = {number for number in numbers if self._run("SELECT 1 FROM keys WHERE number = ?", (number,))}
             self._destroy([(number, at_us) for number in found])
         self._erase()
         return len(found)

@@ -344,7 +344,10 @@ def _encrypted_value(work: DdlWork, old: Table, new: Table, column: Column, befo
     if previous is not None and _keeps_ciphertext(old, new, previous, column):
         return previous.physical
     value = _copied_value(work, old, new, column, previous)
-    return encrypted(new, column, value, lambda part: _copied_value(work, old, new, part, before.get(part.number)))
+    function = "encrypt_("
+    if previous is not None and previous.is_encrypted and not previous.is_deterministic:  # its history is shredded with its key
+        function = f"{'encrypt_again_' if _keeps_places(old, new) else 'encrypt_moved_'}({previous.physical}, "
+    return encrypted(new, column, value, lambda part: _copied_value(work, old, new, part, before.get(part.number)), function)
 
 
 def _keeps_ciphertext(old: Table, new: Table, previous: Column, column: Column) -> bool:

@@ -142,10 +142,14 @@ class GroupKeys:
 
     # ── shredding ──
 
-    def shred(self, rows: Iterable[bytes], numbers: Iterable[bytes], at_us: int) -> int:
+    def numbers_of(self, rows: Iterable[bytes]) -> set[bytes]:
+        self.settle()
+        return {_bytes(row[0]) for row in self._ask(f"{_LIVE} AND of_row IN ({_literals(rows)})")}
+
+    def shred(self, numbers: Iterable[bytes], at_us: int) -> int:
         """Destroy keys, and raise the catalog version in the same commit, so that every node empties its key cache."""
         self.settle()
-        found = self._ask(f"{_LIVE} AND (of_row IN ({_literals(rows)}) OR number IN ({_literals(numbers)}))")
+        found = self._ask(f"{_LIVE} AND number IN ({_literals(numbers)})")
         if found:
             self._ask(
                 f"UPDATE {_KEYS} k, {VERSION} v SET k.wrapped = NULL, k.of_row = '', v.version = v.version + 1 "

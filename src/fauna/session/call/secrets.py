@@ -8,25 +8,26 @@ from __future__ import annotations
 import contextlib
 import itertools
 from collections import defaultdict
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import TYPE_CHECKING, Final
 
 from fauna.access.privileges import RequiredPrivilege
 from fauna.access.secrets import key_lines
+from fauna.access.secrets.column_secrets import row_key_numbers
 from fauna.access.secrets.master_key import find_master_key, master_key_of
 from fauna.backup.row_keys import write_list
 from fauna.catalog.lineage import lineage
+from fauna.catalog.placement import placement_of
 from fauna.catalog.schema import Column, Table
-from fauna.catalog.sqlite.row_versions import ROW_START
+from fauna.catalog.sqlite.encrypted_columns import key_columns
 from fauna.changes.key_arguments import stored_key_part
 from fauna.changes.row_history import Secrets, row_history
 from fauna.errors import SqlError, StartError, error, unsupported
 from fauna.result import Result
-from fauna.rowstore.store import RowStore
 from fauna.session.privileges.check import must_hold
 from fauna.session.privileges.row_visibility import must_see_all
-from fauna.sqltypes import BIGINT_TYPE, ResultColumn, SqlType, Stored, varchar
+from fauna.sqltypes import BIGINT_TYPE, ResultColumn, Row, SqlType, Stored, varchar
 
 if TYPE_CHECKING:
     from fauna.session.state import State
@@ -60,8 +61,7 @@ def shred(session: State, args: Args) -> Result:
     if all(column.is_deterministic for column in columns):
         raise unsupported("fauna.shred of ENCRYPTED DETERMINISTIC columns, which have one key for all rows")
     instance = session.instance
-    found = _find_row(session, table, args[1:])
-    count = sum([instance.secrets.shred(str(origin), list(row.keys), row.values) for origin, row in found.items()])
+    count = instance.secrets.shred(_keys_of_row(session, table, args[1:]))
     if not count:
         raise error("NO_ROW_KEY", f"{table.schema}.{table.name}", ", ".join([str(value) for _, value in args[1:]]))
     if instance.secrets.keys is None:  # a cluster has no list of destroyed keys
@@ -127,61 +127,53 @@ def _table(session: State, text: str) -> Table:
     return relation
 
 
-class _Row:
-    """The data that identifies the encryption keys of one row.
-
-    keys    the primary key as given, and as stored by the versions that equal it
-    values  the current or last values of its encrypted columns, whose keys may come from an earlier primary key
-    """
-
-    def __init__(self) -> None:
-        self.keys: set[tuple[Stored, ...]] = set()
-        self.values: list[bytes] = []
-        self._since = 0
-
-    def look(self, column: Column, row: Mapping[str, Stored]) -> None:
-        since, value = row[ROW_START], row[column.physical]
-        assert isinstance(since, int)
-        if since > self._since:
-            self._since, self.values = since, []
-        if since == self._since and column.is_encrypted and isinstance(value, bytes):
-            self.values.append(value)
-
-
-def _find_row(session: State, table: Table, args: Args) -> dict[int, _Row]:
-    """Find the row under each id that its values are bound to.  There are several if an older release truncated the table."""
-    key, find = table.primary_key, session.instance.secrets.find
-    columns = [table.by_name[part.column.lower()] for part in key.parts] if key is not None else []
+def _keys_of_row(session: State, table: Table, args: Args) -> set[bytes]:
+    """Return the numbers of the keys of a row's present and past values, except those that another row uses now."""
+    secrets, columns = session.instance.secrets, key_columns(table)
     if not columns:
         raise unsupported("fauna.shred of a table without a primary key")
     if len(args) != len(columns):
         names = ", ".join([column.name for column in columns])
         raise error("UNKNOWN_ERROR", f"expected one value for each primary key column of {table.name} ({names}), got {len(args)}")
-    found: defaultdict[int, _Row] = defaultdict(_Row)
-    given = [_stored(session, table, column, *arg) for column, arg in zip(columns, args, strict=True)]
-    found[lineage(table)].keys.add(tuple(given))
+    given = tuple([_stored(session, table, column, *arg) for column, arg in zip(columns, args, strict=True)])
+    # The primary key as given and as stored, by the id that the values are bound to; an older release's TRUNCATE changed it.
+    spellings: defaultdict[int, set[tuple[Stored, ...]]] = defaultdict(set, {lineage(table): {given}})
+    own: set[bytes] = set()
+    former: set[bytes] = set()
+    for stored in _live_rows(session, table, given):
+        spellings[lineage(table)].add(tuple(stored[: len(columns)]))
+        own |= row_key_numbers(stored[len(columns) :])
 
     def look(then: Table, column: Column, stored: Mapping[str, Stored]) -> None:
-        row = found[lineage(then)]
-        row.keys.add(tuple([stored.get(part.physical) for part in columns]))
-        row.look(column, stored)
+        spellings[lineage(then)].add(tuple([stored.get(part.physical) for part in columns]))
+        former.update(row_key_numbers([stored[column.physical]]) if column.is_encrypted else ())
 
     chain = session.instance.chain
-    if session.remote is not None:
-        _add_current(session.remote, table, columns, given, found[lineage(table)])
     if chain is not None and chain.is_kept:
         with contextlib.suppress(SqlError):  # the row is not in the retained history
-            row_history(chain.shards(), chain.past, table.schema, table.name, args, Secrets(look, find), session.zone())
-    return found
+            row_history(chain.shards(), chain.past, table.schema, table.name, args, Secrets(look, secrets.find), session.zone())
+    for origin, keys in spellings.items():
+        own |= secrets.keys_of(str(origin), list(keys), moved=False)
+        former |= secrets.keys_of(str(origin), list(keys), moved=True)
+    former -= own
+    if former:  # their row has moved to another primary key, or its move to this one was undone
+        for stored in _live_rows(session, table, ()):
+            former -= row_key_numbers(stored[len(columns) :])
+    return own | former
 
 
-def _add_current(store: RowStore, table: Table, key: Sequence[Column], given: Sequence[Stored], row: _Row) -> None:
-    """Add what a cluster's servers know of the row: its stored primary key and its current values."""
-    selected = [column.physical for column in (*key, *[each for each in table.columns if each.is_encrypted])]
-    condition = " AND ".join([f"{column.physical} = ?" for column in key])
-    for stored in store.query(table, f"SELECT {', '.join(selected)} FROM {table.physical} WHERE {condition}", given):
-        row.keys.add(tuple(stored[: len(key)]))
-        row.values += [value for value in stored[len(key) :] if isinstance(value, bytes)]
+def _live_rows(session: State, table: Table, key: Sequence[Stored]) -> Iterator[Row]:
+    """Yield the primary key and the ciphertexts of the committed row with this key, or of all rows if `key` is empty."""
+    columns = key_columns(table)
+    selected = [column.physical for column in (*columns, *[each for each in table.columns if each.is_encrypted])]
+    condition = " AND ".join([f"{column.physical} = ?" for column in columns]) if key else "1"
+    sql = f"SELECT {', '.join(selected)} FROM {table.physical} WHERE {condition}"
+    if session.remote is not None:
+        yield from session.remote.rows(table, sql, key)
+        return
+    for shard in session.storage.shards if placement_of(table).kind == "HASH" else session.storage.shards[:1]:
+        with contextlib.closing(shard.autocommit_query(sql, key, inline=False, watch=session.watch)) as rows:
+            yield from rows
 
 
 def _stored(session: State, table: Table, column: Column, source: SqlType, value: Stored) -> Stored:

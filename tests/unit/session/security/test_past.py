@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import json
 
+import pytest
+
 from tests.unit.session.security.stories import OWNED, Story
 
 
@@ -293,3 +295,45 @@ def test_decrypt_on_a_reused_name_does_not_cover_the_past(story: Story) -> None:
         GRANT DECRYPT ON d.* TO u
         u: SELECT e FROM d.r {then} => [('old',)]
     """)
+
+
+@pytest.mark.parametrize(
+    "attempt",
+    [
+        "BEGIN \n UPDATE t SET id = 2 \n ROLLBACK \n INSERT INTO t VALUES (2, 20, 'bob')",
+        "INSERT INTO t VALUES (2, 20, 'bob') \n UPDATE t SET id = 2 WHERE id = 1 => 1062",
+        "INSERT INTO t VALUES (2, 20, 'bob') \n UPDATE IGNORE t SET id = 2 WHERE id = 1",
+        "SET @t = NOW(6) \n UPDATE t SET id = 2 \n FLASHBACK TABLE t TO TIMESTAMP @t \n INSERT INTO t VALUES (2, 20, 'bob')",
+        "UPDATE t SET id = 2 \n UPDATE t SET id = 1 \n INSERT INTO t VALUES (2, 20, 'bob')",
+    ],
+)
+@pytest.mark.parametrize(("shredded", "left"), [(1, [(None,), ("bob",)]), (2, [("ann",), (None,)])])
+def test_an_undone_change_of_a_key_does_not_link_two_rows(story: Story, attempt: str, shredded: int, left: list[object]) -> None:
+    story.tell(f"""
+        CREATE TABLE t (id INT PRIMARY KEY, u INT NOT NULL, s TEXT ENCRYPTED)
+        INSERT INTO t VALUES (1, 10, 'ann')
+        {attempt}
+        CALL fauna.shred('t', {shredded})
+        SELECT s FROM t ORDER BY id => {left}
+    """)
+
+
+def test_shredding_reaches_before_an_alter_of_the_primary_key(story: Story) -> None:
+    story.tell("""
+        CREATE TABLE t (id INT PRIMARY KEY, u INT NOT NULL, s TEXT ENCRYPTED)
+        INSERT INTO t VALUES (1, 10, 'ann'), (2, 20, 'bob')
+        SET @then = NOW(6)
+        ALTER TABLE t DROP PRIMARY KEY, ADD PRIMARY KEY (u)
+        CALL fauna.shred('t', 10)
+        SELECT s FROM t FOR SYSTEM_TIME AS OF @then ORDER BY id => [(None,), ('bob',)]
+    """)
+
+
+def test_a_rows_history_lists_changes_of_masked_values(story: Story) -> None:
+    story.tell("""
+        CREATE TABLE t (id INT PRIMARY KEY, s TEXT ENCRYPTED)
+        INSERT INTO t VALUES (1, 'first')
+        UPDATE t SET s = 'second'
+        GRANT SELECT ON d.t TO u
+    """)
+    assert len(story.rows("u", "CALL fauna.history('d.t', 1)")) == len(story.rows("root", "CALL fauna.history('d.t', 1)")) == 2
