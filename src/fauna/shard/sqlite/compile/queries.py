@@ -6,6 +6,7 @@ one used twice is bound once.
 
 from __future__ import annotations
 
+import re
 from dataclasses import replace
 from typing import Final
 
@@ -63,6 +64,7 @@ from fauna.shard.sqlite.compile.table import EXPRESSIONS, over_rows, subquery
 from fauna.shard.sqlite.compile.text import sql_literal
 from fauna.sqltypes import CHARS, Kind, SqlType
 
+_CALL: Final = re.compile(r"\w\(")
 _AS_IT_IS: Final = (SAME, Arithmetic("NEG", "FITTING"), Native("COALESCE"))  # operations that return a single operand unchanged
 
 
@@ -96,7 +98,10 @@ class Emitter:
     given   the number of preceding parameters that the caller supplies: the values of a row
     """
 
-    def __init__(self, whole: object = None) -> None:
+    def __init__(self, whole: object = None, *, searches: bool = True) -> None:
+        """searches: false for an expression that is never a search condition, such as one in a table's definition."""
+        self._searches = searches
+        self._opaque = 0  # how many expressions have been written whose value SQLite's planner cannot compute
         self.whole = whole
         self.params: list[ParamSource] = []
         self.given = 0
@@ -114,6 +119,20 @@ class Emitter:
     # ── expressions ──
 
     def expr(self, node: Typed, over: str = "") -> str:
+        """Write an expression. A function of constants is hidden from the planner.
+
+        To look a value up in an index's histogram, the planner would call the function with arguments that it has converted
+        to the type of the indexed column."""
+        opaque = self._opaque
+        text = self._expr(node, over)
+        if isinstance(node, (ColumnRef, ValueList, AggregateOp, WindowOp, QueryOp)) or over:
+            self._opaque += 1
+        elif self._searches and self._opaque == opaque and not isinstance(node, Const) and _CALL.search(text):
+            self._opaque += 1
+            return f"CASE WHEN 1 THEN {text} END"
+        return text
+
+    def _expr(self, node: Typed, over: str) -> str:
         if isinstance(node, ColumnRef):
             source = f"{node.source}." if node.source else ""
             if node.table is not None and node.column is not None and node.column.is_encrypted:
@@ -125,6 +144,7 @@ class Emitter:
             operation = node.operation
             pair = referring(operation, node.args)
             if pair is not None:
+                self._opaque += 1
                 return pair
             column = searched(operation, node.args)
             before = self._volatile
@@ -186,6 +206,7 @@ class Emitter:
         texts = []
         for arg in args:
             if arg is column:
+                self._opaque += 1
                 texts.append(f"{column.source}.{column.physical}" if column.source else column.physical)
             elif isinstance(arg, ValueList):
                 texts.append(f"SELECT {looked_for(table, definition, 'value')} FROM json_each({self.place(arg)})")

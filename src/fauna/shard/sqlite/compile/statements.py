@@ -57,6 +57,6 @@ class SqliteDialect:
         return ROW_STATEMENTS[type(statement)](statement)
 
     def expression(self, node: Typed) -> str | None:
-        emitter = Emitter()
+        emitter = Emitter(searches=False)
         text = emitter.expr(node)
         return text if not emitter.params else None
