@@ -189,8 +189,10 @@ def admin_tables(p: Stream) -> Statement:
         return unsupported_statement(p, f"{action} VIEW")
     p.expect_any("TABLE", "TABLES")
     tables = p.list_of(lambda: table_name(p))
-    if p.at("PERSISTENT"):
-        return unsupported_statement(p, "ANALYZE TABLE … PERSISTENT")
+    if action == "ANALYZE" and p.accept("PERSISTENT"):  # statistics are always persistent
+        p.expect("FOR")
+        if not p.accept("ALL"):
+            return unsupported_statement(p, "ANALYZE TABLE … PERSISTENT FOR COLUMNS")
     options: list[str] = []
     while not p.at_end():
         if not p.token.key:

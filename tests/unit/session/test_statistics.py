@@ -77,6 +77,20 @@ def test_each_analyze_reaches_connections_that_have_cached_the_statement(session
     assert key_of(session, SELECTIVE) == "owner"
 
 
+def test_the_planner_calls_no_function_for_a_skewed_index(session: Session) -> None:
+    run_on(session, "CREATE TABLE m (id INT PRIMARY KEY, state VARCHAR(9), ended DATETIME, KEY (state), KEY (ended))")
+    count = 6000 * len(session.storage.shards)
+    values = "seq, IF(seq % 20, 'done', 'new'), IF(seq % 20, NULL, '2020-01-01')"
+    run_on(session, f"INSERT INTO m SELECT {values} FROM seq_1_to_{count}")
+    run_on(session, "ANALYZE TABLE m")
+    for condition in (
+        "state LIKE 'n%'", "state = LEFT('news', 3)", "state IN (LEFT('news', 3), SHA2('a', 256))", "ended > FROM_UNIXTIME(99999)",
+        "state IN (SELECT x FROM (SELECT id, LEFT('news', 3) AS x FROM m) q WHERE id = 1)",
+    ):  # fmt: skip
+        assert rows(session, f"SELECT COUNT(*) FROM m WHERE {condition}") == [(count // 20,)], condition
+        assert not rows(session, "SHOW WARNINGS")
+
+
 def test_a_flag_is_searched_for_its_rare_value_only(session: Session) -> None:
     fill(session, 1, 6000)
     gather(session)

@@ -107,7 +107,7 @@ CASES = [
     ),
     (
         "WITH RECURSIVE k AS (SELECT 1 AS x UNION ALL SELECT x + 1 FROM k WHERE x < 5) SELECT x FROM k",
-        "WITH RECURSIVE wa1(k1, depth) AS (SELECT wa1s.k1 AS k1, '0' AS depth FROM (SELECT 1 AS k1) AS wa1s UNION ALL SELECT in_range((a2.k1 + 1), -2147483648, 2147483647, 'x') AS k1, CAST((a2.depth + 1) AS TEXT) AS depth FROM wa1 AS a2 WHERE ((((a2.depth + 1) <= ?1) OR recursion_ended(?1, 0)) AND (a2.k1 < 5))) SELECT a3.k1 AS k1 FROM wa1 AS a3",
+        "WITH RECURSIVE wa1(k1, depth) AS (SELECT wa1s.k1 AS k1, '0' AS depth FROM (SELECT 1 AS k1) AS wa1s UNION ALL SELECT in_range((a2.k1 + 1), -2147483648, 2147483647, 'x') AS k1, CAST((a2.depth + 1) AS TEXT) AS depth FROM wa1 AS a2 WHERE ((((a2.depth + 1) <= ?1) OR CASE WHEN 1 THEN recursion_ended(?1, 0) END) AND (a2.k1 < 5))) SELECT a3.k1 AS k1 FROM wa1 AS a3",
     ),
     (
         "VALUES (1, 'a'), (2, 'b')",

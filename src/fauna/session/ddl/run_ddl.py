@@ -30,6 +30,7 @@ from fauna.session.binding import bind_context
 from fauna.session.ddl import cross_shard_keys, lost_temporary_tables
 from fauna.session.ddl.ddl_context import ddl_context, view_columns
 from fauna.session.ddl.on_shards import run_on_shards
+from fauna.session.ddl.stored_expressions import independent_of_session
 from fauna.session.privileges.check import must_hold, must_keep_masks
 from fauna.session.privileges.definers import definer_of, note_missing, with_kept_clauses
 from fauna.session.statements.hash_wait import awaited
@@ -204,6 +205,7 @@ def _plan(
         context.strict = False
         planning = replace(planning, sql_mode=planning.sql_mode - STRICT_MODES)
     context.null_fails = context.strict
+    statement = independent_of_session(statement, session.current_scope().settings)
     if isinstance(statement, ast.CreateView):
         statement = with_kept_clauses(session, statement)
     if isinstance(statement, (ast.CreateView, ast.CreateProcedure, CreateTrigger, CreateEvent, AlterEvent)):

@@ -16,6 +16,8 @@ from fauna.sqltypes import BIGINT_TYPE, Kind, ResultColumn, Row, SqlType, varcha
 _OPENS_TABLE = frozenset({"COLUMNS", "INDEX", "CREATE TABLE", "CREATE VIEW"})
 _WITHOUT_SELECT_LIMIT = ("CREATE", "PROCESSLIST", "PRIVILEGES", "MASTER", "SLAVE", "BINARY")
 
+_OF_DATABASE = ("TABLES", "TABLE STATUS", "TRIGGERS")  # these listings have no temporary tables
+
 
 def columns_of(session: State, statement: ast.Statement) -> tuple[ResultColumn, ...] | None:
     """Return the result columns of SHOW and similar statements, for COM_STMT_PREPARE."""
@@ -56,7 +58,7 @@ def show(session: State, statement: ast.Show | ast.Describe) -> Result:
         return show_policies.show(session, statement)
     if isinstance(statement, ast.Describe) or statement.what in _OPENS_TABLE:
         session.transactions.must_open_tables()
-    context = show_context(session)
+    context = show_context(session, temporaries=not (isinstance(statement, ast.Show) and statement.what in _OF_DATABASE))
     session.new_context(storing=False)
     result = show.show(statement, context)
     rows = result.rows

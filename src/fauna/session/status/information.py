@@ -44,15 +44,16 @@ from fauna.sqltypes import MustMove
 SIZES_INLINE_MAX = 4
 
 
-def info_context(session: State) -> InfoContext:
-    """Return what the current principal sees.  Its callbacks may be called after a view's definer has been left."""
+def info_context(session: State, *, temporaries: bool = True) -> InfoContext:
+    """Return what the current principal sees.  Its callbacks may be called after a view's definer has been left.
+
+    temporaries: the session's temporary tables take the place of others, as they do where a statement names a table."""
     instance, subject = session.instance, session.security.subject()
+    catalog = session.catalog if temporaries else session.catalog.without_temporaries()
     only_of = session.security.effective.user if session.security.definer else session.client.user
     facts = instance.cluster.statistics() if instance.cluster is not None else None
     return InfoContext(
-        session.catalog
-        if session.security.granted_privileges is None
-        else seen_by(session.security.granted_privileges, session.catalog),
+        catalog if session.security.granted_privileges is None else seen_by(session.security.granted_privileges, catalog),
         session.security.effective,
         session.database,
         _Statistics(session, subject, facts),
@@ -84,14 +85,14 @@ def _processes(session: State, only_of: str | None) -> list[Process]:
 
 def info_argument(session: State) -> Any:
     """Return the argument for the virtual tables of information_schema."""
-    return apsw.pyobject(info_context(session))
+    return apsw.pyobject(info_context(session, temporaries=False))
 
 
-def show_context(session: State) -> ShowContext:
+def show_context(session: State, *, temporaries: bool = True) -> ShowContext:
     warnings = session.diagnostics.context.warnings
     following = session.instance.follower_status()
     return ShowContext(
-        info_context(session),
+        info_context(session, temporaries=temporaries),
         warnings,
         session.diagnostics.context.warnings_count,
         sum(w.level == "Error" for w in warnings),

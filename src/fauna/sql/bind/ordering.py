@@ -36,6 +36,11 @@ def sorted_by(key: OrderKey) -> OrderKey:
     return replace(key, expr=_json_key(node), position=0, collation="") if is_json_typed(node) else key
 
 
+def unsorted(key: Typed) -> Typed:
+    """Return the value whose sort key this is."""
+    return key.args[0] if isinstance(key, Op) and key.name == "SORT KEY" else key
+
+
 def compared_by(operands: list[Typed], word: str, operation: str) -> list[Typed]:
     """Return the operands of a comparison as sort keys where their type needs that.  word: their declared type, or ''."""
     if word:

@@ -226,10 +226,11 @@ class QueryBinder:
         order = ExpressionBinder(self.context, scope, self.subquery, aliases=columns, aggregates=aggregates, windows=windows)
         order_by = tuple(self._order_key(item, order, outputs, columns) for item in select.order_by)
         if group_by and not order_by and not select.rollup:
-            # Groups are returned in the order of their keys, which SQLite gives only ascending and without windows.
+            # Groups come in the order of their keys, which SQLite gives only ascending, as text and without windows.
             is_windowed = not select.distinct and any(has_window_call(output.expr) for output in outputs)
-            if is_windowed or any(key.descending for key in group_by):
-                order_by = tuple([replace(key, position=_position(key.expr, outputs)) for key in group_by])
+            keys = tuple([sorted_by(replace(key, position=_position(key.expr, outputs))) for key in group_by])
+            if is_windowed or any(key.descending or key.expr is not own.expr for key, own in zip(keys, group_by, strict=True)):
+                order_by = keys
         limit, offset = self._limit(select.limit, scope)
         aggregate = bool(aggregates) or bool(group_by)
         self._check_group_mode(select, outputs, group_by, aggregates)
@@ -385,6 +386,9 @@ class QueryBinder:
         binder = ExpressionBinder(self.context, scope, self.subquery)
         count = _row_count(to_integer(binder.scalar(limit.count)))
         offset = _row_count(to_integer(binder.scalar(limit.offset))) if limit.offset is not None else None
+        if isinstance(limit.offset, ast.Literal) and isinstance(limit.offset.value, int) and limit.offset.value > INT64_MAX:
+            binder.pin(limit.offset)
+            offset = Const(BIGINT_TYPE, False, INT64_MAX)
         if isinstance(limit.count, ast.Literal) and limit.count.value in (0, 1):
             binder.pin(limit.count)
             count = Const(count.type, False, limit.count.value)

@@ -208,14 +208,21 @@ def _one_operator(operators: list[str]) -> str:
 
 
 def _check_place(member: ast.Query, name: str) -> None:
-    """Check that a member names the expression once, and not in a subquery."""
+    """Check that a member names the expression once, and not in a subquery or on the optional side of an outer join."""
     if not isinstance(member, ast.Select) or member.order_by or member.limit is not None:
         raise unsupported("ORDER BY, LIMIT or parentheses around a member of a recursive WITH")
     mentions = list(_mentions(member, name))
-    if len(mentions) > 1 or not any(_mentions(member.source, name)):
+    if len(mentions) > 1 or not any(_mentions(member.source, name)) or _is_outer_joined(member.source, name):
         raise error("NOT_STANDARD_COMPLIANT_RECURSIVE", name)
     if not any(ref is mentions[0] for ref in _joined(member.source)):
         raise unsupported("a recursive WITH that reads itself in a derived table")
+
+
+def _is_outer_joined(ref: ast.TableRef | None, name: str) -> bool:
+    if not isinstance(ref, ast.Join):
+        return False
+    optional = {"LEFT": ref.right, "RIGHT": ref.left}.get(ref.kind)
+    return any(_mentions(optional, name)) or _is_outer_joined(ref.left, name) or _is_outer_joined(ref.right, name)
 
 
 def _checked(step: BoundQuery, name: str, operator: str) -> BoundSelect:

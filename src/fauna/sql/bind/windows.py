@@ -19,7 +19,7 @@ from fauna.sql.bind.coerce import shown, to_real
 from fauna.sql.bind.frames import bind_frame
 from fauna.sql.bind.hashed import must_not_have
 from fauna.sql.bind.json_comparison import distinct_value
-from fauna.sql.bind.ordering import sorted_by
+from fauna.sql.bind.ordering import sorted_by, unsorted
 from fauna.sql.bind.outer_references import anchored, as_outer_aggregate, in_aggregate
 from fauna.sql.bind.select_names import SelectNames
 from fauna.sqltypes import CHARS, NUMERIC, Kind, SqlType
@@ -158,6 +158,8 @@ def _keys(binder: Binder, spec: ast.WindowSpec) -> tuple[tuple[Typed, ...], tupl
 def _window_aggregate(binder: Binder, node: ast.AggregateCall) -> Typed:
     if node.distinct and node.name not in ("MIN", "MAX"):
         raise unsupported("DISTINCT in a window function")
+    if node.order_by or node.limit is not None:
+        raise unsupported(f"ORDER BY or LIMIT in {node.name} as a window function; order the window instead")
     args = [shown(binder.scalar(a)) for a in node.args]  # MariaDB reads them from a temporary table
     return bind_aggregate(binder, node, args, ())
 
@@ -166,7 +168,7 @@ def _percentile(binder: Binder, node: ast.Call, order: tuple[OrderKey, ...]) -> 
     name = node.name.lower()
     if len(node.args) != 1 or len(order) != 1 or order[0].expr is None:
         raise error("WRONG_PARAMCOUNT_TO_NATIVE_FCT", name)
-    key, fraction = order[0].expr, binder.scalar(node.args[0])
+    key, fraction = unsorted(order[0].expr), binder.scalar(node.args[0])
     must_not_have(node.name, [key, fraction])
     _must_not_nest([fraction])
     if node.name == "PERCENTILE_CONT" and key.type.kind not in NUMERIC and key.type.kind is not Kind.YEAR:

@@ -30,7 +30,7 @@ from fauna.sql.functions.json_text import (
 )
 from fauna.sql.functions.limits import bounded, fits, size_of, when_affordable
 from fauna.sql.functions.registry import Arg, ArgInfo, Function, TypeRule, register
-from fauna.sql.functions.results import BLOB_WIDTH, fixed, int_type, same_width, string_type, text_of, width
+from fauna.sql.functions.results import BLOB_WIDTH, fixed, int_type, same_width, string_type, width
 from fauna.sql.runtime.collation import like
 from fauna.sqltypes import STRINGS, TEMPORAL, Kind, SqlType, from_unsigned
 
@@ -391,7 +391,7 @@ _register("JSON_EXISTS", _J + (Arg.STRING,), 2, 2, _FLAG, _exists)
 _register("JSON_KEYS", _J + (Arg.STRING,), 1, 2, lambda args: string_type(width(args[0].type)), _keys)
 _register("JSON_LENGTH", _J + (Arg.STRING,), 1, 2, int_type(10), _length)
 _register("JSON_DEPTH", _J, 1, 1, int_type(10), lambda text: _depth(_document(text, 1, "json_depth")), nullable=False)
-_register("JSON_TYPE", _J, 1, 1, text_of(12), _type)
+_register("JSON_TYPE", _J, 1, 1, fixed(string_type(12, "utf8mb3_general_ci")), _type)
 _register("JSON_VALID", _J, 1, 1, _FLAG, _valid)
 _register("JSON_CONTAINS", (Arg.JSON, Arg.JSON, Arg.STRING), 2, 3, _FLAG, _contains)
 _register("JSON_CONTAINS_PATH", _J + (Arg.STRING,), 3, None, _FLAG, _contains_path)

@@ -470,8 +470,8 @@ def parse_path(path: str) -> tuple[Step, ...]:
 
 
 def _parse_path(path: str) -> tuple[Step, ...]:
-    text = path.lstrip()
-    offset = len(path) - len(path.lstrip())
+    text = path.lstrip().removeprefix("lax ").lstrip()  # the default mode
+    offset = len(path) - len(text)
     if not text:
         raise JsonError("JSON_PATH_END")
     if text[0] != "$":

@@ -74,7 +74,7 @@ from fauna.sql.functions.time_zone import (
     utc_now_fields,
     zone_of,
 )
-from fauna.sqltypes import CHARS, DATE_TYPE, INT64_MAX, STRINGS, TEMPORAL, Kind, SqlType, datetime_type, time_type
+from fauna.sqltypes import CHARS, DATE_TYPE, INT64_MAX, STRINGS, TEMPORAL, Kind, SqlType, datetime_type, from_unsigned, time_type
 
 _PLAIN_MAX: Final = 10_000_000  # interval quantities that Python's dates take without a thought
 FRACTION_UNITS: Final = (1_000_000, 100_000, 10_000, 1_000, 100, 10, 1)  # microseconds of the last digit of DATETIME(n)
@@ -260,7 +260,9 @@ def _on_whole(compute: Callable[..., Any]) -> Callable[..., Any]:
 
 def _with_mode(compute: Callable[[str, int], int]) -> Callable[..., int | None]:
     """WEEK and YEARWEEK: no mode is the default (the last value), a NULL mode is 0."""
-    return lambda date, *modes: compute(date, (modes[0] or 0) if modes else 0) if date is not None and _whole(date) else None
+    return lambda date, *modes: (
+        compute(date, from_unsigned(modes[0] or 0) if modes else 0) if date is not None and _whole(date) else None
+    )
 
 
 def _week(date: str, mode: int) -> int:
