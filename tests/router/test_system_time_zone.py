@@ -3,6 +3,8 @@
 import pymysql
 import pytest
 
+from tests.harness import mariadb
+from tests.router.cluster import cluster
 from tests.router.test_statements import run
 
 
@@ -29,3 +31,21 @@ def test_the_data_nodes_may_have_another_zone(group, client, zone):
 def test_a_zone_may_be_named_in_any_case(client):
     run(client, "SET time_zone = 'utc'", "SET time_zone = 'asia/TOKYO'")
     assert run(client, "SELECT FROM_UNIXTIME(0) + 0") == ((19700101090000,),)
+
+
+def test_the_repeated_hour_in_a_table_that_depends_on_the_zone(group, monkeypatch):
+    monkeypatch.setenv("TZ", "CET-1CEST,M3.5.0,M10.5.0/3")
+    with mariadb.start() as server, cluster(server) as zoned, zoned.node.connect(autocommit=True) as root:
+        run(root, "CREATE DATABASE d", "USE d", "SET time_zone = '+00:00', plan_all_statements = ON")
+        run(root, "CREATE TABLE r (ts TIMESTAMP(1) PRIMARY KEY, n INT, day DATE AS (DATE(ts)) STORED)")
+        run(root, "INSERT INTO r (ts, n) VALUES ('2026-10-25 00:30:00.5', 1), ('2026-10-25 01:30:00.5', 2), ('2026-11-01', 3)")
+        run(root, "INSERT INTO r (ts, n) VALUES (0, 0)", "SET time_zone = SYSTEM")
+        instants = run(root, "SELECT CAST(UNIX_TIMESTAMP(ts) AS CHAR) FROM r WHERE n IN (1, 2) ORDER BY n")
+        assert instants == (("1792888200.5",), ("1792891800.5",))
+        assert run(root, "SELECT CAST(ts AS CHAR) FROM r WHERE n = 0") == (("0000-00-00 00:00:00.0",),)
+        assert run(root, "SELECT n FROM r WHERE ts = (SELECT ts FROM r WHERE n = 2)") == ((2,),)
+        for change in ("UPDATE r SET n = 11 WHERE n = 1", "DELETE FROM r WHERE n = 2"):
+            with pytest.raises(pymysql.NotSupportedError, match="hour that the system time zone repeats"):
+                run(root, change)
+        run(root, "UPDATE r SET n = 13 WHERE n = 3", "SET time_zone = '+01:00'", "UPDATE r SET n = 11 WHERE n = 1")
+        assert run(root, "SELECT n FROM r ORDER BY ts") == ((0,), (11,), (2,), (13,))

@@ -18,6 +18,7 @@ from fauna.catalog.schema import Column
 from fauna.catalog.values import format_scaled, format_time
 from fauna.errors import unsupported
 from fauna.parser.deparse import quote_name
+from fauna.sql.convert.timestamp import is_repeated, is_zero
 from fauna.sqltypes import (
     BYTES,
     CHARS,
@@ -34,6 +35,8 @@ from fauna.sqltypes import (
     to_wide,
 )
 
+AMBIGUOUS_TIME: Final = "3600360036003600"
+"""The operand of the overflow that stops a statement whose local time would stand for two instants."""
 _NUMBERED: Final = frozenset({Kind.ENUM, Kind.SET, Kind.BIT})
 _TIME_MAX_US: Final = (839 * 3600) * 1_000_000 - 1
 _EXACT_IN_DOUBLE: Final = 1 << 53
@@ -70,7 +73,8 @@ class Codec:
             self.selected = _if_reversible(self.name, charset)
             self.decode = partial(_decode_reversible, charset)
         if zoned and held.kind is Kind.TIMESTAMP and not column.is_encrypted:
-            self.selected = f"IFNULL(CONVERT_TZ({self.name}, @@time_zone, '+00:00'), {self.name})"  # NULL for the zero date
+            instant = f"TIMESTAMP'1970-01-01 00:00:00' + INTERVAL NULLIF(UNIX_TIMESTAMP({self.name}), 0) SECOND"
+            self.selected = f"IFNULL({instant}, {self.name})"  # NULL for the zero date
             self._encode = _local_time
         is_substitute = server_collation(held.collation) != public_name(held.collation) or is_outdated(held.collation)
         self.ordered = not (column.is_encrypted or column.declared or held.kind in CHARS and is_substitute)
@@ -97,7 +101,9 @@ class Codec:
         if kind in BYTES:
             return isinstance(value, bytes) and not self.column.declared
         if kind in DATETIMES:
-            return isinstance(value, str) and _is_moment_of(value, held)
+            if not isinstance(value, str) or not _is_moment_of(value, held):
+                return False
+            return self._encode is not _local_time or not is_repeated(value, "SYSTEM")
         if kind in FLOATS:
             return isinstance(value, (int, float)) and abs(value) < (1e308 if isinstance(value, float) else _EXACT_IN_DOUBLE)
         if isinstance(value, bytes):
@@ -182,7 +188,10 @@ def _encoder(held: SqlType) -> Callable[[Any], str]:
 
 
 def _local_time(utc: str) -> str:
-    return text_literal(utc) if utc.startswith("0000") else f"CONVERT_TZ({text_literal(utc)}, '+00:00', @@time_zone)"
+    if is_zero(utc):
+        return text_literal(utc)
+    local = f"CONVERT_TZ({text_literal(utc)}, '+00:00', @@time_zone)"
+    return f"IF(@@time_zone = 'SYSTEM', ~0 + {AMBIGUOUS_TIME}, {local})" if is_repeated(utc, "SYSTEM") else local
 
 
 def _utf8(text: str) -> bytes:

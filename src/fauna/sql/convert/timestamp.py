@@ -146,6 +146,14 @@ def plain_utc(tz_name: str, text: str) -> str | None:
     return timestamp_to_utc(text, tz_name) if _offset_in_local_hour(tz_name, text[:13]) is not None else None
 
 
+def is_repeated(utc: str, tz_name: str) -> bool:
+    """Return whether another instant has the same local time, because clocks go back."""
+    if is_zero(utc) or is_utc(tz_name):
+        return False
+    local = datetime.datetime.fromisoformat(utc[:19]).replace(tzinfo=datetime.UTC).astimezone(zone(tz_name))
+    return local.replace(fold=0).utcoffset() != local.replace(fold=1).utcoffset()
+
+
 def _to_utc(text: str, tz: datetime.tzinfo) -> str:
     local = datetime.datetime.fromisoformat(text)
     utc = local.replace(tzinfo=tz).astimezone(datetime.UTC)
