@@ -47,14 +47,17 @@ def test_definitions_that_sqlite_does_not_get(tmp_path: Path, capfd: pytest.Capt
     with database.connect(path=tmp_path / "data", database="r") as db:
         db.execute(
             "CREATE TABLE a (n INT CHECK (n > 0), g INT AS (n + 1), d INT DEFAULT (n * 2), j JSON, "
-            "at TIMESTAMP NULL ON UPDATE CURRENT_TIMESTAMP)"
+            "at TIMESTAMP NULL ON UPDATE CURRENT_TIMESTAMP, pw TEXT HASHED, c TEXT COMMENT 'HASHED')"
         )
+        db.execute("ALTER TABLE a ENABLE ROW LEVEL SECURITY")
         db.execute("CREATE TRIGGER tr BEFORE INSERT ON a FOR EACH ROW SET NEW.n = 1")
         assert main(export) == 0
         assert [line.removeprefix("left out: ") for line in capfd.readouterr().err.splitlines()] == [
             "a.g: its generation expression; the present values are kept",
             "a.d: its default (`n` * 2)",
             "a.at: its ON UPDATE clause",
+            "a.pw: HASHED; the file has its hashes, as ordinary text",
+            "a: its row policies",
             "a: CHECK (`n` > 0)",
             "tr: a trigger",
         ]

@@ -28,6 +28,19 @@ def test_the_data_nodes_may_have_another_zone(group, client, zone):
     assert run(client, "SELECT DISTINCT CAST(ts AS CHAR) FROM s") == (("2024-01-01 00:00:00",),)
 
 
+def test_alter_fills_old_rows_in_a_named_zone(client):
+    run(client, "SET time_zone = 'America/New_York'", "CREATE TABLE z (id INT PRIMARY KEY)", "INSERT INTO z VALUES (1)")
+    summer, winter = "2026-07-01 12:00:00", "2026-01-01 12:00:00"
+    run(
+        client,
+        f"ALTER TABLE z ADD s TIMESTAMP DEFAULT '{summer}', ADD w TIMESTAMP DEFAULT '{winter}', ADD d DATETIME DEFAULT NOW()",
+    )
+    assert run(client, "SELECT CAST(s AS CHAR), CAST(w AS CHAR) FROM z") == ((summer, winter),)
+    for added in ("TIMESTAMP DEFAULT (NOW() + INTERVAL 6 MONTH)", f"BIGINT DEFAULT (UNIX_TIMESTAMP('{summer}'))"):
+        with pytest.raises(pymysql.NotSupportedError, match="converting stored times"):
+            run(client, f"ALTER TABLE z ADD x {added}")
+
+
 def test_a_zone_may_be_named_in_any_case(client):
     run(client, "SET time_zone = 'utc'", "SET time_zone = 'asia/TOKYO'")
     assert run(client, "SELECT FROM_UNIXTIME(0) + 0") == ((19700101090000,),)

@@ -18,6 +18,7 @@ from fauna.exporting.sql_text import group_end, masked
 from fauna.link.exceptions import InterfaceError
 
 _DEFAULT: Final = re.compile(r"-?[0-9.]+|'(?:[^']|'')*'|current_timestamp\(?\)?", re.IGNORECASE)
+_OWN_SYNTAX: Final = "/*!999999"
 _INTEGER_MAX: Final = 2**63 - 1
 _REAL_DIGITS: Final = 15
 _PLAIN_TYPES: Final = frozenset(
@@ -73,7 +74,7 @@ def _programs(source: Snapshot) -> list[str]:
 
 
 def _lost_clauses(source: Snapshot, table: str, columns: Sequence[Column]) -> list[str]:
-    """List the CHECK constraints, generation expressions, ON UPDATE clauses and defaults that are not written."""
+    """List the CHECK constraints, generation expressions, ON UPDATE clauses, defaults and protections that are not written."""
     lost = [f"{table}.{each.name}: its generation expression; the present values are kept" for each in columns if each.generated]
     sql = (
         f"SELECT column_name, extra, column_default FROM information_schema.columns WHERE {_of(table)} ORDER BY ordinal_position"
@@ -85,9 +86,19 @@ def _lost_clauses(source: Snapshot, table: str, columns: Sequence[Column]) -> li
             lost.append(f"{table}.{name}: its default {default}")
     definition = source.shown("TABLE", table)
     mask = masked(definition)
+    lost += _lost_protections(table, definition)
     checks = [definition[found.end() : group_end(mask, found.end())] for found in re.finditer(r"\bCHECK (?=\()", mask)]
     of_json = {f"(json_valid({quote_name(each.name)}))" for each in columns}  # MariaDB's spelling of the type JSON
     return lost + [f"{table}: CHECK {check[:60]}" for check in checks if check not in of_json]
+
+
+def _lost_protections(table: str, definition: str) -> list[str]:
+    """List the secret columns and the row policies, which a definition has in executable comments."""
+    mask, lost = masked(definition.replace(_OWN_SYNTAX, " " * len(_OWN_SYNTAX))), []
+    for found in re.finditer(r"^ *`(_*)` .*\b(HASHED|ENCRYPTED)\b", mask, re.M):
+        held = "hashes, as ordinary text" if found[2] == "HASHED" else "values, unencrypted"
+        lost.append(f"{table}.{definition[found.start(1) : found.end(1)]}: {found[2]}; the file has its {held}")
+    return lost + [f"{table}: its row policies"] * ("ROW LEVEL SECURITY" in mask)
 
 
 def _id(name: str) -> str:

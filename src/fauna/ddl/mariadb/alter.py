@@ -50,27 +50,42 @@ def alter_table(statement: ast.AlterTable, old: Table, new: Table, zone: str) ->
 
 def _depends_on_zone(old: Table, new: Table) -> bool:
     """Tell whether MariaDB computes or converts values that may depend on the time zone."""
-    before = {column.number: column for column in old.columns}
-    return converts_timestamps(old, new) or any(
-        column.default_expr or column.generated for column in new.columns if column.number not in before
-    )
+    return converts_timestamps(old, new) or bool(_computed_columns(old, new))
 
 
 def converts_timestamps(old: Table, new: Table) -> bool:
-    """Tell whether a column becomes a TIMESTAMP or stops being one, or a new one converts the instants of existing rows."""
+    """Tell whether a column becomes a TIMESTAMP or stops being one, or an expression converts times for the existing rows."""
     was = {column.number: column.sql_type.kind is Kind.TIMESTAMP for column in old.columns}
-    return any(
-        was[each.number] != (each.sql_type.kind is Kind.TIMESTAMP) if each.number in was else _converts_rows(each, new)
-        for each in new.columns
-    )
+    if any(was[each.number] != (each.sql_type.kind is Kind.TIMESTAMP) for each in new.columns if each.number in was):
+        return True
+    return any(_converts_rows(each, new) for each in _computed_columns(old, new))
+
+
+def _computed_columns(old: Table, new: Table) -> list[Column]:
+    """List the columns whose expression ALTER TABLE evaluates for the first time."""
+    before = {column.number: column for column in old.columns}
+    renames = {before[each.number].name.lower(): each.name for each in new.columns if each.number in before}
+
+    def is_computed(column: Column) -> bool:
+        previous = before.get(column.number)
+        if previous is None:
+            return bool(column.default_expr or column.generated)
+        if not column.generated or column.generated == previous.generated:
+            return False
+        return not previous.generated or column.generated != _with_names(previous.generated, renames)
+
+    return [column for column in new.columns if is_computed(column)]
 
 
 def _converts_rows(column: Column, table: Table) -> bool:
-    """Tell whether a column's expression converts other columns between local time and an instant."""
+    """Tell whether a column's expression converts between local time and an instant other than the present."""
     text = column.default_expr or column.generated
-    read = [table.column(name) for name in names_in(parse_expression(text))] if text else []
+    expr = parse_expression(text)
+    if isinstance(expr, ast.Call) and expr.name in _OF_THE_CLOCK and not (expr.name == "UNIX_TIMESTAMP" and expr.args):
+        return False
+    read = [table.column(name) for name in names_in(expr)]
     has_instant = any(each is not None and each.sql_type.kind is Kind.TIMESTAMP for each in (column, *read))
-    return bool(read) and (has_instant or any(call in text.lower() for call in ("unix_timestamp(", "from_unixtime(")))
+    return has_instant or any(call in text.lower() for call in ("unix_timestamp(", "from_unixtime("))
 
 
 class _Change:

@@ -118,7 +118,8 @@ class ClusterDdl:
 
     def _planned(self, session: State, statement: ast.Statement, plan: Planner, *, copies_view: bool = True) -> _Work:
         seen = self._cache.loaded
-        draft, zone = seen.draft, server_zone(session.zone())
+        named = server_zone(session.zone())
+        draft, zone = seen.draft, self._usable_zone(named)
         change = Change(
             draft, draft, session.database, session.temporaries.by_name, zone, copies_view and draft.slots.shards == 1
         )
@@ -136,6 +137,8 @@ class ClusterDdl:
         change.after = planned.catalog
         if planned.commits and isinstance(statement, ast.AlterTable) and (tables := change.altered(statement)) is not None:
             must_keep_secrets(*tables, self._intents.has_rows)
+            if zone != named and not timestamp.is_utc(named) and converts_timestamps(*tables):
+                raise unsupported(f"converting stored times in the time zone {named} on a cluster; set time_zone to an offset")
         script = server_plan(statement, change) if planned.commits else Script()
         intent = Intent(script, store.changed_entries(draft, change.after), change.after.next_id)
         if not change.is_sharded or not planned.commits:
@@ -178,7 +181,7 @@ class ClusterDdl:
         intent = work.intent
         if intent.script.is_empty and not intent.entries:
             return replace(work.plan, affected_rows=self._affected(runner, work, Applied()))
-        settings = _settings(session) | {"time_zone": quote_text(self._zone(work))}
+        settings = _settings(session) | {"time_zone": quote_text(intent.script.time_zone)}
         with self._intents.publisher.defining(f"{session.client.user}@{session.client.host}"):
             try:
                 applied = self._intents.apply(runner, work.seen, intent, settings, session.watch.stop_reason, work.alteration)
@@ -195,15 +198,10 @@ class ClusterDdl:
             session.diagnostics.context.add(warning)
         return replace(work.plan, affected_rows=self._affected(runner, work, applied))
 
-    def _zone(self, work: _Work) -> str:
-        """Return the script's time zone.  If MariaDB lacks its rules, the present offset serves, except for conversions."""
-        name = work.intent.script.time_zone
+    def _usable_zone(self, name: str) -> str:
+        """Return the time zone, or its present offset if MariaDB lacks its rules.  The offset does not serve for conversions."""
         if name[0] in "+-" or name == "SYSTEM" or self._ask(f"SELECT CONVERT_TZ(NOW(), '+00:00', {quote_text(name)})")[0][0]:
             return name
-        before, after = work.seen.catalog, work.plan.catalog
-        pairs = zip(difference.lost_tables(before, after), difference.made_tables(before, after), strict=False)
-        if not timestamp.is_utc(name) and any(converts_timestamps(old, new) for old, new in pairs):
-            raise unsupported(f"converting stored times in the time zone {name} on a cluster; set time_zone to an offset")
         offset = datetime.datetime.now(timestamp.zone(name)).strftime("%z")
         return f"{offset[:3]}:{offset[3:5]}"
 
