@@ -102,6 +102,7 @@ _NAME_CHAR: Final = re.compile(b"[" + _NAME + b"]")
 _WORD_BEFORE: Final = re.compile(b"([@" + _NAME + rb"]*)[ \t\r\n]*\Z")
 _BEFORE_BYTES: Final = 64  # that are looked at before a string
 _HEX_DIGITS: Final = re.compile(rb"[0-9A-Fa-f]*+")
+_QUOTES: Final = re.compile(rb"['\"`]++")
 _UNBROKEN: Final = re.compile(r"[^'\"\\]*+")
 _CHARACTERS: Final = {
     **{b"\\" + bytes((c,)): ESCAPES.get(chr(c), "").encode() or bytes((c,)) for c in range(256)},
@@ -169,7 +170,8 @@ class _Reader:
         data, passed = self._data, self._patterns.passed
         while self._position < len(data):
             start = self._position
-            found = passed.match(data, start, start + PIECE_BYTES)
+            quotes = _QUOTES.match(data, start + PIECE_BYTES - 1)  # the first half of a doubled quote would end its string
+            found = passed.match(data, start, quotes.end() if quotes is not None else start + PIECE_BYTES)
             assert found is not None, "the pattern also matches the empty string"
             end = found.end()
             if end == start:

@@ -53,6 +53,22 @@ def test_reads_the_same_literals(flags: int) -> None:
 
 
 @pytest.mark.usefixtures("short_pieces")
+@pytest.mark.parametrize("flags", [0, ANSI_QUOTES, NO_BACKSLASH_ESCAPES])
+def test_a_piece_may_end_anywhere_in_a_literal(flags: int) -> None:
+    rng = random.Random(flags)
+
+    def literal() -> str:
+        quote = rng.choice("''\"`")
+        parts = ["a", "é", _LONG, quote * 2, quote * 2, "\\\\", "-- ", "/*", "0x"]
+        parts += ["\\'"] * (quote == "'" and not flags & NO_BACKSLASH_ESCAPES)
+        return quote + "".join(rng.choices(parts, k=rng.randint(1, 30))) + quote
+
+    for _ in range(3000):
+        text = " " * rng.randrange(32) + rng.choice((",", " ")).join([literal() for _ in range(3)])
+        assert values(extract_long_literals(text.encode(), 0, flags, UTF8), flags) == values(text, flags), text
+
+
+@pytest.mark.usefixtures("short_pieces")
 def test_normalized_literals_are_the_long_ones() -> None:
     blob = bytes(range(256))
     escaped = blob.replace(b"\\", b"\\\\").replace(b"'", b"\\'").replace(b"\0", b"\\0")
