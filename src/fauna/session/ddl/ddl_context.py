@@ -31,6 +31,7 @@ from fauna.shard.sqlite.compile.table import expression
 from fauna.sql.bind.query import QueryBinder
 from fauna.sql.bind.secret_values import secrets_of
 from fauna.sql.convert import Mode, StoreLabel, spec, store_conversion
+from fauna.sql.convert.timestamp import lasting_name
 from fauna.sqltypes import ResultColumn, SqlType
 
 
@@ -48,7 +49,7 @@ def ddl_context(session: State) -> DdlContext:
         evaluate=lambda expr: evaluate(session, expr),
         now_utc=session.now(utc=True),
         now_local=session.now(),
-        time_zone=session.zone(),
+        time_zone=lasting_name(session.zone()),
         auto_increment=(session.variables.values["auto_increment_increment"], session.variables.values["auto_increment_offset"]),
         compile_instant=lambda table, expr: compile_expression(session, table, expr, as_instant=True),
         compile_default=lambda table, expr, instant: compile_expression(session, table, expr, as_instant=instant, once=True),

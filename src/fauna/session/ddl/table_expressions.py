@@ -23,7 +23,7 @@ from fauna.sql.bind.instants import instant_or_datetime
 from fauna.sql.bind.query import QueryBinder
 from fauna.sql.bind.scope import STORED_CLAUSE, Scope, ScopeSource
 from fauna.sql.convert import StoreLabel, store_conversion
-from fauna.sql.convert.timestamp import instant_of_shown
+from fauna.sql.convert.timestamp import instant_of_shown, lasting_name
 from fauna.sqltypes import Kind, SqlType, Stored
 
 if TYPE_CHECKING:
@@ -55,6 +55,7 @@ def compile_expression(
         return Const(node.type, node.nullable, value_of(node)((), session.supply)) if isinstance(node, SessionValue) else None
 
     context = fresh_context(session)
+    context = replace(context, scope=replace(context.scope, time_zone=lasting_name(context.scope.time_zone)))
     scope = Scope(clause=STORED_CLAUSE)
     columns: list[tuple[str, Typed]] = [
         (c.name, ColumnRef(c.sql_type, c.nullable, "", c.physical, c.name, table.name, table, c, unmasked=True))

@@ -14,6 +14,7 @@ import struct
 import time
 from contextlib import suppress
 from functools import cache, lru_cache
+from pathlib import Path
 from typing import Final
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError, available_timezones
 
@@ -206,6 +207,20 @@ def as_local_time(sql_type: SqlType, value: Stored, tz_name: str) -> tuple[SqlTy
 def instant_of_shown(tz_name: str, value: Stored) -> Stored:
     """Return the UTC value of a TIMESTAMP in the session's zone."""
     return timestamp_to_utc(value, tz_name) or value if isinstance(value, str) else value
+
+
+@lru_cache(maxsize=256)
+def lasting_name(tz_name: str) -> str:
+    """Return a name of the zone that keeps its meaning if the system's zone changes.  SYSTEM stays if it has no other."""
+    if tz_name.upper() not in ("SYSTEM", OWN_SYSTEM_ZONE):
+        return tz_name
+    system = zone(tz_name)
+    if isinstance(system, ZoneInfo) and system.key:
+        return system.key
+    path = Path(os.environ.get("TZ", "").lstrip(":") or "/etc/localtime")
+    name = zone_names().get(str(path.resolve()).rpartition("zoneinfo/")[2].lower())
+    # A container's /etc/localtime is mounted over the file that the link names, which then has the same content.
+    return name if name is not None and name not in _UTC_FILES else tz_name
 
 
 def system_zone_name() -> str:
