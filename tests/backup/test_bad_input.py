@@ -204,6 +204,8 @@ def test_directories(databases: Path, tmp_path: Path) -> None:
     (full / "mine").rename(tmp_path / "mine")
     restored(source, full)  # an empty one will do
     refused(source, full, "is not empty")
+    with pytest.raises(BackupError, match="is a mount point"):
+        restored(source, Path("/proc"))
     refused(tmp_path / "none", tmp_path / "restored", "does not exist")
     refused(databases / "data", tmp_path / "restored", "is not a backup: it has no manifest.json")
     refused(tmp_path / "mine", tmp_path / "restored", "is not a backup")

@@ -20,7 +20,7 @@ import apsw
 from fauna.access.secrets.shredded_keys import ShreddedKeys
 from fauna.backup import manifest as manifests
 from fauna.backup.blocks import check_size_and_hash, opened, stored_blocks
-from fauna.backup.errors import BackupError, Damaged
+from fauna.backup.errors import BackupError, Damaged, must_not_be_mounted
 from fauna.backup.manifest import BLOCKS, FULL, Element, Manifest, shown_utc
 from fauna.backup.progress import Step, Watcher, unwatched
 from fauna.backup.row_keys import restore_keys
@@ -135,6 +135,7 @@ def restore(
 
 
 def _must_be_free(data: Path) -> None:
+    must_not_be_mounted(data)
     try:
         there = sorted(data.iterdir()) if data.exists() or data.is_symlink() else []
     except OSError as failed:

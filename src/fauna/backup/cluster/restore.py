@@ -16,7 +16,7 @@ from typing import Any, Final
 from fauna.backup.cluster.manifest import CHANGES, File, GroupBackup, Taken, read
 from fauna.backup.cluster.moment import Moment
 from fauna.backup.container import FileReader
-from fauna.backup.errors import BackupError, Damaged
+from fauna.backup.errors import BackupError, Damaged, must_not_be_mounted
 from fauna.backup.manifest import shown_utc
 from fauna.backup.progress import Step, Watcher
 from fauna.backup.secrets import Key, Secret
@@ -63,6 +63,7 @@ def restore(
     last = runs[-1] if point is None else replace(runs[-1], gtid=point.gtids[shard], at_us=point.at_us)
     if directory.exists() and any(directory.iterdir()):
         raise BackupError(f"'{directory}' is not empty: use a new directory")
+    must_not_be_mounted(directory)
     partial = directory.with_name(directory.name + PARTIAL)
     shutil.rmtree(partial, ignore_errors=True)
     partial.mkdir(mode=0o700, parents=True)
