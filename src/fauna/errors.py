@@ -342,6 +342,11 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
         "HY000",
         "Cannot drop or rename column '{}': needed by row policy '{}'. Change or drop the policy first",
     ),
+    "POLICY_CHANGES_MEANING": (
+        1828,
+        "HY000",
+        "The statement could change what '{}' refers to in row policy '{}' of table '{}.{}'; change the policy first",
+    ),
     "POLICY_RECURSION": (1462, "HY000", "Infinite recursion detected in policy for table '{}'"),
     "POLICY_HOLDS": (1142, "42000", "{} affects all rows, but this account is subject to row policies on table `{}`.`{}`"),
     "POLICY_INVALID": (1356, "HY000", "Row policy '{}' of table '{}.{}' cannot be applied: {}"),

@@ -405,6 +405,7 @@ def alter_table(work: DdlWork, statement: ast.AlterTable) -> None:
     schema, name = alteration.new_name or (old.schema, old.name)
     encrypted_columns.must_decrypt_for_rename(old, replace(new, schema=schema, name=name), work.context)
     policies.check_columns(new, work.context)
+    policies.check_meanings(old, new, work.catalog, work.context)
     partitions.check(new, work.context)
     if alteration.placement is None and not alteration.partitions:
         partitions.check_types(old, new, work.context)
@@ -488,7 +489,7 @@ def _apply_renames(alteration: Alteration) -> None:
     context = alteration.work.context
     draft.table = policies.with_policies(
         replace(draft.table, shard_key=tuple(renamed(name) for name in draft.table.shard_key)),
-        policies.with_renamed_columns(alteration.old, names, context),
+        policies.with_renamed_columns(alteration.old, names, alteration.work.catalog, context),
     )
     draft.table = partitions.renamed(draft.table, names, context)
 
@@ -585,7 +586,7 @@ def rename_table(work: DdlWork, old: ast.TableName, new: ast.TableName) -> None:
     )
     if schema != relation.schema:
         policies.check_move(relation, work.catalog, work.context)
-    own_policies = policies.with_renamed_table(relation, new.name, work.context)
+    own_policies = policies.with_renamed_table(relation, new.name, work.catalog, work.context)
     renamed = replace(triggers.with_renamed_table(relation, schema, new.name), schema=schema, name=new.name, foreign_keys=own)
     work.put(policies.with_policies(renamed, own_policies))
     if not relation.temporary:

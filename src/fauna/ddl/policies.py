@@ -14,8 +14,8 @@ from fauna.catalog.schema import Catalog, Column, Table, View
 from fauna.ddl.ddl_work import DdlWork
 from fauna.ddl.encrypted_columns import must_decrypt_for_policy
 from fauna.ddl.planned import DdlContext
-from fauna.ddl.qualified_names import with_qualified_names
-from fauna.errors import error, unsupported
+from fauna.ddl.qualified_names import OWN_TABLE, Owners, owners_of_names, with_changed_names, with_qualified_names
+from fauna.errors import SqlError, error, unsupported
 from fauna.parser import ast, parse
 from fauna.parser.ast.accounts import UNSAID, AccountName
 from fauna.parser.ast.policies import AlterPolicy, CreatePolicy, DropPolicy, SetGrantees
@@ -204,16 +204,17 @@ def _must_be_usable(work: DdlWork, table: Table, policy: Policy) -> None:
     check_columns(with_policies(table, (policy,)), work.context)
     for text in policy.texts:
         expr = work.context.parse_expression(text)
-        if table in _read(expr, table.schema, work.catalog, work.context, set()):
+        if table in _reached(expr, table.schema, work.catalog, work.context, set()):
             raise error("POLICY_RECURSION", f"{table.schema}.{table.name}")
         source = ast.NamedTable(ast.TableName(table.name, table.schema))
         item = ast.SelectItem(ast.Literal(ast.LiteralKind.INTEGER, 1), None, "1")
         work.context.select_columns(ast.Select((item,), source, where=expr))
 
 
-def _read(node: object, schema: str, catalog: Catalog, context: DdlContext, seen: set[str]) -> Iterator[Table]:
-    """Yield the tables that an expression reads directly, through views, or through other tables' policies."""
+def _reached(node: object, schema: str, catalog: Catalog, context: DdlContext, seen: set[str]) -> Iterator[object]:
+    """Yield the nodes of an expression and the tables that it reads, also through views and other tables' policies."""
     for each in walk(node):
+        yield each
         if not isinstance(each, ast.NamedTable):
             continue
         relation = catalog.relation(each.table.schema or schema, each.table.name)
@@ -222,12 +223,14 @@ def _read(node: object, schema: str, catalog: Catalog, context: DdlContext, seen
             continue
         seen.add(key)
         if isinstance(relation, View):
-            yield from _read(parse(relation.text), relation.schema, catalog, context, seen)
+            yield from _reached(parse(relation.text), relation.schema, catalog, context, seen)
         elif isinstance(relation, Table):
             yield relation
-            for policy in relation.row_security.policies:
-                for text in policy.texts:
-                    yield from _read(context.parse_expression(text), relation.schema, catalog, context, seen)
+            yield from _reached(_conditions(relation.row_security.policies, context), relation.schema, catalog, context, seen)
+
+
+def _conditions(policies: Iterable[Policy], context: DdlContext) -> tuple[ast.Expr, ...]:
+    return tuple([context.parse_expression(text) for policy in policies for text in policy.texts])
 
 
 # ── other changes of the table ───────────────────────────────────────────────────────────────────────────────────
@@ -273,31 +276,72 @@ def _may_mean(table: Table, expr: ast.Expr) -> Iterator[ast.Name]:
             yield node
 
 
-def with_renamed_columns(table: Table, names: Mapping[str, str], context: DdlContext) -> tuple[Policy, ...]:
-    """Rename columns in the policies; `names` is keyed by lower-case old name.
+def with_renamed_columns(table: Table, names: Mapping[str, str], catalog: Catalog, context: DdlContext) -> tuple[Policy, ...]:
+    """Rename the table's columns in its policies; `names` is keyed by lower-case old name."""
+    return _with_own_names(table, lambda parts: (*parts[:-1], names.get(parts[-1].lower(), parts[-1])), catalog, context)
 
-    A bare name in a subquery is an error, because it may be another table's column.
-    """
 
-    def rename(node: object) -> object | None:
-        if isinstance(node, ast.Query):
-            for inner in walk(node):
-                if isinstance(inner, ast.Name) and len(inner.parts) == 1 and inner.parts[0].lower() in names:
-                    raise error("POLICY_COLUMN_CANNOT_DROP", inner.parts[0], "in a subquery")
-            return rebuilt(node, lambda inner: _renamed(inner) if isinstance(inner, ast.Name) and len(inner.parts) > 1 else inner)
-        return _renamed(node) if isinstance(node, ast.Name) else None
+def with_renamed_table(table: Table, new_name: str, catalog: Catalog, context: DdlContext) -> tuple[Policy, ...]:
+    """Update the table's name where its policies use it to qualify a column; refuse a name that a subquery would capture."""
+    policies = _with_own_names(table, lambda parts: (new_name, parts[-1]) if len(parts) > 1 else parts, catalog, context)
+    _must_keep_owners(table, catalog, with_policies(replace(table, name=new_name), policies), catalog, context)
+    return policies
 
-    def _renamed(node: ast.Name) -> ast.Name:
-        if len(node.parts) > 1 and node.parts[-2] != table.name:
-            return node
-        return ast.Name((*node.parts[:-1], names.get(node.parts[-1].lower(), node.parts[-1])))
 
-    return _rewritten(table.row_security.policies, lambda expr: replaced(expr, rename), context)
+def _with_own_names(
+    table: Table, rename: Callable[[tuple[str, ...]], tuple[str, ...]], catalog: Catalog, context: DdlContext
+) -> tuple[Policy, ...]:
+    """Rewrite the names that refer to the table's columns; refuse if such a name may refer to something else."""
+
+    def change(policy: Policy, name: ast.Name, owners: Owners) -> ast.Name:
+        if OWN_TABLE not in owners or rename(name.parts) == name.parts:
+            return name
+        if len(owners) > 1:
+            raise _changes_meaning(table, policy, ".".join(name.parts))
+        return ast.Name(rename(name.parts))
+
+    found: list[Policy] = []
+    for policy in table.row_security.policies:
+        found += _rewritten([policy], partial(with_changed_names, catalog, table, change=partial(change, policy)), context)
+    return tuple(found)
+
+
+def check_meanings(old: Table, new: Table, catalog: Catalog, context: DdlContext) -> None:
+    """Refuse an ALTER TABLE after which a name in any table's policy would refer to another column."""
+    before, after = [{column.name.lower(): column.number for column in each.columns} for each in (old, new)]
+    if old.temporary or before == after:
+        return
+    reused = {name for name, number in after.items() if before.get(name, number) != number}
+    altered = catalog.with_relation(new)
+    for table in catalog.tables():
+        _must_keep_owners(table, catalog, new if table.id == old.id else table, altered, context)
+        for policy in table.row_security.policies if reused else ():
+            nodes = list(_reached(_conditions([policy], context), table.schema, catalog, context, set()))
+            names = [node.parts[-1] for node in nodes if isinstance(node, ast.Name)]
+            names += [name for node in nodes if isinstance(node, ast.Join) for name in node.using]
+            if old in nodes and (affected := reused.intersection(map(str.lower, names))):
+                raise _changes_meaning(table, policy, min(affected))
+
+
+def _must_keep_owners(old: Table, old_catalog: Catalog, new: Table, new_catalog: Catalog, context: DdlContext) -> None:
+    """Refuse a change that moves a name in the table's policies to another source.
+
+    A name may lose its column, because the policy then fails, and may get it back from a subquery's table."""
+    for policy, changed in zip(old.row_security.policies, new.row_security.policies, strict=True):
+        for then, now in zip(_conditions([policy], context), _conditions([changed], context), strict=True):
+            pairs = zip(owners_of_names(old_catalog, old, then), owners_of_names(new_catalog, new, now), strict=True)
+            for (name, before), (_, after) in pairs:
+                if after and before != after and (before or OWN_TABLE in after):
+                    raise _changes_meaning(old, policy, ".".join(name.parts))
+
+
+def _changes_meaning(table: Table, policy: Policy, name: str) -> SqlError:
+    return error("POLICY_CHANGES_MEANING", name, policy.name, table.schema, table.name)
 
 
 def check_move(table: Table, catalog: Catalog, context: DdlContext) -> None:
     """Require the privilege to manage policies if a move to another database changes the tables or functions that they name."""
-    conditions = tuple([context.parse_expression(text) for policy in table.row_security.policies for text in policy.texts])
+    conditions = _conditions(table.row_security.policies, context)
     if table.row_security.enabled and any(_is_in_database(node, table.schema, catalog) for node in walk(conditions)):
         context.definer_privileges.must_govern(table)
 
@@ -306,17 +350,6 @@ def _is_in_database(node: object, schema: str, catalog: Catalog) -> bool:
     if isinstance(node, ast.Call):
         return node.schema is None and catalog.routine("FUNCTION", schema, node.name) is not None
     return isinstance(node, ast.NamedTable) and node.table.schema is None
-
-
-def with_renamed_table(table: Table, new_name: str, context: DdlContext) -> tuple[Policy, ...]:
-    """Update the table's name where the policies' subqueries use it to qualify a column."""
-
-    def rename(node: object) -> object:
-        if isinstance(node, ast.Name) and len(node.parts) > 1 and node.parts[-2] == table.name:
-            return ast.Name((new_name, node.parts[-1]))
-        return node
-
-    return _rewritten(table.row_security.policies, lambda expr: rebuilt(expr, rename), context)
 
 
 def _rewritten(policies: Iterable[Policy], change: Callable[[ast.Expr], object], context: DdlContext) -> tuple[Policy, ...]:

@@ -6,7 +6,7 @@ could make it mean another table's, and `k IN (SELECT k FROM members)` would the
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 from typing import Final, NamedTuple
 
@@ -16,16 +16,23 @@ from fauna.parser.trees import replaced, walk
 
 _STAR_DEPTH_MAX: Final = 4  # of derived tables whose stars are followed
 
+Owners = frozenset[tuple[int, int]]
+"""The sources to which a name may refer, each as its query's depth and its position in FROM."""
+OWN_TABLE: Final = (0, 0)  # the table of the policy
+_ALIAS: Final = (-1, 0)  # an item of a select list
+
 
 class _Source(NamedTuple):
     """A table in FROM.  `columns` holds the lower-case column names, or None if they are unknown.
 
     starred  the names that `*` gives, in their order; None if they are unknown
+    schema   the database of a table; "" for other sources
     """
 
     name: str
     columns: frozenset[str] | None
     starred: tuple[str, ...] | None = None
+    schema: str = ""
 
 
 class _Scope(NamedTuple):
@@ -44,23 +51,49 @@ class _Scope(NamedTuple):
 def with_qualified_names(catalog: Catalog, table: Table, condition: ast.Expr) -> ast.Expr:
     """Return a condition on `table` in whose subqueries each column names its table, wherever that can be determined."""
     scope = _Scope(((_of_table(table.name, table),),))
-    resolver = _Resolver(catalog, table.schema)
+    resolver = _Resolver(catalog, table.schema, _qualified)
     found = replaced(condition, lambda node: resolver.visit(node, scope) if isinstance(node, ast.Query) else None)
     assert isinstance(found, ast.Expr)
     return found
 
 
+def with_changed_names(
+    catalog: Catalog, table: Table, condition: ast.Expr, change: Callable[[ast.Name, Owners], ast.Name]
+) -> ast.Expr:
+    """Return a condition on `table` in which `change` has replaced each column name, given the sources that may own it."""
+    resolver = _Resolver(catalog, table.schema, lambda name, scope: change(name, _owners(name, scope)), keeps_form=True)
+    found = resolver.visit(condition, _Scope(((_of_table(table.name, table),),)))
+    assert isinstance(found, ast.Expr)
+    return found
+
+
+def owners_of_names(catalog: Catalog, table: Table, condition: ast.Expr) -> list[tuple[ast.Name, Owners]]:
+    """Return each column name in a condition on `table`, with the sources that may own it."""
+    found: list[tuple[ast.Name, Owners]] = []
+
+    def note(name: ast.Name, owners: Owners) -> ast.Name:
+        found.append((name, owners))
+        return name
+
+    with_changed_names(catalog, table, condition, note)
+    return found
+
+
 def with_resolved_names(catalog: Catalog, schema: str, query: ast.Query) -> ast.Query:
     """Return a view's query with qualified columns, expanded stars, USING for NATURAL, and positions in GROUP BY."""
-    found = _Resolver(catalog, schema, expands_stars=True).visit(query, _Scope(()))
+    found = _Resolver(catalog, schema, _qualified, expands_stars=True).visit(query, _Scope(()))
     assert isinstance(found, ast.Query)
     return found
 
 
 class _Resolver(NamedTuple):
+    """A rewriter that passes each column name to `on_name`.  keeps_form: NATURAL and GROUP BY stay as they are written."""
+
     catalog: Catalog
     schema: str
+    on_name: Callable[[ast.Name, _Scope], ast.Name]
     expands_stars: bool = False
+    keeps_form: bool = False
 
     def visit(self, tree: object, scope: _Scope) -> object:
         def change(node: object) -> object | None:
@@ -70,8 +103,10 @@ class _Resolver(NamedTuple):
                 return self._select(node, scope, expands=self.expands_stars)
             if isinstance(node, ast.SetOperation):  # its ORDER BY names the result's columns
                 inner = _with_ctes(scope, node.with_)
-                return _changed(node, **{part: self.visit(getattr(node, part), inner) for part in ("with_", "left", "right")})
-            return _qualified(node, scope) if isinstance(node, ast.Name) else None
+                parts = {part: self.visit(getattr(node, part), inner) for part in ("with_", "left", "right")}
+                named = inner._replace(aliases=inner.aliases | bare_names(node.order_by))
+                return _changed(node, order_by=self.visit(node.order_by, named), **parts)
+            return self.on_name(node, scope) if isinstance(node, ast.Name) else None
 
         return replaced(tree, change)
 
@@ -87,14 +122,15 @@ class _Resolver(NamedTuple):
         in_items = inner._replace(aliases=inner.aliases | named.aliases & bare_names(tuple(sorted_by)))
         parts = {"items": self.visit(select.items, in_items), "where": self.visit(select.where, inner)}
         parts |= {part: self.visit(getattr(select, part), named) for part in ("having", "windows", "order_by")}
-        parts["group_by"] = self.visit(tuple([_by_position(key, select, inner.levels[0]) for key in select.group_by]), named)
+        keys = [key if self.keeps_form else _by_position(key, select, inner.levels[0]) for key in select.group_by]
+        parts["group_by"] = self.visit(tuple(keys), named)
         return _changed(select, with_=self.visit(select.with_, around), source=self._from(select.source, around, inner), **parts)
 
     def _from(self, ref: ast.TableRef | None, around: _Scope, inner: _Scope) -> object:
         if isinstance(ref, ast.Join):
             joined = around._replace(levels=(tuple(self._sources(ref, around)), *around.levels))
             left, right = self._from(ref.left, around, inner), self._from(ref.right, around, inner)
-            common = self._common(ref, around) if ref.natural else None
+            common = self._common(ref, around) if ref.natural and not self.keeps_form else None
             if common is not None:
                 on = None if common else ast.Literal(ast.LiteralKind.INTEGER, 1)
                 return _changed(ref, left=left, right=right, natural=False, using=common, on=on)
@@ -118,7 +154,7 @@ class _Resolver(NamedTuple):
         elif isinstance(ref, ast.DerivedTable):
             yield self._selected(ref.alias or "", ref.query, ref.columns, scope)
         elif ref is not None:
-            yield _Source("", None)
+            yield _Source(getattr(ref, "alias", None) or "", None)
 
     def _named(self, ref: ast.NamedTable, scope: _Scope) -> _Source:
         name, alias = ref.table, ref.alias or ref.table.name
@@ -220,9 +256,26 @@ def _qualified(name: ast.Name, scope: _Scope) -> ast.Name:
     return name
 
 
+def _owners(name: ast.Name, scope: _Scope) -> Owners:
+    """Return the innermost sources that have the column, and those on the way whose columns are unknown."""
+    *qualifier, column = name.parts
+    found = {_ALIAS} if not qualifier and column.lower() in scope.aliases else set()
+    for depth, level in reversed(list(enumerate(reversed(scope.levels)))):
+        is_found = False
+        for position, source in enumerate(level):
+            is_meant = qualifier in ([], [source.name], [source.schema, source.name])
+            may_be_meant = is_meant or not source.schema and qualifier[-1] == source.name
+            if may_be_meant and (source.columns is None or column.lower() in source.columns):
+                found.add((depth, position))
+                is_found |= is_meant and source.columns is not None
+        if is_found:
+            break
+    return frozenset(found)
+
+
 def _of_table(alias: str, table: Table) -> _Source:
     visible = tuple([column.name for column in table.columns if not column.invisible])
-    return _Source(alias, frozenset([column.name.lower() for column in table.columns]), visible)
+    return _Source(alias, frozenset([column.name.lower() for column in table.columns]), visible, table.schema)
 
 
 def _with_ctes(scope: _Scope, with_: ast.With | None) -> _Scope:

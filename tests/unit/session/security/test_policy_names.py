@@ -69,3 +69,50 @@ def test_the_check_sees_the_stored_row(story):
         ann: REPLACE INTO d (k, grp) VALUES (1, 3)
         SELECT id, k, grp FROM d ORDER BY id => [(1, 1, 1), (2, 2, 2), (3, 1, 3)]
     """)
+
+
+@pytest.mark.parametrize(
+    ("condition", "change", "outcome"),
+    [
+        ("EXISTS (SELECT 1 FROM mem m WHERE m.k = d.k AND u = 'ann')", "RENAME TABLE d TO m, m TO d", 1828),
+        ("EXISTS (SELECT 1 FROM mem m WHERE m.k = d.k AND u = 'ann')", "ALTER TABLE d RENAME TO m", 1828),
+        ("EXISTS (SELECT 1 FROM mem m WHERE m.k = d.k AND u = 'ann')", "RENAME TABLE d TO x, x TO d", []),
+        ("EXISTS (SELECT 1 FROM mem m WHERE m.k = grp AND u = 'ann')", "RENAME TABLE d TO m, m TO d", []),
+        ("EXISTS (SELECT 1 FROM JSON_TABLE('[1]', '$[*]' COLUMNS (k INT PATH '$')) j WHERE j.k = d.k)", "RENAME TABLE d TO j", 1828),
+        ("EXISTS (SELECT 1 FROM mem d WHERE k = grp AND u = 'ann')", "ALTER TABLE mem ADD grp INT DEFAULT 1", 1828),
+        ("k IN (SELECT k FROM mem d WHERE u = 'ann')", "ALTER TABLE mem DROP k", 1828),
+        ("k IN (SELECT k FROM ww.d)", "ALTER TABLE d RENAME COLUMN k TO other", []),
+        ("k IN (SELECT k FROM ww.d)", "ALTER TABLE ww.d CHANGE k other INT, CHANGE other k INT", 1828),
+        ("k IN (SELECT k FROM mv WHERE u = 'ann')", "ALTER TABLE mem CHANGE k old INT, ADD k INT DEFAULT 2", 1828),
+        ("k IN (SELECT k FROM mem WHERE u = 'ann')", "ALTER TABLE d CHANGE k old INT, ADD k INT DEFAULT 1", []),
+    ],
+)  # fmt: skip
+def test_ddl_keeps_the_meaning_or_is_refused(story, condition, change, outcome):
+    story.tell(TABLES)
+    story.tell(f"""
+        CREATE TABLE ww.d AS SELECT 1 AS k, 2 AS other
+        GRANT SELECT ON ww.d TO ann
+        CREATE POLICY p ON d USING ({condition})
+        {change} => {outcome}
+        ann: SELECT id FROM d => [(1,)]
+    """)
+
+
+def test_a_rename_leaves_a_table_of_the_same_name_alone(story):
+    story.tell(TABLES)
+    story.tell("""
+        CREATE TABLE ww.d AS SELECT 1 AS k
+        GRANT SELECT ON ww.d TO ann
+        CREATE POLICY p ON d USING (k IN (SELECT k FROM ww.d))
+        RENAME TABLE d TO d2
+        ann: SELECT id FROM d2 => [(1,)]
+    """)
+
+
+def test_the_table_cannot_take_over_a_name_that_has_lost_its_column(story):
+    story.tell(TABLES)
+    story.tell("""
+        CREATE POLICY p ON d USING (EXISTS (SELECT 1 FROM mem m WHERE m.k = d.k AND u = 'ann'))
+        ALTER TABLE mem RENAME COLUMN k TO old
+        RENAME TABLE d TO m, m TO d => 1828
+    """)
