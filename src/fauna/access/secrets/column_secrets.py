@@ -252,7 +252,7 @@ class ColumnSecrets:
 
     def _cipher(self, kind: int, column: str, row: tuple[Stored, ...]) -> Cipher:
         """Return the cipher for this row, or for the column if `row` is empty."""
-        found = self._by_place.get((column, *row))
+        found = self._by_place.get((kind, column, *row))
         if found is not None:
             return found
         forgotten, keys = self._forgotten, self.open()
@@ -263,7 +263,7 @@ class ColumnSecrets:
                 key = keys.add(self._wrapped(_new_number(), column, marked, os.urandom(KEY_BYTES[kind])))
         cipher = CIPHERS[kind](key.number, self._unwrapped(key))
         if kind == DETERMINISTIC or self._shared is None:  # another query node may move a row's key
-            self._keep(self._by_place, (column, *row), cipher, forgotten)
+            self._keep(self._by_place, (kind, column, *row), cipher, forgotten)
         return cipher
 
     def _cipher_of(self, stored: bytes) -> Cipher | None:
