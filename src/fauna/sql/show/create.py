@@ -41,7 +41,9 @@ def show_create_table(table: Table, next_auto_increment: int = 0, *, bare: bool 
     """Return SHOW CREATE TABLE.  `next_auto_increment` is printed if above 1; `bare` omits options unknown to other databases."""
     if table.native:
         return _native(table, next_auto_increment)
-    return f"{_body(table)}{_partition(table)}" if bare else f"{_body(table)} {_options(table, next_auto_increment)}"
+    if bare:  # the policies stay, or a dump would load with all rows visible
+        return f"{_body(table)}{policies.table_options(table)}{_partition(table)}"
+    return f"{_body(table)} {_options(table, next_auto_increment)}"
 
 
 def _native(table: Table, next_auto_increment: int) -> str:
