@@ -69,14 +69,16 @@ def _cascades_of_secrets(table: Table) -> dict[tuple[int, int], tuple[ForeignKey
 
 
 def warn_of_plain_defaults(old: Table, new: Table, context: DdlContext, notes: Notes) -> None:
-    """Warn about each new default that copies an ENCRYPTED column into a plain one."""
+    """Warn about each default that begins to copy an ENCRYPTED column into a plain one."""
     encrypted = [column for column in new.columns if column.is_encrypted]
     had = {(column.number, column.default_expr, column.secret) for column in old.columns}
+    were_encrypted = {column.number for column in old.columns if column.is_encrypted}
     for column in new.columns if encrypted else ():
-        if column.default_expr and not column.secret and (column.number, column.default_expr, column.secret) not in had:
+        if column.default_expr and not column.secret:
+            is_new = (column.number, column.default_expr, column.secret) not in had
             named = {name.lower() for name in names_in(context.parse_expression(column.default_expr))}
             for source in encrypted:
-                if source.name.lower() in named:
+                if source.name.lower() in named and (is_new or source.number not in were_encrypted):
                     notes.add("SECRET_IN_PLAIN", column.name, f"{new.name}.{source.name}", level="Warning")
 
 
