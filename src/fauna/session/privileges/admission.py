@@ -16,10 +16,6 @@ from fauna.session.client_info import ClientInfo
 from fauna.session.privileges.account_rules import refusal
 
 HOUR_S: Final = 3600.0
-_READS: Final = frozenset(
-    "SELECT SHOW SET USE BEGIN START COMMIT ROLLBACK DO EXPLAIN DESCRIBE DESC ( VALUES SAVEPOINT RELEASE PREPARE".split()
-)
-"""The first words of statements that do not count as updates."""
 
 
 @dataclass(slots=True)
@@ -59,13 +55,12 @@ class Admission:
             found = self._usages[name] = Usage(now_s)
         return found
 
-    def count(self, name: Name, options: Mapping[str, Option], text: str) -> None:
+    def count(self, name: Name, options: Mapping[str, Option], *, updates: bool) -> None:
         """Count a statement; raise error 1226 if the hourly limit is reached."""
         usage = self.usage(name)
         _must_be_below(name, "max_queries_per_hour", usage.queries, options.get("max_questions", 0))
         usage.queries += 1
-        words = text.split(None, 1)
-        if options.get("max_updates", 0) and words and words[0].upper() not in _READS:
+        if updates:
             _must_be_below(name, "max_updates_per_hour", usage.updates, options["max_updates"])
             usage.updates += 1
 

@@ -2,16 +2,22 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from fauna.errors import SqlError, error
 from fauna.parser import ast, parse
 from fauna.parser.ast.accounts import AlterUser
+from fauna.parser.ast.routines import Compound
 from fauna.session.accounts.names import account_of, existing
 from fauna.session.privileges.account_rules import is_expired, is_limited
 
 if TYPE_CHECKING:
     from fauna.session.state import State
+
+_READS: Final = frozenset(
+    "SELECT SHOW USE START COMMIT ROLLBACK DO EXPLAIN DESCRIBE DESC ( VALUES SAVEPOINT RELEASE PREPARE".split()
+)
+"""The first words of statements that do not count as updates."""
 
 
 def must_be_free(session: State) -> None:
@@ -34,7 +40,22 @@ def must_go_on(session: State, text: str, *, again: bool) -> None:
     if is_expired(options) and not _changes_password(session, text):
         raise error("MUST_CHANGE_PASSWORD")
     if not again and is_limited(options):
-        session.instance.sessions.admission.count(session.security.account, options, text)
+        updates = bool(options.get("max_updates", 0)) and _counts_as_update(session, text)
+        session.instance.sessions.admission.count(session.security.account, options, updates=updates)
+
+
+def _counts_as_update(session: State, text: str) -> bool:
+    """Return whether MAX_UPDATES_PER_HOUR counts the statement: any that is not known to only read."""
+    word = next(iter(text.split(None, 1)), "").upper()
+    if word not in ("SET", "BEGIN"):
+        return bool(word) and word not in _READS
+    try:
+        statement = parse(text, session.current_scope().flags)
+    except SqlError:
+        return False
+    if not isinstance(statement, ast.SetForStatement):
+        return isinstance(statement, Compound)
+    return not isinstance(statement.statement, (ast.QueryStatement, ast.Show, ast.Describe, ast.Explain, ast.Do))
 
 
 def _changes_password(session: State, text: str) -> bool:
