@@ -12,6 +12,7 @@ from fauna.parser import ast
 from fauna.parser.raw_text import of_statement
 from fauna.plan.query import QueryPlan
 from fauna.session import locking_reads, reading, table_access
+from fauna.session.audit import hooks
 from fauna.session.binding import bind
 from fauna.session.function_calls import begin_calls, end_calls
 from fauna.session.privileges.check import must_hold
@@ -86,6 +87,8 @@ def queried(session: State, query: ast.Query, *, in_utc: bool = False, is_kept: 
     assert isinstance(plan, QueryPlan)
     if plan.opens_tables:
         session.diagnostics.context.earlier = ()
+        if session.security.audited:
+            hooks.planned(session, plan)
     if is_kept:
         must_hold(session, plan.requirements.outputs)
         session.statement.assigns = True

@@ -1,6 +1,6 @@
 """Audit hooks, which sessions call for each statement that the rules cover.
 
-planned, stated    an audited statement begins; it has a `Note` from then on
+planned, stated    an audited statement begins (also `read`); it has a `Note` from then on
 sealed             the statement has changed data; its record joins the transaction
 failed, ended      the outcome is known; a record that is not in a transaction is queued now
 """
@@ -38,6 +38,8 @@ _ACCOUNT_STATEMENTS: Final = (
     account_ast.SetDefaultRole, policy_ast.CreatePolicy, policy_ast.AlterPolicy,
     policy_ast.DropPolicy,
 )  # fmt: skip
+_WRITES_OF_ACCOUNTS: Final = (ast.Insert, ast.Update, ast.Delete)
+"""Statements that have a plan unless they write the account tables of `mysql`."""
 _RULING: Final = frozenset({
     "fauna.shred", "fauna.rotate_master_key", "fauna.prune", "fauna.backup", "fauna.shard_file", "fauna.shards_add",
     "fauna.shards_move", "fauna.shards_split", "fauna.create_token", "fauna.revoke_token",
@@ -84,6 +86,18 @@ def planned(session: State, plan: Plan) -> None:
     if not session.instance.audit.rules.wants(session.client.user, DML, writes=not isinstance(plan, QueryPlan), tables=tables):
         return
     secret = any(_keeps_secrets(session.catalog, *name) for name in named) or _may_pass_secrets(session, plan, named)
+    _note_rows(session, tables, plan, secret=secret)
+
+
+def read(session: State, database: str, table: str) -> None:
+    """Note that a statement reads a table without a plan."""
+    tables = [f"{database}.{table}"]
+    if session.instance.audit.rules.wants(session.client.user, DML, tables=tables):
+        _note_rows(session, tables, None, secret=bool(_secret_names(session)))
+
+
+def _note_rows(session: State, tables: list[str], plan: Plan | None, *, secret: bool) -> None:
+    before = session.statement.note
     if isinstance(before, Note) and before.row is None:  # part of a statement that is already audited
         before.objects |= dict.fromkeys(tables)
         before.hidden = "values" if secret else before.hidden
@@ -127,7 +141,7 @@ def _shreds_by_secret(session: State, call: ast.CallProcedure) -> bool:
 
 
 def _event_of(statement: ast.Statement) -> str:
-    if isinstance(statement, _ACCOUNT_STATEMENTS):
+    if isinstance(statement, (*_ACCOUNT_STATEMENTS, *_WRITES_OF_ACCOUNTS)):
         return DCL
     if isinstance(statement, DDL_STATEMENTS):
         return DDL

@@ -346,6 +346,10 @@ def _fill(session: State, transaction: Transaction, plan: DdlPlan) -> tuple[int,
     context.statement, context.locking.collects = plan.fill, True
     insert = binder.bind()
     assert isinstance(insert, InsertPlan)
+    if session.security.audited:
+        for requirement in context.needed.found().each():
+            if requirement.privilege == "SELECT":
+                hooks.read(session, requirement.database, requirement.table)
     insert = replace(insert, requirements=RequiredPrivileges((), (), (), calls=bool(context.needed.functions)))
     must_hold(session, [requirement for requirement in context.needed.columns if requirement.privilege == DECRYPT])
     session.statement.assigns = True  # the results of its functions are stored

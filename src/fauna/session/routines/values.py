@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any, Final
 from fauna.errors import SqlError, error
 from fauna.plan.query import QueryPlan
 from fauna.session import locking_reads, reading, table_access
+from fauna.session.audit import hooks
 from fauna.session.function_calls import begin_calls, end_calls, shares_table
 from fauna.session.privileges.check import must_hold_all
 from fauna.session.privileges.masked_values import check_query, must_hold_no_mask
@@ -103,6 +104,8 @@ def evaluated(session: State, frame: Frame, expression: Expression) -> Value:
 
 def _first(session: State, plan: QueryPlan, args: Sequence[Stored]) -> Value:
     """Return the only value of the only row."""
+    if session.security.audited and plan.opens_tables:
+        hooks.planned(session, plan)
     if plan.requirements.held_by is not session.security.granted_privileges:
         must_hold_all(session, plan.requirements)
     if plan.requirements.outputs or plan.requirements.assigns:
