@@ -331,6 +331,8 @@ class InsertBinder:
             ref = ColumnRef(output.expr.type, output.expr.nullable, alias, output.alias, output.name, form=output_form(output))
             given = as_given(self.table, column, "INSERT")
             value = as_selected(loaded(self.context, ref), output.expr)
+            if ref.form == HASHED and not column.is_hashed:
+                value = carried(ref, output.expr)  # DECRYPT on the source column decides
             values[column.name] = stored(self.context, value, self.table, given, insert=True)
         nodes = [values[c.name] if c.name in values else self._default(c) for c in written]
         for parts, output in zip(extra_names, query.outputs[len(named) :], strict=True):

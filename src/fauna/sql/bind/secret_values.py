@@ -32,6 +32,8 @@ from fauna.ir.operations import Among, Between, CallbackFunction, Comparison, Co
 from fauna.parser.privilege_words import DECRYPT
 from fauna.sql.bind.bound_trees import everything
 from fauna.sql.bind.context import BindContext
+from fauna.sql.bind.forms import HASHED, form_of
+from fauna.sql.bind.locked_tables import sources_of
 from fauna.sqltypes import BOOL_TYPE, CHARS
 
 Found = Mapping[tuple[str, str, str], Table]
@@ -53,22 +55,31 @@ class _Rows:
 
 
 def check_written(context: BindContext, values: BoundQuery, table: Table, targets: Sequence[Column]) -> None:
-    """Require DECRYPT on the ENCRYPTED values that are written, since a mask would be written otherwise, and warn where they
-    become plain.  Record the hashes that are copied."""
+    """Require DECRYPT on the secrets that are written, since a mask would be written otherwise, and warn where ENCRYPTED
+    values become plain.  Hashes that are copied to a HASHED column are only recorded."""
     check_conditions(context, values, table)
     for found, target in zip(secrets_of(values), targets, strict=False):
         for (_, name, column), source in found.items():
             context.needed.column(DECRYPT, source, column)
             if not target.secret:
                 context.notes.append(("SECRET_IN_PLAIN", target.name, f"{name}.{column}"))
-    if any(target.is_hashed for target in targets):
+    if context.needed.has_secrets() or any(column.is_hashed for column in table.columns):
         for found, target in zip(_origins(values, _Rows(None, lambda each: each.is_hashed)), targets, strict=False):
+            if found and not target.is_hashed:
+                _require(context, found)
+                if any(map(_is_derived_hash, everything(values))):
+                    context.needed.columns[RequiredPrivilege(DECRYPT)] = None
             for schema, name, column in found if target.is_hashed else ():
                 copy = (
                     RequiredPrivilege(DECRYPT, table.schema, table.name, (target.name,)),
                     RequiredPrivilege(DECRYPT, schema, name, (column,)),
                 )
                 context.needed.hashes.copies[copy] = None
+
+
+def _is_derived_hash(node: object) -> bool:
+    """Tell whether a node is a hash from a view or derived table, which is masked without global DECRYPT (`hashed.carried`)."""
+    return isinstance(node, ColumnRef) and node.table is None and form_of(node) == HASHED
 
 
 def check_conditions(context: BindContext, rows: BoundQuery, target: Table | None = None) -> None:
@@ -137,7 +148,15 @@ def _origins(query: BoundQuery, around: _Rows) -> list[Found]:
         _add(query.source, rows)
     if rows.tested is not None:
         _test([query.where, query.having, *_deciding_keys(query)], rows)
+        for inner in _passing_order(query) if query.limit is not None else ():
+            _origins(replace(inner, limit=query.limit), rows)
     return [_of(output.expr, rows) for output in query.outputs]
+
+
+def _passing_order(query: BoundSelect) -> list[BoundSelect]:
+    """Return the views and derived tables whose order a query without ORDER BY may keep."""
+    sources = [] if query.order_by else sources_of(query.source)
+    return [each.query for each in sources if isinstance(each, DerivedSource) and isinstance(each.query, BoundSelect)]
 
 
 def _deciding_keys(query: BoundSelect) -> list[Typed | None]:
