@@ -20,6 +20,7 @@ class Subject:
     ) -> None:
         self.name = name
         self.role = role
+        self._acl = acl
         self.definer = subjects.definer
         self._granted_privileges = granted_privileges
         document = acl.document(name)
@@ -44,6 +45,10 @@ class Subject:
             return True
         requirements = [RequiredPrivilege(privilege, schema, table) for privilege in GOVERNING]
         return not forced and self._granted_privileges.first_lacking(requirements) is None
+
+    def knows_all(self, names: Iterable[tuple[str, str]]) -> bool:
+        """Return whether all these accounts and roles exist."""
+        return all(self._acl.document(Name(*name)) is not None for name in names)
 
     def is_among(self, names: Iterable[tuple[str, str]], *, restrictive: bool) -> bool:
         """Return whether a policy for `names` applies.  A permissive policy needs an active role, as privileges do.  A

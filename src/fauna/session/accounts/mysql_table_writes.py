@@ -7,7 +7,7 @@ the scripts expect.
 from __future__ import annotations
 
 import json
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Final
 
@@ -45,6 +45,14 @@ def write(session: State, table: str, statement: ast.Update | ast.Delete) -> Res
     return _delete(session, table, statement) if isinstance(statement, ast.Delete) else _update(session, table, statement)
 
 
+def _change(session: State, operation: str, changed: Callable[[AclSnapshot], AclSnapshot]) -> None:
+    """Apply a change of the accounts, unless it removes a name that a row policy uses."""
+    before = session.instance.accounts.acl
+    left = changed(before).accounts
+    must_be_unnamed(session, operation, [name for name in before.accounts if name not in left])
+    change(session, changed)
+
+
 # ── DELETE ───────────────────────────────────────────────────────────────────────────────────────────────────────
 
 
@@ -65,10 +73,7 @@ def _delete(session: State, table: str, statement: ast.Delete) -> Result:
         return left
 
     if found and table in DELETED:
-        before = session.instance.accounts.acl
-        gone = [name for name in before.accounts if name not in changed(before).accounts]
-        must_be_unnamed(session, "DELETE", gone)
-        change(session, changed)
+        _change(session, "DELETE", changed)
     if notes:
         session.instance.sessions.renamed(ROOT_EVERYWHERE, ROOT_HERE)
     for note in notes:
@@ -94,7 +99,7 @@ def _update(session: State, table: str, statement: ast.Update) -> Result:
         return acl
 
     if pairs:
-        change(session, changed)
+        _change(session, "UPDATE", changed)
     context = session.diagnostics.context
     info = f"Rows matched: {len(found)}  Changed: {len(pairs)}  Warnings: {context.warnings_count}"
     return session.done(affected=len(pairs), info=info)

@@ -78,10 +78,12 @@ class RowPolicies:
 
     subject   the current user, or the definer inside a view; None sees all rows
     applying  ids of the tables whose row policies are being bound
+    locked    this is the text of a view that a locking read names
     """
 
     subject: Subject | None = None
     applying: tuple[int, ...] = ()
+    locked: bool = False
 
 
 @dataclass(frozen=True, slots=True)

@@ -64,7 +64,7 @@ from fauna.sql.bind.outer_references import selected_column, with_anchor
 from fauna.sql.bind.partitions import in_partitions
 from fauna.sql.bind.quotients import as_stored_item, before_rounding, item_quotient, keeps_digits, read_column, with_hidden_digits
 from fauna.sql.bind.recursion import bind_recursive, in_binding_order, is_recursive
-from fauna.sql.bind.row_policies import CHANGES, allowed, as_now, has_hidden_rows, reject_if_policies_apply
+from fauna.sql.bind.row_policies import CHANGES, LOCKING_READ, allowed, as_now, has_hidden_rows, reject_if_policies_apply
 from fauna.sql.bind.scope import Allowed, Scope, ScopeSource, SelectState
 from fauna.sql.bind.secrets.conditions import view_on_authority
 from fauna.sql.bind.security import VIEW_DEPTH_MAX, in_view, past_of_table, past_of_view
@@ -185,8 +185,8 @@ class QueryBinder:
         scope.selected = partial(selected_column, self.context, scope)
         needed = self.context.needed
         before, needed.columns = needed.columns, {}
-        if select.locking is not None:
-            scope.commands = ("SELECT", "UPDATE")
+        if select.locking is not None or self.context.policies.locked and parent is None:
+            scope.commands = LOCKING_READ
         guards = self.context.guards
         source = self.source(select.source, scope) if select.source is not None else None
         windows, aggregates = named_windows(select), state.aggregates
@@ -626,7 +626,7 @@ class QueryBinder:
         context = self.context
         if context.view_depth >= VIEW_DEPTH_MAX:
             raise error("VIEW_INVALID", view.schema, view.name)
-        inner = in_view(context, view, period)
+        inner = in_view(context, view, period, locked=scope.commands == LOCKING_READ)
         times = inner.times
         try:
             query = with_instants(context, kept(QueryBinder(inner).bind(context.parse_view(view.text))))

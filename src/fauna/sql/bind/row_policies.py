@@ -12,6 +12,7 @@ from dataclasses import replace
 from typing import Final, Literal
 
 from fauna.access.subjects import Subject
+from fauna.catalog.lineage import present_table
 from fauna.catalog.policies import Policy
 from fauna.catalog.schema import Column, Table
 from fauna.errors import CONDITIONS, SqlError, error
@@ -37,6 +38,7 @@ BindIn = Callable[[BindContext], BindQuery]
 """A factory for the binder of a policy's subqueries, which have their own context."""
 
 CHANGES: Final = ("fauna", "changes")
+LOCKING_READ: Final[tuple[Command, ...]] = ("SELECT", "UPDATE")  # the commands whose policies apply to it
 _RECURSION: Final = CONDITIONS["POLICY_RECURSION"][0]
 _UNSUPPORTED: Final = CONDITIONS["NOT_SUPPORTED_YET"][0]
 _NOTHING: Final = Const(BOOL_TYPE, False, 0)
@@ -182,10 +184,22 @@ def as_now(
         return home, columns
     if context.scope.subject is None:  # no table has policies now, so plans are not cached by subject
         context.volatile = True
+    is_same = home is now
+    if context.policies.subject is not None and present_table(context.catalog, home) is None:
+        home = _with_lost_grantees(home, context.policies.subject)
     numbers = {**computed, **{node.column.number: node for _, node in columns if isinstance(node, ColumnRef) and node.column}}
     names = {name.lower(): node for name, node in columns}
-    found = [numbers.get(c.number) if home is now else names.get(c.name.lower()) for c in home.columns]
+    found = [numbers.get(c.number) if is_same else names.get(c.name.lower()) for c in home.columns]
     return home, [(c.name, _column_then(context, c, node, columns)) for c, node in zip(home.columns, found, strict=True)]
+
+
+def _with_lost_grantees(dropped: Table, subject: Subject) -> Table:
+    """Apply a restrictive policy to everyone if an account that it names is gone: RENAME USER cannot update a dropped table."""
+    security = dropped.row_security
+    policies = [
+        replace(each, to=()) if each.restrictive and not subject.knows_all(each.to) else each for each in security.policies
+    ]
+    return replace(dropped, row_security=replace(security, policies=tuple(policies)))
 
 
 def _column_then(context: BindContext, column: Column, found: Typed | None, columns: Columns) -> Typed:

@@ -30,7 +30,7 @@ def visibility_plan(context: BindContext, table: Table, now: Table) -> QueryPlan
     columns = _columns(context, table, alias)
     computed = {column.number: node for column, (_, node) in zip(table.columns, columns, strict=True) if column.generated}
     home, known = as_now(context, now, columns, computed)
-    if home is now:
+    if home.id == now.id:
         known = _with_later_virtual_columns(context, table, now, known)
     asked = allowed(context, home, known, "SELECT", subqueries)
     if asked is None:

@@ -24,7 +24,7 @@ from fauna.sqltypes import DEFAULT_COLLATION, SqlType
 VIEW_DEPTH_MAX: Final = 32
 
 
-def in_view(context: BindContext, view: View, period: Period | None) -> BindContext:
+def in_view(context: BindContext, view: View, period: Period | None, *, locked: bool = False) -> BindContext:
     """Return the context for a view's text: its database and collation, and its definer's privileges and row policies."""
     collation = current_revision(view.collation_connection) or context.scope.collation
     modes = context.scope.sql_mode - {"NO_BACKSLASH_ESCAPES"}  # the reader must not change what the view's patterns match
@@ -32,7 +32,7 @@ def in_view(context: BindContext, view: View, period: Period | None) -> BindCont
     return replace(
         context, scope=scope, slots=SlotTypes(), view_depth=context.view_depth + 1, notes=[],
         times=replace(context.times, period=period, of_session=False), needed=context.needed.inside(view),
-        policies=policies_in(view, context.policies), catalog=context.catalog.without_temporaries(),
+        policies=replace(policies_in(view, context.policies), locked=locked), catalog=context.catalog.without_temporaries(),
     )  # fmt: skip
 
 
