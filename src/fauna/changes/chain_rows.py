@@ -13,20 +13,25 @@ import re
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
+from functools import partial
 from typing import Any, Final
 
 import apsw
 
+from fauna.catalog.schema import Table
 from fauna.chain.encoding import Header, block_hash, decode_header
 from fauna.changes.event import DDL
+from fauna.changes.later_secrets import with_masks
 from fauna.changes.position import Position
 from fauna.changes.reader import ChangeSource
-from fauna.changes.transaction_events import by_transaction
+from fauna.changes.transaction_events import Told, by_transaction
 from fauna.clock import shown
 from fauna.shard.reading_blocks import Blocks
 from fauna.sql.fauna_schema import COLUMNS, GTRID_COLLATION, STREAMED
 
 Source = Callable[[], ChangeSource | None]
+Masked = Callable[[Table], frozenset[str]]
+"""A function that returns the columns to mask for the running statement, given an earlier definition of a table."""
 Row = tuple[Any, ...]
 _LARGEST: Final = (1 << 62) - 1
 _EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
@@ -54,9 +59,13 @@ class Bounds:
     gtrid: str | None = None
 
 
-def register(connection: apsw.Connection, source: Source) -> None:
+def register(connection: apsw.Connection, source: Source, masked: Masked) -> None:
     """Register the tables on a connection, as chain_blocks(until) and so on. `until` must be a settled time."""
-    for name, rows in _ROWS.items():
+    tables: dict[str, Callable[[_Chains, Bounds, int], Iterator[Row]]] = {
+        "blocks": _blocks, "changes": partial(_changes, masked), "transactions": _transactions,
+    }  # fmt: skip
+    assert set(tables) == STREAMED
+    for name, rows in tables.items():
         module: Any = _Module(name, rows, source)
         connection.create_module(
             module_name(name), module, use_bestindex_object=True, eponymous=True, eponymous_only=True, read_only=True
@@ -139,7 +148,7 @@ def _times_of(chains: _Chains, gtrid: str, within_us: tuple[int, int]) -> list[t
     return [(time_us, time_us) for time_us in sorted(found) if within_us[0] <= time_us <= within_us[1]]
 
 
-def _changes(chains: _Chains, bounds: Bounds, until_us: int) -> Iterator[Row]:
+def _changes(masked: Masked, chains: _Chains, bounds: Bounds, until_us: int) -> Iterator[Row]:
     """Yield the change stream's events from the first transaction within the bounds to the last."""
     first_us, last_us = _LARGEST, 0
     for number, reader in enumerate(chains.readers):
@@ -152,7 +161,14 @@ def _changes(chains: _Chains, bounds: Bounds, until_us: int) -> Iterator[Row]:
     last_us = min(last_us, bounds.time_us[1], until_us)
     if first_us > last_us:
         return
-    stream = chains.source.open(str(Position(first_us)), whole=False)
+    known: dict[int, tuple[Table, frozenset[str]]] = {}  # by the id of a table, which the entry keeps alive
+
+    def visible(event: Told) -> Told:
+        if id(event.table) not in known:
+            known[id(event.table)] = event.table, masked(event.table)
+        return with_masks(event, known[id(event.table)][1])
+
+    stream = chains.source.open(str(Position(first_us)), whole=False, visible=visible)
     try:
         while stream.is_behind:
             for each in stream.fetch(_AT_ONCE):
@@ -182,11 +198,6 @@ def _change(position: str, event: dict[str, Any], source: dict[str, Any]) -> Row
 
 def _dumped(value: Any) -> str | None:
     return None if value is None else json.dumps(value, ensure_ascii=False, separators=(",", ":"))
-
-
-_ROWS: Final[dict[str, Callable[[_Chains, Bounds, int], Iterator[Row]]]] = {
-    "blocks": _blocks, "changes": _changes, "transactions": _transactions,
-}  # fmt: skip
 
 
 # ── virtual tables (https://rogerbinns.github.io/apsw/vtable.html) ────────────────────────────────────────────────────
@@ -322,6 +333,3 @@ def _time_us(value: Any) -> int | None:
     except ValueError:
         return None
     return (since.days * 86_400 + since.seconds) * 1_000_000 + since.microseconds
-
-
-assert set(_ROWS) == STREAMED

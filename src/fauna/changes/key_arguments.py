@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from decimal import Decimal, InvalidOperation
 
 from fauna.catalog.schema import Column, Table
@@ -26,6 +27,11 @@ def stored_key_part(source: SqlType, value: Stored, table: Table, column: Column
     if (target.kind in INTEGERS or target.kind is Kind.DECIMAL) and source.kind not in BYTES:
         return stored if _number(value, source) == _number(stored, target) else None  # rounding would name another row
     return stored
+
+
+def key_text(args: Sequence[tuple[SqlType, Stored]]) -> str:
+    """Return the given key as error messages show it."""
+    return ", ".join(["NULL" if value is None else str(text_of(sql_type)(value)) for sql_type, value in args])
 
 
 def _number(value: Stored, sql_type: SqlType) -> Decimal | None:

@@ -23,8 +23,10 @@ from fauna.access.server_keys import sealing_key
 from fauna.backup.create import OpenDatabase
 from fauna.backup.errors import BackupError
 from fauna.backup.runner import Backups, secret_of
+from fauna.catalog.schema import Table
 from fauna.chain.checkpoints import Checkpoints
 from fauna.changes import chain_rows
+from fauna.changes.later_secrets import masked_since
 from fauna.clock import HybridClock, SystemClock
 from fauna.errors import SqlError, StartError
 from fauna.execute.auto_increment import AutoIncrement
@@ -240,7 +242,11 @@ class Instance:
             lambda: current().session.may_mask(),
             lambda: self.accounts.acl,
         )
-        chain_rows.register(connection, lambda: self.chain.changes if self.chain is not None else None)
+        chain_rows.register(connection, lambda: self.chain.changes if self.chain is not None else None, self._masked_since)
+
+    def _masked_since(self, then: Table) -> frozenset[str]:
+        now = then if self.past is None else self.past.fate(then).granted
+        return masked_since(then, now, current().session.may_decrypt)
 
     def close(self) -> None:
         """Roll back open transactions, sync, and release the directory.  Idempotent."""

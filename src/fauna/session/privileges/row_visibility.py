@@ -5,16 +5,17 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import replace
-from typing import TYPE_CHECKING, NamedTuple
+from typing import TYPE_CHECKING, Final, NamedTuple
 
 from fauna.access.history_privileges import required_for_history
 from fauna.access.privileges import GrantedPrivileges
 from fauna.access.subjects import Subject
-from fauna.catalog.lineage import Fate
+from fauna.catalog.lineage import Fate, present_table
 from fauna.catalog.schema import Table
 from fauna.changes import event as events
+from fauna.changes.later_secrets import masked_since, with_masks
 from fauna.changes.transaction_events import Told
-from fauna.errors import error
+from fauna.errors import CONDITIONS, SqlError, error
 from fauna.plan.query import QueryPlan
 from fauna.session import run_plans
 from fauna.session.binding import bind_context
@@ -26,6 +27,8 @@ from fauna.sqltypes import Stored
 
 if TYPE_CHECKING:
     from fauna.session.state import State
+
+_POLICY_INVALID: Final = CONDITIONS["POLICY_INVALID"][0]
 
 
 class _Visible(NamedTuple):
@@ -52,9 +55,10 @@ class RowVisibility:
 
     def sees(self, table: Table, row: Mapping[str, Stored]) -> bool:
         """Return whether the session may see `row`, which is keyed by physical names."""
-        plan = self._visible(table).plan
+        visible = self._visible(table)
+        plan = visible.plan
         if plan is None:
-            return True
+            return visible.is_granted
         diagnostics = self._session.diagnostics
         found_rows = diagnostics.found_rows  # FOUND_ROWS() must not reveal that a hidden row was checked
         with self._in_this_thread():
@@ -81,8 +85,7 @@ class RowVisibility:
             return None
         if shape is None or not (event.before or event.after):
             return event
-        if visible.masked:
-            event = replace(event, shape=shape.masking(visible.masked))
+        event = with_masks(event, visible.masked)
         if visible.plan is None:
             return event
         before = bool(event.before) and self.sees(event.table, shape.stored(event.before))
@@ -114,11 +117,13 @@ class RowVisibility:
         session = self._session
         with self._in_this_thread():
             fate = fate_of(session, table, session.scope.catalog)
-        now, may_decrypt = fate.granted, session.security.may_decrypt
-        hidden = {each.number for each in now.columns if each.secret and not may_decrypt(now.schema, now.name, each.name)}
-        hidden.update(() if may_decrypt(now.schema, now.name, "") else now.dropped_secrets)
-        masked = frozenset([each.name for each in table.columns if each.number in hidden and not each.secret])
-        plan = visibility_plan(bind_context(session, SlotTypes()), table, fate.table)
+        masked = masked_since(table, fate.granted, session.security.may_decrypt)
+        try:
+            plan = visibility_plan(bind_context(session, SlotTypes()), table, fate.table)
+        except SqlError as problem:
+            if problem.errno != _POLICY_INVALID or present_table(session.scope.catalog, table) is not None:
+                raise
+            return _Visible(table, False, None, masked)  # nobody can repair a dropped table's policy, and the stream must go on
         return _Visible(table, not granted_privileges.lacks(required_for_history(fate)), plan, masked)
 
 
