@@ -85,6 +85,7 @@ class SessionCalls:
     may_decrypt  whether the values of a HASHED or ENCRYPTED column are shown, given its database, table and name
     may_mask     whether an ENCRYPTED column that is not shown gives the mask; otherwise it is an error
     named_locks  the locks of GET_LOCK on a cluster; None for those of this process
+    may_mask_hash  like `may_mask`, for a HASHED column, whose mask never decides a condition
     """
 
     now: Callable[[], str] = lambda: ""
@@ -97,6 +98,7 @@ class SessionCalls:
     variable: Callable[[int], Any] = lambda slot: None
     may_mask: Callable[[], bool] = lambda: True
     named_locks: NamedLocks | None = None
+    may_mask_hash: Callable[[], bool] = lambda: True
 
 
 ROW_VALUE: Final = "#row:"

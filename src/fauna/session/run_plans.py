@@ -9,8 +9,9 @@ from functools import partial
 from itertools import islice
 from typing import TYPE_CHECKING, Any, Final
 
+from fauna.access.privileges import RequiredPrivilege
 from fauna.catalog.placement import SINGLE_SHARD
-from fauna.catalog.schema import Catalog, Column, Table
+from fauna.catalog.schema import MASK, Catalog, Column, Table
 from fauna.catalog.sqlite.violations import explain_violation
 from fauna.errors import SqlError, error
 from fauna.execute import short_sort
@@ -25,6 +26,7 @@ from fauna.plan.writing import ChangePlan, DeletePlan, InsertPlan, RowwiseDelete
 from fauna.result import Result
 from fauna.result.packets import PacketForms, Packets
 from fauna.session import locking_reads, reading, system_time, table_access
+from fauna.session.accounts.names import lacks
 from fauna.session.audit import hooks
 from fauna.session.ddl.table_expressions import compile_generated
 from fauna.session.failures import without_hidden_tables
@@ -38,10 +40,10 @@ from fauna.session.triggers import Firing, atomic_with_triggers
 from fauna.shard.engine_errors import EngineError, NoSuchObject, Overflow, UniqueViolation
 from fauna.shard.shard import Isolation, Rows, Transaction
 from fauna.sql.bind.expression_text import with_arguments
-from fauna.sql.bind.row_policies import updates_hidden_rows
+from fauna.sql.bind.row_policies import policies_for, updates_hidden_rows
 from fauna.sql.runtime.narrow import NarrowOverflow
 from fauna.sql.user_variables import kept
-from fauna.sqltypes import MustMove, ResultColumn, Row, Stored
+from fauna.sqltypes import CHARS, MustMove, ResultColumn, Row, Stored
 
 if TYPE_CHECKING:
     from fauna.session.state import State
@@ -531,13 +533,22 @@ def explain(
         return problem.sql_error()
     values: list[Stored] = []
     if isinstance(problem, UniqueViolation) and violation.index is not None and row is not None:
-        if updates_hidden_rows(session.security.subject(), violation.table):
+        if _hides_key(session, violation.table, [part.column for part in violation.index.parts]):
             return error("DUP_ENTRY", "<hidden>", violation.index.name)
         given = dict(zip([c if isinstance(c, str) else c.name.lower() for c in columns], row, strict=False))
         values = [_key_value(session, violation.table, part.column.lower(), given) for part in violation.index.parts]
         columns = [violation.table.by_name[part.column.lower()] for part in violation.index.parts]
         values = [_shown(session, violation.table, *each) for each in zip(columns, values, strict=True)]
     return without_hidden_tables(session, violation.to_error(values))
+
+
+def _hides_key(session: State, table: Table, columns: list[str]) -> bool:
+    """Tell whether a duplicate key of a table with row policies may hold values that the session cannot read."""
+    subject = session.security.subject()
+    if policies_for(subject, table, "UPDATE") is None:
+        return False
+    names = tuple([table.by_name[name.lower()].name for name in columns])
+    return updates_hidden_rows(subject, table) or lacks(session, RequiredPrivilege("SELECT", table.schema, table.name, names))
 
 
 def _shown(session: State, table: Table, column: Column, value: Stored) -> Stored:
@@ -548,7 +559,7 @@ def _shown(session: State, table: Table, column: Column, value: Stored) -> Store
     if session.instance.secrets.find(value, name) != value:
         return value
     seen = session.security.may_decrypt(table.schema, table.name, column.name)
-    return session.instance.secrets.decrypt(value, name) if seen else None
+    return session.instance.secrets.decrypt(value, name) if seen else MASK if column.sql_type.kind in CHARS else None
 
 
 def _key_value(session: State, table: Table, name: str, given: dict[str, Stored]) -> Stored:

@@ -12,6 +12,7 @@ from datetime import UTC, datetime
 from typing import TYPE_CHECKING, Any, Protocol, TypeVar
 
 from fauna import native
+from fauna.access.privileges import RequiredPrivilege
 from fauna.access.secrets.hashes import Hashes
 from fauna.catalog.collation_revisions import current_revision
 from fauna.catalog.literals import NAME_MAX
@@ -174,8 +175,11 @@ class State:
         own = self.temporaries.by_name
         return catalog.with_temporaries(own) if own else catalog
 
+    def _wants_masks(self) -> bool:
+        return bool(self.variables.values["mask_secrets"])
+
     def _may_mask(self) -> bool:
-        return bool(self.variables.values["mask_secrets"]) and self.security.may_mask()
+        return self._wants_masks() and self.security.may_mask()
 
     def scope_changed(self) -> None:
         """Invalidate the plan scope after a variable, the database or the temporary tables have changed."""
@@ -335,6 +339,7 @@ class State:
                 self.bodies.variable,
                 self._may_mask,
                 self.remote.named_locks if self.remote is not None else None,
+                self._wants_masks,
             ),  # fmt: skip
         )
         if keeps_warnings and self.bodies.frame is None:  # a routine's interpreter applies this rule itself
@@ -360,9 +365,22 @@ class State:
         if self.storage.read_only or self.instance.is_ledger and not (local or self.client.applies_binlog):
             raise error("OPTION_PREVENTS_STATEMENT", "--read-only")
 
+    def is_held_read_only(self) -> bool:
+        """Tell whether `read_only` stops the session's writes.  A function or trigger has the privileges of its statement."""
+        if not self.instance.variables.values["read_only"]:
+            return False
+        held = self.security.of_statement if self.transactions.within else self.security.granted_privileges
+        return held is not None and held.lacks(RequiredPrivilege("READ_ONLY ADMIN"))
+
+    def must_pass_read_only(self) -> None:
+        """Raise error 1290 if `read_only` stops the session's writes."""
+        if self.is_held_read_only():
+            raise error("OPTION_PREVENTS_STATEMENT", "--read-only")
+
     def sequences_ready(self, numbers: Sequence[int]) -> None:
         """Ensure that the statement's sequences have reserved values."""
         self.must_be_writable()
+        self.must_pass_read_only()
         if numbers and self.transactions.is_read_only:
             raise error("READ_ONLY_TRANSACTION")
         for number in numbers:

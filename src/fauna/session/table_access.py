@@ -9,7 +9,6 @@ from fauna.access.privileges import RequiredPrivilege
 from fauna.errors import error
 from fauna.parser import ast
 from fauna.plan.required_privileges import RequiredPrivileges
-from fauna.session.accounts.names import lacks
 from fauna.session.instance.table_locks import EVERYTHING, NO_TABLE, Accesses, TableKey
 from fauna.shard.postponed import Postponed
 from fauna.sqltypes import MustWait
@@ -65,11 +64,22 @@ def check_statement(session: State, statement: ast.Statement, requirements: Iter
     _check(session, wanted)
 
 
+def check_commit(session: State) -> None:
+    """Roll back and raise error 1290 if the transaction has written permanent tables before `read_only` was set."""
+    transaction = session.transactions.current
+    if transaction is None or not session.is_held_read_only() or not transaction.is_open:
+        return
+    tables = {table.physical for table in session.storage.catalog.tables()}
+    if any(transaction.writer(shard).has_written_to(tables) for shard in transaction.written):
+        if not session.transactions.is_xa:  # only XA statements end such a transaction
+            session.transactions.rollback()
+        raise error("OPTION_PREVENTS_STATEMENT", "--read-only")
+
+
 def _check(session: State, wanted: dict[TableKey, bool]) -> None:
     writes = [key for key, written in wanted.items() if written]
-    if writes and session.instance.variables.values["read_only"] and not session.transactions.within:
-        if lacks(session, RequiredPrivilege("READ_ONLY ADMIN")):
-            raise error("OPTION_PREVENTS_STATEMENT", "--read-only")
+    if writes:
+        session.must_pass_read_only()
     locks = session.table_locks
     if not locks.active:
         return

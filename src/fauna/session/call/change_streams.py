@@ -19,10 +19,12 @@ from fauna.access.privileges import RequiredPrivilege
 from fauna.catalog.schema import MASK, Column, Table
 from fauna.catalog.sqlite.encrypted_columns import key_columns
 from fauna.changes import row_history
+from fauna.changes.key_arguments import key_text
 from fauna.changes.reader import ChangeReader
 from fauna.clock import shown
 from fauna.errors import error, unsupported
 from fauna.result import Result
+from fauna.session.audit import hooks
 from fauna.session.privileges.check import must_hold
 from fauna.session.privileges.row_visibility import RowVisibility, must_read_past
 from fauna.sql.convert.timestamp import timestamp_from_utc
@@ -149,6 +151,7 @@ def history(session: State, args: Args) -> Result:
     if len(args) < 2:
         raise error("SP_WRONG_NO_OF_ARGS", "PROCEDURE", "fauna.history", "2 or more", len(args))
     schema, name = _table(session, args[0][1])
+    hooks.read(session, schema, name)
     must_hold(session, (RequiredPrivilege("SELECT", schema, name),))
     session.transactions.must_open_tables()  # before any row is read: the error must not tell that a hidden row exists
     chain = session.instance.chain
@@ -160,7 +163,7 @@ def history(session: State, args: Args) -> Result:
     found = row_history.row_history(chain.shards(), chain.past, schema, name, args[1:], secrets, zone)
     versions = _seen(session, found)
     if not versions:
-        raise error("NO_SUCH_ROW", f"{schema}.{name}", ", ".join([str(value) for _, value in args[1:]]))
+        raise error("NO_SUCH_ROW", f"{schema}.{name}", key_text(args[1:]))
     columns = (*_VERSION_COLUMNS, *[ResultColumn(name, sql_type) for name, sql_type in found.columns])
     rows: list[Row] = []
     for each in versions:
@@ -200,6 +203,8 @@ class _HistoryAccess:
             return None
         name = next((each.name for each in now.columns if each.number == column.number), "")
         if not session.security.may_decrypt(now.schema, now.name, name):
+            if not session.variables.values["mask_secrets"]:
+                raise error("SPECIFIC_ACCESS_DENIED", "DECRYPT")
             return MASK if column.sql_type.kind in CHARS else None
         if not column.is_encrypted:
             return stored

@@ -21,7 +21,7 @@ from fauna.catalog.lineage import lineage
 from fauna.catalog.placement import placement_of
 from fauna.catalog.schema import Column, Table
 from fauna.catalog.sqlite.encrypted_columns import key_columns
-from fauna.changes.key_arguments import stored_key_part
+from fauna.changes.key_arguments import key_text, stored_key_part
 from fauna.changes.row_history import Secrets, row_history
 from fauna.errors import SqlError, StartError, error, unsupported
 from fauna.result import Result
@@ -49,6 +49,7 @@ def shred(session: State, args: Args) -> Result:
     Return their number, and the location of the list of destroyed keys or the reason why it could not be written.
     """
     session.must_be_writable()
+    session.must_pass_read_only()
     session.transactions.must_be_ordinary()
     if len(args) < 2:
         raise error("SP_WRONG_NO_OF_ARGS", "PROCEDURE", "fauna.shred", "2 or more", len(args))
@@ -63,7 +64,7 @@ def shred(session: State, args: Args) -> Result:
     instance = session.instance
     count = instance.secrets.shred(_keys_of_row(session, table, args[1:]))
     if not count:
-        raise error("NO_ROW_KEY", f"{table.schema}.{table.name}", ", ".join([str(value) for _, value in args[1:]]))
+        raise error("NO_ROW_KEY", f"{table.schema}.{table.name}", key_text(args[1:]))
     if instance.secrets.keys is None:  # a cluster has no list of destroyed keys
         return Result(_COLUMNS, iter([(count, "", _IN_BACKUPS)]), status=session.status, ready=True)
     rows: list[tuple[Stored, ...]] = []

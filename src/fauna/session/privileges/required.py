@@ -15,6 +15,7 @@ from fauna.access.visibility import sees_database
 from fauna.catalog.schema import Table
 from fauna.errors import error
 from fauna.parser import ast
+from fauna.parser.ast.accounts import CreateRole
 from fauna.parser.ast.events import AlterEvent, CreateEvent, DropEvent
 from fauna.parser.ast.partitions import DropPartitions, TruncatePartitions
 from fauna.parser.ast.policies import AlterPolicy, CreatePolicy, DropPolicy
@@ -212,6 +213,11 @@ def _definer(session: State, definer: tuple[str, str] | None) -> Iterator[Requir
     """Require SUPER or SET USER for another definer, whose privileges the object would have."""
     if definer is not None and definer_named(session, definer) not in (current_account(session), Name(session.security.role)):
         yield RequiredPrivilege("SUPER", instead=("SET USER",))
+
+
+def create_role(session: State, statement: CreateRole) -> Iterator[RequiredPrivilege]:
+    yield RequiredPrivilege("CREATE USER")
+    yield from _definer(session, statement.admin)
 
 
 def drop_routine(session: State, statement: ast.DropProcedure) -> Iterator[RequiredPrivilege]:

@@ -28,6 +28,7 @@ class SecurityContext:
     definer, role       see Principal
     restricted          each statement is checked first: the session is killed, its password has expired, or it has limits
     granted_privileges  the principal's current privileges; None means all, with no checks needed
+    of_statement        inside a function or trigger, the privileges of the statement that it is part of
     audited             reads and writes may have to be recorded
     may_decrypt         tells whether a column's plaintext is visible, given its database, table and name
     policy_for          the principal for which a row policy is calling a stored function; None outside of such a call
@@ -43,6 +44,7 @@ class SecurityContext:
         self.role: str = ""
         self.definer: str = ""
         self.granted_privileges: GrantedPrivileges | None = None
+        self.of_statement: GrantedPrivileges | None = None
         self.restricted = False
         self.audited = False
         self.may_decrypt: Callable[[str, str, str], bool]

@@ -54,6 +54,8 @@ def _part_of_statement(session: State, *, tells: bool) -> Iterator[None]:
     context = current()
     diagnostics.reusable = None
     session.new_context(storing=False)
+    if not transactions.within:
+        session.security.of_statement = session.security.granted_privileges
     transactions.within += 1
     transaction = transactions.current
     try:

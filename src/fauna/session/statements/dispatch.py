@@ -45,6 +45,8 @@ from fauna.sqltypes import MustMove
 _FILLED = (*DDL_STATEMENTS, ast.Show, ast.Explain)
 # Statements that keep the last statement's warnings, unless an expression of theirs reads a table.
 _WITHOUT_TABLES = (ast.SetStatement, ast.Do)
+# Statements that `read_only` stops if the transaction has written.  A prepared XA transaction can always be committed.
+_COMMITS = (ast.Commit, ast.XaPrepare, ast.XaCommit)
 Run = Callable[[State, Any], Result | LocalInfile]
 
 
@@ -103,6 +105,8 @@ def run(session: State, statement: ast.Statement) -> Result | LocalInfile:
         must_hold(session, tuple(kind.requirements(session, statement)))
     if kind.writes and table_access.is_restricted(session) and not session.client.applies_binlog:
         table_access.check_statement(session, statement, kind.requirements(session, statement))
+    if isinstance(statement, _COMMITS) or kind.ends and not kind.writes:
+        table_access.check_commit(session)
     result = kind.run(session, statement)
     name = counted(statement)
     if name is not None:
@@ -289,7 +293,7 @@ KINDS: Final[dict[type[ast.Statement], Kind]] = {
     account_ast.AlterUser: _of_accounts(users.alter_user, checked_when_run),
     account_ast.DropUser: _of_accounts(users.drop_user),
     account_ast.RenameUser: _of_accounts(users.rename_user),
-    account_ast.CreateRole: _of_accounts(roles.create_role),
+    account_ast.CreateRole: _of_accounts(roles.create_role, required.create_role),
     account_ast.DropRole: _of_accounts(roles.drop_role),
     account_ast.Grant: _of_accounts(grants.grant, checked_when_run),
     account_ast.GrantProxy: _of_accounts(grants.grant_proxy, checked_when_run),

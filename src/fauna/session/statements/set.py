@@ -10,7 +10,7 @@ from fauna.catalog.values import to_python
 from fauna.errors import error
 from fauna.parser import ast
 from fauna.result import LocalInfile, Result
-from fauna.session import as_of
+from fauna.session import as_of, table_access
 from fauna.session.audit import hooks
 from fauna.session.evaluation import argument_value, evaluate
 from fauna.session.privileges.check import must_hold
@@ -115,6 +115,7 @@ def _set_variable(session: State, item: ast.SetSystemVariable) -> Any:
     was_auto = variables.values["autocommit"]
     variables.set(given, value)
     if name == "autocommit" and variables.values["autocommit"] and not was_auto:
+        table_access.check_commit(session)
         return session.transactions.commit()
     if name == "last_insert_id":
         session.diagnostics.last_insert_id = int(variables.values[name])

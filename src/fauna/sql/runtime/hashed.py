@@ -60,7 +60,12 @@ def _masked_hash(value: Any) -> Any:
 
 
 def _shown_hash(value: Any, database: str, table: str, column: str) -> Any:
-    return value if value is None or current().session.may_decrypt(database, table, column) else MASK
+    session = current().session
+    if value is None or session.may_decrypt(database, table, column):
+        return value
+    if not session.may_mask_hash():
+        raise error("SPECIFIC_ACCESS_DENIED", "DECRYPT")
+    return MASK
 
 
 def _is_hash_of(stored: Any, value: Any, safe: int, column: str, advice: str) -> Any:
