@@ -56,6 +56,21 @@ SCRIPTS = {
         SELECT COUNT(*) FROM old WHERE pw = '' => [(1,)] | node: 1054
         DROP TABLE old
     """,
+    "names in a policy": """
+        CREATE TABLE docs (id INT PRIMARY KEY, n INT)
+        INSERT INTO docs VALUES (1, 10), (2, 20)
+        CREATE POLICY p ON docs USING (EXISTS (SELECT 1 FROM o m WHERE m.n = docs.n))
+        ALTER TABLE docs ENABLE ROW LEVEL SECURITY
+        RENAME TABLE docs TO m, m TO docs => 1828
+        ann: SELECT id FROM docs => [(1,)]
+        DROP TABLE docs
+    """,
+    "the mask of a hash": """
+        CREATE TABLE pws (id INT PRIMARY KEY, pw TEXT HASHED)
+        INSERT INTO pws VALUES (1, 'pw')
+        ann: SET STATEMENT mask_secrets = OFF FOR SELECT pw FROM pws => 1227
+        DROP TABLE pws
+    """,
     "the hidden row key": """
         ann: SELECT (SELECT fauna_row FROM mine) FROM (SELECT 42 AS fauna_row) x => [(42,)]
     """,

@@ -32,7 +32,6 @@ from fauna.ir.operations import Among, Between, CallbackFunction, Comparison, Co
 from fauna.parser.privilege_words import DECRYPT
 from fauna.sql.bind.bound_trees import everything
 from fauna.sql.bind.context import BindContext
-from fauna.sql.bind.forms import HASHED, form_of
 from fauna.sql.bind.locked_tables import sources_of
 from fauna.sqltypes import BOOL_TYPE, CHARS
 
@@ -55,31 +54,22 @@ class _Rows:
 
 
 def check_written(context: BindContext, values: BoundQuery, table: Table, targets: Sequence[Column]) -> None:
-    """Require DECRYPT on the secrets that are written, since a mask would be written otherwise, and warn where ENCRYPTED
-    values become plain.  Hashes that are copied to a HASHED column are only recorded."""
+    """Require DECRYPT on the ENCRYPTED values that are written, since a mask would be written otherwise, and warn where they
+    become plain.  Record the hashes that are copied."""
     check_conditions(context, values, table)
     for found, target in zip(secrets_of(values), targets, strict=False):
         for (_, name, column), source in found.items():
             context.needed.column(DECRYPT, source, column)
             if not target.secret:
                 context.notes.append(("SECRET_IN_PLAIN", target.name, f"{name}.{column}"))
-    if context.needed.has_secrets() or any(column.is_hashed for column in table.columns):
+    if any(target.is_hashed for target in targets):
         for found, target in zip(_origins(values, _Rows(None, lambda each: each.is_hashed)), targets, strict=False):
-            if found and not target.is_hashed:
-                _require(context, found)
-                if any(map(_is_derived_hash, everything(values))):
-                    context.needed.columns[RequiredPrivilege(DECRYPT)] = None
             for schema, name, column in found if target.is_hashed else ():
                 copy = (
                     RequiredPrivilege(DECRYPT, table.schema, table.name, (target.name,)),
                     RequiredPrivilege(DECRYPT, schema, name, (column,)),
                 )
                 context.needed.hashes.copies[copy] = None
-
-
-def _is_derived_hash(node: object) -> bool:
-    """Tell whether a node is a hash from a view or derived table, which is masked without global DECRYPT (`hashed.carried`)."""
-    return isinstance(node, ColumnRef) and node.table is None and form_of(node) == HASHED
 
 
 def check_conditions(context: BindContext, rows: BoundQuery, target: Table | None = None) -> None:
