@@ -74,7 +74,7 @@ async function main() {
     table_number TINYINT UNSIGNED NOT NULL,
     dish VARCHAR(100) NOT NULL CHECK (dish <> ''),
     status ENUM('ordered', 'served') NOT NULL DEFAULT 'ordered')`);
-  const [{ table }] = await db.query("SELECT CONCAT(DATABASE(), '.orders') AS `table`");
+  const [{ table }] = await db.query("SELECT CONCAT('`', REPLACE(DATABASE(), '`', '``'), '`.orders') AS `table`");
   const [{ position }] = await db.query("CALL fauna.changes('now', 1, 0, ?)", [table]);
   createServer((request, response) =>
     handle(db, request, response).catch((error) => response.writeHead(INVALID_VALUE.has(error.errno) ? 400 : 500).end(`${error.message}\n`)),

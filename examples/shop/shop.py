@@ -17,6 +17,7 @@ from sqlalchemy import URL, create_engine, func, make_url, select
 from sqlalchemy.dialects.mysql import insert
 from sqlalchemy.exc import IntegrityError, OperationalError
 from sqlalchemy.orm import sessionmaker
+from sqlalchemy.schema import CreateTable
 
 from fauna.settings import Settings
 
@@ -36,7 +37,9 @@ Session = sessionmaker(engine, expire_on_commit=False)
 
 @asynccontextmanager
 async def lifespan(app: FastAPI):
-    Base.metadata.create_all(engine)
+    with engine.begin() as connection:  # unlike create_all, this is safe while another shop starts
+        for table in Base.metadata.sorted_tables:
+            connection.execute(CreateTable(table, if_not_exists=True))
     with Session.begin() as session:
         if session.scalar(select(Product).limit(1)) is None:
             session.execute(insert(Product).values(PRODUCTS).prefix_with("IGNORE"))

@@ -28,6 +28,7 @@ from fauna.changes.event import ChangeEvent
 from fauna.changes.position import BlockName, Position
 from fauna.changes.recopied_rows import without_recopied
 from fauna.changes.table_definitions import StoredColumns, TableDefinitions
+from fauna.changes.table_names import name_parts
 from fauna.changes.transaction_events import GONE, Part, Told, TransactionEvents
 from fauna.clock import HybridClock, shown
 from fauna.errors import error
@@ -242,8 +243,8 @@ class ChangeReader:
             raise error("WRONG_POSITION", text, "no transaction of this database was committed at that position")
 
     def _named(self, table: str) -> tuple[str, str]:
-        schema, dot, name = table.partition(".")
-        if not (schema and dot and name):
+        schema, name = name_parts(table)
+        if not (schema and name):
             raise error("WRONG_TABLE_NAME", f"{table}, expected database.table")
         if not self._source.has_table(schema, name) and (schema, name) not in self._definitions.entries:
             raise error("NO_SUCH_TABLE", schema, name)

@@ -15,6 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from typing import Any, Final, Protocol
 
+from fauna.changes.table_names import name_parts
 from fauna.errors import SqlError, error, unsupported
 from fauna.web.changes import ChangeEvent, ChangeReader, ChangeSource
 from fauna.web.messages import HttpError, Request, Response, bad_request, error_object
@@ -217,7 +218,6 @@ def read_tables(request: Request) -> Sequence[str]:
     if len(tables) > TABLES_MAX:
         raise bad_request(f"too many tables: the limit is {TABLES_MAX}")
     for table in tables:
-        database, dot, name = table.partition(".")
-        if not (database and dot and name):
+        if not all(name_parts(table)):
             raise bad_request(f"invalid table '{table}': expected database.table")
     return tables

@@ -114,6 +114,8 @@ def test_a_call_without_events_says_how_far_it_has_looked(db: Database) -> None:
         ("fauna.changes('0:7777', 1, 0)", 1236, "shard 0 has only blocks 1 to"),
         ("fauna.changes('8:1', 1, 0)", 1236, "there is no shard 8"),
         ("fauna.changes('start', 1, 0, 'd.nothing')", 1146, "Table 'd.nothing' doesn't exist"),
+        ("fauna.changes('start', 1, 0, '`d`.`t`, `a.b,c`.`e``f`')", 1146, "Table 'a.b,c.e`f' doesn't exist"),
+        ("fauna.changes('start', 1, 0, '`d.t`')", 1103, "expected database.table"),
         ("fauna.changes('start', 1, 0, 't')", 1103, "expected database.table"),
         ("fauna.history()", 1318, "expected 2 or more, got 0"),
         ("fauna.history('d.t')", 1318, "expected 2 or more, got 1"),

@@ -21,6 +21,7 @@ from fauna.catalog.sqlite.encrypted_columns import key_columns
 from fauna.changes import row_history
 from fauna.changes.key_arguments import key_text
 from fauna.changes.reader import ChangeReader
+from fauna.changes.table_names import listed_names, name_parts
 from fauna.clock import shown
 from fauna.errors import error, unsupported
 from fauna.result import Result
@@ -140,7 +141,7 @@ def _number(name: str, value: Stored, least: int, most: int) -> int:
 def _tables(value: Stored) -> tuple[str, ...]:
     if value is None:
         return ()
-    names = tuple(dict.fromkeys([name.strip() for name in str(value).split(",") if name.strip()]))
+    names = tuple(dict.fromkeys(listed_names(str(value))))
     if len(names) > TABLES_MAX:
         raise error("UNKNOWN_ERROR", f"fauna.changes takes at most {TABLES_MAX} tables, got {len(names)}")
     return names
@@ -220,9 +221,8 @@ def _local(value: Stored, sql_type: SqlType, zone: str) -> Stored:
 
 
 def _table(session: State, value: Stored) -> tuple[str, str]:
-    schema, dot, name = str(value).partition(".")
-    if not dot:
-        schema, name = session.database or "", schema
+    schema, name = name_parts(str(value))
+    schema = session.database if schema is None else schema
     if not schema:
         raise error("NO_DB")
     if not name:

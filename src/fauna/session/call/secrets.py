@@ -23,6 +23,7 @@ from fauna.catalog.schema import Column, Table
 from fauna.catalog.sqlite.encrypted_columns import key_columns
 from fauna.changes.key_arguments import key_text, stored_key_part
 from fauna.changes.row_history import Secrets, row_history
+from fauna.changes.table_names import name_parts
 from fauna.errors import SqlError, StartError, error, unsupported
 from fauna.result import Result
 from fauna.session.privileges.check import must_hold
@@ -115,9 +116,8 @@ def row_keys(session: State, after: int, shredded: int) -> Result:
 
 
 def _table(session: State, text: str) -> Table:
-    schema, dot, name = text.partition(".")
-    if not dot:
-        schema, name = session.database or "", schema
+    schema, name = name_parts(text)
+    schema = session.database if schema is None else schema
     if not schema:
         raise error("NO_DB")
     must_hold(session, [RequiredPrivilege(privilege, schema, name) for privilege in ("DELETE", "DELETE HISTORY")])
