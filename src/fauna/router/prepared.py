@@ -38,7 +38,7 @@ _OF_THE_NODE: Final = Route(confirms=False)
 class _OnServer:
     """A statement that the data node has prepared.
 
-    context   the database, literal collation, parser flags and codec that it was prepared with
+    context   the database, literal collation, parser flags, codec and time limit that it was prepared with
     is_plain  the data node has the client's own text
     is_local  the local session has prepared it too; `ran_locally` says that it has run the last execution
     """
@@ -85,9 +85,9 @@ class RouterPrepared:
         self._on_server.clear()
         self._local_routes.clear()
 
-    def _context(self) -> tuple[Home, int, str]:
+    def _context(self, route: Route) -> tuple[Home, int, str, float]:
         scope = self._statements.session.current_scope()
-        return scope.home, scope.flags, self._statements.codec
+        return scope.home, scope.flags, self._statements.codec, self._statements.time_limit_s(route)
 
     # --- prepare ---
 
@@ -103,13 +103,15 @@ class RouterPrepared:
             locally()
         else:
             command = payload if found.text is sent else b"\x16" + self._statements.encoded(found.text)
-            self._reply_with(self._prepare_there(command, _OnServer(sent, route, self._context(), found.text is sent)), locally)
+            self._reply_with(
+                self._prepare_there(command, _OnServer(sent, route, self._context(route), found.text is sent)), locally
+            )
 
     def _prepare_locally(self, payload: bytes, route: Route) -> None:
         number = self._statements.session.prepared.next_number
         self._local_routes[number] = replace(route, passes=False) if route.passes else route
         if route.is_repeatable:
-            self._on_shards.add(number, self._context())
+            self._on_shards.add(number, self._context(route))
         self._statements.hand_to_session(LOCAL)
         self._here.com_stmt_prepare(payload)
 
@@ -138,7 +140,7 @@ class RouterPrepared:
         if statement is None:
             route = self._local_routes.get(number, LOCAL)
             locally = partial(self._locally, route, here, payload)
-            to_shard = self._on_shards.routed(number, payload, self._context())
+            to_shard = self._on_shards.routed(number, payload, self._context(route))
             if to_shard is None:
                 self._when_ready(route, "", locally)
             else:
@@ -150,7 +152,8 @@ class RouterPrepared:
 
     def _passes(self, statement: _OnServer) -> bool:
         """Tell whether an execution may pass through. The server may prepare the text again, in today's modes."""
-        return statement.context == self._context() and self._statements.may_pass(statement.route, statement.text)
+        route = statement.route
+        return statement.context == self._context(route) and self._statements.may_pass(route, statement.text)
 
     def _locally(self, route: Route, here: Callable[[bytes], None], payload: bytes, found: Forward | None) -> None:
         self._statements.hand_to_session(route)
@@ -173,7 +176,7 @@ class RouterPrepared:
             self._here.add(partial(self._prepare_in_session, number, statement), statement.text, execute)
 
     def _prepare_in_session(self, number: int, statement: _OnServer) -> PreparedStatement:
-        session, (home, flags, _) = self._statements.session, statement.context
+        session, (home, flags, _, _) = self._statements.session, statement.context
         with preparing(session, statement.text):
             return session.prepared.add_as(number, statement.text, home, flags)
 

@@ -112,6 +112,10 @@ class Link:
         """Stop the running statement on the data node.  Any thread may call this."""
         self._bridge.soon(self._stop_there)
 
+    @property
+    def loop(self) -> asyncio.AbstractEventLoop:
+        return self._bridge.loop
+
     def _stop_there(self) -> None:
         self._stopping = self._bridge.loop.create_task(self._target.kills.stop(self.backend))
 

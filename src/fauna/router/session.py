@@ -46,6 +46,7 @@ _IN_READ_ONLY_TRANSACTION: Final = 0x2000
 _UTF8: Final = ("utf8mb4", "utf8mb3")
 _WIDE: Final = ("utf16", "utf16le", "utf32", "ucs2")
 _ACCEPTED_MAX: Final = 4096
+_TIME_LIMIT_S_MAX: Final = 31_536_000.0  # of MariaDB's max_statement_time
 
 
 class Forward(NamedTuple):
@@ -85,6 +86,7 @@ class RouterSession:
         self.kills = shared.kills
         self.status = shared.status
         self._shared = shared
+        self._loop = link.loop
         self._permission = PrivilegeChecker(session)
         self._reader: BackendSession | None = None  # at a replica
         self._on_shards = ShardReaders(shared.shards, server)
@@ -135,7 +137,18 @@ class RouterSession:
             route = self._on_its_shard(route, text, find_shard or partial(only_shard, session, text))
         if not self.may_pass(route, text):
             return self._shared.routes.variant(route, passes=False), sent
-        return route, Dialect(text, flags, parse_full(text, flags).statement).written() if route.translated else text
+        if route.translated:
+            text = Dialect(text, flags, parse_full(text, flags).statement).written()
+        limit_s = self.time_limit_s(route)
+        return route, f"SET STATEMENT max_statement_time={limit_s:f} FOR {text}" if limit_s else text
+
+    def time_limit_s(self, route: Route) -> float:
+        """Return the limit that a query's text must carry, or 0: MariaDB lacks max_execution_time."""
+        values = self.session.variables.values
+        if not values["max_execution_time"] or route.command is not READ or not route.outcome & FINDS:
+            return 0.0
+        limit_s: float = min(values["max_execution_time"] / 1000, _TIME_LIMIT_S_MAX)
+        return min(limit_s, float(values["max_statement_time"]) or limit_s)
 
     def _on_its_shard(self, route: Route, text: str, find_shard: Callable[[], int | None]) -> Route:
         """Add the shard to the route of a query that one shard can answer outside a transaction."""
@@ -216,6 +229,7 @@ class RouterSession:
 
     def begin_statement(self, text: str) -> None:
         """Run the prologue for a statement. `end_statement` or `hand_to_session` must follow."""
+        self.session.watch.interrupted = False
         lifecycle.begin(self.session, text, (), True, time(), True).is_unsent = True
 
     def end_statement(self) -> None:
@@ -232,14 +246,28 @@ class RouterSession:
         self.session.instance.sessions.counters.questions += times
 
     def passing(self, route: Route, text: str, server: BackendSession | None = None) -> None:
-        """Admit a statement that is about to pass through; raise error 1820, 1226 or 1927 for a restricted session."""
+        """Admit a statement that is about to pass through; raise error 1820, 1226 or 1927 for a restricted session.
+
+        Raise error 1317 if the statement was killed while it waited to be sent."""
         session = self.session
         if session.security.restricted:
             must_go_on(session, text, again=False)
         if session.routed is not None:
             session.routed.digest = route.digest
-        session.watch.stop_waiting = self._on_shards.stopper(route.shard) if route.shard > 0 else self._link.stop
+        session.watch.stop_waiting = self._on_shards.stopper(route.shard) if route.shard > 0 else self._stop
+        if session.watch.interrupted and not route.controls:
+            raise error("QUERY_INTERRUPTED")
         self.count(route, 1, server)
+
+    def _stop(self) -> None:
+        """Stop the running statement on the primary or on a replica.  Any thread may call this."""
+        self._link.stop()
+        if self._reader is not None:
+            asyncio.run_coroutine_threadsafe(self._stop_on_replica(), self._loop)
+
+    async def _stop_on_replica(self) -> None:
+        if self._reader is not None:
+            await self._shared.replicas.stop(self._reader)
 
     def count(self, route: Route, times: int, server: BackendSession | None = None) -> None:
         """Record statements that have passed through."""

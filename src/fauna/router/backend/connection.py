@@ -70,6 +70,7 @@ class BackendConnection(asyncio.Protocol):
     owner          the session that uses it; notified when it closes, like `reader`
     address        the proxy's address
     reading        reads the last owner's `outcome`; the next user of the connection waits for it
+    stopping       is done when the KILL that is under way can no longer arrive; the next command waits for it
     proxy_version  the catalog version that the proxy reported for the last command, or 0: either it has not forwarded the
                    command, or the version rose before the reply began
     """
@@ -89,6 +90,7 @@ class BackendConnection(asyncio.Protocol):
         self.owner: Reader | None = None
         self.address = ""
         self.reading: asyncio.Task[None] | None = None
+        self.stopping: asyncio.Future[None] | None = None
         self.transport: asyncio.Transport
         self.proxy_version = 0
         self._takes_commands = False  # the proxy is of a release that has commands of its own

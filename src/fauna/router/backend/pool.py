@@ -176,6 +176,9 @@ class Pool:
                 reason = "the accounts cannot be read from the primary"
                 await self._until_current(left)
                 continue
+            if session.backend is not None and session.backend.stopping is not None:
+                await asyncio.shield(session.backend.stopping)
+                continue
             if session.backend is not None and session.backend.open:
                 return session.backend
             if self._primary.address is None:
@@ -322,9 +325,9 @@ class Pool:
                 self._drop(backend)
         return self._given(backend, session) if admitted else None
 
-    async def connect(self, capabilities: int) -> BackendConnection:
-        """Open a connection outside the pool."""
-        group, address = self._primary.group, self._primary.address
+    async def connect(self, capabilities: int, to: str = "") -> BackendConnection:
+        """Open a connection outside the pool; with `to`, to the data node at that address."""
+        group, address = self._primary.group, to or self._primary.address
         if group is None or address is None:
             raise BackendClosed("the group has no primary")
         hello = {"node": self._node, "epoch": group.epoch, "catalog": group.catalog, "capabilities": capabilities}
@@ -413,6 +416,8 @@ class Pool:
     async def _reset(self, backend: BackendConnection) -> None:
         if backend.reading is not None:
             await asyncio.shield(backend.reading)
+        if backend.stopping is not None:
+            await asyncio.shield(backend.stopping)
         await backend.must(_COM_RESET_CONNECTION)
         backend.used = False
 

@@ -8,13 +8,14 @@ primary serves the read.
 from __future__ import annotations
 
 import asyncio
+import logging
 import random
 import ssl
 from collections.abc import Callable
 from typing import Final
 
 from fauna.cluster.topology import Group, State
-from fauna.errors import FaunaError
+from fauna.errors import FaunaError, error
 from fauna.parser.deparse import quote_string
 from fauna.router.backend.connection import BackendClosed, BackendConnection
 from fauna.router.backend.discovery import Primary
@@ -24,6 +25,7 @@ from fauna.router.backend.session_state import BackendSessionState
 from fauna.router.backend.text_rows import rows_of
 from fauna.router.metadata.connection import ControlConnection
 
+log = logging.getLogger("fauna")
 WAIT_S: Final = 1.0
 
 
@@ -80,6 +82,8 @@ class ReplicaSession(BackendSession):
     def _run_again(self) -> None:
         if self._is_waiting:
             super()._run_again()
+        elif self._cancelled:
+            self.refused(error("QUERY_INTERRUPTED"))
         else:
             self.running = False
             self._on_primary.run(self._payload, self._command, self._client)
@@ -118,6 +122,23 @@ class Replicas:
         except (FaunaError, BackendClosed, TimeoutError):
             return False
 
+    async def stop(self, session: BackendSession) -> None:
+        """Stop the session's read on its replica."""
+        await session.stop(self._kill_query)
+
+    async def _kill_query(self, backend: BackendConnection) -> None:
+        try:
+            async with asyncio.timeout(2 * WAIT_S):
+                other = await self._there.connect(0, backend.address)
+                try:
+                    if backend.open:  # a server that has restarted uses the same ids again
+                        await other.ask(kill_read(backend.connection_id))
+                finally:
+                    other.close()
+        except (FaunaError, BackendClosed, TimeoutError) as problem:
+            log.info("a read on a replica could not be stopped: %s", problem)
+            backend.abandon()  # the KILL may still arrive
+
     async def _wanted(self) -> str:
         written = self._pool.written + self._pool.threads.written
         if written != self._written:
@@ -128,3 +149,8 @@ class Replicas:
     async def close(self) -> None:
         self._reclaiming.cancel()
         await self._there.close()
+
+
+def kill_read(connection: int) -> str:
+    """Return a KILL statement that the proxy forwards. It follows a plain KILL with a commit, which a replica must not make."""
+    return f"SET STATEMENT max_statement_time=0 FOR KILL QUERY {connection}"

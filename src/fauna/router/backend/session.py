@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable, Sequence, Sized
+from collections.abc import Awaitable, Callable, Sequence, Sized
 from time import monotonic, time_ns
 from typing import TYPE_CHECKING, Final, NamedTuple, Protocol
 
@@ -167,6 +167,7 @@ class BackendSession:
         self._command = READ
         self.running = False
         self._queued = False  # the command waits in the pool and has not been sent
+        self._cancelled = False  # it has been killed, so it must not be sent or sent again
         self._began_s = 0.0  # when it was sent, unless it is a read
         self._begun = False  # the client has a part of the reply
         self._transaction_lost = False  # these two losses are not yet reported
@@ -200,11 +201,11 @@ class BackendSession:
 
     @property
     def _is_at_rest(self) -> bool:
-        return not (self.running or self.in_transaction or self._is_being_read) and self._recall is None
+        return not (self.running or self.in_transaction or self._is_reserved) and self._recall is None
 
     @property
-    def _is_being_read(self) -> bool:
-        return self.backend is not None and self.backend.is_being_read
+    def _is_reserved(self) -> bool:
+        return self.backend is not None and (self.backend.is_being_read or self.backend.stopping is not None)
 
     def leave(self) -> None:
         """Give up the connection to another session."""
@@ -253,7 +254,8 @@ class BackendSession:
             return
         backend = self.backend
         is_throttled = command.writes and self._backends.throttle.pause_s(self.pace)
-        if backend is not None and backend.open and self._backends.current and not (self._state_lost or is_throttled):
+        must_queue = bool(self._state_lost) or bool(is_throttled) or not self._backends.current
+        if backend is not None and backend.open and backend.stopping is None and not must_queue:
             self.recent = True
             self._send(backend)
         else:
@@ -265,7 +267,7 @@ class BackendSession:
         self._client = client
         self._command = command
         self.running = True
-        self._begun = False
+        self._begun = self._cancelled = False
         if command is not READ:
             self._began_s = monotonic()
 
@@ -297,7 +299,28 @@ class BackendSession:
         elif self._transaction_lost or self._state_lost:  # the previous connection was lost while the command waited
             self._run_again()
             return
+        elif self._cancelled and not self._command.commits:
+            self._backends.wake()
+            self.refused(error("QUERY_INTERRUPTED"))
+            return
         self._send(backend)
+
+    async def stop(self, kill: Callable[[BackendConnection], Awaitable[None]]) -> None:
+        """Stop the current command: with `kill` if it has been sent, and otherwise by not sending it.
+
+        KILL names a connection and not a command, so the connection takes no other command until `kill` returns."""
+        self.recall()
+        backend = self.backend
+        self._cancelled = True
+        if backend is not None and self.running and not self._queued and backend.stopping is None:
+            stopping: asyncio.Future[None] = asyncio.get_running_loop().create_future()
+            backend.stopping = stopping
+            try:
+                await kill(backend)
+            finally:
+                backend.stopping = None
+                stopping.set_result(None)
+                self._backends.wake()
 
     def _send(self, backend: BackendConnection) -> None:
         """Send the command, with a commit stamp (`cluster.chain.stamp`) if it may commit changes."""

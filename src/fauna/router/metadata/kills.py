@@ -11,13 +11,14 @@ import asyncio
 import logging
 import secrets
 from collections.abc import Sequence
+from functools import partial
 from typing import Final
 
 from fauna.access.acl import Name
 from fauna.catalog.mariadb import SHARED
 from fauna.errors import FaunaError, SqlError, error
 from fauna.parser.deparse import quote_string
-from fauna.router.backend.connection import BackendClosed
+from fauna.router.backend.connection import BackendClosed, BackendConnection
 from fauna.router.backend.session import BackendSession
 from fauna.router.metadata.connection import ControlConnection
 from fauna.session.instance.process_list import Sessions
@@ -110,15 +111,14 @@ class Kills:
 
     async def stop(self, session: BackendSession) -> None:
         """Stop the session's statement on the data node."""
-        session.recall()
-        backend = session.backend
-        if backend is None or not session.running:
-            return
+        await session.stop(partial(self._kill_query, session))
+
+    async def _kill_query(self, session: BackendSession, backend: BackendConnection) -> None:
         try:
             state = await self._control.ask(
                 f"SELECT STATE FROM information_schema.PROCESSLIST WHERE ID = {backend.connection_id}"
             )
-            if not _waits_for_replica(state) and session.running:
+            if not _waits_for_replica(state) and backend.reader is session:
                 session.killed = True
                 await self._control.ask(f"KILL QUERY {backend.connection_id}")
         except (BackendClosed, FaunaError) as problem:
