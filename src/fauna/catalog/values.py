@@ -133,7 +133,8 @@ def set_text(members: tuple[str, ...], mask: int | bytes) -> str:
 
 def bit_bytes(value: int | bytes, length: int) -> bytes:
     """A BIT as the text protocol sends it."""
-    return from_unsigned(value).to_bytes((length + 7) // 8, "big")
+    # For `k = -1 AND k LIKE …`, SQLite passes the constant in place of the column, although no row can have that value.
+    return (from_unsigned(value) & (1 << length) - 1).to_bytes((length + 7) // 8, "big")
 
 
 def single(value: float) -> float:

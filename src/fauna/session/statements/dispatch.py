@@ -158,7 +158,7 @@ def _do(session: State, statement: ast.Do) -> Result:
         evaluate_all(session, statement.exprs)
     except SqlError as problem:
         reason = session.watch.stop_reason()
-        if reason is None or problem.errno not in STOPPED or session.transactions.within:
+        if reason is None or problem.errno not in STOPPED or session.bodies.frame is not None:
             raise
         explicit = session.transactions.explicit
         session.transactions.statement_failed(problem)
