@@ -33,6 +33,26 @@ def end_calls(session: State) -> None:
         durable.wait()
 
 
+class AtomicCalls:
+    """A context manager around evaluating expressions and storing their values.  A failure undoes what their functions wrote.
+
+    Inside a function or trigger it does nothing, because the enclosing statement is the unit."""
+
+    __slots__ = ("_is_outermost", "_session")
+
+    def __init__(self, session: State) -> None:
+        self._session = session
+        self._is_outermost = not (session.transactions.within or session.transactions.gathering)
+
+    def __enter__(self) -> None:
+        if self._is_outermost:
+            self._session.transactions.begin_gathering()
+
+    def __exit__(self, problem: object, *_: object) -> None:
+        if self._is_outermost and self._session.transactions.end_gathering(keep=problem is None) and problem is None:
+            end_calls(self._session)
+
+
 def must_not_be_used(session: State, plan: Plan) -> None:
     """Raise error 1442 if a function or trigger writes a table of the calling statement."""
     used = session.statement.used

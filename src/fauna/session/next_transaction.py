@@ -31,6 +31,9 @@ class NextTransaction:
         if read_only is not None:
             self.read_only = read_only
 
+    def clear(self) -> None:
+        self.isolation = self.read_only = None
+
     @property
     def is_read_only(self) -> bool:
         """Return whether the next transaction is read-only."""

@@ -123,6 +123,7 @@ class Transactions:
     two_phase         the transaction may be prepared (XA)
     within            the number of running function and trigger bodies, whose statements are parts of one statement
     part              that enclosing statement has begun
+    gathering         several evaluations form one statement; see `begin_gathering`
     besides           extra statements that commit with the transaction
     moved             the plan of an UPDATE or DELETE that has just proved too long for the event loop
     remote            on a query node, the row store that begins the transactions
@@ -130,6 +131,8 @@ class Transactions:
 
     __slots__ = (
         "_ended",
+        "_end_is_due",
+        "_gathered",
         "_storage",
         "_two_phase",
         "_user",
@@ -138,6 +141,7 @@ class Transactions:
         "besides",
         "current",
         "explicit",
+        "gathering",
         "heavy",
         "last_commit",
         "moved",
@@ -172,6 +176,9 @@ class Transactions:
         self.remote: RowStore | None = None
         self.within = 0
         self.part = False
+        self.gathering = False
+        self._gathered = 0  # parts that are complete but still open, so that they can be undone
+        self._end_is_due = False
         self.moved: object = None
 
     @property
@@ -251,10 +258,11 @@ class Transactions:
 
     def end_autocommit_read(self) -> None:
         """Clear the SET TRANSACTION settings, which an autocommit query has consumed."""
-        self.next.isolation = self.next.read_only = None
+        self.next.clear()
 
     def end_autocommit_write(self, ticket: Ticket | None) -> None:
         """Report the commit of an autocommit write that opened no transaction here."""
+        self.next.clear()
         self.last_commit.note(ticket)
         self._ended(committed=True)
 
@@ -288,6 +296,24 @@ class Transactions:
         if self.current is not None and self.current.is_open:
             self.current.end_statement(keep=keep)
 
+    def begin_gathering(self) -> None:
+        """Make the evaluations up to `end_gathering` one statement: what their functions write is kept or undone together.
+
+        Each evaluation is a nested part, so that one of them can be retried alone."""
+        self.gathering, self._end_is_due = True, False
+
+    def _gather(self) -> None:
+        self._gathered += int(self.part)
+        self.part, self._end_is_due = False, True
+
+    def end_gathering(self, *, keep: bool) -> bool:
+        """Keep or undo the gathered writes.  Return whether an evaluation has put off `end_statement` or `pause`."""
+        parts = self._gathered + int(self.part)
+        self.gathering, self._gathered = False, 0
+        for _ in range(parts):
+            self._end_part(keep=keep)
+        return self._end_is_due
+
     def _for_writing(self, temporary: bool) -> Transaction:
         """Return the transaction for a write; in autocommit mode, a new one that the statement commits."""
         if self.current is not None and not self.current.is_open:
@@ -298,8 +324,7 @@ class Transactions:
             if self.read_only and not temporary:
                 raise error("READ_ONLY_TRANSACTION")
             return self._begun()
-        if self.next.is_read_only and not temporary:
-            self.next.read_only = None  # it was for this statement's transaction
+        if self.next.is_read_only and not temporary:  # no transaction has begun, so SET TRANSACTION stays in force
             raise error("READ_ONLY_TRANSACTION")
         return self.for_statement()
 
@@ -332,6 +357,9 @@ class Transactions:
         """
         if self.within:
             return
+        if self.gathering:
+            self._gather()
+            return
         if self.part:
             self._end_part(keep=True)
         if self.explicit and self.current is not None:
@@ -343,6 +371,9 @@ class Transactions:
         """End a write, committing it in autocommit mode."""
         if self.within:
             return None
+        if self.gathering:
+            self._gather()
+            return None
         if self.part:
             self._end_part(keep=True)
         if self.explicit or self.current is None:
@@ -351,7 +382,7 @@ class Transactions:
         if self.besides.lines:
             self.besides.write(self.current)
         transaction, self.current = self.current, None
-        self.next.read_only = None  # it was for this statement's transaction
+        self.next.clear()  # it was for this statement's transaction
         ticket = transaction.commit()
         self.last_commit.note(ticket)
         if self.besides.lines:
@@ -365,9 +396,13 @@ class Transactions:
             return
         if self.part:
             self._end_part(keep=False)
+        if self._gathered and self.current.is_open:
+            return
         if not self.explicit:
             transaction, self.current = self.current, None
             transaction.rollback()
+            if problem is not None:
+                self.next.clear()
             self._ended(committed=False)
         elif not self.current.is_open:
             self._forget()
@@ -412,6 +447,7 @@ class Transactions:
         self.explicit = False
         self.read_only = False
         self.heavy = self.part = False
+        self._gathered = 0
         self.savepoints = []
         self._ended(committed=False)
 

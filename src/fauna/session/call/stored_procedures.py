@@ -14,6 +14,7 @@ from fauna.parser.ast.routines import Compound
 from fauna.result import OUT_PARAMETERS, Result
 from fauna.session.evaluation import argument_value
 from fauna.session.failures import failed
+from fauna.session.function_calls import AtomicCalls
 from fauna.session.routines.frame import Frame
 from fauna.session.routines.interpreter import Running
 from fauna.session.routines.linked import Linked, RoutineEnvironment
@@ -46,9 +47,10 @@ def call(session: State, statement: ast.CallProcedure) -> Result:
     pending = _pending(session, params)
     if pending is None:
         session.new_context(storing=True).row = 0
-        values = [_argument(session, arg) for arg in statement.args]
-        using = session.calls.using
-        found = called(session, statement.name, values, [_target(arg, using) for arg in statement.args])
+        with AtomicCalls(session):
+            values = [_argument(session, arg) for arg in statement.args]
+            using = session.calls.using
+            found = called(session, statement.name, values, [_target(arg, using) for arg in statement.args])
         pending = ProcedureCall(session, Running(session, Frame(found.linked, found.given)), params, found)
     return pending.step(inline=False)
 

@@ -11,6 +11,7 @@ from fauna.parser.ast.routines import TypeOf
 from fauna.plan.context import StatementContext, this_thread
 from fauna.result import LocalInfile, Result
 from fauna.session.failures import failed
+from fauna.session.function_calls import AtomicCalls
 from fauna.session.privileges.masked_values import must_hold_no_mask
 from fauna.session.routines import rows, signals
 from fauna.session.routines.anchors import column_type
@@ -246,7 +247,7 @@ def _declare_row(run: Running, frame: Frame, it: code.DeclareRow) -> None:
 
 
 def _pack(run: Running, frame: Frame, it: code.Pack) -> None:
-    with ExpressionWarnings(run.session, storing=False):
+    with AtomicCalls(run.session), ExpressionWarnings(run.session, storing=False):
         rows.pack(run.session, frame, it)
 
 
@@ -266,7 +267,7 @@ def _assigned(run: Running, frame: Frame, slot: code.Target, name: str, value: c
         if found is not SLOWLY and own.kind in FITS and not own.unsigned and (found is None or abs(found) < FITS[own.kind]):
             frame.values[slot] = own, found
             return None
-    with ExpressionWarnings(session, storing=True) as context:
+    with AtomicCalls(session), ExpressionWarnings(session, storing=True) as context:
         try:
             assign(session, frame, slot, name, evaluated(session, frame, value))
         except SqlError:
@@ -327,10 +328,13 @@ def _run(run: Running, frame: Frame, it: code.Run) -> int | Result | None:
     before = diagnostics.context
     if run.within:
         must_fit_within(it.statement)
-    result = _next_result(run, frame, it)
-    if it.into is not None:
-        _into(run, frame, it.into, result)
-    elif result.columns is not None:
+    if it.into is None:
+        result = _next_result(run, frame, it)
+    else:
+        with AtomicCalls(run.session):
+            result = _next_result(run, frame, it)
+            _into(run, frame, it.into, result)
+    if it.into is None and result.columns is not None:
         if run.within:
             result.close()
             raise error("SP_NO_RETSET", run.within)
@@ -423,8 +427,9 @@ def _name(frame: Frame, target: code.Target) -> str:
 def _call(run: Running, frame: Frame, it: code.CallRoutine) -> Result:
     from fauna.session.routines import procedures
 
-    values = [frame.values[each] if isinstance(each, int) else evaluated(run.session, frame, each) for each in it.arguments]
-    called = procedures.called(run.session, it.name, values, it.targets)
+    with AtomicCalls(run.session):
+        values = [frame.values[each] if isinstance(each, int) else evaluated(run.session, frame, each) for each in it.arguments]
+        called = procedures.called(run.session, it.name, values, it.targets)
 
     def leaves(over: Frame) -> None:
         for target, name, value in called.given_back(over):

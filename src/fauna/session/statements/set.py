@@ -13,6 +13,7 @@ from fauna.result import LocalInfile, Result
 from fauna.session import as_of, table_access
 from fauna.session.audit import hooks
 from fauna.session.evaluation import argument_value, evaluate
+from fauna.session.function_calls import AtomicCalls
 from fauna.session.privileges.check import must_hold
 from fauna.session.privileges.required_set import required_to_set
 from fauna.session.remote.limits import must_be_settable
@@ -25,10 +26,11 @@ from fauna.sqltypes import Kind, MustMove
 AUDIT: Final = "server_audit_"
 # Variables that neither plans nor functions depend on; a dump sets them for each table.
 _OF_NO_PLAN = frozenset({"character_set_results", "sql_quote_show_create"})
+_Item = ast.SetNames | ast.SetUserVariable | ast.SetSystemVariable
 
 
 def set_variables(session: State, statement: ast.SetStatement) -> Result:
-    """Run SET atomically: all values are computed and checked before the first takes effect."""
+    """Run SET atomically: all values are computed before the first is assigned, and a failure undoes every assignment."""
     audits = any(isinstance(item, ast.SetSystemVariable) and item.name.lower().startswith(AUDIT) for item in statement.items)
     node = session.instance.node
     shared = [
@@ -39,13 +41,11 @@ def set_variables(session: State, statement: ast.SetStatement) -> Result:
     before = dict(session.variables.values), dict(session.variables.user_defined), dict(session.instance.variables.values)
     ticket = None
     try:
-        for item in statement.items:
-            if isinstance(item, ast.SetNames):
-                _set_names(session, item)
-            elif isinstance(item, ast.SetUserVariable):
-                session.variables.user_defined[item.name.lower()] = kept(*evaluate(session, item.value))
-            else:
-                ticket = _set_variable(session, item) or ticket
+        with AtomicCalls(session):
+            commits = _assign_all(session, statement.items)
+        if commits:
+            table_access.check_commit(session)
+            ticket = session.transactions.commit()
         if node is not None and shared:
             node.share_globals([must_variable(name).name for name in shared], before[2])
     except BaseException:
@@ -69,6 +69,21 @@ def set_variables(session: State, statement: ast.SetStatement) -> Result:
     return result
 
 
+def _assign_all(session: State, items: Sequence[_Item]) -> bool:
+    """Compute all values and then assign them.  Return whether autocommit was turned on, which commits the transaction."""
+    variables, commits = session.variables, False
+    for item, value in [(item, _value_of(session, item)) for item in items]:
+        was_auto = variables.values["autocommit"]
+        if isinstance(item, ast.SetNames):
+            _set_names(session, item)
+        elif isinstance(item, ast.SetUserVariable):
+            variables.user_defined[item.name.lower()] = value
+        else:
+            _set_variable(session, item, value)
+        commits = commits or bool(variables.values["autocommit"] and not was_auto)
+    return commits
+
+
 def _set_names(session: State, item: ast.SetNames) -> None:
     if item.character_set_only:
         charset = item.charset or "utf8mb4"
@@ -80,7 +95,12 @@ def _set_names(session: State, item: ast.SetNames) -> None:
     session.variables.names(item.charset or "utf8mb4", item.collation)
 
 
-def _set_variable(session: State, item: ast.SetSystemVariable) -> Any:
+def _value_of(session: State, item: _Item) -> Any:
+    """Check that the session may make an assignment, and compute its right-hand side if that is an expression."""
+    if isinstance(item, ast.SetNames):
+        return None
+    if isinstance(item, ast.SetUserVariable):
+        return kept(*evaluate(session, item.value))
     variable = must_variable(item.name)
     name, of_server = variable.name, item.scope == "GLOBAL"
     if (
@@ -91,35 +111,33 @@ def _set_variable(session: State, item: ast.SetSystemVariable) -> Any:
         must_hold(session, required_to_set(name, of_server=of_server))
     if session.remote is not None:
         must_be_settable(name, of_server=of_server)
-    given = item.name
+    return _variable_value(session, item.value) if item.value is not None else None
+
+
+def _set_variable(session: State, item: ast.SetSystemVariable, value: Any) -> None:
+    variable = must_variable(item.name)
+    name, given, of_server = variable.name, item.name, item.scope == "GLOBAL"
     variables = session.variables
     if item.value is None:
         value = variables.default(name, of_global=of_server)
-    else:
-        value = _variable_value(session, item.value)
-        if name == "system_versioning_asof":
-            value = as_of.as_of_value(given, value, str(variables.values["time_zone"]))
-        elif name in stop_words.TABLE_VARIABLES:
-            stop_words.check_table(session, name, value)
+    elif name == "system_versioning_asof":
+        value = as_of.as_of_value(given, value, str(variables.values["time_zone"]))
+    elif name in stop_words.TABLE_VARIABLES:
+        stop_words.check_table(session, name, value)
     if of_server:
         if name == "read_only" and session.instance.is_read_only:
             raise error("OPTION_PREVENTS_STATEMENT", "--read-only")
         session.instance.variables.set(given, value)
-        return None
+        return
     if item.for_next_transaction:
         value = checked(variable, value, given)
         session.transactions.set_next(*((value, None) if isinstance(value, str) else (None, bool(value))))
-        return None
+        return
     if name == "max_allowed_packet" and checked(variable, value, given) > session.instance.variables.values[name]:
         must_hold(session, required_to_set(name, of_server=True))  # otherwise any account could lift the limit
-    was_auto = variables.values["autocommit"]
     variables.set(given, value)
-    if name == "autocommit" and variables.values["autocommit"] and not was_auto:
-        table_access.check_commit(session)
-        return session.transactions.commit()
     if name == "last_insert_id":
         session.diagnostics.last_insert_id = int(variables.values[name])
-    return None
 
 
 def _variable_value(session: State, expr: ast.Expr) -> Any:
@@ -149,8 +167,9 @@ def holding(session: State, settings: Sequence[ast.SetSystemVariable]) -> Iterat
     before, told = dict(session.variables.values), dict(session.variables.names_set)
     insert_id = session.diagnostics.last_insert_id
     try:
-        for item in settings:
-            _set_variable(session, item)
+        if _assign_all(session, settings):
+            table_access.check_commit(session)
+            session.transactions.commit()
         session.scope_changed()
         session.current_scope()
         if session.bodies.frame is None:  # in a body, the client statement's time limit applies
