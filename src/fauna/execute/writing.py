@@ -167,9 +167,11 @@ def update_rowwise(run: Run, plan: RowwiseUpdatePlan, args: Args) -> Counts:
                     if not computed:  # a cascade from an earlier row has removed it
                         continue
                     values = (values[0], *computed[0])
-                matched += 1
                 shards = _shards_of_found(run, target.place, row)
-                changed += update_row(run, target, shards, values, ignore=plan.ignore) or 0
+                outcome = update_row(run, target, shards, values, ignore=plan.ignore)
+                if outcome is not None:
+                    matched += 1
+                    changed += outcome
             auto = target.table.auto_column
             if auto is not None and auto.name.lower() in target.columns and changed and run.counts_ids(target.table):
                 run.autos.updated(target.table, run.transaction, run.shards)

@@ -49,7 +49,16 @@ from fauna.sql.bind.insert_target import InsertTarget
 from fauna.sql.bind.instants import INSTANT, in_session_zone, with_instants
 from fauna.sql.bind.merge import is_coercible
 from fauna.sql.bind.names import loaded
-from fauna.sql.bind.new_rows import Given, assigns_twice, checked_changes, checked_row, only_into, with_new_values
+from fauna.sql.bind.new_rows import (
+    Given,
+    assigns_twice,
+    checked_changes,
+    checked_row,
+    columns_of,
+    only_into,
+    staying_in,
+    with_new_values,
+)
 from fauna.sql.bind.point import point_insert
 from fauna.sql.bind.query import QueryBinder
 from fauna.sql.bind.returning import returned_columns, unqualified
@@ -403,6 +412,11 @@ class InsertBinder:
             column = self.target.column(name)
             if column is None:
                 raise error("BAD_FIELD", name, "field list")
+            if column.generated:
+                return dict(columns_of(self.context, table, [(each, given(each)) for each in insert.columns]))[column.name]
+            return given(column)
+
+        def given(column: Column) -> Typed:
             return ColumnRef(
                 column.sql_type, column.nullable, "excluded", column.physical, column.name, table.name, table, column,
                 unwritten=True, unmasked=True,  # the current user supplied the value
@@ -453,6 +467,7 @@ class InsertBinder:
         by_row = by_row or any(not touched.isdisjoint(each.ref_columns) for each in self._children)
         with self.target.written.as_writer() as context:
             sets = checked_changes(context, source, with_on_update(context, table, sets))
+        sets = staying_in(self.context, source, self.statement.partitions, sets)
         returned = list(insert.returning)
         if table.auto_column is not None:
             returned.append(ColumnRef(table.auto_column.sql_type, True, "", table.auto_column.physical, table.auto_column.name))

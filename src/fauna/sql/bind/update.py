@@ -33,6 +33,7 @@ from fauna.plan.query import accesses
 from fauna.plan.writing import RowwiseUpdatePlan, TargetUpdate, UpdatePlan
 from fauna.sql.bind.access import access_rules
 from fauna.sql.bind.assignment import assigned, with_on_update
+from fauna.sql.bind.bound_trees import everything
 from fauna.sql.bind.call_effects import calls_have_effects, calls_read_tables
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.deferred_predicates import defer_hash_comparisons
@@ -104,7 +105,8 @@ def bind_update(context: BindContext, statement: ast.Update) -> Plan:
     if isinstance(statement.source, ast.NamedTable):
         sets = {alias: staying_in(context, tables[alias], statement.source.partitions, s) for alias, s in sets.items()}
     single = isinstance(source, TableSource) and not statement.order_by and statement.limit is None
-    single = single and not any(each.is_checked for each in written.values()) and not context.deferred_checks
+    key_order = () if several else _key_order(source, sets)
+    single = single and not key_order and not any(each.is_checked for each in written.values()) and not context.deferred_checks
     single = single and not any(map(assigns_twice, sets.values()))
     # An assignment to a user variable is computed once per row, in row order.
     single = single and not context.users.assignments
@@ -123,13 +125,28 @@ def bind_update(context: BindContext, statement: ast.Update) -> Plan:
         return _direct_update(context, source, tuple(sets[source.alias]), where, statement)
     match = matching_alone(context, source, where, statement, volatile=volatile and not any(map(has_query, values)))
     order, limit = turns(queries, scope, statement)
-    order = views.substituted(order) or next(iter(written.values())).order(limited=limit is not None)
+    order = views.substituted(order) or next(iter(written.values())).order(limited=limit is not None) or key_order
     if context.guards and where is not None and not is_leakproof_over(where, source):
         source = fenced(source)
     rows = BoundSelect((), source, where, order_by=order, limit=limit, ctes=ctes)
     check_conditions(context, rows)
     plan = _rowwise_update(context, rows, written, sets, ignore=statement.ignore)
     return replace(plan, notes=tuple(context.notes), match=match, is_multi=not isinstance(statement.source, ast.NamedTable))
+
+
+def _key_order(source: Source, sets: dict[str, list[tuple[Column, Typed]]]) -> tuple[OrderKey, ...]:
+    """Return InnoDB's row order for an UPDATE that shifts the primary key, as `pos = pos - 1` does; otherwise ().
+
+    The order decides whether a row meets the old key of its neighbour.  The engine would follow the rowids of each shard."""
+    if not isinstance(source, TableSource) or source.table.primary_key is None:
+        return ()
+    parts = [(source.table.by_name[part.column.lower()], part.descending) for part in source.table.primary_key.parts]
+    keyed = {column.physical for column, _ in parts}
+    values = [value for column, value in sets[source.alias] if column.physical in keyed and not isinstance(value, ColumnRef)]
+    shifts = any(isinstance(node, ColumnRef) and node.physical in keyed for value in values for node in everything(value))
+    if not shifts or any(column.is_encrypted for column, _ in parts):
+        return ()
+    return tuple([OrderKey(_as_it_is(source, column), descending) for column, descending in parts])
 
 
 def _assignments(
