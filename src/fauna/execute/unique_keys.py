@@ -55,11 +55,12 @@ def claim(
         for key, values, lock in wanted:
             if lock is None:
                 writer.branch.lock()  # row locks do not cover this key, so take the write lock
+            match = MatchCheck(key.find, values, table.physical)
             if writer.finds([lock] if lock is not None else [], key.find, values, inline=inline):
-                # The client will learn of that row, so it is locked until the transaction ends.
-                match = MatchCheck(key.find, values, table.physical)
-                writer.lock_query(key.find, values, (), match=match, inline=inline, shared=True).close()
+                writer.hold_duplicate(match, inline=inline)  # the client will learn of that row
                 return Taken(other, key)
+            if key.identifies:
+                writer.check_vacated(match, inline=inline)
     return None
 
 

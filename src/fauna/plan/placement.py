@@ -34,6 +34,7 @@ class CrossShardKey:
     columns     lower-case names, in the order of the parameters of `find`, which selects a row with the same value
     collations  one per column; "" for non-text columns
     locks       whether row locks cover its values; false for a key on prefixes
+    identifies  it is the primary key, or the unique key that InnoDB would use in its place
     """
 
     index: str
@@ -41,6 +42,7 @@ class CrossShardKey:
     collations: tuple[str, ...]
     find: str
     locks: bool
+    identifies: bool
 
 
 @dataclass(frozen=True, slots=True)

@@ -387,6 +387,17 @@ class Statements(Protocol):
         """
         ...
 
+    def hold_duplicate(self, match: MatchCheck, *, inline: bool) -> None:
+        """Share-lock the row that has a unique value which the statement wanted, even if it is newer than the snapshot."""
+        ...
+
+    def check_vacated(self, match: MatchCheck, *, inline: bool) -> None:
+        """Check a primary key that is about to be written on another shard.
+
+        If the snapshot still has a row with that key which others have removed, the transaction would see both rows.  The
+        snapshot must then move, or error 1213 is raised."""
+        ...
+
     def has_written_to(self, tables: Collection[str]) -> bool:
         """Return whether the branch may have changed a row of one of these tables."""
         ...
@@ -401,6 +412,10 @@ class Siblings(Hashable, Protocol):
 
     def moved(self) -> bool:
         """Move the snapshots to the latest state if nothing that they read has changed. Return whether they moved."""
+        ...
+
+    def snapshots_find(self, match: MatchCheck) -> bool:
+        """Return whether the snapshot of any branch has a matching row."""
         ...
 
     def give_places_up(self, branch: Branch) -> None:
@@ -433,6 +448,10 @@ class Snapshot(Protocol):
 
     def is_outdated(self, tables: Iterable[str]) -> bool:
         """Tell whether others have changed one of the tables since it was opened."""
+        ...
+
+    def finds(self, match: MatchCheck) -> bool:
+        """Return whether it has a matching row.  The query must be a lookup by a unique key."""
         ...
 
     def conflict(self) -> NoReturn:

@@ -21,7 +21,7 @@ from fauna.catalog.slot_map import ONE_SHARD, SlotMap
 from fauna.clock import HybridClock
 from fauna.errors import FaunaError, error
 from fauna.shard.deadlocks import Owner
-from fauna.shard.shard import Branch, Isolation, Shard, Statements, TransactionOptions
+from fauna.shard.shard import Branch, Isolation, MatchCheck, Shard, Statements, TransactionOptions
 from fauna.shard.write_lock import COMMIT_WAIT_S
 from fauna.sqltypes import Ticket
 from fauna.ticket import done_ticket
@@ -132,6 +132,9 @@ class DistributedTransaction:
     def _is_left_behind(self) -> bool:
         """Return whether rows have moved to other shards since the snapshot."""
         return self.slots is not None and self.slots is not self._parts.slots()
+
+    def snapshots_find(self, match: MatchCheck) -> bool:
+        return any(branch.snapshot.finds(match) for branch in self._branches.values())
 
     def give_places_up(self, branch: Branch) -> None:
         for other in self._branches.values():

@@ -25,7 +25,7 @@ from fauna.rowstore.shards.parallel_reads import Page, ParallelReads, estimated_
 from fauna.rowstore.shards.pinned_tables import PinnedTables
 from fauna.rowstore.shards.redo_log import RedoLog
 from fauna.rowstore.statements import EXCLUSIVE, SHARED_LOCK, RemoteStatements, Transaction
-from fauna.shard.shard import Isolation, Params
+from fauna.shard.shard import Isolation, MatchCheck, Params
 
 _SET: Final = "SET STATEMENT "
 _LOCKS_BY_KEY: Final = tuple([f" LIMIT {UNPAGED}{lock}" for lock in (SHARED_LOCK, EXCLUSIVE)])
@@ -282,6 +282,12 @@ class BranchStatements(RemoteStatements):
         if not found:
             self.branch.whole.check_again(self.branch.shard, sql, params)
         return found
+
+    def hold_duplicate(self, match: MatchCheck, *, inline: bool) -> None:
+        self.lock_query(match.sql, match.params, (), match=match, inline=inline, shared=True).close()
+
+    def check_vacated(self, match: MatchCheck, *, inline: bool) -> None:
+        """Do nothing: InnoDB tells of a row that is gone since the snapshot only to a statement that locks it."""
 
     def has_value(self, sql: str, params: Params) -> bool:
         """Look a value up at the latest state.

@@ -305,6 +305,8 @@ class SqliteStatements:
         snapshot = branch.snapshot
         if snapshot.checks_writes and is_changed(table, rowid, snapshot.changed_by_others()):
             snapshot.must_move()
+        if snapshot.overwrites_across_shards:
+            snapshot.check_arrived(table, rowid)
         return shard.read_latest(sql, params, inline=inline, watch=branch.terms.watch)
 
     def _wait_for_row(self, key: Key) -> None:
@@ -427,6 +429,9 @@ class SqliteStatements:
         rows.lock_written(mark, snapshot.has_changed_row)
         if branch.pausable and snapshot.checks_writes:
             snapshot.check_written(mark)
+        elif snapshot.overwrites_across_shards:
+            for change in writer.change_capture.changes[mark:]:
+                snapshot.check_arrived(change[0], change[2])
         return written
 
     def claim(self, keys: Sequence[Key]) -> None:
@@ -457,6 +462,19 @@ class SqliteStatements:
             return bool(found.fetch(1))
         finally:
             found.close()
+
+    def hold_duplicate(self, match: MatchCheck, *, inline: bool) -> None:
+        branch = self.branch
+        branch.lock()
+        branch.work.begin_statement()
+        branch.rows.await_table(match.table)
+        branch.rows.lock_who_has([(match.table, row[0]) for row in self._all_rows(match.sql, match.params, inline=inline)])
+
+    def check_vacated(self, match: MatchCheck, *, inline: bool) -> None:
+        snapshot = self.branch.snapshot
+        if snapshot.is_outdated((match.table,)) and snapshot.finds(match):
+            if not self._shard.read_latest(match.sql, match.params, inline=inline, watch=None):
+                snapshot.must_move()
 
     # -- several writes as one statement
 

@@ -68,7 +68,12 @@ def _spread_key(compiler: Compiler, table: Table, index: Index) -> CrossShardKey
         tuple([column_collation(column).removeprefix(" COLLATE ") for column in columns]),
         compiler.row_statement(ReadKey(table, index)),
         all(part.length is None for part in index.parts),
+        index is (table.primary_key or next((each for each in table.indexes if _is_unique_without_nulls(table, each)), None)),
     )
+
+
+def _is_unique_without_nulls(table: Table, index: Index) -> bool:
+    return index.unique and not any(table.by_name[part.column.lower()].nullable for part in index.parts)
 
 
 def row_place(catalog: Catalog, table: Table, written: Sequence[Column]) -> RowPlace | None:

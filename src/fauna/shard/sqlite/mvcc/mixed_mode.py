@@ -9,7 +9,7 @@ savepoint those rows are restored from the snapshot, the query runs, and the sav
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from itertools import islice
 from typing import TYPE_CHECKING
 
@@ -37,12 +37,14 @@ _INLINE_ROWS_MAX = 256  # that are restored on the event loop
 
 
 class MixedMode:
-    __slots__ = ("_changed", "_reader", "_shard", "_work", "_written")
+    __slots__ = ("_changed", "_reader", "_reused", "_shard", "_work", "_written")
 
     def __init__(
         self, shard: ShardParts, work: PendingWrites, reader: Handle, changed: dict[str, set[int] | None],
-        written: set[str] | None = None,
+        reused: Callable[[str], set[int]], written: set[str] | None = None,
     ) -> None:  # fmt: skip
+        """`reused` returns the hidden rowids of a table that may now belong to other rows than in the snapshot."""
+        self._reused = reused
         self._shard = shard
         self._work = work
         self._reader = reader
@@ -166,9 +168,9 @@ class MixedMode:
 
         A hidden rowid does not identify a row: REPLACE assigns a new one, and SQLite reuses that of a deleted last row."""
         snapshot = self._reader.connection
-        key = _visible_key(snapshot, table)
+        key = visible_key(snapshot, table)
         if not key:
-            return written
+            return written - self._reused(table) if _has_hidden_rowid(snapshot, table) else written
         names, equal = ", ".join([f'"{name}"' for name in key]), " AND ".join([f'"{name}" = ?' for name in key])
         key_of, found = f'SELECT {names} FROM "{table}" WHERE rowid = ?', set()
         for rowid in written:
@@ -178,9 +180,9 @@ class MixedMode:
         return found
 
 
-def _visible_key(connection: apsw.Connection, table: str) -> list[str]:
+def visible_key(connection: apsw.Connection, table: str) -> list[str]:
     """Return the columns of the first unique key without NULLs, if the table has a hidden rowid as its first column."""
-    if _columns(connection, table)[0] not in ("rowid", "_rowid"):
+    if not _has_hidden_rowid(connection, table):
         return []
     required = {name for (name,) in connection.execute('SELECT name FROM pragma_table_info(?) WHERE "notnull"', (table,))}
     unique = 'SELECT name FROM pragma_index_list(?) WHERE "unique" AND NOT partial ORDER BY length(name), name'
@@ -189,6 +191,10 @@ def _visible_key(connection: apsw.Connection, table: str) -> list[str]:
         if required.issuperset(key):
             return key
     return []
+
+
+def _has_hidden_rowid(connection: apsw.Connection, table: str) -> bool:
+    return _columns(connection, table)[0] in ("rowid", "_rowid")
 
 
 def _columns(connection: apsw.Connection, table: str) -> list[str]:

@@ -7,7 +7,7 @@ As in InnoDB, the first plain read fixes the snapshot. There are no gap locks, s
 opens a *provisional* one, which stays behind only if another transaction has since committed a matching row (a phantom).
 
 A transaction that *overwrites* (innodb_snapshot_isolation=OFF) checks nothing: it writes the latest rows, and reads its
-snapshot overlaid with its own rows.
+snapshot overlaid with its own rows. The exception is a row that the snapshot has on another shard, where no overlay hides it.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from fauna.shard.engine_errors import EngineError, NoSuchObject
 from fauna.shard.shard import Isolation, MatchCheck, Siblings, TableAccess, TransactionOptions
 from fauna.shard.sqlite.connection import Handle
 from fauna.shard.sqlite.errors import translate
-from fauna.shard.sqlite.mvcc.mixed_mode import MixedMode
+from fauna.shard.sqlite.mvcc.mixed_mode import MixedMode, visible_key
 from fauna.shard.sqlite.mvcc.pending_writes import PendingWrites
 from fauna.shard.sqlite.mvcc.recent_commits import RecentCommits
 from fauna.shard.sqlite.open_results import OpenResults
@@ -198,6 +198,10 @@ class Snapshot:
         return self.reader is not None and not self.overwrites
 
     @property
+    def overwrites_across_shards(self) -> bool:
+        return self._siblings is not None and self.reader is not None and self.overwrites
+
+    @property
     def is_binding(self) -> bool:
         """Return whether a plain read has fixed the snapshot, so that writes are checked against it."""
         return self.checks_writes and not self.provisional
@@ -241,6 +245,26 @@ class Snapshot:
         """Tell whether others are known to have changed this very row since the snapshot."""
         rowids = self._changed.get(table) if self.reader is not None and self._catch_up() else None
         return rowids is not None and rowid in rowids
+
+    def finds(self, match: MatchCheck) -> bool:
+        if self.reader is None:
+            return False
+        with suppress(NoSuchObject):  # the table or a column is newer than the snapshot
+            with closing(self._results.query(self.reader, match.sql, match.params, inline=False)) as rows:
+                return bool(rows.fetch(1))
+        return False
+
+    def _reused_rowids(self, table: str) -> set[int]:
+        """Return the rowids whose rows others have deleted since the snapshot, so that other rows may have them now.
+
+        A sharded table never reuses a rowid: one that returns belongs to the same row, which was on another shard."""
+        homes = self._shard.homes
+        if self._siblings is not None and homes is not None and homes.key_query(table) is not None:
+            return set()
+        commits = self._shard.recent_commits.since(self._position)
+        if commits is None:
+            self._deadlock()
+        return {change[2] for commit in commits for change in commit.changes if change[0] == table and change[1] == "DELETE"}
 
     def _catch_up(self) -> bool:
         """Add the latest commits to `_changed`; False if they are no longer known."""
@@ -301,7 +325,7 @@ class Snapshot:
             self.close()
         else:
             assert self.reader is not None
-            self.mixed = MixedMode(self._shard, self._work, self.reader, changed)
+            self.mixed = MixedMode(self._shard, self._work, self.reader, changed, self._reused_rowids)
 
     def mix(self, reads: Sequence[TableAccess]) -> MixedMode | None:
         """Return the mixed mode for reading the snapshot under the write lock, or None if the latest state is equivalent."""
@@ -317,7 +341,7 @@ class Snapshot:
             if not stays and self._moved():
                 return None
         assert self.reader is not None
-        return MixedMode(self._shard, self._work, self.reader, changed, written)
+        return MixedMode(self._shard, self._work, self.reader, changed, self._reused_rowids, written)
 
     # -- rows that are written or locked, while the snapshot may move
 
@@ -326,7 +350,7 @@ class Snapshot:
         changed = self.changed_by_others()
         if match.table in changed:
             assert self.reader is not None
-            mixed = MixedMode(self._shard, self._work, self.reader, changed)
+            mixed = MixedMode(self._shard, self._work, self.reader, changed, self._reused_rowids)
             try:
                 is_unchanged = mixed.may_write(self._results, match, inline=inline)
             except NoSuchObject:  # the table or a column is newer than the snapshot
@@ -339,6 +363,20 @@ class Snapshot:
         changed = self.changed_by_others()
         if table in changed and any(is_changed(table, int(rowid), changed) for rowid in rowids):
             self.must_move()
+
+    def check_arrived(self, table: str, rowid: int) -> None:
+        """Check that a row which is being overwritten has not come from another shard since the snapshot."""
+        reader, siblings = self.reader, self._siblings
+        if reader is None or siblings is None or not is_changed(table, rowid, self.changed_by_others()):
+            return
+        reader.guard.start(None, inline=False)
+        key = [f'"{name}"' for name in visible_key(reader.connection, table)] or ["rowid"]
+        same = f'SELECT rowid FROM "{table}" WHERE {" AND ".join([f"{name} = ?" for name in key])}'
+        key_of = f'SELECT {", ".join(key)} FROM "{table}" WHERE rowid = ?'
+        for values in self._shard.read_latest(key_of, (rowid,), inline=False, watch=None):
+            match = MatchCheck(same, values, table)
+            if not self.finds(match) and siblings.snapshots_find(match):
+                self.must_move()
 
     def take_over(self, table: str, rowids: Iterable[Any]) -> None:
         """Accept the current versions of rows just taken with SKIP LOCKED, even if others wrote them after the snapshot."""
