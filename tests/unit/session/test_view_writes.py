@@ -114,3 +114,13 @@ def test_load_data(db: Server, tmp_path: Path) -> None:
     run(db, "root", "CREATE VIEW w AS SELECT body AS words, id AS nr FROM doc WHERE id < 10 WITH CHECK OPTION")
     loaded = run(db, "root", f"LOAD DATA LOCAL INFILE '{file}' INTO TABLE w", "SELECT * FROM doc WHERE id > 3 ORDER BY id")
     assert loaded == ((5, 1, "p", 0), (6, 1, "r", 0))
+
+
+def test_a_row_that_a_check_rejects_is_not_matched(db: Server) -> None:
+    with db.connect(database="d", client_flag=pymysql.constants.CLIENT.FOUND_ROWS) as client, client.cursor() as cursor:
+        cursor.execute("CREATE TABLE b (id INT PRIMARY KEY, n INT CHECK (n < 50))")
+        cursor.execute("INSERT INTO b VALUES (1, 1), (2, 5), (3, 9)")
+        cursor.execute("CREATE VIEW small AS SELECT * FROM b WHERE n < 10 WITH CHECK OPTION")
+        assert cursor.execute("UPDATE IGNORE small SET n = n + 5") == 1
+        assert cursor.execute("UPDATE IGNORE b SET n = n * 9") == 1
+        assert cursor.execute("UPDATE IGNORE b SET id = 1") == 3
