@@ -299,7 +299,7 @@ class BackendSession:
         elif self._transaction_lost or self._state_lost:  # the previous connection was lost while the command waited
             self._run_again()
             return
-        elif self._cancelled and not self._command.commits:
+        elif self._cancelled and not (self._command.commits or self.in_transaction):  # it may be undoing a statement
             self._backends.wake()
             self.refused(error("QUERY_INTERRUPTED"))
             return
