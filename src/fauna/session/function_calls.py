@@ -41,8 +41,8 @@ class AtomicCalls:
     __slots__ = ("_is_outermost", "_session")
 
     def __init__(self, session: State) -> None:
-        self._session: State = session
-        self._is_outermost: bool = not (session.transactions.within or session.transactions.gathering)
+        self._session = session
+        self._is_outermost = not (session.transactions.within or session.transactions.gathering)
 
     def __enter__(self) -> None:
         if self._is_outermost:

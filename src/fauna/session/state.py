@@ -153,7 +153,7 @@ class State:
         self.refresh_privileges()
         self.sequences: SessionSequences = SessionSequences(self.instance.numbers.sequences)
         user = f"{client.user}@{client.host}"
-        self.transactions = Transactions(self.storage, user, self.variables, self.watch, self._transaction_ended)
+        self.transactions: Transactions = Transactions(self.storage, user, self.variables, self.watch, self._transaction_ended)
         if self.remote is not None:
             self.transactions.remote, self.sequences.remote = self.remote, self.remote.sequences
 
