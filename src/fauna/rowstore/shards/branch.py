@@ -287,7 +287,11 @@ class BranchStatements(RemoteStatements):
         self.lock_query(match.sql, match.params, (), match=match, inline=inline, shared=True).close()
 
     def check_vacated(self, match: MatchCheck, *, inline: bool) -> None:
-        """Do nothing: InnoDB tells of a row that is gone since the snapshot only to a statement that locks it."""
+        """Read the snapshot with the own changes. `finds` has found no row, so any row there has been removed by others."""
+        whole = self.branch.whole
+        if whole.has_snapshot and not self.branch.alone:
+            if RemoteStatements(self.branch, latest=False).query(match.sql, match.params, (), inline=False).fetch(1):
+                raise whole.abort(error("SNAPSHOT_CONFLICT"))
 
     def has_value(self, sql: str, params: Params) -> bool:
         """Look a value up at the latest state.
