@@ -50,11 +50,12 @@ class PrivilegeChecker:
         if self._allowed.get((text, flags, session.database)):
             return True
         normalized = normalize(text, flags)
-        digest = normalized.digest if normalized is not None and normalized.digest else text
-        if not self._allowed.get((digest, flags, session.database)):
+        digests = {each.digest or text for each in (normalized, *normalized.more)} if normalized is not None else {text}
+        if not all(self._allowed.get((digest, flags, session.database)) for digest in digests):
             if not self._binds(text, flags) or session.storage.catalog is not known[1]:
                 return False
-            self._allowed.put((digest, flags, session.database), True)
+            for digest in digests:  # the rows of an INSERT may have several
+                self._allowed.put((digest, flags, session.database), True)
         if len(text) <= TEXT_CHARACTERS_MAX:
             self._allowed.put((text, flags, session.database), True)
         return True

@@ -8,7 +8,7 @@ from typing import Final
 from fauna.bounded_cache import BoundedCache
 from fauna.errors import SqlError
 from fauna.parser import parse_full
-from fauna.parser.normalize import normalize
+from fauna.parser.normalize import Normalized, normalize
 from fauna.router.classify import LOCAL, Route, route_of
 from fauna.router.dialect import Dialect
 from fauna.session.status.session_counters import counted_as_sent
@@ -56,6 +56,16 @@ class Routes:
         normalized = normalize(text, flags)
         if normalized is None or not normalized.digest:
             return _route(text, flags, system)
+        route = self._of_segment(normalized, flags, system)
+        if not normalized.more:
+            return route
+        # The digest of an INSERT covers only its first rows. Later ones share the route unless they need something more.
+        for segment in {each.digest: each for each in normalized.more}.values():
+            if route.with_names or replace(self._of_segment(segment, flags, system), digest=route.digest) != route:
+                return _route(text, flags, system)
+        return route
+
+    def _of_segment(self, normalized: Normalized, flags: int, system: str) -> Route:
         key = (normalized.digest, flags, system)
         route = self._by_digest.get(key)
         if route is None:
