@@ -16,9 +16,11 @@ from fauna.backup.restore import LATEST, AtBlock, AtTime, Until
 from fauna.backup.secrets import Secret
 from fauna.backup.verify import verify
 from fauna.cli import main
+from fauna.errors import StartError
 from fauna.execute.engine import configure
 from fauna.session.instance.instance import Instance
 from fauna.settings import Settings
+from fauna.shard.data_directory import DataDirectory
 from tests.backup.workload import Workload, opened, restored
 
 SECRET = Secret(b"correct horse")
@@ -195,6 +197,21 @@ def test_moments_that_are_not_in_it(databases: Path, tmp_path: Path) -> None:
         restored(databases / "backup", tmp_path / f"restored{number}", until)
 
 
+def test_a_mount_point(databases: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    volume = tmp_path / "volume"
+    (volume / "lost+found").mkdir(parents=True)
+    (volume / ".partial").mkdir()
+    monkeypatch.setattr("os.path.ismount", lambda path: path == volume)
+    with pytest.raises(StartError, match="has not finished"):
+        DataDirectory(volume)
+    number = volume.stat().st_ino
+    restored(databases / "backup", volume)
+    assert volume.stat().st_ino == number and {"shard-0.db", "lost+found"} <= {each.name for each in volume.iterdir()}
+    DataDirectory(volume).close()
+    with pytest.raises(BackupError, match="is not empty"):
+        restored(databases / "backup", volume)
+
+
 def test_directories(databases: Path, tmp_path: Path) -> None:
     source = databases / "backup"
     full = tmp_path / "full"
@@ -204,8 +221,6 @@ def test_directories(databases: Path, tmp_path: Path) -> None:
     (full / "mine").rename(tmp_path / "mine")
     restored(source, full)  # an empty one will do
     refused(source, full, "is not empty")
-    with pytest.raises(BackupError, match="is a mount point"):
-        restored(source, Path("/proc"))
     refused(tmp_path / "none", tmp_path / "restored", "does not exist")
     refused(databases / "data", tmp_path / "restored", "is not a backup: it has no manifest.json")
     refused(tmp_path / "mine", tmp_path / "restored", "is not a backup")

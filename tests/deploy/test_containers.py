@@ -7,7 +7,6 @@ import http.client
 import itertools
 import json
 import os
-import re
 import ssl
 import subprocess
 import sys
@@ -125,17 +124,16 @@ def test_one_server_keeps_its_data(podman: Podman, tmp_path: Path) -> None:
 
 
 def test_a_backup_is_restored_into_an_empty_volume(podman: Podman, tmp_path: Path) -> None:
-    (recipe,) = re.findall(r"-c '(.*faunadb restore.*)'", (ROOT / "deploy" / "README.md").read_text())
     with running(podman, "compose.yaml", tmp_path) as stack:
         stack.query("INSERT INTO bank.entries VALUES (1)")
         stack.compose("stop")
         backup = tmp_path / "backup"
         backup.mkdir()
         os.chown(backup, 10001, 10001)
-        run = ("run", "--rm", "--no-deps", "-T", f"--volume={backup}:/backup", "--entrypoint=sh", "server", "-c")
-        stack.compose(*run, "faunadb backup /backup --data /var/lib/faunadb")
+        run = ("run", "--rm", "--no-deps", "-T", f"--volume={backup}:/backup", "server")
+        stack.compose(*run, "backup", "/backup", "--data=/var/lib/faunadb")
         stack.compose("down", "--volumes")
-        stack.compose(*run, recipe)
+        stack.compose(*run, "restore", "/backup", "--data=/var/lib/faunadb")
         stack.up()
         assert stack.query("SELECT id FROM bank.entries") == [1]
 

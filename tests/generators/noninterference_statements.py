@@ -184,6 +184,8 @@ GRAMMAR: dict[str, list[str]] = {
     "write": [
         "INSERT <ignore> INTO <written> VALUES <row>",
         "INSERT <ignore> INTO <written> VALUES <row>, <row> RETURNING id, s",
+        "INSERT <ignore> INTO ni_own.notes VALUES (<text>), (<number>)",
+        "INSERT INTO ni_own.notes VALUES ('first'), ((SELECT MAX(s) FROM ni_far.always))",
         "INSERT INTO <written> VALUES <row> ON DUPLICATE KEY UPDATE <change>",
         "REPLACE INTO <written> VALUES <row>",
         "REPLACE INTO ni_own.mine SELECT * FROM <secured> <where>",

@@ -1,8 +1,8 @@
 """Point-in-time restore of a backup into a data directory, with all shards at one instant.
 
 For each shard, the newest copy that is not later than the instant is extracted, and later blocks are applied up to the
-instant. Without such a copy, all blocks are applied to an empty file. The work is done in `NEWDIR.partial`, which is renamed
-at the end.
+instant. Without such a copy, all blocks are applied to an empty file. The work is done in a staging directory; see
+`directories.staging`.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ import apsw
 from fauna.access.secrets.shredded_keys import ShreddedKeys
 from fauna.backup import manifest as manifests
 from fauna.backup.blocks import check_size_and_hash, opened, stored_blocks
-from fauna.backup.errors import BackupError, Damaged, must_not_be_mounted
+from fauna.backup.errors import BackupError, Damaged
 from fauna.backup.manifest import BLOCKS, FULL, Element, Manifest, shown_utc
 from fauna.backup.progress import Step, Watcher, unwatched
 from fauna.backup.row_keys import restore_keys
@@ -28,6 +28,7 @@ from fauna.backup.secrets import Key, Secret
 from fauna.catalog.sqlite import store
 from fauna.chain.encoding import Malformed, decode_header
 from fauna.directories import remove_database, sync_directory
+from fauna.directories.staging import is_occupied, publish, staging_directory
 from fauna.errors import StartError
 from fauna.execute.engine import configure, open_directory, open_shard
 from fauna.settings import Settings
@@ -42,7 +43,6 @@ from fauna.shard.sqlite_files import connect
 from fauna.sqltypes import Ticket
 from fauna.ticket import done_ticket
 
-PARTIAL: Final = ".partial"
 MARK: Final = "RESTORING"
 """The marker file in a directory that a restore created and may remove."""
 _SYNC_EVERY: Final = 512
@@ -107,7 +107,7 @@ def restore(
     manifest, key = manifests.read(source, secret)
     _must_be_free(data)
     _check_time(manifest, until)
-    unfinished = data.with_name(data.name + PARTIAL)
+    unfinished = staging_directory(data)
     _clear(unfinished)
     directory = open_directory(unfinished, target.key)
     try:
@@ -125,19 +125,17 @@ def restore(
         directory.close()
     finish(unfinished)
     try:
-        os.rename(unfinished, data)
+        publish(unfinished, data)
         (data / MARK).unlink()
         sync_directory(data)
-        sync_directory(data.parent)
     except OSError as failed:
         raise BackupError(f"'{unfinished}' is complete, but cannot be renamed to '{data}': {failed.strerror}") from None
     return restored
 
 
 def _must_be_free(data: Path) -> None:
-    must_not_be_mounted(data)
     try:
-        there = sorted(data.iterdir()) if data.exists() or data.is_symlink() else []
+        there = is_occupied(data)
     except OSError as failed:
         raise BackupError(f"cannot create '{data}': {failed.strerror}") from None
     if there:

@@ -7,6 +7,7 @@ import re
 from pathlib import Path
 from typing import Final
 
+from fauna.directories.staging import must_not_be_restoring
 from fauna.errors import StartError
 
 OURS: Final = "shard-0.db"
@@ -55,6 +56,7 @@ def must_be_writable(path: Path) -> None:
         raise StartError(f"cannot create the data directory '{path}': {problem.strerror}", hint) from None
     if not os.access(path, os.R_OK | os.W_OK | os.X_OK):
         raise StartError(f"cannot write to the data directory '{path}'", hint)
+    must_not_be_restoring(path)
 
 
 def must_be_free(path: Path) -> None:

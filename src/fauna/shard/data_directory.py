@@ -10,6 +10,7 @@ from typing import Final
 
 from fauna.directories import remove_database, sync_directory
 from fauna.directories.occupied import must_hold_no_other_database
+from fauna.directories.staging import must_not_be_restoring
 from fauna.encryption import keyring
 from fauna.errors import InUse, StartError
 
@@ -25,6 +26,7 @@ class DataDirectory:
         self.path = Path(path)
         _make(self.path)
         must_hold_no_other_database(self.path)
+        must_not_be_restoring(self.path)
         self._descriptor = _lock(self.path)
 
     def shard_file(self, number: int) -> Path:

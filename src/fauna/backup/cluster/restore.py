@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import contextlib
-import os
 import shutil
 from bisect import bisect
 from collections.abc import Iterator, Sequence
@@ -16,7 +15,7 @@ from typing import Any, Final
 from fauna.backup.cluster.manifest import CHANGES, File, GroupBackup, Taken, read
 from fauna.backup.cluster.moment import Moment
 from fauna.backup.container import FileReader
-from fauna.backup.errors import BackupError, Damaged, must_not_be_mounted
+from fauna.backup.errors import BackupError, Damaged
 from fauna.backup.manifest import shown_utc
 from fauna.backup.progress import Step, Watcher
 from fauna.backup.secrets import Key, Secret
@@ -28,11 +27,10 @@ from fauna.cluster.mariadb.clone import replace_with
 from fauna.cluster.mariadb.process import Place
 from fauna.cluster.mariadb.relay_logs import apply_logs
 from fauna.cluster.mariadb.server import Server
-from fauna.directories import sync_directory
+from fauna.directories.staging import is_occupied, publish, staging_directory
 from fauna.progress import shown_bytes
 from fauna.rowstore.shards.schema import REDO
 
-PARTIAL: Final = ".partial"
 _BINLOGS: Final = "binlogs"
 
 
@@ -61,10 +59,9 @@ def restore(
     if not runs:
         raise BackupError(f"'{source}' has no copy of shard {shard} from before that time")
     last = runs[-1] if point is None else replace(runs[-1], gtid=point.gtids[shard], at_us=point.at_us)
-    if directory.exists() and any(directory.iterdir()):
+    if is_occupied(directory):
         raise BackupError(f"'{directory}' is not empty: use a new directory")
-    must_not_be_mounted(directory)
-    partial = directory.with_name(directory.name + PARTIAL)
+    partial = staging_directory(directory)
     shutil.rmtree(partial, ignore_errors=True)
     partial.mkdir(mode=0o700, parents=True)
     _must_have_room(partial, exact or runs)
@@ -93,10 +90,7 @@ def restore(
         shutil.rmtree(partial, ignore_errors=True)
         raise
     Restored(backup.cluster, last.gtid, shard, count, last.at_us).write(partial)
-    with contextlib.suppress(FileNotFoundError):
-        directory.rmdir()
-    os.replace(partial, directory)
-    sync_directory(directory.absolute().parent)
+    publish(partial, directory)
     return last
 
 

@@ -13,7 +13,7 @@ from fauna.catalog.charsets import charset_of
 from fauna.catalog.collation_revisions import public_name
 from fauna.catalog.expressions import names_in
 from fauna.catalog.foreign_keys import definition_text
-from fauna.catalog.literals import constant_text, quote_name, quote_text
+from fauna.catalog.literals import quote_name, quote_text
 from fauna.catalog.mariadb import ROW_KEY, SUBSTITUTE_COLLATIONS, server_collation
 from fauna.catalog.partitions import clause
 from fauna.catalog.schema import Check, Column, Database, ForeignKey, Index, IndexPart, Sequence, Table
@@ -22,9 +22,8 @@ from fauna.errors import unsupported
 from fauna.parser import ast, parse_expression
 from fauna.parser.lexer import tokenize
 from fauna.parser.trees import walk
-from fauna.sql.convert.timestamp import shown_timestamp
 from fauna.sql.fulltext.words import Rules
-from fauna.sql.show.create import on_update_text, show_create_sequence
+from fauna.sql.show.create import in_time_zone, on_update_text, show_create_sequence
 from fauna.sqltypes import BLOBS, BYTES, BYTES_MAX, CHARS, TEXTS, Kind, SqlType
 
 ROW_KEY_VALUE: Final = r"unhex(regexp_replace(uuid(), '^(.{8})-(.{4})-(.{4})-(.{4})-', '\\3\\2\\1\\4'))"
@@ -121,7 +120,7 @@ def _default(table: Table, column: Column, zone: str) -> list[str]:
         _must_not_ask_session(column)
         return [f"DEFAULT ({expression(column.default_expr)})"]
     if column.sql_type.kind is Kind.TIMESTAMP:
-        return [f"DEFAULT {constant_text(shown_timestamp(zone, column.sql_type.scale, column.default), column.sql_type)}"]
+        return [f"DEFAULT {in_time_zone(column, zone).default_text}"]
     if isinstance(column.default, bytes) and column.sql_type.kind in BYTES:
         return [f"DEFAULT x'{column.default.hex()}'"]
     return [f"DEFAULT {column.default_text}"]

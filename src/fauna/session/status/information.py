@@ -74,6 +74,7 @@ def info_context(session: State, *, temporaries: bool = True) -> InfoContext:
         transactions=partial(open_transactions, session),
         partition_rows=partial(_partition_rows, session, subject, facts),
         view_columns=partial(described_view, session),
+        time_zone=session.zone(),
     )
 
 

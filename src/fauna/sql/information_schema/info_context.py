@@ -124,6 +124,7 @@ class InfoContext:
     transactions: Callable[[], Iterable[OpenTransaction]] = lambda: ()
     partition_rows: Callable[[Table], Mapping[tuple[int, int], int]] = _no_rows
     view_columns: Callable[[View], tuple[Column, ...]] = lambda view: view.result_columns
+    time_zone: str = "UTC"
 
     @property
     def sees_accounts(self) -> bool:

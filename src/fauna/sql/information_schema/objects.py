@@ -21,7 +21,7 @@ from fauna.sql.information_schema.definitions import COLLATION, SCHEMA
 from fauna.sql.information_schema.info_context import ALL_ON_COLUMN, InfoContext, TableStatistics
 from fauna.sql.information_schema.name_filters import users_databases
 from fauna.sql.runtime.declared import GEOMETRIES
-from fauna.sql.show.create import on_update_text, view_text
+from fauna.sql.show.create import in_time_zone, on_update_text, view_text
 from fauna.sqltypes import BLOBS, BYTES, CHARS, FLOATS, INTEGERS, TEXTS, Kind, ResultColumn, Row, SqlType
 
 CATALOG: Final = "def"
@@ -202,7 +202,7 @@ def _column(context: InfoContext, relation: Relation, at: int, column: Column, k
     temporary = isinstance(relation, Table) and relation.temporary
     privileges = ALL_ON_COLUMN if temporary else context.on_column(relation.schema, relation.name, column.name)
     if privileges:
-        yield column_row(relation.schema, relation.name, at, column, key, privileges)
+        yield column_row(relation.schema, relation.name, at, in_time_zone(column, context.time_zone), key, privileges)
 
 
 def _own_columns(schema: str, table: str, of_table: Iterable[ResultColumn]) -> Iterator[Row]:

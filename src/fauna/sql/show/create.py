@@ -17,7 +17,7 @@ from fauna.bounded_cache import BoundedCache
 from fauna.catalog import foreign_keys
 from fauna.catalog.charsets import charset_of
 from fauna.catalog.collation_revisions import public_name
-from fauna.catalog.literals import definer_clause, quote_name, quote_text
+from fauna.catalog.literals import constant_text, definer_clause, quote_name, quote_text
 from fauna.catalog.partitions import clause
 from fauna.catalog.schema import Catalog, Column, Database, Index, IndexPart, Sequence, Table, View
 from fauna.catalog.values import column_type_text
@@ -26,6 +26,7 @@ from fauna.parser import ast, parse
 from fauna.parser.deparse import deparse_query
 from fauna.parser.keywords import RESERVED
 from fauna.parser.lexer import PLACEMENT_VERSION
+from fauna.sql.convert.timestamp import shown_timestamp
 from fauna.sql.fulltext.words import Rules
 from fauna.sql.show import policies
 from fauna.sqltypes import CHARS, Kind
@@ -96,6 +97,19 @@ def _column(table: Table, column: Column, old: bool) -> str:
         if check.column and check.column.lower() == column.name.lower():
             text += f" {check.clause}"
     return text
+
+
+def in_time_zone(column: Column, zone: str) -> Column:
+    """Return the column with the text of a TIMESTAMP's constant default in this zone, in which a client reads it back."""
+    if column.sql_type.kind is not Kind.TIMESTAMP or column.default is None or column.default_expr:
+        return column
+    text = constant_text(shown_timestamp(zone, column.sql_type.scale, column.default), column.sql_type)
+    return column if text == column.default_text else replace(column, default_text=text)
+
+
+def table_in_time_zone(table: Table, zone: str) -> Table:
+    columns = tuple([in_time_zone(column, zone) for column in table.columns])
+    return table if columns == table.columns else replace(table, columns=columns)
 
 
 def _generated(column: Column) -> str:

@@ -461,7 +461,11 @@ def _columns(statement: ast.Show, context: ShowContext) -> ShowResult:
     else:
         privileges = partial(_on_column, context.info, relation)
         columns = context.info.view_columns(relation) if isinstance(relation, View) else SEQUENCE_COLUMNS
-    rows: list[Row] = [_column_row(column, keys.get(column.name, ""), held) for column in columns if (held := privileges(column))]
+    rows: list[Row] = [
+        _column_row(create.in_time_zone(column, context.info.time_zone), keys.get(column.name, ""), held)
+        for column in columns
+        if (held := privileges(column))
+    ]
     if statement.full:
         return ShowResult(_COLUMN_HEADS, rows)
     return ShowResult(tuple(_COLUMN_HEADS[at] for at in _BRIEF), [tuple(row[at] for at in _BRIEF) for row in rows])
@@ -507,7 +511,7 @@ def _create_table(statement: ast.Show, context: ShowContext) -> ShowResult:
         return _create_view(statement, context)
     if isinstance(relation, Table):
         bare = not _NO_OPTIONS.isdisjoint(context.sql_mode)
-        shown = create.without_options(relation, context.sql_mode)
+        shown = create.without_options(create.table_in_time_zone(relation, context.info.time_zone), context.sql_mode)
         following = context.info.next_auto_increment(relation)
         if not bare and not context.sql_mode.isdisjoint(("MYSQL323", "MYSQL40")):
             text = create.for_old_mysql(shown, following)
