@@ -46,6 +46,21 @@ def test_a_zone_may_be_named_in_any_case(client):
     assert run(client, "SELECT FROM_UNIXTIME(0) + 0") == ((19700101090000,),)
 
 
+def test_a_data_node_that_comes_back_in_another_zone(group, monkeypatch):
+    monkeypatch.setenv("TZ", "JST-9")
+    with mariadb.start() as server, cluster(server) as zoned:
+        zoned.node.query("CREATE DATABASE d")
+        zoned.node.query("CREATE TABLE d.z (id INT PRIMARY KEY, ts TIMESTAMP NULL)")
+        zoned.node.query("INSERT INTO d.z VALUES (1, '2026-07-01 12:00:00')")
+        monkeypatch.setenv("TZ", "EST5")
+        server.restart()
+        assert server.query("SELECT @@system_time_zone") == (("EST",),)
+        zoned.slam()
+        zoned.open_again()
+        with pytest.raises(pymysql.MySQLError, match="differs between a data node and the query node"):
+            zoned.node.query("SELECT ts FROM d.z WHERE id = 1")
+
+
 def test_the_repeated_hour_in_a_table_that_depends_on_the_zone(group, monkeypatch):
     monkeypatch.setenv("TZ", "CET-1CEST,M3.5.0,M10.5.0/3")
     with mariadb.start() as server, cluster(server) as zoned, zoned.node.connect(autocommit=True) as root:

@@ -101,6 +101,8 @@ class Database extends Queries {
 async function open(given, closed) {
   const { pool, acquireTimeout } = options.read(given);
   const db = new Database(mysql.createPool(pool), acquireTimeout, closed);
+  // The server's default may be off, and nobody would commit a write.
+  db._pool.on('connection', (connection) => connection.query('SET autocommit = 1', (problem) => problem && connection.destroy()));
   try {
     await db._use((connection) => run(connection, 'DO 1'));
   } catch (problem) {

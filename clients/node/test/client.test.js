@@ -309,3 +309,16 @@ test('as a module of ECMAScript', async () => {
   assert.equal(connect, fauna.connect);
   assert.equal(shard, fauna.shard);
 });
+
+test('a write is committed although the global autocommit is off', async () => {
+  await db.execute('CREATE TABLE committed (n INT)');
+  await db.execute('SET GLOBAL autocommit = 0');
+  try {
+    const other = await fauna.connect({ ...options, database: NAME });
+    await other.execute('INSERT INTO committed VALUES (1)');
+    await other.close();
+    assert.deepEqual(await db.query('SELECT n FROM committed'), [{ n: 1 }]);
+  } finally {
+    await db.execute('SET GLOBAL autocommit = 1');
+  }
+});

@@ -497,7 +497,7 @@ def _connect_with(address: Address, tls: str, unix_socket: str | None = None) ->
         host=address.host, port=address.port, user=_bytes(address.user), password=_bytes(address.password),
         database=address.database and _bytes(address.database), auth_plugin_map=dict.fromkeys(_TELLING, _must_be_inside_tls),
         connect_timeout=address.connect_timeout, read_timeout=address.read_timeout,
-        charset="utf8mb4", autocommit=None, local_infile=address.local_infile, client_flag=flags, program_name="fauna",
+        charset="utf8mb4", autocommit=True, local_infile=address.local_infile, client_flag=flags, program_name="fauna",
         unix_socket=unix_socket, **options,
     )  # fmt: skip
     if tls in ("require", "verify") and not connection._secure:

@@ -29,6 +29,7 @@ from fauna.rowstore.server import CannotPeek, Effect, RawRow, Reply
 from fauna.rowstore.table_names import calls_routines
 from fauna.rowstore.tables import FetchedRow
 from fauna.rowstore.transaction import Owner, RemoteTransaction
+from fauna.rowstore.values import checked_system_zone
 from fauna.rowstore.violations import engine_error
 from fauna.shard.engine_errors import CheckViolation, EngineError, NoSuchObject, RaisedByTrigger
 from fauna.shard.interrupt import Watch
@@ -160,7 +161,7 @@ class Transaction(RemoteTransaction):
             # A single statement has read nothing before, so a newer row is no conflict.
             "innodb_snapshot_isolation": int(settings["innodb_snapshot_isolation"] and not self.alone),
             "max_statement_time": f"{max(deadline_s - time.monotonic(), 0.001):.3f}" if deadline_s else 0,
-            "time_zone": f"'{_offset(self.host.zone(), layout.table) if layout.zoned else '+00:00'}'",
+            "time_zone": _zone_value(self.host.zone(), layout.table) if layout.zoned else "'+00:00'",
             **overrides,
         }
         return f"SET STATEMENT {_FIXED}, sql_mode='{modes}', {', '.join([f'{k}={v}' for k, v in values.items()])} FOR "
@@ -264,15 +265,17 @@ def lacks_value(columns: Sequence[Column], row: Sequence[Stored]) -> bool:
     return any(value is None and not (each.nullable or each.auto_increment) for each, value in zip(columns, row, strict=False))
 
 
-def _offset(zone: str, table: Table) -> str:
+def _zone_value(zone: str, table: Table) -> str:
     """Return a session's time zone for MariaDB, which has no time zone tables."""
     if zone == "UTC":
-        return "+00:00"
-    if zone != "SYSTEM" and not _OFFSET.fullmatch(zone):
+        return "'+00:00'"
+    if zone == "SYSTEM":
+        return checked_system_zone()
+    if not _OFFSET.fullmatch(zone):
         raise unsupported(
             f"a named time zone on a cluster for {table.name}, whose generated columns or checks depend on the zone"
         )
-    return zone
+    return f"'{zone}'"
 
 
 def shape_of(table: Table) -> object:

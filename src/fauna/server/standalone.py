@@ -45,6 +45,7 @@ from fauna.session.long_planning import supervise_planning
 from fauna.session.privileges.account_rules import is_expired, refusal
 from fauna.session.privileges.visible_changes import VisibleChanges
 from fauna.session.session import Session
+from fauna.session.state import status_of
 from fauna.session.status import statement_timing
 from fauna.session.status.global_counters import Counters
 from fauna.session.variables import SERVER_VERSION
@@ -69,6 +70,10 @@ class Backend:
         self.counters: Counters = instance.sessions.counters
         self.known_passwords: PasswordCache = instance.accounts.known
         self.login_delays: LoginDelays = instance.accounts.delays
+
+    @property
+    def status(self) -> int:
+        return status_of(self._instance.variables.values)
 
     def variables(self) -> Mapping[str, Any]:
         """Return the current values of the global variables."""

@@ -32,6 +32,7 @@ class ClientInfo:
     timed                 its statements count in the digests and metrics although it has no `account`
     read_scope            it has authenticated with an API token of the scope `read`
     applies_binlog        it is a ledger's own session, the only one that may change its definitions
+    knows_autocommit      the protocol tells it the global `autocommit`; any other session starts with that on
     """
 
     connection_id: int
@@ -53,3 +54,4 @@ class ClientInfo:
     timed: bool = False
     read_scope: bool = False
     applies_binlog: bool = False
+    knows_autocommit: bool = False

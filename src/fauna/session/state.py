@@ -64,6 +64,12 @@ Found = TypeVar("Found")
 """The result type of an attempt."""
 
 
+def status_of(values: Mapping[str, Any]) -> int:
+    """Return the protocol's status flags that follow from the variables."""
+    status = STATUS_AUTOCOMMIT if values["autocommit"] else 0
+    return status | STATUS_NO_BACKSLASH_ESCAPES if "NO_BACKSLASH_ESCAPES" in values["sql_mode"] else status
+
+
 class NamedStatements(Protocol):
     """The statements of PREPARE name FROM …"""
 
@@ -146,6 +152,8 @@ class State:
         client = self.client
         self.variables: SessionVariables = SessionVariables(self.instance.variables)
         self.variables.values["pseudo_thread_id"] = client.connection_id
+        if not client.knows_autocommit:
+            self.variables.values["autocommit"] = True
         self.variables.speak(client.charset_collation_id)
         most_s = self.security.begin()
         if most_s:
@@ -217,7 +225,6 @@ class State:
         slots = transaction.slots if transaction is not None else None
         slots = slots if slots is not None else catalog.slots
         own = self.temporaries.version if self.temporaries.by_name else 0
-        status = STATUS_AUTOCOMMIT if values["autocommit"] else 0
         self.diagnostics.reusable = None
         self.scope = PlanScope(
             settings,
@@ -226,7 +233,7 @@ class State:
             slots,
             slots is not catalog.slots,
             parse_flags_of(str(values["sql_mode"])) | AS_SENT,
-            status | STATUS_NO_BACKSLASH_ESCAPES if "NO_BACKSLASH_ESCAPES" in modes else status,
+            status_of(values),
             home,
             bool({"STRICT_TRANS_TABLES", "STRICT_ALL_TABLES"} & modes),
             "ERROR_FOR_DIVISION_BY_ZERO" in modes,

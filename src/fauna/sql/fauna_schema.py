@@ -46,6 +46,7 @@ def _columns(table: str, *columns: tuple[str, SqlType], nullable: Sequence[str] 
 
 
 _LONGTEXT: Final = SqlType(Kind.LONGTEXT, 4_294_967_295, collation=DEFAULT_COLLATION)
+_NAME: Final = varchar(64, "utf8mb4_bin")  # names of databases and tables are case-sensitive
 GTRID_COLLATION: Final = "utf8mb4_bin"
 """Names of transactions are told apart by every byte."""
 STREAMED: Final = frozenset({"blocks", "changes", "transactions"})
@@ -94,8 +95,8 @@ COLUMNS: Final[dict[str, tuple[ResultColumn, ...]]] = {
         ("shard", BIGINT_TYPE),
         ("block", BIGINT_TYPE),
         ("position", varchar(40)),
-        ("database", varchar(64)),
-        ("table", varchar(64)),
+        ("database", _NAME),
+        ("table", _NAME),
         ("op", varchar(3)),
         ("key", _LONGTEXT),
         ("before", _LONGTEXT),
@@ -107,8 +108,8 @@ COLUMNS: Final[dict[str, tuple[ResultColumn, ...]]] = {
     ),
     "policies": _columns(
         "policies",
-        ("database", varchar(64)),
-        ("table", varchar(64)),
+        ("database", _NAME),
+        ("table", _NAME),
         ("policy", varchar(64)),
         ("kind", varchar(11)),
         ("to", _LONGTEXT),
@@ -140,7 +141,7 @@ COLUMNS: Final[dict[str, tuple[ResultColumn, ...]]] = {
     ),
     "statements": _columns(
         "statements",
-        ("database", varchar(64)),
+        ("database", _NAME),
         ("digest", varchar(16)),
         ("statement", varchar(1024)),
         ("count", BIGINT_TYPE),

@@ -26,7 +26,6 @@ from fauna.wire.protocol import (
     CLIENT_PLUGIN_AUTH,
     CLIENT_SSL,
     SERVER_CAPABILITIES,
-    SERVER_STATUS_AUTOCOMMIT,
 )
 from fauna.wire.traffic import bytes_of
 
@@ -54,7 +53,7 @@ class Login:
             self._nonce,
             SERVER_CAPABILITIES | CLIENT_SSL,
             DEFAULT_COLLATION_ID,
-            SERVER_STATUS_AUTOCOMMIT,
+            self._server.backend.status,
             self._server.authenticator.default_plugin,
         )
         connection.incoming.reader.expect(1)
@@ -200,6 +199,7 @@ class Login:
             tls_certificate=connection.layers.tls_certificate,
             account=Name(*self._attempt.account) if self._attempt.account is not None else None,
             traffic=partial(bytes_of, connection.transport),
+            knows_autocommit=True,
         )
         session = self._server.backend.open_session(info)
         phase = self._server.commands_of(connection, session, capabilities)

@@ -97,6 +97,7 @@ class MemoryBackend:
     variables: dict[str, object] = field(default_factory=dict)
     columns: dict[str, tuple[ResultColumn, ...]] = field(default_factory=dict)
     server_version: str = "10.11.14-MariaDB-FaunaDB"
+    status: int = 2
     statements_run: list[str] = field(default_factory=list)
     params_run: list[list[Param]] = field(default_factory=list)
     refusals: list[tuple[str, str, int]] = field(default_factory=list)

@@ -7,6 +7,7 @@ from typing import Any, Final
 
 from fauna.catalog.mariadb import server_collation, server_zone
 from fauna.parser.deparse import quote_string
+from fauna.rowstore.values import checked_system_zone
 from fauna.session.remote.limits import STEERING
 from fauna.session.state import State
 from fauna.session.variables import VARIABLES
@@ -66,8 +67,9 @@ class SharedSettings:
     def _assigned(self, names: Iterable[str]) -> dict[str, str]:
         values = self._session.variables.values
         zone = server_zone(self._session.zone())
+        there = checked_system_zone() if zone == "SYSTEM" else _written(zone)
         return {
-            name: f"{_NAMES_THERE.get(name, name)}={_written(zone if name == 'time_zone' else values[name])}" for name in names
+            name: f"{_NAMES_THERE.get(name, name)}={there if name == 'time_zone' else _written(values[name])}" for name in names
         }
 
     def _charsets(self) -> str:
