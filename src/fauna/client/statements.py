@@ -85,7 +85,11 @@ class Splitter:
             self._parts.append(b"\n")
 
     def finish(self) -> Piece | None:
-        """Return the remainder at the end of the input, since the last statement may lack its delimiter."""
+        """Return the remainder at the end of the input, since the last statement may lack its delimiter.
+
+        An unclosed comment counts as a statement, so that the server reports it: it may hide the rest of a script."""
+        if self._open and not self._begun:
+            self._begun, self._start = True, self._line
         last = self._take(False)
         return last and replace(last, unended=True)
 

@@ -102,3 +102,8 @@ def test_any_text_is_split_and_nothing_but_delimiters_and_comments_is_lost(scrip
     for text in texts(script):
         assert text.strip() == text
         assert text
+
+
+def test_an_unclosed_comment_is_left_for_the_server_to_refuse() -> None:
+    pieces = list(split([b"DO 1;\n", b"/* note\n", b"DO 2;\n"]))
+    assert [piece.sql for piece in pieces] == [b"DO 1", b"/* note\nDO 2;"]
