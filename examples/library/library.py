@@ -74,4 +74,7 @@ def main():
 
 
 if __name__ == "__main__":
-    main()
+    try:
+        main()
+    except fauna.errors.StartError as problem:  # such as another command that has the directory open
+        sys.exit(str(problem))
