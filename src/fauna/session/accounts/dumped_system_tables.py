@@ -76,9 +76,11 @@ def skip_dump_ddl(session: State, statement: ast.Statement) -> Result:
 
 def write(session: State, refused: SystemTableWritten) -> Result:
     """Apply a write to a table of `mysql`.  Re-raise `refused` unless the session has all privileges and the table is there."""
-    if refused.schema != mysql_tables.SCHEMA or session.security.granted_privileges is not None:
+    if session.security.granted_privileges is not None:
         denied = error("DBACCESS_DENIED", *session.security.effective, refused.schema)
         raise denied if refused.errno == denied.errno else refused  # the binder does not know the account
+    if refused.schema != mysql_tables.SCHEMA:
+        raise refused
     session.new_context(storing=False)
     statement = parse(session.statement.text, session.scope.flags, markers=bool(session.statement.params))
     if isinstance(statement, ast.Update | ast.Delete):

@@ -5,15 +5,16 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import cast
 
-from fauna.catalog.charsets import charset_of
+from fauna.catalog.charsets import charset_of, string_codec
 from fauna.parser import ast
+from fauna.parser.raw_text import raw
 from fauna.parser.trees import rebuilt
 from fauna.sql.bind.context import SessionScope
 from fauna.sql.bind.literals import literal_value
 
 
 def independent_of_session(statement: ast.Statement, scope: SessionScope) -> ast.Statement:
-    """Name the connection's character set in each CAST to CHAR, and decode each literal that has an introducer."""
+    """Name the connection's character set in each CAST to CHAR, and write literals with a foreign introducer as bytes."""
     if not isinstance(statement, (ast.CreateTable, ast.AlterTable, ast.CreateView)):
         return statement
     charset, is_binary = charset_of(scope.collation).name, scope.collation.endswith("_bin")
@@ -23,8 +24,9 @@ def independent_of_session(statement: ast.Statement, scope: SessionScope) -> ast
             if charset != "binary" and (is_binary or charset != "utf8mb4"):
                 return replace(node, to=replace(node.to, charset=charset, binary=node.to.binary or is_binary))
         elif isinstance(node, ast.Literal) and node.as_sent and node.kind is ast.LiteralKind.STRING:
-            if not str(node.value).isascii() and isinstance(value := literal_value(node, scope)[1], str):
-                return replace(node, value=value, index=None, as_sent=False)
+            sql_type, value = literal_value(node, scope)
+            if isinstance(value, str) and value != node.value:  # as bytes, it means the same to a cluster's MariaDB
+                return ast.Literal(ast.LiteralKind.BYTES, raw(value, string_codec(sql_type.collation)), None, node.charset)
         return node
 
     if isinstance(statement, ast.CreateTable):  # its query runs now
