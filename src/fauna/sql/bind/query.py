@@ -228,9 +228,9 @@ class QueryBinder:
         if group_by and not order_by and not select.rollup:
             # Groups come in the order of their keys, which SQLite gives only ascending, as text and without windows.
             is_windowed = not select.distinct and any(has_window_call(output.expr) for output in outputs)
-            keys = tuple([sorted_by(replace(key, position=_position(key.expr, outputs))) for key in group_by])
-            if is_windowed or any(key.descending or key.expr is not own.expr for key, own in zip(keys, group_by, strict=True)):
-                order_by = keys
+            ordered = tuple([sorted_by(replace(key, position=_position(key.expr, outputs))) for key in group_by])
+            if is_windowed or any(key.descending or key.expr is not own.expr for key, own in zip(ordered, group_by, strict=True)):
+                order_by = ordered
         limit, offset = self._limit(select.limit, scope)
         aggregate = bool(aggregates) or bool(group_by)
         self._check_group_mode(select, outputs, group_by, aggregates)
