@@ -3,6 +3,8 @@ import secrets
 from pathlib import Path
 from urllib.parse import parse_qsl, unquote, urlsplit
 
+from django.core.exceptions import ImproperlyConfigured
+
 BASE_DIR = Path(__file__).resolve().parent.parent
 
 
@@ -11,6 +13,8 @@ def database(url):
     if not url:
         return {"NAME": BASE_DIR / "data"}
     parts = urlsplit(url)
+    if not parts.hostname:
+        raise ImproperlyConfigured("DATABASE_URL must look like mysql://user:password@host:port/database")
     return {
         "HOST": parts.hostname,
         "PORT": parts.port or 3306,
