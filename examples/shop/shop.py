@@ -40,8 +40,10 @@ async def lifespan(app: FastAPI):
     with engine.begin() as connection:  # unlike create_all, this is safe while another shop starts
         for table in Base.metadata.sorted_tables:
             connection.execute(CreateTable(table, if_not_exists=True))
-    with Session.begin() as session:
-        if session.scalar(select(Product).limit(1)) is None:
+    with Session() as session:
+        is_new = session.scalar(select(Product).limit(1)) is None
+    if is_new:
+        with Session.begin() as session:  # a transaction of its own: an older snapshot would conflict with another shop's rows
             session.execute(insert(Product).values(PRODUCTS).prefix_with("IGNORE"))
     yield
     engine.dispose()

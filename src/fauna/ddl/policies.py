@@ -307,13 +307,13 @@ def _with_own_names(
 
 
 def check_meanings(old: Table, new: Table, catalog: Catalog, context: DdlContext) -> None:
-    """Refuse an ALTER TABLE after which a name in any table's policy would refer to another column."""
+    """Refuse an ALTER TABLE after which a name in the table's policies, or in any that are enabled, would refer to another column."""
     before, after = [{column.name.lower(): column.number for column in each.columns} for each in (old, new)]
     if old.temporary or before == after:
         return
     reused = {name for name, number in after.items() if before.get(name, number) != number}
     altered = catalog.with_relation(new)
-    for table in catalog.tables():
+    for table in [old, *[each for each in catalog.secured_tables() if each.id != old.id]]:
         _must_keep_owners(table, catalog, new if table.id == old.id else table, altered, context)
         for policy in table.row_security.policies if reused else ():
             nodes = list(_reached(_conditions([policy], context), table.schema, catalog, context, set()))
