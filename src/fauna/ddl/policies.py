@@ -307,7 +307,7 @@ def _with_own_names(
 
 
 def check_meanings(old: Table, new: Table, catalog: Catalog, context: DdlContext) -> None:
-    """Refuse an ALTER TABLE after which a name in the table's policies, or in any that are enabled, would refer to another column."""
+    """Refuse an ALTER TABLE after which a name in its own or any enabled policy would refer to another column."""
     before, after = [{column.name.lower(): column.number for column in each.columns} for each in (old, new)]
     if old.temporary or before == after:
         return
