@@ -30,7 +30,7 @@ from fauna.rowstore.table_names import calls_routines
 from fauna.rowstore.tables import FetchedRow
 from fauna.rowstore.transaction import Owner, RemoteTransaction
 from fauna.rowstore.values import checked_system_zone
-from fauna.rowstore.violations import engine_error
+from fauna.rowstore.violations import OVERFLOW, engine_error
 from fauna.shard.engine_errors import CheckViolation, EngineError, NoSuchObject, RaisedByTrigger
 from fauna.shard.interrupt import Watch
 from fauna.shard.memory_rows import MemoryRows
@@ -49,7 +49,6 @@ _COPIED: Final = ("foreign_key_checks", "check_constraint_checks", "lock_wait_ti
 _PROBE: Final = "fauna_reservation"
 _PINNED_WAIT_S: Final = 1.5
 _OFFSET: Final = re.compile(r"[+-][0-9]{1,2}:[0-9]{1,2}")
-_OVERFLOW: Final = 1690
 _NOT_LOCKED: Final = 1100
 
 
@@ -251,7 +250,7 @@ class Transaction(RemoteTransaction):
         statements = [probe] if count > 1 else [f"SAVEPOINT {_PROBE}", probe, f"ROLLBACK TO {_PROBE}"]
         replies = self._request_on(layout, statements, Effect.WRITES)
         problem, rows = replies[-1].error, [row for reply in replies for row in reply.rows]
-        if rows and (problem is None or problem.errno == _OVERFLOW):
+        if rows and (problem is None or problem.errno == OVERFLOW):
             return int(rows[0][0] or 0)
         assert problem is not None
         refusal = engine_error(problem, table, self.host.catalog)
@@ -266,7 +265,7 @@ def lacks_value(columns: Sequence[Column], row: Sequence[Stored]) -> bool:
 
 
 def _zone_value(zone: str, table: Table) -> str:
-    """Return a session's time zone for MariaDB, which has no time zone tables."""
+    """Return a session's time zone as an SQL expression for MariaDB, which has no time zone tables."""
     if zone == "UTC":
         return "'+00:00'"
     if zone == "SYSTEM":
@@ -404,7 +403,7 @@ class RemoteStatements:
         except NotPushable:
             return None
         except SqlError as problem:
-            if problem.errno not in (_OVERFLOW, _NOT_LOCKED):  # LOCK TABLES does not cover the query's aliases
+            if problem.errno not in (OVERFLOW, _NOT_LOCKED):  # LOCK TABLES does not cover the query's aliases
                 raise
             return None
 

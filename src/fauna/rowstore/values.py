@@ -36,7 +36,7 @@ from fauna.sqltypes import (
 )
 
 AMBIGUOUS_TIME: Final = "3600360036003600"
-"""The operand of the overflow that stops a statement whose local time would stand for two instants."""
+"""The marker in a deliberate overflow error, which stops a statement whose local time is ambiguous; see `engine_error`."""
 _PROBED_INSTANTS: Final = [f"{year}-{month}-20 12:00:00" for year in (1995, 2015, 2035) for month in ("01", "07")]
 _NUMBERED: Final = frozenset({Kind.ENUM, Kind.SET, Kind.BIT})
 _TIME_MAX_US: Final = (839 * 3600) * 1_000_000 - 1

@@ -13,7 +13,7 @@ from fauna.shard.engine_errors import CheckViolation, NoSuchObject, RaisedByTrig
 _DUPLICATES: Final = frozenset({1062, 1586})
 _FOREIGN_KEYS: Final = {1452: "child", 1451: "parent"}
 _CHECK: Final = 4025
-_OVERFLOW: Final = 1690
+OVERFLOW: Final = 1690
 _NO_PARTITION: Final = 1526
 _CHANGED_DEFINITIONS: Final = frozenset({1054, 1146})
 _NAME: Final = r"[`\"]((?:[^`\"]|``|\"\")*)[`\"]"
@@ -63,7 +63,7 @@ def engine_error(problem: SqlError, table: Table, catalog: Catalog) -> FaunaErro
         return ServerCheck(problem)
     if problem.errno in _CHANGED_DEFINITIONS:
         return NoSuchObject(problem.message)
-    if AMBIGUOUS_TIME in problem.message and problem.errno == _OVERFLOW:
+    if AMBIGUOUS_TIME in problem.message and problem.errno == OVERFLOW:
         return unsupported(
             f"a TIMESTAMP in the hour that the system time zone repeats, on a cluster, for {table.name}, whose generated "
             "columns or checks depend on the zone; set time_zone to an offset"

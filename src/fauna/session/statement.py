@@ -37,7 +37,7 @@ class Statement:
     text              the text as sent or prepared
     params            the values of its markers
     inline            it runs on the event loop, so it must not wait
-    started_s         the start time on the commit clock, so that AS OF NOW(6) sees all earlier commits
+    started_s         the start time, which NOW() returns; see `HybridClock.statement_s`
     runs              it has not finished
     retried           it runs again: after a wait, in another thread, or on the general path after a fast path gave up
     has_context       it has its own warning list
