@@ -212,7 +212,7 @@ def test_what_is_damaged_is_refused_by_name(bank: Bank, tmp_path: Path) -> None:
     source, new = tmp_path / "b", tmp_path / "new"
     file = source / take(bank.nodes, source).files[0].file
     content = file.read_bytes()
-    for damaged in (content[:-100], content[:5000] + b"x" + content[5001:], b""):
+    for damaged in (content[:-100], content[:5000] + bytes([content[5000] ^ 1]) + content[5001:], b""):
         file.write_bytes(damaged)
         with pytest.raises(Damaged, match="server.fbk"):
             restore(source, new, SECRET, None, unwatched)
