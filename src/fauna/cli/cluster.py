@@ -220,15 +220,20 @@ def _status(args: argparse.Namespace) -> int:
         nodes = cluster.statuses()
         changes = cluster.role_changes(nodes)
         listed = [asdict(change) for change in changes] if changes is not None else None
-        print(json.dumps({"nodes": [asdict(node) for node in nodes], "role_changes": listed}, indent=1))
+        missing = cluster.missing_shards(nodes)
+        print(
+            json.dumps({"nodes": [asdict(node) for node in nodes], "role_changes": listed, "missing_shards": missing}, indent=1)
+        )
         return 0
     shown = 0
     while True:
         nodes = cluster.statuses()
         columns: tuple[str, ...] = _ELSEWHERE if args.cluster else _COLUMNS
-        if len(shards_in(nodes)) > 1:
+        missing = cluster.missing_shards(nodes)
+        if len(shards_in(nodes)) + len(missing) > 1:
             columns = (*columns[:2], "shard", *columns[2:])
         lines = _picture([asdict(node) for node in nodes], columns)
+        lines += [f"Shard {shard} is unavailable: none of its data nodes has joined; see their logs." for shard in missing]
         lines += ["", *_history(cluster.role_changes(nodes))]
         if not sys.stdout.isatty():
             print("\n".join(lines))

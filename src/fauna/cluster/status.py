@@ -9,13 +9,13 @@ from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any, Final
+from typing import Any, Final, TypeVar
 
 from fauna.cluster.admin import group_of, groups_of
 from fauna.cluster.peer_client import Peers
 from fauna.cluster.role_changes import RoleChange, read_role_changes
 from fauna.cluster.tls import client_context
-from fauna.cluster.topology import Member, host_and_port, node_lease, query_lease
+from fauna.cluster.topology import Member, host_and_port, node_lease, query_lease, shard_count
 from fauna.coordinator.addresses import CoordinatorAddress
 from fauna.coordinator.host_lookup import connect
 from fauna.coordinator.protocol import Coordinator
@@ -25,6 +25,7 @@ ANSWER_S_MAX: Final = 1.5
 NEARLY_FULL: Final = 0.8  # the share of a connection limit from which `cluster check` warns
 _CONNECT_S_MAX: Final = 1.0
 _THREADS: Final = 16
+_Value = TypeVar("_Value")
 
 
 @dataclass(frozen=True, slots=True)
@@ -158,12 +159,20 @@ class ClusterTarget:
     statuses: Callable[[], list[NodeStatus]]
 
     def role_changes(self, nodes: list[NodeStatus]) -> list[RoleChange] | None:
-        """Return the stored role changes, or None if the coordinator does not answer or `nodes` shows it without a quorum."""
+        """Return the stored role changes, or None if the coordinator is unavailable."""
+        return self._read(read_role_changes, nodes)
+
+    def missing_shards(self, nodes: list[NodeStatus]) -> list[int]:
+        """Return the shards that no data node has joined; none if the coordinator is unavailable."""
+        return sorted(set(range(self._read(shard_count, nodes) or 0)) - set(shards_in(nodes)))
+
+    def _read(self, read: Callable[[Coordinator], _Value], nodes: list[NodeStatus]) -> _Value | None:
+        """Read from the coordinator; return None if it does not answer or `nodes` shows it without a quorum."""
         members = [node.state == "up" for node in nodes if node.kind == "coordinator"]
         if 2 * sum(members) <= len(members):
             return None
         try:
             with contextlib.closing(self.coordinator.open()) as coordinator:
-                return read_role_changes(coordinator)
+                return read(coordinator)
         except FaunaError:
             return None
