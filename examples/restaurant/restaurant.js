@@ -55,8 +55,10 @@ async function handle(db, request, response) {
     const form = await formOf(request);
     if (!form) return response.writeHead(413).end('The order is too long.\n');
     const [table, dish] = ['table', 'dish'].map((name) => (form.getAll(name).length === 1 ? form.get(name) : ''));
-    // SQL would round table 4.5 to 5, and U+FFFD stands for bytes that were not UTF-8.
-    if (!/^\d+$/.test(table) || !dish || dish.includes('\ufffd')) return response.writeHead(400).end('Give one table number and one dish, in UTF-8.\n');
+    // SQL would round table 4.5 to 5, and a lenient sql_mode would cut values. U+FFFD stands for bytes that were not UTF-8.
+    if (!/^\d+$/.test(table) || Number(table) > 255 || !/^[^\ufffd]{1,100}$/u.test(dish)) {
+      return response.writeHead(400).end('Give one table number up to 255 and one dish of up to 100 characters, in UTF-8.\n');
+    }
     const { insertId } = await db.query('INSERT INTO orders (table_number, dish) VALUES (?, ?)', [table, dish]);
     response.writeHead(201).end(`${insertId}\n`);
   } else if (served) {

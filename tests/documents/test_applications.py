@@ -146,13 +146,15 @@ def test_the_kitchen_sees_whole_orders_and_a_truncate(tmp_path: Path) -> None:
     script = """
         import httpx, os, subprocess
         from fauna import database
+        with database.connect(uri=os.environ["DATABASE_URL"]) as db:
+            db.execute("SET GLOBAL sql_mode = ''")
         app = subprocess.Popen(["node", "restaurant.js"], stdout=subprocess.PIPE, text=True)
         try:
             client = httpx.Client(base_url=app.stdout.readline().split()[-1], timeout=60, trust_env=False)
             assert client.post("/orders", data={"table": 1, "dish": "🥟" * 100}).status_code == 201
             assert client.post("/orders", data={"table": 1, "dish": "x" * 3000}).status_code == 413
             assert client.get("/?from=bookmark").status_code == 200
-            for body in ("table=4.5&dish=a", "table=1&dish=caf%E9", "table=1&dish=a&dish=b"):
+            for body in ("table=4.5&dish=a", "table=1&dish=caf%E9", "table=1&dish=a&dish=b", "table=256&dish=a", "table=1&dish=" + "x" * 101):
                 assert client.post("/orders", content=body).status_code == 400
             with client.stream("GET", "/kitchen") as display, database.connect(uri=os.environ["DATABASE_URL"]) as db:
                 db.execute("TRUNCATE orders")
