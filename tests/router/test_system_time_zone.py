@@ -57,8 +57,9 @@ def test_a_data_node_that_comes_back_in_another_zone(group, monkeypatch):
         assert server.query("SELECT @@system_time_zone") == (("EST",),)
         zoned.slam()
         zoned.open_again()
-        with pytest.raises(pymysql.MySQLError, match="differs between a data node and the query node"):
-            zoned.node.query("SELECT ts FROM d.z WHERE id = 1")
+        for statement in ("SELECT ts FROM d.z WHERE id = 1", "ALTER TABLE d.z MODIFY ts DATETIME"):
+            with pytest.raises(pymysql.MySQLError, match="differs between a data node and the query node"):
+                zoned.node.query(statement)
 
 
 def test_the_repeated_hour_in_a_table_that_depends_on_the_zone(group, monkeypatch):

@@ -14,6 +14,7 @@ from typing import Any, Final, Protocol
 import apsw
 
 from fauna.catalog.schema import Catalog, Column, Table, is_reserved
+from fauna.ddl.mariadb.system_zone import checked_system_zone
 from fauna.errors import SqlError, error, unsupported
 from fauna.execute.row_buffer import RowBuffer
 from fauna.ir.expressions import BoundSelect, Typed
@@ -29,7 +30,6 @@ from fauna.rowstore.server import CannotPeek, Effect, RawRow, Reply
 from fauna.rowstore.table_names import calls_routines
 from fauna.rowstore.tables import FetchedRow
 from fauna.rowstore.transaction import Owner, RemoteTransaction
-from fauna.rowstore.values import checked_system_zone
 from fauna.rowstore.violations import OVERFLOW, engine_error
 from fauna.shard.engine_errors import CheckViolation, EngineError, NoSuchObject, RaisedByTrigger
 from fauna.shard.interrupt import Watch

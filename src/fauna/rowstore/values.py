@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 from collections.abc import Callable
 from datetime import date
-from functools import cache, partial
+from functools import partial
 from typing import Any, Final
 
 from fauna.catalog.charsets import charset_of, unfit_bytes
@@ -18,7 +18,7 @@ from fauna.catalog.schema import Column
 from fauna.catalog.values import format_scaled, format_time
 from fauna.errors import unsupported
 from fauna.parser.deparse import quote_name
-from fauna.sql.convert.timestamp import is_repeated, is_zero, timestamp_from_utc
+from fauna.sql.convert.timestamp import is_repeated, is_zero
 from fauna.sqltypes import (
     BYTES,
     CHARS,
@@ -37,7 +37,6 @@ from fauna.sqltypes import (
 
 AMBIGUOUS_TIME: Final = "3600360036003600"
 """The marker in a deliberate overflow error, which stops a statement whose local time is ambiguous; see `engine_error`."""
-_PROBED_INSTANTS: Final = [f"{year}-{month}-20 12:00:00" for year in (1995, 2015, 2035) for month in ("01", "07")]
 _NUMBERED: Final = frozenset({Kind.ENUM, Kind.SET, Kind.BIT})
 _TIME_MAX_US: Final = (839 * 3600) * 1_000_000 - 1
 _EXACT_IN_DOUBLE: Final = 1 << 53
@@ -186,13 +185,6 @@ def _encoder(held: SqlType) -> Callable[[Any], str]:
     if kind is Kind.SET:
         return lambda value: str(from_unsigned(value) % (1 << 64))
     return lambda value: str(from_unsigned(value))
-
-
-@cache
-def checked_system_zone() -> str:
-    """Return an expression for the time zone SYSTEM that a server refuses unless its zone agrees with this machine's."""
-    same = [f"CONVERT_TZ('{each}', '+00:00', 'SYSTEM') = '{timestamp_from_utc(each, 'SYSTEM', 0)}'" for each in _PROBED_INSTANTS]
-    return f"IF({' AND '.join(same)}, 'SYSTEM', 'SYSTEM, which differs between a data node and the query node')"
 
 
 def _local_time(utc: str) -> str:

@@ -27,6 +27,8 @@ from fauna.cluster.mariadb.clone import replace_with
 from fauna.cluster.mariadb.process import Place
 from fauna.cluster.mariadb.relay_logs import apply_logs
 from fauna.cluster.mariadb.server import Server
+from fauna.cluster.mariadb.sql import ServerFailed
+from fauna.ddl.mariadb.system_zone import SAME_ZONE
 from fauna.directories.staging import is_occupied, publish, staging_directory
 from fauna.progress import shown_bytes
 from fauna.rowstore.shards.schema import REDO
@@ -169,7 +171,12 @@ def _binlogs(server: Server, source: Path, runs: Sequence[Taken], key: Key | Non
 
 def _apply(server: Server, position: str, files: Sequence[Path], *stop: str) -> None:
     """Apply the files of one run from a position on. stop: mariadb-binlog's options for the end."""
-    apply_logs(server.process, position, [server.process.run_as.seen(path) for path in files], *stop)
+    try:
+        apply_logs(server.process, position, [server.process.run_as.seen(path) for path in files], *stop)
+    except ServerFailed as problem:
+        if SAME_ZONE in str(problem):
+            raise BackupError("an ALTER TABLE in the backup needs the cluster's system time zone: set TZ to it") from None
+        raise
 
 
 def _internal_rows(server: Server, table: str, columns: str) -> list[dict[str, Any]]:

@@ -19,6 +19,7 @@ from fauna.catalog.schema import Column, Table
 from fauna.ddl.mariadb import definitions
 from fauna.ddl.mariadb.definitions import column_definition, name_of
 from fauna.ddl.mariadb.script import Script, Step
+from fauna.ddl.mariadb.system_zone import replicated_check
 from fauna.errors import unsupported
 from fauna.parser import ast, parse_expression
 from fauna.parser.deparse import deparse
@@ -45,7 +46,8 @@ def alter_table(statement: ast.AlterTable, old: Table, new: Table, zone: str) ->
     if not text:
         return Script()
     main = Step(f"ALTER {'IGNORE ' * statement.ignore}TABLE {name_of(old)} {text}")
-    return Script(main, tuple(change.prepare), watched=((old.schema, old.name),), time_zone=zone)
+    check = replicated_check() if zone == "SYSTEM" else []
+    return Script(main, (*check, *change.prepare), watched=((old.schema, old.name),), time_zone=zone)
 
 
 def _depends_on_zone(old: Table, new: Table) -> bool:

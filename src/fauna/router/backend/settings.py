@@ -6,8 +6,8 @@ from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
 from fauna.catalog.mariadb import server_collation, server_zone
+from fauna.ddl.mariadb.system_zone import checked_system_zone
 from fauna.parser.deparse import quote_string
-from fauna.rowstore.values import checked_system_zone
 from fauna.session.remote.limits import STEERING
 from fauna.session.state import State
 from fauna.session.variables import VARIABLES

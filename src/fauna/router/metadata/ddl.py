@@ -18,6 +18,7 @@ from fauna.ddl.mariadb.plan import Change, server_plan
 from fauna.ddl.mariadb.script import Script
 from fauna.ddl.mariadb.secrets import must_keep_secrets
 from fauna.ddl.mariadb.shards import Alteration, alteration_of
+from fauna.ddl.mariadb.system_zone import checked_system_zone
 from fauna.ddl.planned import STRICT_MODES, DdlPlan
 from fauna.errors import SqlError, error, unsupported
 from fauna.parser import ast
@@ -181,7 +182,7 @@ class ClusterDdl:
         intent = work.intent
         if intent.script.is_empty and not intent.entries:
             return replace(work.plan, affected_rows=self._affected(runner, work, Applied()))
-        settings = _settings(session) | {"time_zone": quote_text(intent.script.time_zone)}
+        settings = _settings(session, intent.script.time_zone)
         with self._intents.publisher.defining(f"{session.client.user}@{session.client.host}"):
             try:
                 applied = self._intents.apply(runner, work.seen, intent, settings, session.watch.stop_reason, work.alteration)
@@ -218,10 +219,11 @@ class ClusterDdl:
         return self._intents.count_rows(runner, whole)
 
 
-def _settings(session: State) -> dict[str, str]:
+def _settings(session: State, zone: str) -> dict[str, str]:
     values = session.variables.values
     modes = session.current_scope().settings.sql_mode & _OF_VALUES
     settings = {name: str(int(values[name])) for name in _AS_IN_SESSION}
+    settings["time_zone"] = checked_system_zone(thorough=True) if zone == "SYSTEM" else quote_text(zone)
     now = datetime.datetime.fromisoformat(session.now(utc=True)).replace(tzinfo=datetime.UTC)
     return settings | {"sql_mode": quote_text(",".join(sorted(modes))), "timestamp": f"{now.timestamp():.6f}"}
 

@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterable, Mapping
 from typing import Any, Final
 
 from fauna.catalog.mariadb import SHARED
+from fauna.ddl.mariadb.system_zone import is_same_zone
 from fauna.errors import unsupported
 from fauna.parser.deparse import quote_string
 from fauna.router.metadata.connection import ControlConnection
@@ -15,7 +16,6 @@ from fauna.session.variables import GlobalVariables
 from fauna.sql.convert import timestamp
 
 log = logging.getLogger("fauna")
-_INSTANTS: Final = [f"{year}-{month:02}-20 12:00:00" for year in range(1975, 2038, 10) for month in (1, 3, 7, 10)]
 SETTINGS: Final = f"{SHARED}.settings"
 _PACKET: Final = "max_allowed_packet"
 _MADE: Final = (
@@ -49,9 +49,7 @@ class GroupSettings:
         """Keep statements in the zone SYSTEM from passing through if the primary would show other local times."""
         if timestamp.is_utc("SYSTEM"):
             return  # it is sent as an offset
-        calls = ", ".join([f"CAST(CONVERT_TZ('{each}', '+00:00', 'SYSTEM') AS CHAR)" for each in _INSTANTS])
-        (there,) = await self._control.ask(f"SELECT {calls}")
-        if list(there) != [timestamp.timestamp_from_utc(each, "SYSTEM", 0) for each in _INSTANTS]:
+        if not await self._control.ask(f"SELECT 1 FROM DUAL WHERE {is_same_zone()}"):
             log.warning("The data nodes have another system time zone, so statements in the zone SYSTEM cannot pass through")
             self._variables.system_zone = timestamp.OWN_SYSTEM_ZONE
 

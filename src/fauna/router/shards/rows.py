@@ -27,7 +27,7 @@ _PROGRESS_ROWS: Final = 100_000
 
 
 class Rows:
-    """Access to the committed rows of all shards.  `zone` is the quoted time zone for generated columns that depend on one."""
+    """Access to the committed rows of all shards.  `zone` is SQL for the time zone for generated columns that depend on one."""
 
     def __init__(self, shards: Shards, stop: Stop, zone: str = "'+00:00'") -> None:
         self._shards = shards
