@@ -1,4 +1,4 @@
-/* Aggregate and window functions: the sum of wide DECIMALs, variance and standard deviation. They compute what `DecSum` and
+/* Aggregates: the sum of wide DECIMALs, also over a window, and variance and standard deviation. They compute what `DecSum` and
    `Variance` do in Python, for all values, because an aggregate cannot change its implementation between rows. */
 #include "decimals.h"
 
@@ -61,21 +61,15 @@ static void sum_value(sqlite3_context *context) {
   else sqlite3_result_blob64(context, bytes, WIDE_BYTES, SQLITE_TRANSIENT);
 }
 
-static void add_to_variance(sqlite3_context *context, sqlite3_value *given, int sign) {
+static void variance_step(sqlite3_context *context, int count, sqlite3_value **values) {
+  sqlite3_value *given = values[count - 1];
   Variance *self = sqlite3_value_type(given) == SQLITE_NULL ? NULL : state_of(context, sizeof *self);
   if (self == NULL) return;
-  if ((self->count += sign) == 0) {
-    self->mean = self->squares = 0;
-    return;
-  }
-  double value = sqlite3_value_double(given), distance = sign * (value - self->mean);
-  self->mean += distance / (double)self->count;
+  double value = sqlite3_value_double(given), distance = value - self->mean;
+  self->mean += distance / (double)++self->count;
   volatile double square = distance * (value - self->mean); /* a fused multiply-add would round differently */
   self->squares += square;
 }
-
-static void variance_step(sqlite3_context *context, int count, sqlite3_value **values) { add_to_variance(context, values[count - 1], 1); }
-static void variance_inverse(sqlite3_context *context, int count, sqlite3_value **values) { add_to_variance(context, values[count - 1], -1); }
 
 static void variance_value(sqlite3_context *context) {
   const Variance *self = sqlite3_aggregate_context(context, 0);
@@ -109,8 +103,7 @@ static PyObject *register_variance(PyObject *module, PyObject *given) {
   sqlite3 *database = PyArg_ParseTuple(given, "Ospp", &connection, &name, &sample, &root) ? database_of(connection) : NULL;
   if (database == NULL) return NULL;
   intptr_t flags = sample * SAMPLE | root * ROOT;
-  return outcome(database, sqlite3_create_window_function(database, name, 1, SQLITE_UTF8, (void *)flags, variance_step, variance_value,
-                                                          variance_value, variance_inverse, NULL));
+  return outcome(database, sqlite3_create_function_v2(database, name, 1, SQLITE_UTF8, (void *)flags, NULL, variance_step, variance_value, NULL));
 }
 
 static PyMethodDef functions[] = {

@@ -22,6 +22,7 @@ from fauna.sql.bind.json_comparison import distinct_value
 from fauna.sql.bind.ordering import sorted_by, unsorted
 from fauna.sql.bind.outer_references import anchored, as_outer_aggregate, in_aggregate
 from fauna.sql.bind.select_names import SelectNames
+from fauna.sql.functions.aggregates import VARIANCES
 from fauna.sqltypes import CHARS, NUMERIC, Kind, SqlType
 
 _PERCENTILES: Final = frozenset({"PERCENTILE_CONT", "PERCENTILE_DISC"})
@@ -161,7 +162,11 @@ def _window_aggregate(binder: Binder, node: ast.AggregateCall) -> Typed:
     if node.order_by or node.limit is not None:
         raise unsupported(f"ORDER BY or LIMIT in {node.name} as a window function; order the window instead")
     args = [shown(binder.scalar(a)) for a in node.args]  # MariaDB reads them from a temporary table
-    return bind_aggregate(binder, node, args, ())
+    bound = bind_aggregate(binder, node, args, ())
+    if node.name in VARIANCES:
+        assert isinstance(bound, AggregateOp)
+        return replace(bound, operation=LibraryAggregate(f"WINDOW_{node.name}"))
+    return bound
 
 
 def _percentile(binder: Binder, node: ast.Call, order: tuple[OrderKey, ...]) -> Typed:

@@ -1,4 +1,4 @@
-"""Aggregates that SQLite lacks, all usable as window functions: step, inverse, value, final."""
+"""Aggregates that SQLite lacks.  Each has step and final, and for use over a window also inverse and value."""
 
 from __future__ import annotations
 
@@ -7,6 +7,8 @@ import sys
 from array import array
 from collections import deque
 from collections.abc import Sequence
+from functools import partial
+from itertools import islice
 from typing import Any, Final
 
 from fauna.plan.context import current
@@ -20,6 +22,16 @@ from fauna.sql.functions.results import NOT_FIXED, bigint_type, collation_of, fi
 from fauna.sql.runtime.collation import casefold_key
 from fauna.sql.runtime.declared import order_key
 from fauna.sqltypes import FLOATS, INT_WIDTHS, INTEGERS, STRINGS, Kind, SqlType, decimal_type, from_wide, to_wide
+
+VARIANCES: Final = {
+    **dict.fromkeys(("VAR_POP", "VARIANCE"), (False, False)),
+    **dict.fromkeys(("STD", "STDDEV", "STDDEV_POP"), (False, True)),
+    "VAR_SAMP": (True, False),
+    "STDDEV_SAMP": (True, True),
+}
+"""The arguments of `Variance` by function.  Over a window, each is computed by the aggregate with the prefix WINDOW_."""
+_RECOMPUTED_ROWS_MAX: Final = 50
+_DOUBLE_FRACTION_BITS: Final = 1074
 
 GROUP_CONCAT_CHARS: Final = 4_194_304
 _ALL_BITS: Final = (1 << 64) - 1
@@ -127,10 +139,9 @@ class BitXor(BitCounter):
 class Variance:
     """Welford's recurrence, as MariaDB computes it; `sample` divides by n-1, `root` gives the deviation."""
 
-    sample = False
-    root = False
-
-    def __init__(self) -> None:
+    def __init__(self, sample: bool, root: bool) -> None:
+        self._sample = sample
+        self._root = root
         self._count = 0
         self._mean = 0.0
         self._squares = 0.0
@@ -143,41 +154,62 @@ class Variance:
         self._mean += (value - before) / self._count
         self._squares += (value - before) * (value - self._mean)
 
-    def inverse(self, value: float | None) -> None:
-        if value is None:
-            return
-        self._count -= 1
-        if self._count == 0:
-            self._mean = self._squares = 0.0
-            return
-        after = self._mean
-        self._mean -= (value - after) / self._count
-        self._squares -= (value - after) * (value - self._mean)
-
     def value(self) -> float | None:
-        divisor = self._count - self.sample
+        divisor = self._count - self._sample
         if divisor <= 0:
             return None
         if not math.isfinite(self._squares):
             return sys.float_info.max
         variance = max(self._squares, 0.0) / divisor
-        return math.sqrt(variance) if self.root else variance
+        return math.sqrt(variance) if self._root else variance
 
     def final(self) -> float | None:
         return self.value()
 
 
-class SampleVariance(Variance):
-    sample = True
+class WindowVariance(Variance):
+    """The variance of a frame that values may leave.
 
+    Reversing the recurrence would keep the rounding error of a large value.  So a short frame is computed again, as in MariaDB,
+    and a long one from exact sums.
+    """
 
-class Deviation(Variance):
-    root = True
+    def __init__(self, sample: bool, root: bool) -> None:
+        super().__init__(sample, root)
+        self._latest: deque[float] = deque(maxlen=_RECOMPUTED_ROWS_MAX)
+        self._sum = self._sum_of_squares = 0
+        self._has_moved = False
 
+    def _add_exactly(self, value: float, sign: int) -> None:
+        numerator, denominator = value.as_integer_ratio()
+        shift = _DOUBLE_FRACTION_BITS + 1 - denominator.bit_length()
+        self._sum += sign * numerator << shift
+        self._sum_of_squares += sign * numerator * numerator << 2 * shift
 
-class SampleDeviation(Variance):
-    sample = True
-    root = True
+    def step(self, value: float | None) -> None:
+        if value is not None:
+            super().step(value)
+            self._latest.append(value)
+            self._add_exactly(value, 1)
+
+    def inverse(self, value: float | None) -> None:
+        if value is not None:
+            self._count -= 1
+            self._has_moved = True
+            self._add_exactly(value, -1)
+
+    def value(self) -> float | None:
+        count = self._count
+        if self._has_moved and count <= _RECOMPUTED_ROWS_MAX:
+            self._count, self._mean, self._squares, self._has_moved = 0, 0.0, 0.0, False
+            for value in islice(self._latest, len(self._latest) - count, None):
+                super().step(value)
+        elif self._has_moved:
+            try:
+                self._squares = (count * self._sum_of_squares - self._sum**2) / (count << 2 * _DOUBLE_FRACTION_BITS)
+            except OverflowError:
+                self._squares = math.inf
+        return super().value()
 
 
 class _JsonItems:
@@ -405,10 +437,9 @@ register_aggregate(Aggregate("GROUP_CONCAT", (Arg.STRING, Arg.STRING), _group_co
 register_aggregate(Aggregate("BIT_AND", (Arg.INTEGER,), _BITS, BitAnd))
 register_aggregate(Aggregate("BIT_OR", (Arg.INTEGER,), _BITS, BitOr))
 register_aggregate(Aggregate("BIT_XOR", (Arg.INTEGER,), _BITS, BitXor))
-register_aggregate(Aggregate("VAR_POP", (Arg.REAL,), _variance_rule, Variance), "VARIANCE")
-register_aggregate(Aggregate("VAR_SAMP", (Arg.REAL,), _variance_rule, SampleVariance))
-register_aggregate(Aggregate("STD", (Arg.REAL,), _variance_rule, Deviation), "STDDEV", "STDDEV_POP")
-register_aggregate(Aggregate("STDDEV_SAMP", (Arg.REAL,), _variance_rule, SampleDeviation))
+for _name, _form in VARIANCES.items():
+    register_aggregate(Aggregate(_name, (Arg.REAL,), _variance_rule, partial(Variance, *_form)))
+    register_aggregate(Aggregate(f"WINDOW_{_name}", (Arg.REAL,), _variance_rule, partial(WindowVariance, *_form)))
 register_aggregate(Aggregate("JSON_ARRAYAGG", (Arg.ANY,), _TEXT, JsonArrayAgg, pass_types=True))
 register_aggregate(Aggregate("JSON_OBJECTAGG", (Arg.STRING, Arg.ANY), _TEXT, JsonObjectAgg, pass_types=True))
 # For the binder: their arguments are stored values, unconverted.

@@ -24,7 +24,7 @@ from fauna import native
 from fauna.catalog.values import format_scaled
 from fauna.shard.supervisor import supervised
 from fauna.shard.work_meter import SLICE_BYTES, SMALL_BYTES, WorkMeter, work_meter_of
-from fauna.sql.functions.aggregates import Variance
+from fauna.sql.functions.aggregates import VARIANCES
 from fauna.sql.functions.limits import Deferred
 from fauna.sql.functions.registry import AGGREGATES, FUNCTIONS, Aggregate, Arg, Function
 from fauna.sql.functions.time_zone import steady_offset_s, zone_of
@@ -278,9 +278,8 @@ def register_all(connection: apsw.Connection) -> None:
         bound, lookup = MethodType(call, pace), _LOOKUPS.get(main)
         register_scalar(connection, name, bound, deterministic=deterministic, synonym_of=main, meter=pace, lookup=lookup)
     for name, aggregate in AGGREGATES.items():
-        kind = aggregate.factory
-        if library is not None and isinstance(kind, type) and issubclass(kind, Variance):
-            library.register_variance(connection, f"a_{name.lower()}", kind.sample, kind.root)
+        if library is not None and name in VARIANCES:
+            library.register_variance(connection, f"a_{name.lower()}", *VARIANCES[name])
         else:
             connection.create_window_function(f"a_{name.lower()}", _window_factory(aggregate, pace))
     connection.create_scalar_function("with_setting", MethodType(_with_setting, pace), deterministic=True)

@@ -106,7 +106,9 @@ def test_windows(connection: apsw.Connection) -> None:
 
 def test_deviation_in_a_window(connection: apsw.Connection) -> None:
     connection.execute("DELETE FROM n WHERE i IS NULL")
-    rows = connection.execute("SELECT a_std(CAST(i AS REAL)) OVER (ORDER BY id ROWS BETWEEN 1 PRECEDING AND CURRENT ROW) FROM n")
+    rows = connection.execute(
+        "SELECT a_window_std(CAST(i AS REAL)) OVER (ORDER BY id ROWS BETWEEN 1 PRECEDING AND CURRENT ROW) FROM n"
+    )
     assert [row[0] for row in rows] == pytest.approx([0.0, 1.0, 1.0])
 
 
