@@ -190,6 +190,26 @@ def test_what_only_mariadb_understands_is_listed(pair: tuple[pymysql.Connection,
     assert [row[0] for row in run(ann, "SHOW COLUMNS FROM v")] == ["j"]
 
 
+def test_what_only_mariadb_understands_cannot_depend_on_the_client(pair: tuple[pymysql.Connection, pymysql.Connection]) -> None:
+    root, ann = pair
+    [[limited]] = run(ann, "SELECT SUBSTRING_INDEX(CURRENT_USER(), '@', 1)")
+    dynamic = "COLUMN_JSON(COLUMN_CREATE('a', 1))"
+    run(root, "CREATE TABLE t (id INT PRIMARY KEY, s VARCHAR(80))")
+    trigger = "TRIGGER x BEFORE INSERT ON t FOR EACH ROW SET NEW.s ="
+    for refused in (
+        f"CREATE DEFINER = {limited} {trigger} {dynamic}",
+        f"CREATE DEFINER = {limited} VIEW v AS SELECT {dynamic} AS j",
+        f"CREATE DEFINER = {limited} PROCEDURE p() SELECT {dynamic}",
+        f"CREATE {trigger} CONCAT(USER(), {dynamic})",
+        f"CREATE {trigger} CONCAT(@tenant, {dynamic})",
+        "CREATE TABLE c (id INT PRIMARY KEY, u VARCHAR(80) AS (CURRENT_USER()) VIRTUAL)",
+        "CREATE TABLE c (id INT PRIMARY KEY, mine INT AS (id = @tenant) VIRTUAL)",
+    ):
+        assert errno(root, refused) in (1235, 1305, 1901), refused
+    run(root, f"CREATE DEFINER = root@localhost {trigger} {dynamic}", "INSERT INTO t VALUES (1, '')")
+    assert run(root, "SELECT s FROM t") == (('{"a":1}',),)
+
+
 def test_each_run_of_an_event_is_claimed_once(
     two: tuple[Cluster, Server], pair: tuple[pymysql.Connection, pymysql.Connection]
 ) -> None:

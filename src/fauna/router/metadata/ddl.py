@@ -32,6 +32,7 @@ from fauna.router.metadata.importing import server_functions
 from fauna.router.metadata.intents import DEFAULTS, TRANSIENT, Applied, Ask, Intent, Intents
 from fauna.router.metadata.native_ddl import Planner
 from fauna.session.ddl import cross_shard_keys
+from fauna.session.privileges.definers import definer_of
 from fauna.session.state import State
 from fauna.sql.convert import timestamp
 
@@ -157,6 +158,8 @@ class ClusterDdl:
     def _native(self, session: State, statement: ast.Statement, plan: Planner, change: Change, refusal: SqlError) -> _Work:
         """Plan a statement that only MariaDB may understand; raise `refusal` if it cannot go there."""
         draft = change.before
+        if native_ddl.needs_client_session(statement) or _has_limited_definer(session, statement):
+            raise refusal
         if isinstance(statement, (ast.CreateTable, ast.AlterTable)):
             found = native_ddl.as_written(statement, session.statement.text, str(session.variables.values["sql_mode"]), change)
             if found is None:
@@ -217,6 +220,16 @@ class ClusterDdl:
         if applied.affected or whole is None:
             return applied.affected
         return self._intents.count_rows(runner, whole)
+
+
+def _has_limited_definer(session: State, statement: ast.Statement) -> bool:
+    """Tell whether a view, routine or trigger would run as an account without all privileges, which MariaDB cannot enforce."""
+    if not isinstance(statement, (ast.CreateView, ast.CreateProcedure, CreateTrigger)) or statement.definer is None:
+        return False
+    clauses = statement.characteristics if isinstance(statement, ast.CreateProcedure) else statement
+    if not isinstance(clauses, CreateTrigger) and clauses.security == "INVOKER":
+        return False
+    return session.instance.accounts.acl.definer_privileges("@".join(definer_of(session, statement.definer))) is not None
 
 
 def _settings(session: State, zone: str) -> dict[str, str]:

@@ -28,6 +28,8 @@ UNKNOWN_HERE: Final = frozenset({1115, 1193, 1235, 1273, 1305, 1901, 4161})
 """The errors for a character set, variable, feature, collation, function or type that FaunaDB lacks."""
 Planner = Callable[[ast.Statement, Catalog], DdlPlan]
 _OF_OTHER_TABLES: Final = (ast.RenameTableTo, ExchangePartition, PartitionToTable, TableToPartition)
+_OF_THE_CLIENT: Final = frozenset({"CONNECTION_ID", "USER", "SESSION_USER", "SYSTEM_USER", "CURRENT_USER", "CURRENT_ROLE"})
+_USER_VARIABLES: Final = (ast.UserVariable, ast.AssignVariable, ast.SetUserVariable)
 _ANY_TYPE: Final = ast.TypeName("LONGBLOB")
 _NO_OPTIONS: Final = ast.TableOptions()
 
@@ -43,6 +45,19 @@ def calls_server_function(statement: ast.Statement, server_functions: Collection
         isinstance(node, ast.Call) and node.schema is None and not is_native(node.name) and node.name in server_functions
         for node in walk(statement)
     )
+
+
+def needs_client_session(statement: ast.Statement) -> bool:
+    """Tell whether the object would see the account or the variables of a backend connection instead of the client's.
+
+    A procedure may use user variables, because dynamic SQL needs them.
+    """
+    is_procedure = isinstance(statement, ast.CreateProcedure) and statement.returns is None
+    return any(
+        isinstance(node, ast.Call) and node.schema is None and node.name in _OF_THE_CLIENT
+        or isinstance(node, _USER_VARIABLES) and not is_procedure
+        for node in walk(statement)
+    )  # fmt: skip
 
 
 def would_see_ciphertext(statement: ast.Statement, change: Change) -> bool:
