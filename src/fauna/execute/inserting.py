@@ -409,7 +409,7 @@ class Inserter:
         finally:
             if nested:
                 transaction.end_statement(keep=kept)
-        self._return(written.rows)
+        self._return(written.rows, written.last_rowid)
         self._after_insert(shards[0], written.last_rowid)
         self.counts.affected += written.changes
         self.numbering.inserted()
@@ -429,14 +429,14 @@ class Inserter:
     def _after_insert(self, shard: int, rowid: int) -> None:
         """Do nothing; subclasses run AFTER INSERT triggers here."""
 
-    def _return(self, rows: Sequence[Row]) -> None:
-        """Keep the rows of RETURNING, given what the engine has returned."""
+    def _return(self, rows: Sequence[Row], new_rowid: int | None = None) -> None:
+        """Keep the rows of RETURNING, given what the engine has returned.  A new row may have been renumbered since."""
         query = self.plan.returned
         if query is None:
             self.counts.rows.extend(rows)
             return
         for row in rows:
-            self.counts.rows.extend(query_row(self.run, query, self.tail, row))
+            self.counts.rows.extend(query_row(self.run, query, self.tail, row if new_rowid is None else (new_rowid,)))
 
     def _delete(self, replacement: Replacement, row: Sequence[Stored]) -> int:
         """Delete the conflicting rows for REPLACE, on any shard.  Return their count, excluding one identical to the new row."""
@@ -497,7 +497,7 @@ class Inserter:
             self.numbering.own_id = number_of(rows[0][-1])
             rows = [each[:-1] for each in rows]
         if plan.returning is not None:
-            self._return(rows)
+            self._return(rows, None if context.matched else written.last_rowid)
         if context.matched:
             self._count_update(context.changed)
             return

@@ -69,6 +69,23 @@ def test_many_random_interleavings(shards, seed):
 
 
 @SHARDS
+@pytest.mark.parametrize("into", ["c", "checked"])
+@pytest.mark.parametrize("write", ["INSERT {}", "INSERT IGNORE {}", "REPLACE {}", "INSERT {} ON DUPLICATE KEY UPDATE n = 0"])
+def test_a_new_row_is_found_after_it_gave_way_to_an_uncommitted_rowid(shards, into, write):
+    with database(shards, 2) as (first, second):
+        script(first, "CREATE TABLE c (id VARCHAR(5) PRIMARY KEY, n INT)", "CREATE TABLE log (id VARCHAR(5))")
+        script(first, "CREATE VIEW checked AS SELECT * FROM c WHERE n > 0 WITH CHECK OPTION")
+        script(first, "BEGIN", "INSERT INTO c SELECT seq, 1 FROM seq_1_to_12")
+        returning = " RETURNING id, (SELECT COUNT(*) FROM log)" if into == "c" else ""
+        assert script(second, write.format(f"INTO {into} VALUES ('a', 2)") + returning) == ([("a", 0)] if returning else 1)
+        script(first, "COMMIT", "CREATE TRIGGER x AFTER INSERT ON c FOR EACH ROW INSERT INTO log VALUES (NEW.id)")
+        script(first, "BEGIN", "INSERT INTO c SELECT seq, 1 FROM seq_21_to_32")
+        script(second, write.format(f"INTO {into} VALUES ('b', 2)"))
+        script(first, "ROLLBACK")
+        assert script(first, "SELECT id FROM log") == [("b",)]
+
+
+@SHARDS
 def test_a_large_transaction_locks_only_its_rows(shards):
     with database(shards, 2) as (first, second):
         create(first)

@@ -427,6 +427,7 @@ class SqliteStatements:
             branch.deadlock()
         snapshot.found_rows = True
         rows.lock_written(mark, snapshot.has_changed_row)
+        written.last_rowid = writer.last_rowid()  # locking may have renumbered a new row
         if branch.pausable and snapshot.checks_writes:
             snapshot.check_written(mark)
         elif snapshot.overwrites_across_shards:

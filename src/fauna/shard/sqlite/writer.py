@@ -522,6 +522,10 @@ class Writer:
             self.release(_TRIAL)
         return found
 
+    def last_rowid(self) -> int:
+        """Return the rowid that the last inserted row has now."""
+        return self._connection.last_insert_rowid()
+
     def give_new_rowid(self, table: str, index: int, rowid: int) -> None:
         """Give a new hidden rowid to the row inserted by change number `index`."""
         name, op, old_rowid, _, _, new = self.change_capture.changes[index]
@@ -534,6 +538,8 @@ class Writer:
             raise translate(raised) from None
         finally:
             self.change_capture.repeating = False
+        if self.last_rowid() == old_rowid:
+            self._connection.set_last_insert_rowid(rowid)
         if new is not None:
             new = (*new[: shape.rowid], rowid, *new[shape.rowid + 1 :])
         self.change_capture.changes[index] = (name, op, rowid, rowid, None, new)
