@@ -113,6 +113,11 @@ def test_load_data_meets_them(tmp_path: Path, shards: int) -> None:
         db.execute(load.format("REPLACE"))
         assert db.query("SELECT COUNT(DISTINCT id), COUNT(*) FROM log")[0] == (300, 600)
         assert db.query("SELECT v FROM t WHERE id = 7")[0][0] == "A7"
+        (tmp_path / "rows.csv").write_text("1,\\N\n2,\\N\n")
+        db.execute("CREATE OR REPLACE TABLE t (id INT PRIMARY KEY, n INT NOT NULL)")
+        db.execute("CREATE TRIGGER t_bi BEFORE INSERT ON t FOR EACH ROW SET NEW.n = IF(NEW.id = 1, IFNULL(NEW.n, 77), NEW.n)")
+        db.execute(load.format(""))
+        assert list(map(tuple, db.query("SELECT * FROM t ORDER BY id"))) == [(1, 77), (2, 0)]
 
 
 @SHARDS

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Final
 
+from fauna.catalog import triggers
 from fauna.catalog.charsets import SHOWN_BYTES, charset_of, unfit_bytes
 from fauna.catalog.schema import Column, Table
 from fauna.catalog.values import implicit_default
@@ -40,6 +41,7 @@ class ColumnField:
         self.context = context
         self._now = now
         self._named = named
+        self._is_checked_later = bool(triggers.of(table.triggers, "BEFORE", "INSERT"))  # a trigger may replace a NULL
         self.read = self._reader(file, StoreLabel(table.schema, table.name, column.name))
 
     def missing(self, *, fixed: bool) -> Stored:
@@ -54,7 +56,7 @@ class ColumnField:
 
     def _null(self) -> Stored:
         column = self.column
-        if column.nullable or column.auto_increment:
+        if column.nullable or column.auto_increment or self._is_checked_later:
             return None
         if self._named:
             self._fails("BAD_NULL", column.name)
