@@ -436,6 +436,7 @@ class Session(State):
         inline = self.statement.inline
         if self.security.restricted:
             must_go_on(self, statement.text, again=True)
+        hooks.replaced(self)
         self.statement = Statement(statement.text, params, inline, self.storage.clock.statement_s())
         return self._run_begun(self.statement, statement, params, inline, 0)
 

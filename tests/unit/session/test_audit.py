@@ -143,6 +143,22 @@ def test_a_procedure_tells_what_it_does(session: Session) -> None:
     assert ("CALL p()", "OK") in told(session, "CALL%")
 
 
+def test_every_way_to_read_a_table_names_it(session: Session) -> None:
+    run_on(session, "SET GLOBAL server_audit_events = 'QUERY_DML'")
+    run_on(session, "PREPARE s FROM 'SELECT ?'")
+    reads = [
+        "EXECUTE s USING (SELECT MAX(a) FROM t)",
+        "EXECUTE IMMEDIATE (SELECT CONCAT('DO ', COUNT(*)) FROM t)",
+        "CHECKSUM TABLE t",
+    ]
+    for text in reads:
+        run_on(session, text)
+    session.instance.audit._journal.flush()
+    assert rows(session, "SELECT statement FROM fauna.audit WHERE object = 'd.t' AND event = 'QUERY_DML' ORDER BY id") == [
+        (text,) for text in reads
+    ]
+
+
 def test_what_fails(session: Session) -> None:
     run_on(session, "INSERT INTO t VALUES (1, 'a')")
     for text in ("INSERT INTO t VALUES (1, 'b')", "INSERT INTO nothing VALUES (1)", "DROP TABLE nothing", "DROP USER nobody"):

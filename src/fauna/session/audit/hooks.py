@@ -260,6 +260,13 @@ def ended(session: State) -> None:
         session.instance.audit.add(_record(session, note, DONE))
 
 
+def replaced(session: State) -> None:
+    """Record what the text and arguments of EXECUTE have read, before the prepared statement takes its place."""
+    note = session.statement.note
+    if isinstance(note, Note) and note.plan is not None:
+        ended(session)
+
+
 def left(session: State, outcome: str) -> None:
     """Queue the records that the transaction did not write.
 

@@ -11,6 +11,7 @@ from fauna.parser import ast
 from fauna.plan.query import QueryPlan
 from fauna.result import Result
 from fauna.session import reading
+from fauna.session.audit import hooks
 from fauna.session.binding import bind_context, planned
 from fauna.session.state import State
 from fauna.session.statements.row_checksum import RowChecksum
@@ -57,6 +58,8 @@ def _checksum(session: State, table: Table) -> int:
         context.scope = replace(context.scope, time_zone="UTC")  # the sum is of the stored instants
     plan = planned(session, context, ast.QueryStatement(ast.Select(items, source)))
     assert isinstance(plan, QueryPlan)
+    if session.security.audited:
+        hooks.planned(session, plan)
     total = RowChecksum(kept)
     transaction = session.transactions.for_reading()
     rows = reading.read(session, transaction, plan.statement, plan.distribution, (), plan.reads((), session.supply))
