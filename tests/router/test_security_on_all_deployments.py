@@ -56,6 +56,36 @@ SCRIPTS = {
         SELECT COUNT(*) FROM old WHERE pw = '' => [(1,)] | node: 1054
         DROP TABLE old
     """,
+    "hashes through views": """
+        CREATE TABLE dp_own.logins (id INT PRIMARY KEY, pw VARCHAR(200) HASHED)
+        CREATE TABLE logins LIKE dp_own.logins
+        INSERT INTO dp_own.logins VALUES (1, 'a')
+        INSERT INTO logins VALUES (2, 'b')
+        CREATE VIEW readable AS SELECT * FROM dp_own.logins
+        CREATE VIEW dp_own.masked AS SELECT * FROM dp.logins
+        ann: CREATE TABLE dp_own.seen (id INT, pw VARCHAR(200))
+        ann: INSERT INTO dp_own.seen SELECT * FROM (SELECT * FROM readable) AS d
+        ann: INSERT INTO dp_own.seen SELECT * FROM dp_own.masked
+        ann: INSERT INTO dp_own.seen SELECT * FROM (SELECT * FROM readable UNION ALL SELECT * FROM logins) AS d
+        SELECT DISTINCT id, LEFT(pw, 7) FROM dp_own.seen ORDER BY id => [(1, '$argon2'), (2, '<secret')]
+        CREATE DEFINER = dp_ann VIEW of_ann AS SELECT * FROM logins
+        SELECT id FROM of_ann WHERE dp_far.fn() > '' => [(2,)]
+        DROP VIEW readable, dp_own.masked, of_ann
+        DROP TABLE logins, dp_own.logins, dp_own.seen
+    """,
+    "upserts under a policy with a subquery": """
+        CREATE TABLE members (id INT PRIMARY KEY)
+        CREATE TABLE counts (id INT PRIMARY KEY, member INT, n INT)
+        INSERT INTO members VALUES (1), (2), (3), (4)
+        INSERT INTO counts VALUES (11, 1, 0), (12, 2, 0), (13, 3, 0), (19, 9, 0)
+        CREATE POLICY p ON counts USING (member IN (SELECT id FROM members))
+        ALTER TABLE counts ENABLE ROW LEVEL SECURITY
+        ann: INSERT INTO counts VALUES (11, 1, 0), (12, 1, 0), (13, 1, 0), (14, 4, 0) ON DUPLICATE KEY UPDATE n = n + 1
+        ann: INSERT INTO counts VALUES (11, 1, 0), (19, 1, 0) ON DUPLICATE KEY UPDATE n = n + 1 => 1369
+        ann: INSERT INTO counts VALUES (11, 1, 0) ON DUPLICATE KEY UPDATE member = 9 => 1369
+        SELECT * FROM counts ORDER BY id => [(11, 1, 1), (12, 2, 1), (13, 3, 1), (14, 4, 0), (19, 9, 0)]
+        DROP TABLE counts, members
+    """,
     "names in a policy": """
         CREATE TABLE docs (id INT PRIMARY KEY, n INT)
         INSERT INTO docs VALUES (1, 10), (2, 20)

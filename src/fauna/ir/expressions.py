@@ -144,6 +144,7 @@ class ColumnRef(Typed):
     boolean: bool = False  # a derived column that JSON takes for true or false
     shown_as: SqlType | None = None  # of a derived column that holds an unrounded quotient: its displayed type
     authority: str = ""
+    origin: tuple[str, str, str] = ("", "", "")  # of a derived column that holds a hash: its database, table and column
 
 
 @dataclass(frozen=True, slots=True)

@@ -30,6 +30,9 @@ def must_hold_all(session: State, requirements: RequiredPrivileges) -> None:
         return
     if granted_privileges is not None:
         must_hold(session, requirements.tables)
+    views_call = requirements.calls and any(
+        each.privilege == "EXECUTE" for view in requirements.views for each in view.requirements
+    )
     for view in requirements.views:
         if view.definer:
             _must_have_definer(session, view.definer)
@@ -38,7 +41,7 @@ def must_hold_all(session: State, requirements: RequiredPrivileges) -> None:
             raise error("VIEW_INVALID", view.schema, view.name)
         # A function that the definer has put into the view must not be handed what only the reader may decrypt.
         if (
-            requirements.calls
+            views_call
             and whose is not None
             and any(whose.lacks(requirement) and not lacks(session, requirement) for requirement in view.secrets)
         ):

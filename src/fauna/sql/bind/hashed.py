@@ -45,10 +45,14 @@ def exposed(node: Typed) -> Typed:
 
 def carried(value: Typed, column: Typed) -> Typed:
     """Return `value`, which holds the unmasked hash of `column`, as an expression has it."""
-    place = ("", "", "")  # a derived column's origin is unknown here, so only accounts that may see all hashes see it
-    if isinstance(column, ColumnRef) and column.table is not None:
-        place = (column.table.schema, column.table.name, column.name)
-    return Op(value.type, value.nullable, _SHOWN, (value,), CallbackFunction("shown_hash", place))
+    return Op(value.type, value.nullable, _SHOWN, (value,), CallbackFunction("shown_hash", origin_of(column)))
+
+
+def origin_of(column: Typed) -> tuple[str, str, str]:
+    """Return the database, table and column of a hash.  Empty names let only accounts that may see all hashes see it."""
+    if not isinstance(column, ColumnRef) or form_of(column) != HASHED:
+        return "", "", ""
+    return column.origin if column.table is None else (column.table.schema, column.table.name, column.name)
 
 
 def as_hash(node: Typed) -> Typed:

@@ -39,7 +39,6 @@ from fauna.sql.bind.query import subqueries
 from fauna.sql.bind.row_policies import Command, allowed, may_be_written, may_differ
 from fauna.sql.bind.scope import STORED_CLAUSE, Scope, ScopeSource
 from fauna.sql.bind.system_time import generated_value
-from fauna.sql.distribute.place import spread_of
 from fauna.sql.routines.triggers import assigned_columns
 from fauna.sqltypes import BIGINT_TYPE, BOOL_TYPE, SqlType
 
@@ -241,11 +240,6 @@ def checked_changes(context: BindContext, source: TableSource, sets: list[tuple[
         asked = allowed(context, table, columns, command, subqueries)
         if asked is not None:  # before each value: the engine chooses their order, and an error could quote a hidden row
             sets = [(column, value if is_on_update(value) else refusing(asked, value, table, CHANGE)) for column, value in sets]
-    if spread_of(context.catalog, table) and has_query(sets[0][1]):
-        raise unsupported(
-            "ON DUPLICATE KEY UPDATE on a sharded table whose row policy contains a subquery (use separate "
-            "INSERT and UPDATE statements)"
-        )
     return sets
 
 

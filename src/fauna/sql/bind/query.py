@@ -47,7 +47,7 @@ from fauna.sql.bind.extracted import merged_form
 from fauna.sql.bind.forms import JSON_TYPED, common_form, output_form
 from fauna.sql.bind.fulltext import most_relevant_first
 from fauna.sql.bind.grouping import check_grouping, with_shared_literals
-from fauna.sql.bind.hashed import kept, must_not_have
+from fauna.sql.bind.hashed import kept, must_not_have, origin_of
 from fauna.sql.bind.index_conditions import with_index_conditions
 from fauna.sql.bind.info_lookups import info_source, with_lookups
 from fauna.sql.bind.instants import INSTANT, column_in_session_zone, instant_places, ordered_by_instants, with_instants
@@ -729,6 +729,7 @@ class QueryBinder:
                         implicit=is_implicit(output),
                         boolean=is_merged_boolean(output, query, view),
                         shown_as=output.shown_as,
+                        origin=origin_of(output.expr),
                     ),
                 )
             )
