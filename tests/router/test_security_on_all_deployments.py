@@ -323,6 +323,8 @@ SCRIPTS = {
         ann: SELECT LENGTH(GROUP_CONCAT(REPEAT(o.s, 300000))) FROM o, mine => [(1048576,)]
         ann: SELECT JSON_CONTAINS(a, a) FROM (SELECT CONCAT('[', REPEAT('1,', 2000), '2]') AS a FROM mine) AS d => [(1,)]
         ann: SET max_allowed_packet = 1 << 30 => 1227
+        ann: SET max_allowed_packet = 1024 => 1227
+        ann: SET STATEMENT max_allowed_packet = 1024 FOR SELECT * FROM o => 1227
         BEGIN
         INSERT INTO mine VALUES ('open')
         ann: SET max_statement_time = 0.3

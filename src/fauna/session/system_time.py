@@ -61,6 +61,10 @@ class SessionPastReader:
         return fate_of(self._session, then, self._present)
 
     @shielded
+    def dropped_with_policies(self) -> Sequence[Table]:
+        return dropped_with_policies(self._session)
+
+    @shielded
     def was_database_dropped(self, schema: str, us: int) -> bool:
         if self._session.statement.inline:
             raise MustMove
@@ -75,6 +79,16 @@ class SessionPastReader:
         if self._args is not None:
             self._past.check_kept(table_id, us)
             self._session.statement.past_states.append((table_id, us))
+
+
+def dropped_with_policies(session: State) -> Sequence[Table]:
+    """Return the dropped tables whose row policies still protect their history.  MustMove on the event loop."""
+    past = session.instance.past
+    if past is None:
+        return ()
+    if session.statement.inline:
+        raise MustMove
+    return past.dropped_with_policies(session.storage.catalog)
 
 
 def fate_of(session: State, then: Table, present: Catalog) -> Fate:

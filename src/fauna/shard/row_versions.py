@@ -52,6 +52,10 @@ class CatalogVersions(Protocol):
         """Return the definitions of tables with this name that ended at this time."""
         ...
 
+    def once_secured(self) -> Sequence[tuple[str, str, str, int]]:
+        """Return schema, name, definition and row_end of each table's last ended definition with row policies enabled."""
+        ...
+
     def ended_tables(self) -> Sequence[tuple[int, str | None, str, str, int]]:
         """Return id, retention, schema, name and latest end time of each table that has an ended definition."""
         ...

@@ -35,7 +35,7 @@ _EACH_NODE_WAIT_S: Final = 30.0  # for a request that no other node can answer
 _REPLY_BYTES: Final = 1 << 20
 _OPERATORS: Final = frozenset({"=", "<", "<=", ">", ">="})
 _OF_CATALOGS: Final = frozenset({
-    "rows_at", "tables_named", "definitions_of", "last_of_lineage", "databases_named", "ended_at",
+    "rows_at", "tables_named", "definitions_of", "last_of_lineage", "databases_named", "ended_at", "once_secured",
 })  # fmt: skip
 _copies: Final = FileCopies(Path())
 

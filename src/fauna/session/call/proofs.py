@@ -17,7 +17,7 @@ from fauna.changes import change_places
 from fauna.changes.change_places import Place
 from fauna.errors import error, unsupported
 from fauna.result import Result
-from fauna.session.privileges.row_visibility import must_see_all
+from fauna.session.privileges.row_visibility import must_see_whole_chain
 from fauna.sqltypes import DEFAULT_COLLATION, Kind, ResultColumn, SqlType, Stored, varchar
 
 if TYPE_CHECKING:
@@ -48,7 +48,7 @@ def prove_block(session: State, block: int, shard: int | None, change: int | Non
 
 def prove_change(session: State, position: str, given: str | None) -> Result:
     """Run change_proof(position[, checkpoint]): `prove_block` for the change with this position in fauna.changes."""
-    must_see_all(session, session.catalog.secured_tables(), "fauna.proof")
+    must_see_whole_chain(session, "fauna.proof")
     _sources(session)
     assert session.instance.chain is not None
     place = change_places.of_event(session.instance.chain.changes, position)
@@ -57,7 +57,7 @@ def prove_change(session: State, position: str, given: str | None) -> Result:
 
 def _proved(session: State, place: Place, given: str | None) -> tuple[str, str]:
     """Return the texts of a proof and of its checkpoint."""
-    must_see_all(session, session.catalog.secured_tables(), "fauna.proof")
+    must_see_whole_chain(session, "fauna.proof")
     source = _source(session, place.shard)
     try:
         signed = _checkpoint_for(session, source, place.height) if given is None else _given(given)

@@ -20,7 +20,7 @@ from fauna.plan.query import QueryPlan
 from fauna.session import run_plans
 from fauna.session.binding import bind_context
 from fauna.session.privileges.check import must_hold
-from fauna.session.system_time import fate_of
+from fauna.session.system_time import dropped_with_policies, fate_of
 from fauna.sql.bind.context import SlotTypes
 from fauna.sql.bind.row_visibility import visibility_plan
 from fauna.sqltypes import Stored
@@ -146,3 +146,10 @@ def must_see_all(session: State, tables: Iterable[Table], what: str) -> None:
     for table in tables:
         if is_held(session.security.subject(), table):
             raise error("POLICY_HOLDS", what, table.schema, table.name)
+
+
+def must_see_whole_chain(session: State, what: str) -> None:
+    """Raise error 1142 if row policies apply to the session on any table, including a dropped one."""
+    must_see_all(session, session.catalog.secured_tables(), what)
+    if not session.security.subject().holds_everything:
+        must_see_all(session, dropped_with_policies(session), what)

@@ -133,8 +133,9 @@ def _set_variable(session: State, item: ast.SetSystemVariable, value: Any) -> No
         value = checked(variable, value, given)
         session.transactions.set_next(*((value, None) if isinstance(value, str) else (None, bool(value))))
         return
-    if name == "max_allowed_packet" and checked(variable, value, given) > session.instance.variables.values[name]:
-        must_hold(session, required_to_set(name, of_server=True))  # otherwise any account could lift the limit
+    if name == "max_allowed_packet" and checked(variable, value, given) != session.instance.variables.values[name]:
+        # A higher value lifts a limit of the server, and a lower one turns the strings in a row policy into NULL.
+        must_hold(session, required_to_set(name, of_server=True))
     variables.set(given, value)
     if name == "last_insert_id":
         session.diagnostics.last_insert_id = int(variables.values[name])

@@ -165,9 +165,12 @@ def has_hidden_rows(context: BindContext) -> bool:
 
 def reject_if_policies_apply(context: BindContext) -> None:
     """Raise error 1142 if policies restrict the subject on any table, for sources that expose the rows of all tables."""
-    subject = context.policies.subject
-    for table in context.catalog.secured_tables():
-        if subject is not None and not subject.bypasses_policies(table.schema, table.name, forced=table.row_security.forced):
+    subject, past = context.policies.subject, context.times.past
+    if subject is None or subject.holds_everything:
+        return
+    context.volatile = True  # without policies in the present catalog, plans are not cached by subject
+    for table in (*context.catalog.secured_tables(), *(past.dropped_with_policies() if past is not None else ())):
+        if not subject.bypasses_policies(table.schema, table.name, forced=table.row_security.forced):
             raise error("POLICY_HOLDS", "fauna.changes", table.schema, table.name)
 
 

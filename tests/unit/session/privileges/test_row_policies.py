@@ -322,6 +322,20 @@ def test_the_past_of_a_dropped_table_keeps_its_last_policies(as_: As) -> None:
     assert ids(ann, "SELECT id FROM gone") == [1]
 
 
+def test_a_dropped_table_with_policies_keeps_the_whole_chain_closed(as_: As) -> None:
+    root, ann = as_("root"), as_("ann")
+    run_on(root, "GRANT SELECT ON *.* TO ann")
+    run_on(root, "ALTER TABLE notes DISABLE ROW LEVEL SECURITY")
+    changes = "SELECT COUNT(*) FROM fauna.changes"
+    assert rows(ann, changes)
+    for text in ("ALTER TABLE notes ENABLE ROW LEVEL SECURITY", "DROP TABLE notes"):
+        run_on(root, text)
+    for text in (changes, "CALL fauna.proof(1)"):
+        with pytest.raises(SqlError, match="1142.*row policies on table `d`.`notes`"):
+            rows(ann, text)
+    assert rows(root, changes)
+
+
 SECRETS = """
 CREATE TABLE own (id INT PRIMARY KEY, owner VARCHAR(9) ENCRYPTED DETERMINISTIC, n INT ENCRYPTED, pin TEXT HASHED, KEY (owner))
 INSERT INTO own VALUES (1, 'ann', 5, 'a'), (2, 'ann', 1, 'b'), (3, 'bob', 9, NULL)

@@ -28,6 +28,10 @@ _DATABASES: Final = (
     "WHERE kind = 'database' AND schema = ?1 AND row_end > ?2 ORDER BY row_start"
 )
 _BEFORE: Final = "SELECT definition FROM h_catalog_entries WHERE kind = 'table' AND schema = ?1 AND name = ?2 AND row_end = ?3"
+_ONCE_SECURED: Final = (
+    "SELECT schema, name, definition, max(row_end) FROM h_catalog_entries WHERE kind = 'table' "
+    f"AND row_end < {CURRENT} AND json_extract(definition, '$.row_security') GROUP BY json_extract(definition, '$.id')"
+)
 _ENDED: Final = (
     "SELECT json_extract(definition, '$.id'), json_extract(definition, '$.retention'), schema, name, max(row_end) "
     f"FROM h_catalog_entries WHERE kind = 'table' AND row_end < {CURRENT} GROUP BY 1"
@@ -64,6 +68,9 @@ class CatalogVersions:
 
     def ended_at(self, schema: str, name: str, time_us: int) -> list[str]:
         return [str(row[0]) for row in self._versions.rows(_BEFORE, (schema, name, time_us))]
+
+    def once_secured(self) -> Sequence[tuple[str, str, str, int]]:
+        return self._versions.rows(_ONCE_SECURED) if self._versions.layouts("catalog_entries") else ()
 
     def ended_tables(self) -> Sequence[tuple[int, str | None, str, str, int]]:
         return self._versions.rows(_ENDED) if self._versions.layouts("catalog_entries") else ()
