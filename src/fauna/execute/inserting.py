@@ -444,19 +444,29 @@ class Inserter:
         everywhere = place is not None and place.everywhere
         triggered = self.plan.triggered and has_any(table, "DELETE")
         if replacement.delete and not self.children and not triggered:
+            if replacement.policy_check is not None and not list(self._conflicts(replacement, row)):
+                return 0
             values = [row[position] for position in replacement.positions]
             writers = [run.transaction.writer(shard) for shard in (_FIRST if place is None else range(run.shards))]
             counts = [_replace_on(writer, replacement, values, inline=run.inline) for writer in writers]
             return counts[0] if everywhere else sum(counts)
         target = TargetDelete(table, COMPILER.row_statement(DeleteRow(table)), 0, None, tuple(self.children), triggered)
-        gone, named = 0, self._named(row)
+        gone = 0
+        for shard, rowid in self._conflicts(replacement, row):
+            gone += delete_row(run, target, range(run.shards) if everywhere else (shard,), rowid)
+        return gone
+
+    def _conflicts(self, replacement: Replacement, row: Sequence[Stored]) -> Iterator[tuple[int, Stored]]:
+        """Lock the rows that share a unique key with the new one, key by key, and yield their shards and rowids."""
+        run, place, named = self.run, self.plan.place, self._named(row)
         for names, find in replacement.finds:
             key = [named[name] for name in names]
-            match = MatchCheck(find, key, table.physical)
-            for shard in _FIRST if place is None or everywhere else range(run.shards):
+            match = MatchCheck(find, key, self.plan.table.physical)
+            for shard in _FIRST if place is None or place.everywhere else range(run.shards):
                 for found in list(run.transaction.writer(shard).lock_query(find, key, (), match=match, inline=False)):
-                    gone += delete_row(run, target, range(run.shards) if everywhere else (shard,), found[0])
-        return gone
+                    if replacement.policy_check is not None:
+                        query_row(run, replacement.policy_check, (), row)
+                    yield shard, found[0]
 
     def _referring(self, row: Sequence[Stored]) -> dict[str, Stored]:
         """Return a new row by column name, with its foreign key values in stored form."""

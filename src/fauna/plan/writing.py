@@ -137,12 +137,14 @@ class Replacement:
     positions   the positions of its parameters among the values
     finds       the row-by-row alternative: see `UpsertByRow`
     identical   where `delete` cannot return anything, the query that does; `delete` then takes only the key's values
+    policy_check  fails if row policies protect a conflicting row; it runs once that row is locked
     """
 
     delete: str
     positions: tuple[int, ...]
     finds: tuple[tuple[tuple[str, ...], str], ...]
     identical: str = ""
+    policy_check: RowQuery | None = None
 
 
 @dataclass(frozen=True, slots=True)

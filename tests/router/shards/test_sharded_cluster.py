@@ -351,6 +351,33 @@ def test_a_parent_is_kept_while_its_childs_index_entry_moves_at_read_committed(s
     assert deleting.result(30) == 1451
 
 
+def test_a_function_reads_all_shards_inside_a_query_at_read_committed(accounts, client):
+    run(client, "CREATE FUNCTION total() RETURNS INT READS SQL DATA RETURN (SELECT SUM(n) FROM t)")
+    run(client, "SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED", "SET innodb_lock_wait_timeout = 2", "BEGIN")
+    assert run(client, "SELECT n, total() FROM t") == [(10, 30)] * 3
+    run(client, "ROLLBACK")
+
+
+@pytest.mark.parametrize("unique", ["", ", u INT UNIQUE"])
+def test_replace_checks_the_policies_of_a_row_that_it_waited_for(shards, client, threads, unique):
+    run(client, f"CREATE TABLE o (id INT PRIMARY KEY, owner VARCHAR(9){unique})", "CREATE POLICY p ON o USING (owner = 'ann')")
+    run(client, "ALTER TABLE o ENABLE ROW LEVEL SECURITY", "CREATE OR REPLACE USER ann IDENTIFIED BY 'pw'")
+    run(client, "GRANT SELECT, INSERT, DELETE ON o TO ann", "BEGIN", f"INSERT INTO o (id, owner) VALUES ({A}, 'bob')")
+    with shards.node.connect(database="relay", user="ann", password="pw") as ann:
+        run(ann, "SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED", "BEGIN")
+        replacing = threads.submit(errno, ann, f"REPLACE INTO o (id, owner) VALUES ({A}, 'ann')")
+        waits_for_lock(shards.shards[0])
+        run(client, "COMMIT")
+        assert replacing.result(30) == 1369
+        run(ann, *[f"REPLACE INTO o (id, owner) VALUES ({B}, 'ann')"] * 2, "COMMIT")
+    assert run(client, "SELECT id, owner FROM o ORDER BY owner") == [(B, "ann"), (A, "bob")]
+
+
+def test_a_collation_that_only_mariadb_has_is_refused(accounts, client):
+    assert errno(client, "ALTER TABLE t ADD c VARCHAR(5) COLLATE utf8mb4_czech_ci") == 1235
+    assert errno(client, "CREATE TABLE u (id INT PRIMARY KEY, c VARCHAR(5) COLLATE utf8mb4_czech_ci)") == 1235
+
+
 def test_a_cascade_changes_two_keys_of_one_row(client):
     refers = "REFERENCES node (id) ON UPDATE CASCADE"
     run(client, "CREATE TABLE node (id INT PRIMARY KEY)", "INSERT INTO node VALUES (1), (2)")

@@ -137,6 +137,7 @@ class ClusterDdl:
                 raise
             return self._native(session, statement, plan, change, problem)._replace(seen=seen)
         change.after = planned.catalog
+        native_ddl.must_be_readable(change)
         if planned.commits and isinstance(statement, ast.AlterTable) and (tables := change.altered(statement)) is not None:
             must_keep_secrets(*tables, self._intents.has_rows)
             if zone != named and not timestamp.is_utc(named) and converts_timestamps(*tables):

@@ -16,13 +16,15 @@ from fauna.catalog.view_names import with_databases
 from fauna.ddl.mariadb.plan import Change
 from fauna.ddl.mariadb.script import Name, Script, Step
 from fauna.ddl.planned import DdlPlan
-from fauna.errors import SqlError
+from fauna.errors import SqlError, unsupported
 from fauna.parser import ast, parse, parse_body, parse_flags_of
 from fauna.parser.ast.partitions import ExchangePartition, PartitionToTable, TableToPartition
 from fauna.parser.ast.triggers import CreateTrigger
 from fauna.parser.deparse import deparse_query, quote_string
 from fauna.parser.trees import walk
 from fauna.sql.bind.functions import is_native
+from fauna.sql.runtime.collation import is_supported
+from fauna.sqltypes import CHARS
 
 UNKNOWN_HERE: Final = frozenset({1115, 1193, 1235, 1273, 1305, 1901, 4161})
 """The errors for a character set, variable, feature, collation, function or type that FaunaDB lacks."""
@@ -126,6 +128,20 @@ def _is_text_of(statement: ast.Statement, text: str, sql_mode: str) -> bool:
         return parse(text, parse_flags_of(sql_mode), markers=False) == statement
     except SqlError:
         return False
+
+
+def must_be_readable(change: Change) -> None:
+    """Refuse a new collation that only MariaDB has in a table whose statements cannot pass through."""
+    known = {each for table in difference.lost_tables(change.before, change.after) for each in _collations(table)}
+    for table in difference.made_tables(change.before, change.after):
+        if change.is_sharded or _is_protected(table):
+            for collation in sorted(_collations(table) - known):
+                if not is_supported(collation):
+                    raise unsupported(f"COLLATE {collation}")
+
+
+def _collations(table: Table) -> set[str]:
+    return {column.sql_type.collation for column in table.columns if column.sql_type.kind in CHARS}
 
 
 def _is_protected(table: Table) -> bool:

@@ -39,11 +39,13 @@ class ShardConnections(RowStore):
     """A row store with a connection for each shard that the session uses. Sequences and named locks are on shard 0.
 
     own_aborts  the number of transactions that the query node has rolled back in the middle of a statement
+    barred      the shards whose barrier the running query holds
     """
 
     def __init__(self, connect: Callable[[int], ShardServer], engines: Engines, session: SessionView, node: Coordination) -> None:
         self.node = node
         self.own_aborts = 0
+        self.barred: frozenset[int] = frozenset()
         self._connect = connect
         self._servers = {0: connect(0)}
         self._ordinary: dict[int, ShardServer] = {}  # the session's connections, during an XA transaction

@@ -169,9 +169,16 @@ class ShardedTransaction:
         shards = self.node.shards
         return known if known is not None else [each for each in range(shards.count) if each == needed or shards.is_up(each)]
 
-    def barrier(self, shards: Collection[int]) -> AbstractContextManager[None]:
-        node = self.node
-        return barrier.held(node.shards, node.recovery, shards, self.lock_wait_timeout_s, self.store.watch.stop_reason)
+    @contextmanager
+    def barrier(self, shards: Collection[int]) -> Iterator[None]:
+        """Hold the barrier of these shards. A query in a stored function shares that of the query that calls it."""
+        node, store, outer = self.node, self.store, self.store.barred
+        with barrier.held(node.shards, node.recovery, set(shards) - outer, self.lock_wait_timeout_s, store.watch.stop_reason):
+            store.barred = outer.union(shards)
+            try:
+                yield
+            finally:
+                store.barred = outer
 
     @property
     def reads_with_locks(self) -> bool:

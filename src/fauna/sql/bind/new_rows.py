@@ -91,10 +91,11 @@ def checked_row(
     context: BindContext, table: Table, written: Sequence[Column], row: BoundSelect, *, first: int, seen: bool, replaces: bool
 ) -> BoundSelect:
     """Return `row` with its policy check, or defer the check until BEFORE triggers have run."""
-    if of(table.triggers, "BEFORE", "INSERT"):
+    has_triggers = bool(of(table.triggers, "BEFORE", "INSERT"))
+    # On a cluster, another transaction may commit a conflicting row after the first check.
+    if has_triggers or replaces and context.remote and table.row_security.enabled:
         context.deferred_checks.append(DeferredCheck(table.id, "INSERT", context.needed, context.policies, seen, replaces))
-        return row
-    return with_row_check(context, table, written, row, first=first, seen=seen, replaces=replaces)
+    return row if has_triggers else with_row_check(context, table, written, row, first=first, seen=seen, replaces=replaces)
 
 
 def with_row_check(
