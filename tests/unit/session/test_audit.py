@@ -159,6 +159,23 @@ def test_every_way_to_read_a_table_names_it(session: Session) -> None:
     ]
 
 
+def test_indirect_writes_to_an_audited_table_are_recorded(session: Session) -> None:
+    run_on(session, "CREATE TABLE pay (id INT PRIMARY KEY, a INT, FOREIGN KEY (a) REFERENCES t (a) ON DELETE CASCADE)")
+    run_on(session, "INSERT INTO t VALUES (1, 'a')")
+    run_on(session, "INSERT INTO pay VALUES (1, 1)")
+    run_on(session, "UPDATE pay SET id = 2")
+    undo = f"FLASHBACK TRANSACTION '{rows(session, 'SELECT @@last_commit')[0][0]}'"
+    run_on(session, "SET GLOBAL server_audit_incl_tables = 'd.pay'")
+    for text in (undo, "UPDATE t SET b = 'unseen'", "DELETE FROM t"):
+        run_on(session, text)
+    assert [len(told(session, like)) for like in ("FLASHBACK%", "%unseen%", "DELETE FROM t")] == [1, 0, 1]
+
+
+def test_alter_policy_without_accounts(session: Session) -> None:
+    run_on(session, "CREATE POLICY p ON t USING (a = 1)")
+    assert sealed_with(session, "ALTER POLICY p ON t USING (a = 3)")
+
+
 def test_what_fails(session: Session) -> None:
     run_on(session, "INSERT INTO t VALUES (1, 'a')")
     for text in ("INSERT INTO t VALUES (1, 'b')", "INSERT INTO nothing VALUES (1)", "DROP TABLE nothing", "DROP USER nobody"):

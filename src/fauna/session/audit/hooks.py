@@ -82,11 +82,34 @@ def planned(session: State, plan: Plan) -> None:
     requirements = plan.requirements
     named = {(requirement.database, requirement.table): None for requirement in requirements.tables}
     named |= {(requirement.database, requirement.table): None for view in requirements.views for requirement in view.requirements}
+    changed = [each for each in requirements.tables if each.privilege in ("UPDATE", "DELETE")]
+    changed += [each for view in requirements.views for each in view.requirements if each.privilege in ("UPDATE", "DELETE")]
+    named |= _cascaded(session.catalog, [(each.privilege, each.database, each.table) for each in changed])
     tables = [f"{database}.{table}" for database, table in named]
     if not session.instance.audit.rules.wants(session.client.user, DML, writes=not isinstance(plan, QueryPlan), tables=tables):
         return
     secret = any(_keeps_secrets(session.catalog, *name) for name in named) or _may_pass_secrets(session, plan, named)
     _note_rows(session, tables, plan, secret=secret)
+
+
+def _cascaded(catalog: Catalog, changes: list[tuple[str, str, str]]) -> dict[tuple[str, str], None]:
+    """Return the tables that foreign keys may change after these changes, each UPDATE or DELETE with a database and table."""
+    reached: dict[tuple[str, str], None] = {}
+    for change, database, name in changes:  # the list grows
+        for child, key in catalog.references_to(database, name):
+            action = key.on_delete if change == "DELETE" else key.on_update
+            following = (change if action == "CASCADE" else "UPDATE", child.schema, child.name)
+            if action in ("CASCADE", "SET NULL") and following not in changes:
+                changes.append(following)
+                reached[child.schema, child.name] = None
+    return reached
+
+
+def writes(session: State, written: Iterable[Table]) -> None:
+    """Note the tables that a statement without a plan has found to change."""
+    tables = [f"{table.schema}.{table.name}" for table in written]
+    if session.instance.audit.rules.wants(session.client.user, DML, writes=True, tables=tables):
+        _note_rows(session, tables, None, secret=False)
 
 
 def read(session: State, database: str, table: str) -> None:
@@ -162,7 +185,7 @@ def _objects(session: State, statement: ast.Statement) -> list[str]:
         f"{node.schema or session.database or ''}.{node.name}" for node in walk(statement) if isinstance(node, ast.TableName)
     ]
     for named in ("users", "pairs", "roles", "to", "of"):
-        found += [_account(node) for node in getattr(statement, named, ())]
+        found += [_account(node) for node in getattr(statement, named, None) or ()]
     if isinstance(statement, ast.SetPassword) and statement.user is not None:
         found.append(_account((statement.user, statement.host or "%")))
     name = getattr(statement, "name", None)

@@ -274,6 +274,8 @@ def transaction(session: State, statement: ast.FlashbackTransaction) -> Result:
         for table in {undo.table.id: undo.table for undo in undone}.values():
             must_hold(session, [RequiredPrivilege(privilege, table.schema, table.name) for privilege in ANY_OF_ROWS])
         must_see_all(session, [undo.table for undo in undone], "FLASHBACK")
+        if session.instance.audit.rules.on:
+            hooks.writes(session, {undo.table.id: undo.table for undo in undone}.values())
         if session.remote is not None:
             undone = _by_key(session, own, undone)
         conflicts = [undo for undo in undone if _row(own, undo) != encoded(undo.expected)]
