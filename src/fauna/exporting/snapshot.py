@@ -160,6 +160,21 @@ class Snapshot:
         """Return the DEFINER clause for a statement that is rebuilt: none, as in `definition`."""
         return ""
 
+    def lost_definers(self) -> list[str]:
+        """Report the objects that may gain privileges without their DEFINER clause: those that run as an account but root."""
+        kinds = (
+            ("view", "views", "table", "security_type"), ("routine", "routines", "routine", "security_type"),
+            ("trigger", "triggers", "trigger", "'DEFINER'"), ("event", "events", "event", "'DEFINER'"),
+        )  # fmt: skip
+        return [
+            f"the definer {definer} of the {kind} {name}, which will run with the privileges of the account that imports it"
+            for kind, table, prefix, security in kinds
+            for name, definer in self.link.run(
+                f"SELECT {prefix}_name, definer FROM information_schema.{table} WHERE {prefix}_schema = "
+                f"{quote_for_any_mode(self.database)} AND {security} = 'DEFINER' AND definer NOT LIKE 'root@%' ORDER BY 1"
+            ).rows
+        ]
+
     def table_definition(self, table: str, notes: list[str]) -> str:
         """Return a CREATE TABLE that the server's own kind and MySQL 8 accept; add what may be inexact to `notes`."""
         doubts: list[str] = []

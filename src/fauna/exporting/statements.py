@@ -57,6 +57,7 @@ def statements(
                     yield from _inserts(name, columns, found, progress)
     if tables is None:
         yield from _programs(source, left_out)
+        left_out += source.lost_definers()
     views = [name for name, kind in objects.items() if kind == "VIEW" and (tables is None or name in tables)]
     yield from _views(source.views(views, left_out))
     yield _TAIL

@@ -104,6 +104,7 @@ def _bring(link: Link, old: Snapshot, report: Report, progress: Callable[[float,
         done += sizes[name][0]
     collation = value_of(link, "SELECT @@collation_connection") or ""
     computing += bring_programs(link, old, report)
+    report.notes += [f"not copied: {each}" for each in old.lost_definers()]
     views = _bring_views(link, old, [name for name, kind in objects.items() if kind == "VIEW"], report)
     _set_collation(link, collation)
     if views:
