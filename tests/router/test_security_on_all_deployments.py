@@ -86,6 +86,14 @@ SCRIPTS = {
         SELECT * FROM counts ORDER BY id => [(11, 1, 1), (12, 2, 1), (13, 3, 1), (14, 4, 0), (19, 9, 0)]
         DROP TABLE counts, members
     """,
+    "date modes in a policy": """
+        CREATE TABLE dated (id INT PRIMARY KEY, s VARCHAR(10))
+        INSERT INTO dated VALUES (1, '2020-02-28'), (2, '2020-02-30')
+        CREATE POLICY p ON dated USING (CAST(s AS DATE) IS NOT NULL)
+        ALTER TABLE dated ENABLE ROW LEVEL SECURITY
+        ann: SET STATEMENT sql_mode = 'ALLOW_INVALID_DATES' FOR SELECT id FROM dated => [(1,)]
+        DROP TABLE dated
+    """,
     "names in a policy": """
         CREATE TABLE docs (id INT PRIMARY KEY, n INT)
         INSERT INTO docs VALUES (1, 10), (2, 20)

@@ -130,6 +130,13 @@ def test_an_index_does_not_change_the_answer(session: Session) -> None:
     assert rows(session, "SELECT id FROM u WHERE MONTHNAME(d) = 'December'") == []
 
 
+def test_an_index_does_not_ignore_the_date_modes(session: Session) -> None:
+    run_on(session, "CREATE TABLE u (id INT PRIMARY KEY, dt DATETIME(3), KEY ((CAST(dt AS DATETIME))))")
+    run_on(session, "INSERT INTO u VALUES (1, '2024-01-01 23:59:59.7')")
+    run_on(session, "SET sql_mode = 'TIME_ROUND_FRACTIONAL'")
+    assert rows(session, "SELECT id FROM u WHERE CAST(dt AS DATETIME) = '2024-01-02 00:00:00'") == [(1,)]
+
+
 def test_an_index_does_not_change_a_json_comparison(session: Session) -> None:
     run_on(session, "CREATE TABLE u (id INT PRIMARY KEY, j JSON, KEY ((j->'$.a' = 1)))")
     run_on(session, """INSERT INTO u VALUES (1, '{"a": 1}'), (2, '{"a": "1"}')""")

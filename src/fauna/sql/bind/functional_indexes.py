@@ -15,11 +15,12 @@ from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.bound_trees import contains
 from fauna.sql.bind.merge import EXPLICIT, NOT_FIXED, coercibility
 from fauna.sql.bind.scope import ScopeSource
-from fauna.sqltypes import CHARS, Kind
+from fauna.sqltypes import CHARS, TEMPORAL, Kind
 
 SEARCHING_CLAUSES: Final = frozenset({"WHERE", "ON", "ORDER"})
 _LEAVES: Final = (ast.Name, ast.Literal, ast.Marker)
 _NOT_INDEXED: Final = (ast.Marker, ast.Known, ast.Query)
+_DATE_MODES: Final = frozenset({"TIME_ROUND_FRACTIONAL", "ALLOW_INVALID_DATES"})  # an index is computed without them
 _LITERAL: Final = re.compile(r"'(?:[^'\\]|\\.)*'|\d[\d.]*", re.DOTALL)
 
 
@@ -89,11 +90,17 @@ def _has_same_value(binder: Binder, bound: Typed, source: ScopeSource, column: C
         return False
     if contains(bound, _depends_on_setting):
         return False
+    if not _DATE_MODES.isdisjoint(binder.context.scope.sql_mode) and contains(bound, _is_temporal):
+        return False
     if len(binder.scope.sources) == 1:
         return True
     # In the NULLs of an outer join the column is NULL, but an expression such as COALESCE(a, 0) is not.
     columns = [each for _, each in source.columns if isinstance(each, ColumnRef)]
     return any(not each.nullable for each in columns)
+
+
+def _is_temporal(node: Typed) -> bool:
+    return node.type.kind in TEMPORAL
 
 
 def _depends_on_setting(node: Typed) -> bool:

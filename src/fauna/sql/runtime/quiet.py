@@ -11,7 +11,7 @@ from typing import Any, Final
 
 import apsw
 
-from fauna.plan.context import StatementContext, current, this_thread
+from fauna.plan.context import DateModes, StatementContext, current, this_thread
 
 _QUIET: Final = "quiet"
 
@@ -20,7 +20,7 @@ def _contexts(context: StatementContext) -> tuple[StatementContext, StatementCon
     """Return a statement's own context and its quiet copy, given either."""
     pair = context.scratch.get((_QUIET, id(context)))
     if not isinstance(pair, tuple):
-        quiet = replace(context, storing=False, warnings=[])
+        quiet = replace(context, storing=False, warnings=[], dates=DateModes())  # the reader's sql_mode must not apply
         pair = context.scratch[_QUIET, id(context)] = context.scratch[_QUIET, id(quiet)] = (context, quiet)
     return pair
 
