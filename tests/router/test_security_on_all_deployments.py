@@ -86,6 +86,18 @@ SCRIPTS = {
         SELECT * FROM counts ORDER BY id => [(11, 1, 1), (12, 2, 1), (13, 3, 1), (14, 4, 0), (19, 9, 0)]
         DROP TABLE counts, members
     """,
+    "a dumped DECRYPT grant": """
+        CREATE TABLE pins (id INT PRIMARY KEY, pin VARCHAR(200) HASHED)
+        INSERT INTO pins VALUES (1, 'a')
+        ann: /*!999999 GRANT DECRYPT ON `dp`.`pins` TO `dp_ann`@`%` */ => 1142
+        /*!999999 GRANT DECRYPT (`pin`) ON `dp`.`pins` TO `dp_ann`@`%` */
+        ann: CREATE TEMPORARY TABLE seen (pin TEXT)
+        ann: INSERT INTO seen SELECT pin FROM pins
+        ann: SELECT LEFT(pin, 7) FROM seen => [('$argon2',)]
+        ann: DROP TABLE seen
+        REVOKE DECRYPT (pin) ON pins FROM dp_ann
+        DROP TABLE pins
+    """,
     "date modes in a policy": """
         CREATE TABLE dated (id INT PRIMARY KEY, s VARCHAR(10))
         INSERT INTO dated VALUES (1, '2020-02-28'), (2, '2020-02-30')
