@@ -17,7 +17,7 @@ from fauna.session.binding import bind
 from fauna.session.function_calls import begin_calls, end_calls
 from fauna.session.privileges.check import must_hold
 from fauna.shard.postponed import Postponed
-from fauna.sqltypes import Kind, Row, SqlType, Stored
+from fauna.sqltypes import Kind, MustMove, MustWait, Row, SqlType, Stored
 
 if TYPE_CHECKING:
     from fauna.session.state import State
@@ -42,14 +42,20 @@ def evaluate_all(session: State, exprs: Sequence[ast.Expr]) -> None:
 
 
 def _replanned(session: State, attempt: Callable[[], _Found]) -> _Found:
-    for _ in range(_REPLANS_MAX):
-        try:
-            return attempt()
-        except Postponed as postponed:
-            postponed.let_go()
-        except RowsMoved:
-            session.scope_changed()  # slots have moved since the statement began
-    return attempt()
+    saved = session.variables.save_user_defined()
+    try:
+        for _ in range(_REPLANS_MAX):
+            try:
+                return attempt()
+            except Postponed as postponed:
+                postponed.let_go()
+            except RowsMoved:
+                session.scope_changed()  # slots have moved since the statement began
+            session.variables.restore_user_defined(saved)
+        return attempt()
+    except (MustWait, MustMove):
+        session.variables.restore_user_defined(saved)
+        raise
 
 
 def argument_value(session: State, expr: ast.Expr, *, in_utc: bool = False) -> tuple[SqlType, Stored]:

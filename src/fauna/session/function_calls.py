@@ -8,7 +8,7 @@ from fauna.access.privileges import RequiredPrivilege
 from fauna.errors import error
 from fauna.plan.plan import Plan
 from fauna.plan.query import QueryPlan
-from fauna.sqltypes import MustMove
+from fauna.sqltypes import MustMove, MustWait
 
 if TYPE_CHECKING:
     from fauna.session.state import State
@@ -34,21 +34,25 @@ def end_calls(session: State) -> None:
 
 
 class AtomicCalls:
-    """A context manager around evaluating expressions and storing their values.  A failure undoes what their functions wrote.
+    """A context manager around evaluating expressions and storing their values.  A failure undoes what their functions wrote,
+    and a lock wait also undoes their assignments to user variables.
 
     Inside a function or trigger it does nothing, because the enclosing statement is the unit."""
 
-    __slots__ = ("_is_outermost", "_session")
+    __slots__ = ("_is_outermost", "_session", "_variables")
 
     def __init__(self, session: State) -> None:
         self._session = session
         self._is_outermost = not (session.transactions.within or session.transactions.gathering)
+        self._variables = session.variables.save_user_defined() if self._is_outermost else None
 
     def __enter__(self) -> None:
         if self._is_outermost:
             self._session.transactions.begin_gathering()
 
-    def __exit__(self, problem: object, *_: object) -> None:
+    def __exit__(self, problem: object, raised: object, _: object) -> None:
+        if self._is_outermost and isinstance(raised, (MustWait, MustMove)):
+            self._session.variables.restore_user_defined(self._variables)
         if self._is_outermost and self._session.transactions.end_gathering(keep=problem is None) and problem is None:
             end_calls(self._session)
 

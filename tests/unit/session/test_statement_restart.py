@@ -14,6 +14,8 @@ CREATE DATABASE shop; USE shop;
 CREATE TABLE p (id INT PRIMARY KEY, u INT UNIQUE, n INT DEFAULT 0);
 CREATE TABLE c (id INT PRIMARY KEY, p INT, FOREIGN KEY (p) REFERENCES p (id) ON DELETE CASCADE);
 CREATE TABLE log (n INT);
+CREATE TABLE calls AS SELECT 0 AS n;
+CREATE PROCEDURE logged(a INT, b INT) INSERT INTO log VALUES (a * 100 + b);
 CREATE TRIGGER gone AFTER DELETE ON p FOR EACH ROW INSERT INTO log VALUES (OLD.id);
 CREATE TRIGGER changed AFTER UPDATE ON p FOR EACH ROW INSERT INTO log VALUES (-OLD.id);
 INSERT INTO p (id, u) SELECT seq, seq FROM seq_1_to_8;
@@ -28,7 +30,9 @@ def outcome(path, shards, statement, locked):
     holder = connect(node)
     for text in SETUP.split(";"):
         ask(holder, text)
+    ask(holder, "CREATE FUNCTION counted() RETURNS INT BEGIN UPDATE calls SET n = n + 1; RETURN 1; END")
     writer = connect(node, "shop")
+    ask(writer, "SET @r = 0")
     if locked:
         ask(holder, "BEGIN")
         ask(holder, f"SELECT * FROM p WHERE id = {locked} FOR UPDATE")
@@ -38,7 +42,7 @@ def outcome(path, shards, statement, locked):
             time.sleep(0.005)
         ask(holder, "COMMIT")
         running.result()
-    found = [ask(writer, query) for query in ("SELECT ROW_COUNT()", *STATE)]
+    found = [ask(writer, query) for query in ("SELECT ROW_COUNT()", "SELECT @r, n FROM calls", *STATE)]
     for each in (holder, writer, node):
         each.close()
     return found
@@ -47,7 +51,14 @@ def outcome(path, shards, statement, locked):
 @pytest.mark.parametrize("shards", [1, 4])
 @pytest.mark.parametrize(
     "statement",
-    [f"REPLACE INTO p (id, u) VALUES {ROWS}", f"INSERT INTO p (id, u) VALUES {ROWS} ON DUPLICATE KEY UPDATE n = n + 1"],
+    [
+        f"REPLACE INTO p (id, u) VALUES {ROWS}",
+        f"REPLACE INTO p (id, u) VALUES {ROWS} RETURNING counted()",
+        f"INSERT INTO p (id, u) VALUES {ROWS} ON DUPLICATE KEY UPDATE n = n + 1",
+        "DO @r := @r + 1, counted(), (SELECT SUM(n) FROM p FOR UPDATE)",
+        "CALL logged(@r := @r + 1, (SELECT SUM(n) FROM p FOR UPDATE))",
+        "EXECUTE IMMEDIATE 'UPDATE p SET n = ? + ?' USING @r := @r + 1, counted()",
+    ],
 )
 def test_waiting_changes_nothing(tmp_path, shards, statement):
     expected = outcome(tmp_path / "free", shards, statement, 0)

@@ -3,20 +3,23 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import contextmanager, nullcontext, suppress
 
 from fauna.catalog.collation_revisions import current_revision
-from fauna.errors import error
+from fauna.errors import SqlError, error
 from fauna.parser import ast
 from fauna.parser.ast.routines import NoArgument
+from fauna.parser.trees import walk
 from fauna.result import LocalInfile, Result
 from fauna.session.arguments import Absent
 from fauna.session.evaluation import evaluate, evaluated_text
+from fauna.session.function_calls import AtomicCalls
 from fauna.session.prepared_statement import PreparedStatement
 from fauna.session.state import State
 from fauna.session.statement import Params
 from fauna.session.statements import bulk
-from fauna.sqltypes import CHARS, NULL_TYPE
+from fauna.sql.bind.functions import is_native
+from fauna.sqltypes import CHARS, NULL_TYPE, MustMove, MustWait
 
 
 @contextmanager
@@ -36,7 +39,10 @@ def prepare(session: State, statement: ast.PrepareStatement) -> Result:
 
 
 def execute(session: State, statement: ast.ExecuteStatement | ast.ExecuteImmediate) -> Result | LocalInfile:
-    with _beside_warnings(session):
+    has_effects = any(map(_has_effect, walk(statement)))
+    if has_effects and session.statement.inline:
+        raise MustMove
+    with _beside_warnings(session), AtomicCalls(session) if has_effects else nullcontext():
         if isinstance(statement, ast.ExecuteImmediate):
             prepared = session.named.once(evaluated_text(session, statement.source))
         else:
@@ -50,9 +56,27 @@ def execute(session: State, statement: ast.ExecuteStatement | ast.ExecuteImmedia
             prepared = bulk.without_absent(prepared, absent)
     session.calls.using = statement.using
     try:
-        return session.run_named(prepared, arguments)
+        while True:
+            try:
+                return session.run_named(prepared, arguments)
+            except MustWait as waiting:
+                if not has_effects:
+                    raise
+                ticket = waiting.ticket  # the caller would repeat EXECUTE, and with it the effects of its arguments
+            session.transactions.pause(retried=True)
+            with suppress(SqlError):  # the next attempt reports it
+                ticket.wait()
     finally:
         session.calls.using = None
+
+
+def _has_effect(node: object) -> bool:
+    """Tell whether a part of an expression assigns a variable or calls a stored function."""
+    return (
+        isinstance(node, ast.AssignVariable)
+        or isinstance(node, ast.Call)
+        and (node.schema is not None or not is_native(node.name))
+    )
 
 
 def _arguments(session: State, prepared: PreparedStatement, using: Sequence[ast.Expr]) -> Params:

@@ -124,7 +124,8 @@ class InsertBinder:
             source = TableSource(table, self.context.new_alias(), table.name)
             returning, returned = returned_columns(self.context, self.queries, self.target.row(source.alias), statement.returning)
             returned = tuple([self.target.of_row(value, source.alias) for value in returned])
-            if self.context.remote or any(map(has_query, returned)):  # a subquery may read other shards
+            # A subquery may read other shards, and a function cannot write while the engine's INSERT is running.
+            if self.context.remote or any(map(has_query, returned)) or calls_have_effects(self.context):
                 returned_by_query, returned = row_query(self.context, source, returned), (rowid_of(""),)
             returned = unqualified(returned)
         row = Insert(table, tuple(written), numbers_rows, returned)
