@@ -90,13 +90,22 @@ def test_sessions_keep_their_state(group: Cluster, mariadb_server: Server, clien
                 if found == _LOST and turn >= 3 and ("LAST_INSERT_ID(" in statement or template in _FOLLOWING.values()):
                     told_lost += 1
                     for each in (ours, theirs):
-                        answer(each, "SELECT LAST_INSERT_ID(99)")
+                        assert answer(each, "SELECT LAST_INSERT_ID(99)") == (((99,),), None)
                     continue
                 assert found == answer(theirs, statement), (turn, number, statement)
                 for start, asked in _FOLLOWING.items():
                     if statement.startswith(start):
                         following[number] = asked
         assert told_lost < clients * rounds // 20
+
+
+def test_a_lost_insert_id_can_be_set(group: Cluster) -> None:
+    group.node.query("CREATE TABLE relay.t (id INT AUTO_INCREMENT PRIMARY KEY)")
+    with group.node.connect(database="relay") as client:
+        answer(client, "INSERT INTO t VALUES (NULL)")
+        group.slam()
+        group.open_again()
+        assert answer(client, "SELECT LAST_INSERT_ID(99)") == answer(client, "SELECT LAST_INSERT_ID()") == (((99,),), None)
 
 
 def test_a_statement_is_prepared_again_in_its_own_modes(group: Cluster) -> None:

@@ -12,7 +12,7 @@ from fauna.errors import unsupported
 from fauna.parser import ast
 from fauna.router.backend.outcome import FINDS, INSERTS, MAY_GIVE_IDS, RAN
 from fauna.router.backend.session import COMMIT, READ, ROLLBACK, WRITE, Command
-from fauna.router.references import OUTCOME_FUNCTIONS, Name, StatementReferences
+from fauna.router.references import Name, StatementReferences
 
 
 @dataclass(frozen=True, slots=True)
@@ -101,7 +101,7 @@ def route_of(statement: ast.Statement, database: str) -> Route:
         functions=tuple(used.functions),
         nests_with=used.with_clauses > 1,
         confirms=bool(used.relations or used.functions) or not isinstance(statement, (ast.QueryStatement, ast.Do, ast.Kill)),
-        asks=frozenset(used.calls & OUTCOME_FUNCTIONS),
+        asks=frozenset(used.asks),
     )
     if not route.passes:
         return route

@@ -11,8 +11,8 @@ from fauna.sql.bind.functions import is_native
 
 Name = tuple[str | None, str]
 """A database, or None for the session's, and a name in it."""
-OUTCOME_FUNCTIONS: Final = frozenset({"LAST_INSERT_ID", "FOUND_ROWS", "ROW_COUNT"})
-_OF_THE_SESSION: Final = OUTCOME_FUNCTIONS | {
+_OUTCOME_FUNCTIONS: Final = frozenset({"LAST_INSERT_ID", "FOUND_ROWS", "ROW_COUNT"})
+_OF_THE_SESSION: Final = _OUTCOME_FUNCTIONS | {
     "CONNECTION_ID", "USER", "SESSION_USER", "SYSTEM_USER", "CURRENT_USER", "CURRENT_ROLE", "VERSION", "DATABASE", "SCHEMA",
     "GET_LOCK", "RELEASE_LOCK", "RELEASE_ALL_LOCKS", "IS_FREE_LOCK", "IS_USED_LOCK", "LASTVAL",
     "CONVERT_TZ",  # the servers have no time zone tables
@@ -31,6 +31,7 @@ class StatementReferences:
     relations   the tables and views, including names that may be WITH queries
     with_names  the names of its WITH queries, in lower case; `with_clauses` counts the clauses
     calls       the built-in functions, by name
+    asks        those that read the previous statement's outcome; LAST_INSERT_ID(n) only sets it
     functions   the other functions
     locks       it has a locking read
     refused     what it uses that a cluster does not have, or ""
@@ -41,6 +42,7 @@ class StatementReferences:
         self.with_names: set[str] = set()
         self.with_clauses = 0
         self.calls: set[str] = set()
+        self.asks: set[str] = set()
         self.functions: dict[Name, None] = {}
         self.refused = ""
         self.locks = self._has_state = self._differs = False
@@ -59,6 +61,8 @@ class StatementReferences:
                 self.refused = node.name.upper()
             elif node.schema is None and (is_native(node.name) or node.name in _OF_THE_SESSION):
                 self.calls.add(node.name)
+                if node.name in _OUTCOME_FUNCTIONS and not node.args:
+                    self.asks.add(node.name)
                 self._differs |= node.written == "->" or node.name == "REGEXP_REPLACE"  # JSON types, and $1
             else:
                 self.functions[node.schema, node.name] = None
