@@ -3,10 +3,12 @@
 import json
 import os
 import subprocess
+from datetime import datetime, timedelta
 
 import fauna
 from fauna.cli import main
 from fauna.server.secret_files import environment_warnings
+from fauna.sql.convert.timestamp import zone_of_tz
 from tests.harness import faunadb
 
 
@@ -14,6 +16,14 @@ def test_variables_without_effect_are_reported():
     assert not list(environment_warnings({"TZ": "Europe/Berlin", "FAUNADB_ENCRYPT_KEY": "key"}))
     key, zone = environment_warnings({"TZ": "Europe/Berln", "FAUNADB_ENCRYPT_KEY": ""})
     assert "FAUNADB_ENCRYPT_KEY is empty" in key and "Europe/Berln" in zone
+
+
+def test_every_value_of_tz_takes_effect_or_is_reported():
+    for unknown in ("Berlin", "+03:00", "/no/such/file", "CET-1CEST,junk"):
+        assert list(environment_warnings({"TZ": unknown}))
+    for rule, hours in {"CET-1CEST": [1, 2], "EST5EDT4": [-5, -4], "<+03>-3": [3, 3], "UTC0": [0, 0]}.items():
+        assert not list(environment_warnings({"TZ": rule}))
+        assert [zone_of_tz(rule).utcoffset(datetime(2025, month, 1)) / timedelta(hours=1) for month in (1, 7)] == hours
 
 
 def test_the_key_file_of_the_environment_encrypts_a_backup(tmp_path, monkeypatch):

@@ -42,7 +42,7 @@ def environment_warnings(environment: Mapping[str, str]) -> Iterator[str]:
         if environment.get(variable := BY_NAME[name].environment) == "":
             yield f"{variable} is empty, so it encrypts nothing"
     zone = environment.get("TZ", "").lstrip(":")
-    if zone[:1].isalpha() and "/" in zone and "," not in zone and zone not in timestamp.zone_names().values():
+    if zone and timestamp.zone_of_tz(zone) is None:
         yield f"TZ={zone} is not a known time zone, so the system time zone is UTC"
 
 

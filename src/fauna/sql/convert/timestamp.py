@@ -32,6 +32,8 @@ _OFFSET: Final = re.compile(r"([+-])(\d{1,2}):(\d{2})", re.ASCII)
 _UTC_FILES: Final = frozenset(
     {"UTC", "Etc/UTC", "UCT", "Etc/UCT", "Universal", "Etc/Universal", "Zulu", "Etc/Zulu", "GMT", "Etc/GMT"}
 )
+_RULE_WITHOUT_DATES: Final = re.compile(r"(?:[A-Za-z]+|<[^>]+>)[-+]?[\d:]+(?:[A-Za-z]+|<[^>]+>)[-+]?[\d:]*")
+_DEFAULT_DATES: Final = ",M3.2.0,M11.1.0"  # C assumes the daylight saving time of the United States
 _ZERO_DIGITS: Final = str.maketrans("123456789", "000000000")
 _LAST_SECOND: Final = datetime.timedelta(seconds=3599)
 _NO_TIME: Final = datetime.timedelta(0)
@@ -62,19 +64,25 @@ def zone(name: str) -> datetime.tzinfo:
 def _system_zone() -> datetime.tzinfo:
     """Return the zone that TZ names or describes, else that of /etc/localtime.  What cannot be read is UTC, as in C."""
     name = os.environ.get("TZ", "").lstrip(":")
-    if name in _UTC_FILES:
+    is_plain = time.timezone == 0 and not time.daylight and not name
+    return datetime.UTC if is_plain else zone_of_tz(name or "/etc/localtime") or datetime.UTC
+
+
+def zone_of_tz(value: str) -> datetime.tzinfo | None:
+    """Return the zone for a value of TZ, which is a name, a path or a POSIX rule; None if it is none of these."""
+    if value in _UTC_FILES:
         return datetime.UTC
     with suppress(ZoneInfoNotFoundError, OSError, ValueError):
-        if name:
-            return ZoneInfo(name)
-    if time.timezone == 0 and not time.daylight:
-        return datetime.UTC
+        return ZoneInfo(value)
+    if _RULE_WITHOUT_DATES.fullmatch(value):
+        value += _DEFAULT_DATES
     try:
         # The content counts: a container's /etc/localtime is mounted over the file that the link names.
-        with open(name or "/etc/localtime", "rb") if name[:1] in ("", "/") else _of_rule(name) as file:
-            return ZoneInfo.from_file(file)
+        with open(value, "rb") if value.startswith("/") else _of_rule(value) as file:
+            found = ZoneInfo.from_file(file)
     except (OSError, ValueError):
-        return datetime.UTC
+        return None
+    return datetime.UTC if found.utcoffset(None) == _NO_TIME else found  # only a zone with a fixed offset answers for None
 
 
 def _of_rule(rule: str) -> io.BytesIO:
