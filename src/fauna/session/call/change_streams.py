@@ -151,7 +151,7 @@ def history(session: State, args: Args) -> Result:
     """CALL fauna.history."""
     if len(args) < 2:
         raise error("SP_WRONG_NO_OF_ARGS", "PROCEDURE", "fauna.history", "2 or more", len(args))
-    schema, name = _table(session, args[0][1])
+    schema, name = table_argument(session, args[0][1])
     hooks.read(session, schema, name)
     must_hold(session, (RequiredPrivilege("SELECT", schema, name),))
     session.transactions.must_open_tables()  # before any row is read: the error must not tell that a hidden row exists
@@ -220,7 +220,8 @@ def _local(value: Stored, sql_type: SqlType, zone: str) -> Stored:
     return value
 
 
-def _table(session: State, value: Stored) -> tuple[str, str]:
+def table_argument(session: State, value: Stored) -> tuple[str, str]:
+    """Return the database and name of the table that a procedure's argument names."""
     schema, name = name_parts(str(value))
     schema = session.database if schema is None else schema
     if not schema:

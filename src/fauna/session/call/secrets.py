@@ -23,9 +23,9 @@ from fauna.catalog.schema import Column, Table
 from fauna.catalog.sqlite.encrypted_columns import key_columns
 from fauna.changes.key_arguments import key_text, stored_key_part
 from fauna.changes.row_history import Secrets, row_history
-from fauna.changes.table_names import name_parts
 from fauna.errors import SqlError, StartError, error, unsupported
 from fauna.result import Result
+from fauna.session.call.change_streams import table_argument
 from fauna.session.privileges.check import must_hold
 from fauna.session.privileges.row_visibility import must_see_all
 from fauna.sqltypes import BIGINT_TYPE, ResultColumn, Row, SqlType, Stored, varchar
@@ -116,10 +116,7 @@ def row_keys(session: State, after: int, shredded: int) -> Result:
 
 
 def _table(session: State, text: str) -> Table:
-    schema, name = name_parts(text)
-    schema = session.database if schema is None else schema
-    if not schema:
-        raise error("NO_DB")
+    schema, name = table_argument(session, text)
     must_hold(session, [RequiredPrivilege(privilege, schema, name) for privilege in ("DELETE", "DELETE HISTORY")])
     relation = session.catalog.relation(schema, name)
     if not isinstance(relation, Table):
