@@ -317,6 +317,13 @@ def test_many_rows_for_a_table_whose_name_is_no_text(servers: tuple[Server, Serv
         assert reply[4] == 0xFF
 
 
+def test_a_sum_that_overflows_in_a_long_query(servers: tuple[Server, Server]) -> None:
+    for server in servers:
+        with server.database("sums"):
+            server.query("CREATE TABLE n AS SELECT 1700000000000000 AS b FROM seq_1_to_60000", database="sums")
+            assert server.query("SELECT SUM(b), AVG(b) FROM sums.n") == ((102 * 10**18, 17 * 10**14),)
+
+
 def test_the_same_rows_are_looked_at(servers: tuple[Server, Server]) -> None:
     """Every row raises a warning, and the first rows are found in the order of two keys."""
     fill(servers)

@@ -80,6 +80,7 @@ class Query:
     count: int
     started: bool
     problem: int
+    message: str
     sequence: int
     def __init__(self, connection: apsw.Connection, sql: str) -> None: ...
     def rows(

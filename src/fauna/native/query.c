@@ -15,6 +15,7 @@ typedef struct {
   int pointers; /* Python memory is bound */
   char started;        /* rows are left for `fetch` */
   int problem;         /* SQLite's extended code, when `fetch` returned None */
+  char message[128];   /* and its text */
   unsigned sequence;
   PyObject *arguments; /* the bound values, while the query is started */
   long long count;
@@ -267,6 +268,7 @@ static PyObject *Query_fetch(PyObject *object, PyObject *const *given, Py_ssize_
     count++;
   }
   if (code != SQLITE_ROW) self->problem = code == SQLITE_DONE ? 0 : sqlite3_extended_errcode(sqlite3_db_handle(statement));
+  if (code != SQLITE_ROW && code != SQLITE_DONE) snprintf(self->message, sizeof self->message, "%s", sqlite3_errmsg(sqlite3_db_handle(statement)));
   sqlite3_mutex_leave(mutex);
   Py_END_ALLOW_THREADS
   self->busy = 0;
@@ -309,6 +311,7 @@ static PyMethodDef Query_methods[] = {
 static PyMemberDef Query_members[] = {
     {"count", T_LONGLONG, offsetof(Query, count), READONLY, "The number of rows of the last run."},
     {"started", T_BOOL, offsetof(Query, started), READONLY, "True while `fetch` has more rows."},
+    {"message", T_STRING_INPLACE, offsetof(Query, message), READONLY, "SQLite's text of an error."},
     {"problem", T_INT, offsetof(Query, problem), READONLY, "SQLite's extended code of an error."},
     {"sequence", T_UINT, offsetof(Query, sequence), READONLY, "The id of the next packet, after `fetch`."},
     {NULL, 0, 0, 0, NULL},

@@ -86,3 +86,11 @@ class PacketSource(Protocol):
     def close(self) -> None:
         """Discard the remaining rows."""
         ...
+
+
+class ShardPacketSource(PacketSource, Protocol):
+    """A `PacketSource` that a shard provides."""
+
+    def read_ahead(self, bytes_max: int) -> None:
+        """Compute the next packets now, for a later `take`."""
+        ...

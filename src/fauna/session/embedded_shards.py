@@ -27,6 +27,8 @@ if TYPE_CHECKING:
 Args = Sequence[Stored]
 _SNAPSHOT_WAIT_S = 1.0  # a read-only snapshot holds no locks
 
+_FIRST_BYTES: Final = 128 * 1024
+
 
 class EmbeddedShards:
     """The `execute.executor.Executor` for local shards."""
@@ -104,6 +106,8 @@ class EmbeddedShards:
             if source is not None:
                 source.close()
             raise
+        if source is not None:
+            source.read_ahead(_FIRST_BYTES)  # a sum that overflows now is planned again, with wider numbers
         return source
 
     def _pass_gate(self, transaction: Transaction | None, *, inline: bool) -> None:

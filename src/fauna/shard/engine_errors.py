@@ -73,6 +73,9 @@ class RaisedByTrigger(EngineError):
 class Overflow(EngineError):
     """Integer overflow in sum() or abs()."""
 
+    def sql_error(self) -> SqlError:
+        return error("DATA_OUT_OF_RANGE", "BIGINT", "the expression")
+
 
 class TooBig(EngineError):
     """A value or a row above the engine's limit."""

@@ -15,7 +15,7 @@ from enum import IntEnum
 from typing import Any, Final, NamedTuple, NoReturn, Protocol, TypeVar
 
 from fauna.catalog.slot_map import SlotMap
-from fauna.result.packets import PacketForm, PacketQuery, Packets, PacketSource
+from fauna.result.packets import PacketForm, PacketQuery, Packets, ShardPacketSource
 from fauna.shard.deadlocks import Owner
 from fauna.shard.interrupt import Watch
 from fauna.shard.keyed_change import KeyedChange
@@ -301,7 +301,7 @@ class Statements(Protocol):
         """Run a query like `packets`, with the arguments taken from a client's packet."""
         ...
 
-    def packet_source(self, sql: str, params: Params, reads: Sequence[TableAccess], form: PacketForm) -> PacketSource | None:
+    def packet_source(self, sql: str, params: Params, reads: Sequence[TableAccess], form: PacketForm) -> ShardPacketSource | None:
         """Run a query like `packets`, for a long result that is streamed and not inline."""
         ...
 
@@ -676,7 +676,7 @@ class Shard(Protocol):
         """Run a query like `packets`, with the arguments taken from a client's packet."""
         ...
 
-    def packet_source(self, sql: str, params: Params, form: PacketForm, watch: Watch | None) -> PacketSource | None:
+    def packet_source(self, sql: str, params: Params, form: PacketForm, watch: Watch | None) -> ShardPacketSource | None:
         """Run a query like `packets`, for a long result that is streamed and not inline."""
         ...
 

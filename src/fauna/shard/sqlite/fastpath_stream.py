@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
+from contextlib import suppress
 from typing import TYPE_CHECKING, Any, Final
 
 import apsw
@@ -34,7 +35,7 @@ class PacketStream:
         self._query = query
         self._format: Any = form.format
         self._finish = finish
-        self._ahead: list[tuple[bytes, int, int]] = []  # buffered by `detach`: packets, sequence, count
+        self._ahead: list[tuple[bytes, int, int]] = []  # read ahead: packets, sequence, count
         self._failed: FaunaError | None = None
         self.sequence = form.sequence
         self.count = 0
@@ -54,15 +55,22 @@ class PacketStream:
         self.done = not self._ahead and self._handle is None and self._failed is None
         return packets
 
+    def read_ahead(self, bytes_max: int) -> None:
+        """Compute the next packets now, for a later `take`."""
+        packets = self._read(bytes_max)
+        self._ahead.append((packets, self._query.sequence, self._query.count))
+
     def _read(self, bytes_max: int) -> bytes:
         query = self._query
         try:
-            packets = query.fetch(self._format, self.sequence, bytes_max)
+            packets = query.fetch(self._format, self._ahead[-1][1] if self._ahead else self.sequence, bytes_max)
         except BaseException:
             self.close()
             raise
         if packets is None:
             raised = apsw.exception_for(query.problem)
+            with suppress(UnicodeDecodeError):  # the text may be cut inside a character
+                raised.args = (query.message,)
             self.close()
             raise translate(raised) if isinstance(raised, apsw.Error) else raised
         if not query.started:
@@ -74,17 +82,13 @@ class PacketStream:
 
     def detach(self, rows_max: int) -> None:
         """Free the connection by reading the remaining rows into memory. The result fails beyond `rows_max`."""
-        sequence, started_at = self.sequence, self.count
         try:
-            while self._handle is not None and self._query.count - started_at < rows_max:
-                packets = self._read(_DETACHED_BYTES)
-                self.sequence = self._query.sequence
-                self._ahead.append((packets, self._query.sequence, self._query.count))
+            while self._handle is not None and self._query.count - self.count < rows_max:
+                self.read_ahead(_DETACHED_BYTES)
             if self._handle is not None:
                 self._failed = error("OUT_OF_RESOURCES", f"cannot buffer an unread result of more than {rows_max} rows")
         except FaunaError as failed:
             self._failed = failed
-        self.sequence = sequence
         self._let_go()
 
     def close(self) -> None:
