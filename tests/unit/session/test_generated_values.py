@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from fauna.catalog.schema import Table
+from fauna.errors import SqlError
 from tests.unit.session.shards.test_shards import SHARDS, ask, connect, opened
 
 
@@ -70,4 +71,15 @@ def test_force_rebuilds_the_table(node):
     ask(session, "ALTER TABLE t FORCE")
     assert node.storage.catalog.relation("shop", "t").physical != before
     assert ask(session, "SELECT * FROM t ORDER BY u") == rows
+    session.close()
+
+
+def test_alter_does_not_compute_a_random_default_twice(node):
+    session = connect(node, "shop")
+    ask(session, "CREATE TABLE t AS SELECT 1 AS id")
+    with pytest.raises(SqlError, match="1235.*use two ALTER TABLE"):
+        ask(session, "ALTER TABLE t ADD a CHAR(36) DEFAULT (UUID()), ADD b CHAR(36) DEFAULT (a)")
+    ask(session, "ALTER TABLE t ADD a CHAR(36) DEFAULT (UUID())")
+    ask(session, "ALTER TABLE t ADD b CHAR(36) DEFAULT (a)")
+    assert ask(session, "SELECT a = b FROM t") == [(1,)]
     session.close()

@@ -26,9 +26,13 @@ from fauna.ddl.drop import with_new_id
 from fauna.ddl.planned import OnlineCopy, OrderedCopy
 from fauna.ddl.sqlite import shadows, tables
 from fauna.ddl.sqlite.stored_expressions import stored_expression, stored_value
+from fauna.errors import unsupported
+from fauna.parser import ast
+from fauna.parser.trees import walk
 from fauna.sql.runtime.declared import BYTES_IN, TEXTUAL
 from fauna.sqltypes import BLOBS, BYTES, CHARS, FLOATS, INTEGERS, TEXTS, UBIGINT_TYPE, Kind, SqlType, Stored, varbinary
 
+_VARYING: Final = frozenset({"RAND", "UUID", "UUID_SHORT", "SYS_GUID", "RANDOM_BYTES", "SYSDATE"})
 _NOW: Final = re.compile(r"current_timestamp\((\d?)\)")
 
 
@@ -433,12 +437,22 @@ def _added_value(work: DdlWork, old: Table, new: Table, column: Column) -> str:
     return sqlite_literal(_value_for_old_rows(work, column))
 
 
+def _varies(work: DdlWork, column: Column) -> bool:
+    """Tell whether the column's default has another value each time it is computed."""
+    parts = walk(work.context.parse_expression(column.default_expr)) if column.default_expr else ()
+    return any(isinstance(part, ast.NextValue) or isinstance(part, ast.Call) and part.name in _VARYING for part in parts)
+
+
 def _over_new_row(work: DdlWork, old: Table, new: Table, text: str, column: Column) -> str:
     """Compile an expression for `column` that names columns of the new row, which may be added or converted."""
     before = {each.number: each for each in old.columns}
     values = []
     for name in dict.fromkeys(name.lower() for name in names_in(work.context.parse_expression(text))):
         named = new.by_name[name]
+        if named.number not in before and _varies(work, named):  # it would be computed a second time
+            raise unsupported(
+                f"adding '{named.name}' together with '{column.name}', which names it; use two ALTER TABLE statements"
+            )
         if named.generated:
             values.append(f"{_over_new_row(work, old, new, named.generated, named)} AS {named.physical}")
         elif (value := _encrypted_value(work, old, new, named, before)) != named.physical:
