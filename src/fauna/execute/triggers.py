@@ -23,13 +23,14 @@ RowValues = MutableMapping[str, Stored]
 
 
 class Fire(Protocol):
-    """A function that runs a table's triggers for one row.  BEFORE triggers may change `new`."""
+    """A function that runs a table's triggers for one row.  BEFORE triggers may change `new`; it returns what they assign."""
 
-    def __call__(self, table: Table, time: Time, event: RowEvent, old: RowValues | None, new: RowValues | None) -> None: ...
+    def __call__(self, table: Table, time: Time, event: RowEvent, old: RowValues | None, new: RowValues | None) -> set[str]: ...
 
 
-def no_triggers(table: Table, time: Time, event: RowEvent, old: RowValues | None, new: RowValues | None) -> None:
+def no_triggers(table: Table, time: Time, event: RowEvent, old: RowValues | None, new: RowValues | None) -> set[str]:
     """Do nothing, for callers whose rows have already been through their triggers."""
+    return set()
 
 
 def has_any(table: Table, *events: RowEvent) -> bool:

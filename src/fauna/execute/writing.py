@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
 from itertools import islice
 from typing import Final
 
@@ -246,7 +247,9 @@ def update_row(
         return 0  # a trigger for an earlier row has deleted it
     new = {name: value for name, value in old.items() if not table.by_name[name].generated}
     new.update(zip(target.columns, values[1:], strict=False))
-    run.fire(table, "BEFORE", "UPDATE", old, new)
+    assigned = run.fire(table, "BEFORE", "UPDATE", old, new)
+    if target.sql_if_assigned and any(table.by_name[name].on_update_now for name in assigned):
+        target = replace(target, sql=target.sql_if_assigned)
     settle_nulls(run.context, run.supply, table, new, target.columns)
     values = (values[0], *[new[name] for name in target.columns])
     changed = _update_row(run, target, shards, values, ignore=ignore, upsert=upsert)

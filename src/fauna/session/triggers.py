@@ -40,17 +40,22 @@ class Firing:
         self._session = session
         self._linked: dict[tuple[int, Time, RowEvent], list[tuple[Body, Linked]]] = {}
 
-    def __call__(self, table: Table, time: Time, event: RowEvent, old: RowValues | None, new: RowValues | None) -> None:
+    def __call__(self, table: Table, time: Time, event: RowEvent, old: RowValues | None, new: RowValues | None) -> set[str]:
+        assigned = set()
         key = table.id, time, event
         found = self._linked.get(key)
         if found is None:
             found = self._linked[key] = [_linked(self._session, table, trigger) for trigger in of(table.triggers, time, event)]
         for body, linked in found:
-            over, _ = run_within(self._session, Frame(linked, self._given(table, body, old or {}, new or {})), "trigger")
+            given = self._given(table, body, old or {}, new or {})
+            over, _ = run_within(self._session, Frame(linked, list(given)), "trigger")
             for name, slot in body.sets:
                 column = table.by_name[name]
                 if new is not None and not column.generated:
                     new[name] = over.values[slot][1]
+                    if over.values[slot] is not given[slot]:  # an assignment makes a new pair, even of the same value
+                        assigned.add(name)
+        return assigned
 
     def _given(self, table: Table, body: Body, old: RowValues, new: RowValues) -> list[Value]:
         """Return the initial variables: the NEW and OLD columns that the body names, in their slots."""

@@ -67,7 +67,7 @@ from fauna.sql.bind.row_queries import generated_query, row_query, row_value
 from fauna.sql.bind.scope import Scope, ScopeSource
 from fauna.sql.bind.secret_values import check_written
 from fauna.sql.bind.target_rows import rowid_of
-from fauna.sql.bind.triggers import as_given, meets_triggers, with_assigned
+from fauna.sql.bind.triggers import as_given, meets_triggers, update_if_assigned, with_assigned
 from fauna.sql.bind.volatile import AssignedValues, any_volatile
 from fauna.sql.convert import StoreLabel, conversion_of
 from fauna.sql.convert.temporal import with_digits
@@ -527,6 +527,7 @@ class InsertBinder:
             table, context.compiler.row_statement(UpdateRow(table, tuple(sets))), 0, len(sets) + 1,
             tuple([column.name.lower() for column, _ in sets]), None, move, set_keys(context, table, sets),
             *set_references(context, table, sets), meets_triggers(table, "UPDATE"), self.target.written.check(),
+            sql_if_assigned=update_if_assigned(context, table, sets),
         )  # fmt: skip
         returned = context.compiler.row_statement(ReadReturned(table, insert.returning)) if insert.returning else ""
         return UpsertByRow(self._finds(), values, target, returned)

@@ -6,7 +6,8 @@ from dataclasses import replace
 
 from fauna.catalog.schema import Column, Table
 from fauna.catalog.triggers import of
-from fauna.ir.expressions import ColumnRef, Source, TableSource, Typed, has_query, is_random_call
+from fauna.ir.expressions import ColumnRef, Const, Source, TableSource, Typed, has_query, is_random_call
+from fauna.ir.row_statements import UpdateRow, is_on_update
 from fauna.ir.statements import Matching
 from fauna.parser import ast
 from fauna.parser.ast.triggers import RowEvent
@@ -38,6 +39,17 @@ def matching_alone(
 def as_given(table: Table, column: Column, event: RowEvent) -> Column:
     """Return the column as BEFORE triggers see it: nullable, because NOT NULL is checked after them."""
     return replace(column, nullable=True) if of(table.triggers, "BEFORE", event) and not column.nullable else column
+
+
+def update_if_assigned(context: BindContext, table: Table, sets: list[tuple[Column, Typed]]) -> str:
+    """Return `TargetUpdate.sql_if_assigned`; "" if no BEFORE trigger may assign an ON UPDATE column."""
+    names = assigned_columns(context.catalog, table)
+    explicit = [
+        (column, Const(value.type, False, None) if is_on_update(value) and column.name.lower() in names else value)
+        for column, value in sets
+    ]
+    has_any = any(value is not other for (_, value), (_, other) in zip(sets, explicit, strict=True))
+    return context.compiler.row_statement(UpdateRow(table, tuple(explicit))) if has_any else ""
 
 
 def with_assigned(context: BindContext, source: TableSource, sets: list[tuple[Column, Typed]]) -> list[tuple[Column, Typed]]:

@@ -53,7 +53,7 @@ from fauna.sql.bind.security_barrier import fenced, is_leakproof, is_leakproof_o
 from fauna.sql.bind.sorted_first import sorted_first
 from fauna.sql.bind.target_rows import condition, differs_by_copy, place_of_rows, reads_rows, route_to, rowid_of, turns
 from fauna.sql.bind.target_table import reject_system_table, reject_virtual_table, table_sources
-from fauna.sql.bind.triggers import as_given, matching_alone, meets_triggers, with_assigned
+from fauna.sql.bind.triggers import as_given, matching_alone, meets_triggers, update_if_assigned, with_assigned
 from fauna.sql.bind.view_writes import ViewMerger, WrittenTable, among_writable, derived_sources
 from fauna.sql.bind.volatile import AssignedValues, any_volatile
 from fauna.sql.distribute.other_shards import may_move, set_keys, set_references, sets_shard_key
@@ -347,7 +347,8 @@ def _rowwise_update(
         keys, references = set_keys(context, table, chosen), set_references(context, table, chosen)
         triggered = meets_triggers(table, "UPDATE")
         check = written[alias].check()
-        targets.append(TargetUpdate(table, text, first, width, names, place, move, keys, *references, triggered, check, later))
+        target = TargetUpdate(table, text, first, width, names, place, move, keys, *references, triggered, check, later)
+        targets.append(replace(target, sql_if_assigned=update_if_assigned(context, table, chosen)))
     select = replace(rows, outputs=tuple(outputs))
     volatile = any_volatile([value for chosen in sets.values() for _, value in chosen])
     # A value that does not fit its column is no error in a row that LIMIT leaves out.
