@@ -14,7 +14,7 @@ RUN printf '#!/bin/sh\nexit 101\n' > /usr/sbin/policy-rc.d && chmod +x /usr/sbin
     && rm -rf /var/lib/apt/lists/* /var/cache/apt/* \
     && groupadd --gid 10001 faunadb \
     && useradd --uid 10001 --gid 10001 --home-dir /var/lib/faunadb --shell /usr/sbin/nologin faunadb \
-    && install -d -o faunadb -g faunadb -m 700 /var/lib/faunadb /etc/faunadb/tls /etc/faunadb/tls/authority \
+    && install -d -o faunadb -g faunadb -m 700 /var/lib/faunadb /backups /etc/faunadb/tls /etc/faunadb/tls/authority \
     && install -d /docker-entrypoint-initdb.d
 ENV PATH=/opt/faunadb/bin:/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin \
     LANG=C.UTF-8 \

@@ -88,7 +88,7 @@ services:
   shard0a:
     <<: *data-node
     command: [--shard=0, --name=shard0a, --advertise-address=shard0a, --certificates=/etc/faunadb/tls/shard0a]
-    volumes: ["shard0a:/var/lib/faunadb", "certificates:/etc/faunadb/tls:ro"]
+    volumes: ["shard0a:/var/lib/faunadb", "certificates:/etc/faunadb/tls:ro", "backups:/backups"]
   shard0b:
     <<: *data-node
     command: [--shard=0, --name=shard0b, --advertise-address=shard0b, --certificates=/etc/faunadb/tls/shard0b]
@@ -144,6 +144,7 @@ services:
 
 volumes:
   authority:
+  backups:
   certificates:
   etcd1:
   etcd2:

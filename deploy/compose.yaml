@@ -26,6 +26,7 @@ services:
     secrets: [root_password]
     volumes:
       - data:/var/lib/faunadb
+      - backups:/backups
       - type: bind
         source: ${INIT_SQL:-./init}
         target: /docker-entrypoint-initdb.d
@@ -36,6 +37,7 @@ services:
       - ${LISTEN:-127.0.0.1}:${HTTPS_PORT:-8443}:8443
 
 volumes:
+  backups:
   data:
 
 secrets:

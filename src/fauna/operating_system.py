@@ -12,6 +12,7 @@ import socket
 import sys
 import time
 from collections.abc import Callable, Sequence
+from pathlib import Path
 from typing import Final
 
 from fauna.errors import StartError
@@ -98,3 +99,14 @@ def raise_open_files_limit() -> None:
         with contextlib.suppress(ValueError, OSError):
             resource.setrlimit(resource.RLIMIT_NOFILE, (wanted, hard))
             return
+
+
+def is_in_memory(path: Path) -> bool:
+    """Tell whether a path, which need not exist yet, is on a file system that is lost at a restart.  False if unknown."""
+    try:
+        device = next(each for each in (path.resolve(), *path.resolve().parents) if each.exists()).stat().st_dev
+        mounts = [line.split() for line in Path("/proc/self/mountinfo").read_text(errors="replace").splitlines()]
+    except OSError:
+        return False
+    number = f"{os.major(device)}:{os.minor(device)}"
+    return any(fields[2] == number and fields[fields.index("-") + 1] in ("tmpfs", "ramfs") for fields in mounts)

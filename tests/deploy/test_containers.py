@@ -138,6 +138,16 @@ def test_a_backup_is_restored_into_an_empty_volume(podman: Podman, tmp_path: Pat
         assert stack.query("SELECT id FROM bank.entries") == [1]
 
 
+def test_a_running_servers_backup_outlasts_its_container(podman: Podman, tmp_path: Path) -> None:
+    with running(podman, "compose.yaml", tmp_path) as stack:
+        run = ("exec", "-T", "-e", "FAUNADB_PASSWORD_FILE=/run/secrets/root_password", "server")
+        assert "is in memory" in stack.compose(*run, "sh", "-c", "faunadb backup /tmp/backup 2>&1")
+        assert "is in memory" not in stack.compose(*run, "sh", "-c", "faunadb backup /backups/backup 2>&1")
+        stack.compose("down")
+        stack.up()
+        stack.compose(*run, "faunadb", "backup", "verify", "/backups/backup")
+
+
 def test_a_container_that_cannot_start_says_why_in_one_line(podman: Podman, tmp_path: Path) -> None:
     def last_words(*arguments: str) -> str:
         done = podman("run", "--rm", *LOCKED_DOWN, *arguments, check=False)

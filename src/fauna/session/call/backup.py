@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Final
 from fauna.backup import manifest
 from fauna.backup.errors import BackupError
 from fauna.backup.runner import Progress, secret_of
+from fauna.backup.target import target_warnings
 from fauna.clock import shown
 from fauna.errors import error
 from fauna.result import Result
@@ -37,7 +38,11 @@ def start(session: State, target: str, full: int | None, passphrase_file: str | 
         session.instance.backups.start(Path(target), secret, full=bool(full))
     except BackupError as problem:
         raise error("UNKNOWN_ERROR", str(problem)) from None
-    return status(session)
+    result = status(session)
+    for warning in target_warnings(Path(target), settings.data):
+        session.diagnostics.context.warn("UNKNOWN_ERROR", warning)
+    result.warnings = session.diagnostics.context.warnings_count
+    return result
 
 
 def status(session: State) -> Result:
