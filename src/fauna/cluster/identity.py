@@ -71,7 +71,8 @@ class NodeIdentity:
         if self.cluster and group.cluster != self.cluster:
             raise StartError(
                 f"{self._directory} belongs to cluster {self.cluster}, but the coordinator has cluster {group.cluster}",
-                "check --cluster; to make this node join the other cluster, give it an empty directory",
+                "check --cluster. If the coordinator lost its data, keep this directory: stop all nodes, empty the coordinator, "
+                "and start the last primary with --found. Only an empty directory can join the other cluster",
             )
         if self.cluster and group.origin != self.origin:
             raise StartError(
