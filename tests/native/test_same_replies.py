@@ -322,6 +322,11 @@ def test_a_sum_that_overflows_in_a_long_query(servers: tuple[Server, Server]) ->
         with server.database("sums"):
             server.query("CREATE TABLE n AS SELECT 1700000000000000 AS b FROM seq_1_to_60000", database="sums")
             assert server.query("SELECT SUM(b), AVG(b) FROM sums.n") == ((102 * 10**18, 17 * 10**14),)
+            server.query("ALTER TABLE sums.n ADD id INT AUTO_INCREMENT PRIMARY KEY, ADD p DECIMAL(18,8) DEFAULT 0.5")
+            server.query("UPDATE sums.n SET p = 65000 WHERE id = 60000")
+            for padding in (0, 300):  # with 300, the result is too long to be buffered
+                rows = server.query(f"SELECT p * p, SUM(b) OVER (ORDER BY id), SPACE({padding}) FROM sums.n ORDER BY id")
+                assert (len(rows), *rows[-1][:2]) == (60000, 65000**2, 102 * 10**18)
 
 
 def test_the_same_rows_are_looked_at(servers: tuple[Server, Server]) -> None:

@@ -99,6 +99,7 @@ class QueryPlan:
     offset   computes its OFFSET, if it has one
     in_c     it may run in the C extension: see `sql.bind.fastpath_eligibility`
     has_from one of its SELECTs has a row source
+    may_overflow  it computes in 64 bits what may need more; a run then raises NarrowOverflow or Overflow to get a wider plan
     """
 
     statement: ShardStatement
@@ -122,6 +123,7 @@ class QueryPlan:
     locks: tuple[InnerLock, ...] = ()
     offset: Callable[[Sequence[Stored], Supply], Stored] | None = None
     has_from: bool = True
+    may_overflow: bool = False
 
     @property
     def opens_tables(self) -> bool:

@@ -91,6 +91,11 @@ class PacketSource(Protocol):
 class ShardPacketSource(PacketSource, Protocol):
     """A `PacketSource` that a shard provides."""
 
-    def read_ahead(self, bytes_max: int) -> None:
-        """Compute the next packets now, for a later `take`."""
+    @property
+    def is_computed(self) -> bool:
+        """Whether all remaining packets have been read ahead."""
+        ...
+
+    def read_ahead(self, bytes_max: int) -> int:
+        """Compute the next packets now, for a later `take`, and return their size."""
         ...

@@ -17,6 +17,7 @@ from fauna.plan.steps import GatherAndFinish, OnOneShard, ReadStep, WriteOnShard
 from fauna.plan.writing import ChangePlan, DeletePlan, InsertPlan, RowwiseUpdatePlan, UpdatePlan
 from fauna.result.packets import PacketForms, Packets, PacketSource
 from fauna.session import system_time
+from fauna.session.read_ahead import read_packets_ahead
 from fauna.shard.keyed_change import KeyedChange
 from fauna.shard.shard import Counted, FixedColumns, Isolation, Params, Rows, Statements, TableAccess, Transaction
 from fauna.sqltypes import MustMove, Stored, Ticket
@@ -26,8 +27,6 @@ if TYPE_CHECKING:
 
 Args = Sequence[Stored]
 _SNAPSHOT_WAIT_S = 1.0  # a read-only snapshot holds no locks
-
-_FIRST_BYTES: Final = 128 * 1024
 
 
 class EmbeddedShards:
@@ -107,7 +106,7 @@ class EmbeddedShards:
                 source.close()
             raise
         if source is not None:
-            source.read_ahead(_FIRST_BYTES)  # a sum that overflows now is planned again, with wider numbers
+            read_packets_ahead(source, plan)
         return source
 
     def _pass_gate(self, transaction: Transaction | None, *, inline: bool) -> None:

@@ -35,6 +35,7 @@ from fauna.session.fastpath.row_stream import PacketRows
 from fauna.session.function_calls import begin_calls, must_not_be_used
 from fauna.session.privileges.check import must_hold_all
 from fauna.session.privileges.masked_values import check_query
+from fauna.session.read_ahead import buffered_rows
 from fauna.session.status.session_counters import change_of
 from fauna.session.triggers import Firing, atomic_with_triggers
 from fauna.shard.engine_errors import EngineError, NoSuchObject, Overflow, UniqueViolation
@@ -216,8 +217,11 @@ def _result(
     session: State, plan: QueryPlan, rows: Rows, context: StatementContext, args: Args, sort: ShortSort | None = None
 ) -> Result:
     session.diagnostics.row_count = -1
-    if rows.ready:
-        listed = list(rows)
+    if rows.ready or plan.may_overflow:
+        if not rows.ready and session.statement.inline:
+            rows.close()
+            raise MustMove
+        listed = list(rows) if rows.ready else buffered_rows(rows)
         if sort is not None:
             listed = short_sort.in_order(listed, sort)
             session.watch.add_stats(SORTED)

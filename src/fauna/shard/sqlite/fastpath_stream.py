@@ -55,10 +55,15 @@ class PacketStream:
         self.done = not self._ahead and self._handle is None and self._failed is None
         return packets
 
-    def read_ahead(self, bytes_max: int) -> None:
-        """Compute the next packets now, for a later `take`."""
+    @property
+    def is_computed(self) -> bool:
+        return self._handle is None
+
+    def read_ahead(self, bytes_max: int) -> int:
+        """Compute the next packets now, for a later `take`, and return their size."""
         packets = self._read(bytes_max)
         self._ahead.append((packets, self._query.sequence, self._query.count))
+        return len(packets)
 
     def _read(self, bytes_max: int) -> bytes:
         query = self._query

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from typing import Final
 
 from fauna.ir.expressions import (
     AggregateOp,
@@ -11,6 +12,7 @@ from fauna.ir.expressions import (
     BoundSetOperation,
     Const,
     DerivedSource,
+    Op,
     OutputColumn,
     SessionValue,
     Slot,
@@ -29,6 +31,7 @@ from fauna.sql.bind.inner_locks import inner_locks
 from fauna.sql.bind.instants import INSTANT, with_instants
 from fauna.sql.bind.locked_rows import check_names, locked_rows, without_locked_rows
 from fauna.sql.bind.locked_tables import has_untraceable_rows, locked_tables
+from fauna.sql.bind.merge import precision_of
 from fauna.sql.bind.metadata import result_columns
 from fauna.sql.bind.query import QueryBinder
 from fauna.sql.bind.repeatable_search import repeatable_search
@@ -36,7 +39,9 @@ from fauna.sql.bind.secret_values import check_result
 from fauna.sql.bind.short_sort import short_sort
 from fauna.sql.bind.varying_fraction import has_varying_fraction, without_zero_fraction
 from fauna.sql.distribute.query import distribute
-from fauna.sqltypes import BIGINT_TYPE, Kind, ResultColumn
+from fauna.sqltypes import BIGINT_TYPE, NARROW_DIGITS, Kind, ResultColumn
+
+_SUMMED_DIGITS_MAX: Final = 11  # a sum of such numbers fits 64 bits for 90 million rows
 
 
 def _is_for_client(context: BindContext) -> bool:
@@ -110,7 +115,16 @@ def bind_query_plan(context: BindContext, query: ast.Query, into: tuple[str, ...
         locks=locks,
         offset=value_of(limited.offset) if isinstance(limited.offset, (Const, Slot, SessionValue)) else None,
         has_from=bool(tables) or any(isinstance(part, BoundSelect) and part.source for part in everything(bound)),
+        may_overflow=not context.again.wide and any(map(_may_overflow, everything(bound))),
     )
+
+
+def _may_overflow(node: object) -> bool:
+    if not isinstance(node, (Op, AggregateOp)) or node.type.kind is not Kind.DECIMAL or node.type.wide:
+        return False
+    if isinstance(node, AggregateOp):
+        return node.name in ("SUM", "AVG") and precision_of(node.args[0].type) + node.extra_scale > _SUMMED_DIGITS_MAX
+    return node.type.length + node.extra_scale > NARROW_DIGITS
 
 
 def _limited_part(context: BindContext, query: BoundQuery) -> BoundQuery:
