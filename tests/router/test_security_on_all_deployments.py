@@ -98,6 +98,10 @@ SCRIPTS = {
         REVOKE DECRYPT (pin) ON pins FROM dp_ann
         DROP TABLE pins
     """,
+    "a quoted name in a change stream": """
+        ann: CALL fauna.changes('now', 1, 0, '`dp`.`mine`') | node: 1235
+        ann: CALL fauna.changes('now', 1, 0, '`dp_far`.hid') => 1142
+    """,
     "date modes in a policy": """
         CREATE TABLE dated (id INT PRIMARY KEY, s VARCHAR(10))
         INSERT INTO dated VALUES (1, '2020-02-28'), (2, '2020-02-30')

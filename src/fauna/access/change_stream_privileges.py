@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from fauna.access.privileges import RequiredPrivilege
+from fauna.catalog.table_arguments import name_parts
 
 
 def required_for_stream(tables: Sequence[str]) -> tuple[RequiredPrivilege, ...]:
@@ -17,5 +18,5 @@ def required_for_stream(tables: Sequence[str]) -> tuple[RequiredPrivilege, ...]:
 
 
 def _parts(table: str) -> tuple[str, str]:
-    database, _, name = table.partition(".")
-    return database, name
+    database, name = name_parts(table)
+    return (name, "") if database is None else (database, name)

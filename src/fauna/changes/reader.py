@@ -20,6 +20,7 @@ from weakref import WeakSet
 from fauna.bounded_cache import BoundedCache
 from fauna.catalog.placement import SINGLE_SHARD
 from fauna.catalog.schema import Catalog, Table
+from fauna.catalog.table_arguments import name_parts
 from fauna.chain.encoding import Header, Malformed, decode_header
 from fauna.changes import position as position_of
 from fauna.changes import table_definitions, transaction_events
@@ -28,7 +29,6 @@ from fauna.changes.event import ChangeEvent
 from fauna.changes.position import BlockName, Position
 from fauna.changes.recopied_rows import without_recopied
 from fauna.changes.table_definitions import StoredColumns, TableDefinitions
-from fauna.changes.table_names import name_parts
 from fauna.changes.transaction_events import GONE, Part, Told, TransactionEvents
 from fauna.clock import HybridClock, shown
 from fauna.errors import error

@@ -15,7 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 from functools import partial
 from typing import Any, Final, Protocol
 
-from fauna.changes.table_names import name_parts
+from fauna.catalog.table_arguments import name_parts
 from fauna.errors import SqlError, error, unsupported
 from fauna.web.changes import ChangeEvent, ChangeReader, ChangeSource
 from fauna.web.messages import HttpError, Request, Response, bad_request, error_object

@@ -18,10 +18,10 @@ from fauna.access.change_stream_privileges import required_for_stream
 from fauna.access.privileges import RequiredPrivilege
 from fauna.catalog.schema import MASK, Column, Table
 from fauna.catalog.sqlite.encrypted_columns import key_columns
+from fauna.catalog.table_arguments import listed_names, name_parts
 from fauna.changes import row_history
 from fauna.changes.key_arguments import key_text
 from fauna.changes.reader import ChangeReader
-from fauna.changes.table_names import listed_names, name_parts
 from fauna.clock import shown
 from fauna.errors import error, unsupported
 from fauna.result import Result
