@@ -7,6 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from fauna.errors import SqlError
 from tests.unit.session.shards.test_shards import ask, connect, opened
 
 SETUP = """
@@ -64,3 +65,24 @@ def test_waiting_changes_nothing(tmp_path, shards, statement):
     expected = outcome(tmp_path / "free", shards, statement, 0)
     for locked in (5, 8):
         assert outcome(tmp_path / f"locked{locked}", shards, statement, locked) == expected
+
+
+@pytest.mark.parametrize("shards", [1, 4])
+@pytest.mark.parametrize("change", ["DELETE FROM p WHERE id = 3", "UPDATE p SET id = 103 WHERE id = 3"])
+def test_a_new_foreign_key_waits_for_a_change_of_its_parent(tmp_path, shards, change):
+    node = opened(tmp_path, shards)
+    holder = connect(node)
+    for text in ("CREATE DATABASE shop", "USE shop", "CREATE TABLE p (id INT PRIMARY KEY) SELECT seq AS id FROM seq_1_to_8"):
+        ask(holder, text)
+    for text in ("CREATE TABLE c (id INT PRIMARY KEY) SELECT id, id AS p FROM p", "BEGIN", change):
+        ask(holder, text)
+    altering = connect(node, "shop")
+    ask(altering, "SET lock_wait_timeout = 1")
+    add = "ALTER TABLE c ADD FOREIGN KEY (p) REFERENCES p (id)"
+    with pytest.raises(SqlError, match="1205"):
+        ask(altering, add)
+    ask(holder, "COMMIT")
+    with pytest.raises(SqlError, match="1452"):
+        ask(altering, add)
+    for each in (holder, altering, node):
+        each.close()

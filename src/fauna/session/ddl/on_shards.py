@@ -8,7 +8,7 @@ from contextlib import contextmanager
 
 from fauna.catalog import difference
 from fauna.catalog.placement import SINGLE_SHARD
-from fauna.catalog.schema import Catalog, ScriptLine
+from fauna.catalog.schema import Catalog, ScriptLine, Table
 from fauna.catalog.sqlite.store import save_statements
 from fauna.catalog.sqlite.violations import Violation, altering_error, duplicate_queries, explain_violation
 from fauna.ddl.planned import DdlPlan
@@ -37,7 +37,7 @@ def run_on_shards(
         return
     # A shard that has run its script keeps its write lock, which the holder of a row on another shard may need.
     for shard in shards:
-        transaction.writer(shard).await_rows(plan.script, changed)
+        transaction.writer(shard).await_rows(plan.script, changed | _new_parents(before, after))
     first, elsewhere = list(plan.script), atomic_ddl.of_other_shards(plan.script)
     gathered = gathering(before, plan, transaction, len(shards))
     if gathered is not None:
@@ -65,6 +65,15 @@ def _changed_tables(before: Catalog, after: Catalog) -> set[str]:
     """
     lost = {table.physical for table in difference.lost_tables(before, after)}
     return lost | {table.physical for table in difference.made_tables(before, after)} if lost else lost
+
+
+def _new_parents(before: Catalog, after: Catalog) -> set[str]:
+    """Return the physical tables that gain a foreign key's children. An uncommitted deletion there has not seen that key."""
+    lost, made = difference.lost_tables(before, after), difference.made_tables(before, after)
+    known = {(table.origin or table.id, key.number) for table in lost for key in table.foreign_keys}
+    added = [key for table in made for key in table.foreign_keys if (table.origin or table.id, key.number) not in known]
+    parents = [before.relation(key.ref_schema, key.ref_table) for key in added]
+    return {parent.physical for parent in parents if isinstance(parent, Table)}
 
 
 def _make_indexes(
