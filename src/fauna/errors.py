@@ -404,8 +404,8 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
     "TRANS_CACHE_FULL": (
         1197,
         "HY000",
-        "The transaction has changed more rows on one shard than can be committed together with other shards; "
-        "change fewer rows in one transaction",
+        "The transaction has changed more rows on one shard than can be committed together with other shards, or has created "
+        "a temporary table; change fewer rows in one transaction, and create the table before it",
     ),
     "TABLE_DEF_CHANGED": (1412, "HY000", "Table definition has changed, please retry transaction"),
     "XA_RBROLLBACK": (1402, "XA100", "XA_RBROLLBACK: Transaction branch was rolled back"),
