@@ -263,3 +263,11 @@ def test_a_rolling_migration() -> None:
             assert not server.query("SHOW TRIGGERS IN d") and not server.query("SHOW EVENTS IN d")
             run(root, "INSERT INTO t (id) VALUES (3)")
             assert run(root, "SELECT what FROM trail") == (("it's 1",), ("2",)) * 3
+
+
+def test_a_node_starts_between_the_creation_of_the_accounts_table_and_its_row() -> None:
+    with mariadb.start() as server, cluster(server) as found:
+        found.node.stop()
+        server.query("DELETE FROM fauna_cluster.accounts")
+        with found.start_node("query2") as second:
+            assert second.query("SELECT 1") == ((1,),)

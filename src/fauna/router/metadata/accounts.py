@@ -42,6 +42,7 @@ class GroupAccounts:
         """Load the accounts, if there are any.  This waits for a primary."""
         if not await self._control.ask(f"SHOW TABLES IN {SHARED} LIKE 'accounts'"):
             await self._control.ask(_MADE)
+        if not await self._control.ask(f"SELECT 1 FROM {ACCOUNTS}"):  # another node may have created only the table so far
             await self._control.ask(f"INSERT IGNORE INTO {ACCOUNTS} VALUES (1, 0, {_written(AclSnapshot({}, {}))})")
         await self.take(0)
         self._accounts.agree = self.change
