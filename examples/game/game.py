@@ -1,7 +1,6 @@
 """Game progress: players run as asyncio tasks, and each can take back the last move."""
 
 import asyncio
-import json
 from pathlib import Path
 
 import fauna
@@ -49,7 +48,7 @@ async def undo(db, player, commit):
     total = preview.first()
     if total.conflicts:
         conflict = next(row for row in preview if row.kind == "conflict")
-        print(f"{player}: too late to undo, the {conflict.table} is now at level {json.loads(conflict.current)['level']}")
+        print(f"{player}: too late to undo, the {conflict.table} has changed since")
         return
     await query_with_retries(db, f"{flashback} EXPECT '{total.digest}'")
     print(f"{player}: undone, {total.rows} rows put back")
