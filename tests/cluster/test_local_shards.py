@@ -15,6 +15,7 @@ from fauna.cluster.peer_client import Peers
 from fauna.cluster.tls import client_context
 from fauna.cluster.topology import shard_count
 from fauna.errors import SqlError
+from fauna.server.initial_sql_mark import ClusterMark
 from tests.harness.local_cluster import LocalCluster, until
 from tests.harness.monitoring import scrape
 
@@ -82,6 +83,10 @@ def test_a_backup_covers_all_shards(cluster: LocalCluster, tmp_path: Path, capsy
         assert main([*restore, *arguments]) == 1 and problem in capsys.readouterr().err
     assert main([*restore, "--shard", "1"]) == 0
     assert json.loads(capsys.readouterr().out)["gtid"] == gtids[1]
+    with contextlib.closing(description.LocalCluster.load(cluster.directory).coordinator.open()) as coordinator:
+        ClusterMark(coordinator, "test").set()
+    assert main(["backup", backup, "--data", str(cluster.directory)]) == 0
+    assert "the initial SQL has not completed" in capsys.readouterr().err
 
 
 def test_a_node_refuses_the_agents_of_another_shard(cluster: LocalCluster) -> None:

@@ -23,7 +23,6 @@ import secrets
 import sys
 import tempfile
 import time
-from collections.abc import Iterable
 from dataclasses import asdict
 from pathlib import Path
 from typing import Any, Final
@@ -32,11 +31,10 @@ from fauna.backup.errors import BackupError, Damaged
 from fauna.backup.manifest import shown_utc
 from fauna.backup.progress import Step, Watcher
 from fauna.backup.runner import DONE, RUNNING
-from fauna.cli.backup_options import add_secret, given_secret, named_secret, progress_watcher
+from fauna.cli.backup_options import add_secret, given_secret, named_secret, progress_watcher, warn
 from fauna.cli.sql import add_connection, connector
 from fauna.errors import FaunaError, SqlError
 from fauna.link.interface import Link
-from fauna.printable import printable
 from fauna.progress import Progress, shown_bytes
 from fauna.settings import Settings, with_key
 
@@ -77,7 +75,7 @@ def run(args: argparse.Namespace) -> int:
         print(f"faunadb backup: {asked}", file=sys.stderr)
         return 2
     from fauna.backup.cluster.manifest import is_of_cluster
-    from fauna.backup.target import target_warnings
+    from fauna.backup.risks import backup_warnings
     from fauna.cli import cluster_backup
 
     if verifies:
@@ -87,13 +85,8 @@ def run(args: argparse.Namespace) -> int:
     is_cluster = cluster_backup.is_cluster(args)
     if not is_cluster and args.data is None:
         return _of_server(args, target)
-    _warn(target_warnings(target, args.data))
+    warn(backup_warnings(target, args.data))
     return cluster_backup.take(args, target) if is_cluster else _of_directory(args, target)
-
-
-def _warn(warnings: Iterable[object]) -> None:
-    for warning in warnings:
-        print(f"faunadb backup: warning: {printable(str(warning))}", file=sys.stderr)
 
 
 # ── taking a backup ──
@@ -138,7 +131,7 @@ def _of_server(args: argparse.Namespace, target: Path) -> int:
             raise BackupError(
                 f"{refused.message}: specify the cluster with --data, or with --cluster and --certificates"
             ) from None
-        _warn([row[2] for row in link.run("SHOW WARNINGS").rows])
+        warn([row[2] for row in link.run("SHOW WARNINGS").rows])
         found = _call(link, "CALL fauna.backup_status()")
         while found["state"] == RUNNING:
             progress_watcher(progress)(Step(found["what"], found["done"], found["total"], found["unit"]))

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import argparse
 import os
+import sys
+from collections.abc import Iterable
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 from typing import Final
@@ -13,6 +15,7 @@ from fauna.backup.runner import secret_of
 from fauna.backup.secrets import Secret
 from fauna.cli.serve import add_key
 from fauna.errors import StartError
+from fauna.printable import printable
 from fauna.progress import Progress, shown_bytes
 from fauna.settings import password_from, with_key
 
@@ -64,3 +67,8 @@ def time_us_of(text: str) -> int:
     except (ValueError, OverflowError):
         raise StartError(f"invalid --to-time {text!r}: expected YYYY-MM-DD HH:MM:SS, such as '2026-12-01 09:30:00'") from None
     return since // timedelta(microseconds=1)
+
+
+def warn(warnings: Iterable[object]) -> None:
+    for warning in warnings:
+        print(f"faunadb backup: warning: {printable(str(warning))}", file=sys.stderr)

@@ -13,7 +13,7 @@ from pathlib import Path
 from fauna.backup.cluster.manifest import CHANGES, GroupBackup, Taken
 from fauna.backup.errors import BackupError, Damaged
 from fauna.backup.manifest import shown_utc
-from fauna.cli.backup_options import given_secret, progress_watcher
+from fauna.cli.backup_options import given_secret, progress_watcher, warn
 from fauna.cluster.peer_client import Peers
 from fauna.cluster.tls import client_context
 from fauna.progress import Progress, shown_bytes
@@ -27,10 +27,13 @@ def is_cluster(args: argparse.Namespace) -> bool:
 
 def take(args: argparse.Namespace, target: Path) -> int:
     from fauna.backup.cluster.create import Backup
+    from fauna.backup.risks import INITIAL_SQL_INCOMPLETE
     from fauna.cli.cluster_target import cluster_target_of
+    from fauna.server.initial_sql_mark import is_pending
 
     progress, cluster = Progress("backup", quiet=args.json), cluster_target_of(args)
     with contextlib.closing(cluster.coordinator.open()) as coordinator:
+        warn([INITIAL_SQL_INCOMPLETE] if is_pending(coordinator) else [])
         peers = Peers("backup", client_context(cluster.certificates))
         try:
             added = Backup(coordinator, peers, target, progress_watcher(progress)).add(given_secret(args), full=args.full)

@@ -20,6 +20,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, Protocol
 
 from fauna import background
+from fauna.backup.risks import INITIAL_SQL_MARK
 from fauna.directories import sync_directory, write_private
 from fauna.errors import FaunaError, SqlError, StartError, unsupported
 from fauna.parser.deparse import quote_name
@@ -35,7 +36,6 @@ if TYPE_CHECKING:
 
 log = logging.getLogger("fauna")
 _SUFFIXES: Final = (".sql", ".sql.gz", ".sql.bz2", ".sql.xz", ".sql.zst")
-_MARK: Final = "INITIAL-SQL"
 # The query that follows a match resets ROW_COUNT() and FOUND_ROWS(), so the SET clause of a write must not match.
 _CHANGES_PARSING: Final = re.compile(
     rb"(?is)(?:\s|(?:--|#)[^\n]*|/\*M?!\d*|/\*.*?\*/|\*/|(?!))*+(?>SET|EXECUTE\b.*?\bSET)\b"
@@ -65,7 +65,7 @@ class FileMark:
     """The mark of a standalone server: a file in its data directory."""
 
     def __init__(self, directory: Path) -> None:
-        self._file = directory / _MARK
+        self._file = directory / INITIAL_SQL_MARK
 
     def set(self) -> None:
         write_private(self._file, b"")

@@ -24,6 +24,12 @@ _LOOK_S: Final = 0.25
 _OUTAGE_S_MAX: Final = 60.0
 
 
+def is_pending(coordinator: Coordinator) -> bool:
+    """Tell whether the cluster's initial SQL has yet to complete."""
+    stored = coordinator.read(NAME)
+    return stored is not None and stored.value == _PENDING
+
+
 class ClusterMark:
     """An `initial_sql.Mark` for query nodes. Its calls block."""
 
@@ -41,7 +47,7 @@ class ClusterMark:
     def is_set(self) -> bool:
         """Return whether this node is to run the scripts. While another node runs them, wait for the outcome."""
         told = False
-        while self._is_pending() and self._lease is None:
+        while is_pending(self._coordinator) and self._lease is None:
             self._lease = self._coordinator.acquire_lease(NAME, self._node, _LEASE_S)
             if self._lease is not None:
                 threading.Thread(target=self._renew, name="initial SQL lease", daemon=True).start()
@@ -76,7 +82,7 @@ class ClusterMark:
         return [lease.holder for lease in self._coordinator.leases(query_lease("")) if lease.holder != self._node]
 
     def record_serving(self) -> None:
-        if self._is_pending():
+        if is_pending(self._coordinator):
             self._coordinator.compare_and_set(_SERVED, None, self._node.encode())
 
     def clear(self) -> None:
@@ -89,10 +95,6 @@ class ClusterMark:
         self._released.set()
         if self._lease is not None:
             self._coordinator.release_lease(self._lease)
-
-    def _is_pending(self) -> bool:
-        stored = self._coordinator.read(NAME)
-        return stored is not None and stored.value == _PENDING
 
     def _holds_claim(self) -> bool:
         if self._lease is not None and not self._coordinator.renew_lease(self._lease, _LEASE_S):

@@ -8,8 +8,8 @@ from typing import TYPE_CHECKING, Final
 
 from fauna.backup import manifest
 from fauna.backup.errors import BackupError
+from fauna.backup.risks import backup_warnings
 from fauna.backup.runner import Progress, secret_of
-from fauna.backup.target import target_warnings
 from fauna.clock import shown
 from fauna.errors import error
 from fauna.result import Result
@@ -39,7 +39,7 @@ def start(session: State, target: str, full: int | None, passphrase_file: str | 
     except BackupError as problem:
         raise error("UNKNOWN_ERROR", str(problem)) from None
     result = status(session)
-    for warning in target_warnings(Path(target), settings.data):
+    for warning in backup_warnings(Path(target), settings.data):
         session.diagnostics.context.warn("UNKNOWN_ERROR", warning)
     result.warnings = session.diagnostics.context.warnings_count
     return result

@@ -23,8 +23,8 @@ from fauna.access.secrets.master_key import master_key_of
 from fauna.access.server_keys import sealing_key
 from fauna.backup.create import OpenDatabase
 from fauna.backup.errors import BackupError
+from fauna.backup.risks import backup_warnings
 from fauna.backup.runner import Backups, secret_of
-from fauna.backup.target import target_warnings
 from fauna.catalog.schema import Table
 from fauna.chain.checkpoints import Checkpoints
 from fauna.changes import chain_rows
@@ -330,6 +330,6 @@ def _archive(settings: Settings, backups: Backups) -> None:
         secret = secret_of("", "", settings.backup_passphrase, settings.backup_key_file)
     except BackupError as problem:
         raise StartError(str(problem)) from None
-    for warning in target_warnings(Path(settings.archive_target), settings.data):
+    for warning in backup_warnings(Path(settings.archive_target), settings.data):
         logging.getLogger("fauna").warning("archive_target: %s", warning)
     backups.archive(Path(settings.archive_target).absolute(), settings.archive_interval, secret)
