@@ -80,7 +80,7 @@ class Restored:
     time_us   the restored instant
     heights   the height of each shard's latest block
     changes   the number of row changes applied
-    prepared  transactions that were prepared when a file was copied, and were not restored
+    prepared  transactions that were prepared when a file was copied; those that committed later are restored
     shredded  the list of destroyed keys that was applied, or None
     """
 

@@ -123,7 +123,7 @@ def run(args: argparse.Namespace) -> int:
     )
     if restored.prepared:
         print(
-            f"{restored.prepared} transactions were prepared but not committed when the files were copied, and were not restored"
+            f"{restored.prepared} transactions were prepared when the files were copied; only those that committed are restored"
         )
     if restored.shredded is not None:
         print(_told(restored.shredded))
