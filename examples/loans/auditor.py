@@ -23,7 +23,7 @@ def audit():
             raise fauna.ProofError("the consistency proof leads to another checkpoint")
         print("Nothing was rewritten since the last audit.")
 
-    balances, changed_at = {}, {}
+    rows, changed_at = {}, {}
     for document in json.loads((DELIVERY / "proofs.json").read_text()):
         proof = fauna.verify_proof(document, checkpoint, public_key=key)
         change = proof.change
@@ -31,11 +31,13 @@ def audit():
             raise fauna.ProofError("this is no proof of a change to a loan")
         before, after = change.values_before or {}, change.values_after or {}
         loan = (after or before)["id"]
-        if before.get("balance") != balances.get(loan) or proof.header.time_us <= changed_at.get(loan, 0):
+        last = rows.get(loan, {})
+        follows = bool(before) == bool(last) and all(before[name] == last[name] for name in before.keys() & last.keys())
+        if not follows or proof.header.time_us <= changed_at.get(loan, 0):
             raise fauna.ProofError(f"a change to loan {loan} is missing, repeated or out of order")
-        balances[loan], changed_at[loan] = after.get("balance"), proof.header.time_us
+        rows[loan], changed_at[loan] = after, proof.header.time_us
         print(f"Proved: loan {loan}, balance {before.get('balance', '-')} -> {after.get('balance', '-')}")
-    if not balances:
+    if not rows:
         raise fauna.ProofError("the delivery contains no proofs")
 
     OWN.mkdir(exist_ok=True)

@@ -190,6 +190,13 @@ def test_the_auditor_rejects_a_replayed_change_and_replaced_files(tmp_path: Path
             file.write_text(original)
         for _ in range(2):
             assert getstatusoutput("python auditor.py")[0] == 0
+        with bank.database.connect(path="data", database="bank") as db:
+            for change in ("borrower = 'Another'", "balance = 1"):
+                db.execute(f"UPDATE loan SET {change}")
+            bank.deliver(db)
+        *earlier, _, last = json.loads((bank.DELIVERY / "proofs.json").read_text())
+        (bank.DELIVERY / "proofs.json").write_text(json.dumps([*earlier, last]))
+        assert "is missing" in getstatusoutput("python auditor.py")[1]
     """
     run_script("loans", tmp_path, script)
 
