@@ -56,7 +56,10 @@ def shard_of(coordinator: Coordinator, name: str) -> int:
 
 
 def _no_group(shard: int) -> FaunaError:
-    return FaunaError(f"{f'shard {shard}' if shard else 'the cluster'} has no replica group yet: start its first data node")
+    return FaunaError(
+        f"{f'shard {shard}' if shard else 'the cluster'} has no replica group yet: start its first data node. If its nodes "
+        "have data, the coordinator has lost its own: stop them, and start the last primary with --found"
+    )
 
 
 def change_group(coordinator: Coordinator, change: Callable[[Group], Group], shard: int = 0) -> Group:
