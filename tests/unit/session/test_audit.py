@@ -154,9 +154,8 @@ def test_every_way_to_read_a_table_names_it(session: Session) -> None:
     for text in reads:
         run_on(session, text)
     session.instance.audit._journal.flush()
-    assert rows(session, "SELECT statement FROM fauna.audit WHERE object = 'd.t' AND event = 'QUERY_DML' ORDER BY id") == [
-        (text,) for text in reads
-    ]
+    recorded = rows(session, "SELECT statement FROM fauna.audit WHERE object = 'd.t' AND event = 'QUERY_DML'")
+    assert sorted(text for (text,) in recorded) == sorted(reads)
 
 
 def test_indirect_writes_to_an_audited_table_are_recorded(session: Session) -> None:

@@ -332,9 +332,10 @@ def test_equality_of_all_printable_characters(twins: Twins, collation: str) -> N
 def test_aggregates(twins: Twins, name: str) -> None:
     dice = random.Random(name)
     value = one_of(EXACT, EXACT, None, to_wide(2**223 - 1), to_wide(-(2**223))) if name == "dec_sum" else one_of(REAL, REAL, None)
+    windows = ("OVER (ROWS 2 PRECEDING)", "OVER (ROWS BETWEEN 1 FOLLOWING AND 2 FOLLOWING)")
     for _ in range(300):
         values = [value(dice) for _ in range(dice.randint(1, 7))]
-        for window in ("", "OVER (ROWS 2 PRECEDING)", "OVER (ROWS BETWEEN 1 FOLLOWING AND 2 FOLLOWING)"):
+        for window in ("", *windows * (name == "dec_sum")):  # a variance over a window has no version in C
             twins.compare(f"SELECT {name}(column1) {window} FROM (VALUES {', '.join(['(?)'] * len(values))})", values)
 
 

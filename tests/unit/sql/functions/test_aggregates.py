@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import random
+import statistics
 from decimal import Decimal
 from typing import Any
 
@@ -9,7 +11,7 @@ import apsw
 import pytest
 
 from fauna.plan.context import SizeLimits, StatementContext, using
-from fauna.sql.functions.aggregates import divide_rounded
+from fauna.sql.functions.aggregates import WindowVariance, divide_rounded
 from fauna.sql.functions.registry import AGGREGATES, ArgInfo
 from fauna.sql.functions.sqlite import register_all
 from fauna.sqltypes import SqlType, from_wide, to_wide
@@ -125,6 +127,18 @@ def test_group_concat_is_cut(connection: apsw.Connection) -> None:
 def test_halves_round_away_from_zero(number: int, divisor: int, expected: int) -> None:
     assert divide_rounded(number, divisor) == expected
     assert divide_rounded(number, divisor) == int((Decimal(number) / divisor).quantize(Decimal(1), "ROUND_HALF_UP"))
+
+
+@pytest.mark.parametrize("width", [1, 3, 50, 51, 120])
+def test_a_moving_variance_forgets_outliers(width: int) -> None:
+    dice, moving = random.Random(width), WindowVariance(sample=False, root=False)
+    values = [dice.choices([dice.uniform(0, 9), None, 1e15], [200, 20, 1])[0] for _ in range(600)]
+    for end, value in enumerate(values, 1):
+        moving.step(value)
+        if end > width:
+            moving.inverse(values[end - width - 1])
+        frame = [each for each in values[max(end - width, 0) : end] if each is not None]
+        assert moving.value() == (pytest.approx(statistics.pvariance(frame), rel=1e-9) if frame else None)
 
 
 def test_every_aggregate_has_a_type() -> None:
