@@ -244,3 +244,16 @@ tests:
             exp_annotations:
               summary: "The ledger of a is more than 30 seconds behind."
               description: "Reads of the recent past may fail, and binlogs pile up. Give the node more processor time."
+
+  - interval: 1m
+    input_series:
+      - {series: 'faunadb_archive_failing{job="faunadb", instance="a"}', values: "1x30"}
+      - {series: 'faunadb_archive_failing{job="faunadb", instance="b"}', values: "0x30"}
+    alert_rule_test:
+      - alertname: FaunaDBArchiveFailing
+        eval_time: 25m
+        exp_alerts:
+          - exp_labels: {job: faunadb, instance: a, severity: critical}
+            exp_annotations:
+              summary: "a cannot write its continuous backup."
+              description: "New commits are in no backup. CALL fauna.archive_status() gives the reason."

@@ -147,3 +147,11 @@ groups:
         annotations:
           summary: "The ledger of {{ $labels.instance }} is more than 30 seconds behind."
           description: "Reads of the recent past may fail, and binlogs pile up. Give the node more processor time."
+
+      - alert: FaunaDBArchiveFailing
+        expr: faunadb_archive_failing == 1
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot write its continuous backup."
+          description: "New commits are in no backup. CALL fauna.archive_status() gives the reason."

@@ -10,6 +10,8 @@ from fauna.cli import main
 from fauna.server.secret_files import environment_warnings
 from fauna.sql.convert.timestamp import zone_of_tz
 from tests.harness import faunadb
+from tests.harness.local_cluster import until
+from tests.harness.monitoring import scrape
 
 
 def test_variables_without_effect_are_reported():
@@ -51,3 +53,13 @@ def test_a_clean_shutdown_archives_the_last_commits(tmp_path):
     assert main(["restore", str(tmp_path / "backup"), "--data", str(tmp_path / "restored")]) == 0
     with faunadb.start(data=tmp_path / "restored") as restored:
         assert list(restored.query("SELECT n FROM d.t")) == [(7,)]
+
+
+def test_a_metric_shows_that_archiving_fails(tmp_path):
+    (target := tmp_path / "backup").mkdir()
+    (target / "foreign").touch()
+    with faunadb.start("--archive-target", str(target), "--archive-interval", "1") as server:
+        port = faunadb.http_port(server)
+        until(lambda: scrape(port)["faunadb_archive_failing"] == 1, "the failure is not shown")
+        (target / "foreign").unlink()
+        until(lambda: scrape(port)["faunadb_archive_failing"] == 0, "the recovery is not shown")

@@ -102,6 +102,7 @@ class Backups:
         self._lock = threading.Lock()
         self._told = _Told()
         self._archive_told = _Told()
+        self.is_archive_failing = False  # the last scheduled run that has ended did not succeed
         self._stop = threading.Event()
         self._closing = threading.Event()
         self._asked: threading.Thread | None = None
@@ -184,6 +185,7 @@ class Backups:
                     told.begin(target)
                     self._take(told, target, secret, full=False, stopped=lambda: time.monotonic() > self._archive_deadline)
                     found = told.now()
+                    self.is_archive_failing = found.state != DONE
                     if found.state == DONE:
                         saved = heights
                     elif is_last:

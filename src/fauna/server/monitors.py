@@ -45,6 +45,8 @@ class ServerMonitor(Monitor):
         yield counter("deadlocks", "Transactions that ended with error 1213.", total.get("Innodb_deadlocks"))
         free = shutil.disk_usage(instance.storage.directory.path).free
         yield gauge("node_disk_free_bytes", "Free space on the disk of the node's data.", free)
+        if instance.settings.archive_target:
+            yield gauge("archive_failing", "Whether the last run of archiving failed.", instance.backups.is_archive_failing)
         shards = {str(number): shard.paging() for number, shard in enumerate(instance.storage.shards)}
         yield counter("commits", "Commits that wrote to a shard's log.", {n: each.commits for n, each in shards.items()}, "shard")
         yield counter("log_syncs", "Syncs of a shard's log.", {n: each.syncs for n, each in shards.items()}, "shard")
