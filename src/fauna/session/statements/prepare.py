@@ -72,11 +72,9 @@ def execute(session: State, statement: ast.ExecuteStatement | ast.ExecuteImmedia
 
 def _has_effect(node: object) -> bool:
     """Tell whether a part of an expression assigns a variable or calls a stored function."""
-    return (
-        isinstance(node, ast.AssignVariable)
-        or isinstance(node, ast.Call)
-        and (node.schema is not None or not is_native(node.name))
-    )
+    if isinstance(node, ast.Call):
+        return node.schema is not None or not is_native(node.name)
+    return isinstance(node, ast.AssignVariable)
 
 
 def _arguments(session: State, prepared: PreparedStatement, using: Sequence[ast.Expr]) -> Params:
