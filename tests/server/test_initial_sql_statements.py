@@ -17,8 +17,9 @@ from fauna.session.instance.instance import Instance
 from fauna.settings import load
 
 
-def stored_by(directory: Path, sql: str) -> list[str]:
-    """Run the script and return the values in its table. The commit of the statement DO 0 fails."""
+def stored_by(directory: Path, sql: str, second: str = "DO 1") -> list[str]:
+    """Run two scripts and return the values in their table. The commit of the statement DO 0 fails."""
+    (later := directory / "b.sql").write_text(second)
     (script := directory / "a.sql").write_bytes(f"CREATE DATABASE d; USE d; CREATE TABLE t (v TEXT);\n{sql}".encode())
 
     def open_session(client):
@@ -33,7 +34,7 @@ def stored_by(directory: Path, sql: str) -> list[str]:
         return SimpleNamespace(execute=execute, interrupt=session.interrupt, close=session.close)
 
     with closing(Instance.open(directory / "data", load(environment={}))) as instance:
-        initial = InitialSql(instance, [script], FileMark(directory / "data"))
+        initial = InitialSql(instance, [script, later], FileMark(directory / "data"))
         instance.accounts.set_password("root", "%", "secret")
         initial.run(open_session, 1)
         with closing(open_session(ClientInfo(2, "root", "localhost", None))) as session:
@@ -64,3 +65,8 @@ def test_a_script_that_makes_sessions_read_only_is_undone(tmp_path: Path) -> Non
     with pytest.raises(StartError, match="ERROR 1054"):
         stored_by(tmp_path, "SET GLOBAL tx_read_only = 1; DO unknown")
     assert stored_by(tmp_path, "") == []
+
+
+def test_a_script_is_split_in_the_global_sql_mode(tmp_path: Path) -> None:
+    second = "INSERT INTO d.t VALUES ('a\\');\nINSERT INTO d.t VALUES ('b\\');"
+    assert stored_by(tmp_path, "SET GLOBAL sql_mode = 'NO_BACKSLASH_ESCAPES';", second) == ["a\\", "b\\"]

@@ -202,6 +202,7 @@ class InitialSql:
         from fauna.client.statements import Splitter  # loaded on demand, to keep a server small
 
         splitter, where = Splitter(), f"'{script}'"
+        splitter.backslash_escapes = "NO_BACKSLASH_ESCAPES" not in str(self._instance.variables.values["sql_mode"])
         self._disconnected.clear()
         try:
             for piece in _pieces(script, splitter):
