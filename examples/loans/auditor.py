@@ -8,6 +8,7 @@ import fauna
 
 DELIVERY = Path(__file__).parent / "delivery"
 OWN = Path(__file__).parent / "auditor"
+COLUMNS = {"id", "borrower", "balance"}
 
 
 def audit():
@@ -30,6 +31,8 @@ def audit():
         if change is None or change.table_name != "bank.loan":
             raise fauna.ProofError("this is no proof of a change to a loan")
         before, after = change.values_before or {}, change.values_after or {}
+        if any(row and not row.keys() >= COLUMNS for row in (before, after)):
+            raise fauna.ProofError(f"a change lacks one of the columns {', '.join(sorted(COLUMNS))}")
         loan = (after or before)["id"]
         last = rows.get(loan, {})
         follows = bool(before) == bool(last) and all(before[name] == last[name] for name in before.keys() & last.keys())

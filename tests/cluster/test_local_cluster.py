@@ -175,6 +175,8 @@ def test_who_does_not_belong_to_it_is_refused(cluster: LocalCluster, tmp_path: P
         return done.stderr
 
     (tmp_path / "data").mkdir()
+    (tmp_path / "data" / "shard-0.db").touch()
+    assert "holds a standalone database, which a data node cannot use" in refused("--name", "node1")
     (tmp_path / "data" / "node.json").write_text('{"name": "node1", "cluster": "sold"}')
     assert "belongs to cluster sold, but the coordinator has cluster" in refused("--name", "node1")
     assert "is the directory of node 'node1', not of 'node9'" in refused("--name", "node9")

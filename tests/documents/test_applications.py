@@ -197,6 +197,11 @@ def test_the_auditor_rejects_a_replayed_change_and_replaced_files(tmp_path: Path
         *earlier, _, last = json.loads((bank.DELIVERY / "proofs.json").read_text())
         (bank.DELIVERY / "proofs.json").write_text(json.dumps([*earlier, last]))
         assert "is missing" in getstatusoutput("python auditor.py")[1]
+        with bank.database.connect(path="data", database="bank") as db:
+            db.execute("ALTER TABLE loan RENAME COLUMN balance TO Balance")
+            db.execute("UPDATE loan SET balance = 2")
+            bank.deliver(db)
+        assert "lacks one of the columns" in getstatusoutput("python auditor.py")[1]
     """
     run_script("loans", tmp_path, script)
 

@@ -78,3 +78,18 @@ def test_the_repeated_hour_in_a_table_that_depends_on_the_zone(group, monkeypatc
                 run(root, change)
         run(root, "UPDATE r SET n = 13 WHERE n = 3", "SET time_zone = '+01:00'", "UPDATE r SET n = 11 WHERE n = 1")
         assert run(root, "SELECT n FROM r ORDER BY ts") == ((0,), (11,), (2,), (13,))
+
+
+def test_a_time_in_the_repeated_hour_is_always_the_earlier_instant(group, monkeypatch):
+    monkeypatch.setenv("TZ", "CET-1CEST,M3.5.0,M10.5.0/3")
+    with mariadb.start() as server, cluster(server) as zoned, zoned.node.connect(autocommit=True) as root:
+        run(root, "CREATE DATABASE d", "USE d", "CREATE TABLE r (id INT PRIMARY KEY, ts TIMESTAMP NULL, KEY (ts))")
+        run(root, "CREATE VIEW v AS SELECT ts FROM r")
+        for number in range(4):
+            run(root, f"INSERT INTO r VALUES ({number}, '2026-10-25 02:30')")
+        for zone, instant, count in ("+01:00", 1792891800, 0), ("SYSTEM", 1792888200, 4):
+            run(root, f"SET time_zone = '{zone}'")
+            for _ in range(4):
+                assert run(root, "SELECT UNIX_TIMESTAMP('2026-10-25 02:30')") == ((instant,),)
+                assert run(root, "SELECT COUNT(*) FROM r WHERE ts = '2026-10-25 02:30'") == ((count,),)
+                assert run(root, "SELECT COUNT(*) FROM v WHERE ts = '2026-10-25 02:30'") == ((count,),)

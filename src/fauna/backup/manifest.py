@@ -156,7 +156,10 @@ def read_sealed(
             encryption = Encryption.of_json(found["encryption"])
             key = open_key(encryption, secret)
         elif secret is not None:
-            raise BackupError(f"the backup is not encrypted, but a {secret.kind} was given")
+            raise BackupError(
+                f"the backup is not encrypted, but a {secret.kind} was given; if you trust the backup, run the command without "
+                "any passphrase or key, including the data directory's (FAUNADB_ENCRYPT_KEY_FILE)"
+            )
     except BackupError as problem:
         raise type(problem)(f"'{directory}': {problem}") from None
     check = found.pop("check", "")

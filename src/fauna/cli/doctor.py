@@ -30,6 +30,7 @@ from typing import Final
 from fauna.cli import legacy_package
 from fauna.cli.serve import add_settings, settings_of
 from fauna.directories.occupied import must_be_free
+from fauna.directories.roles import must_not_be_cache
 from fauna.errors import StartError
 from fauna.operating_system import sync_data
 from fauna.settings import Settings
@@ -153,6 +154,7 @@ def _keys(settings: Settings, *, quiet: bool) -> list[Finding]:
         return []
     progress = Progress("doctor", quiet=quiet)
     try:
+        must_not_be_cache(settings.data)
         keyring.unlock_to_read(settings.data, settings.key)
         broken = find_broken_keys(settings.data, configure_connection, progress)
     except StartError as problem:

@@ -14,6 +14,7 @@ import sys
 from pathlib import Path
 
 from fauna.cli.serve import add_key
+from fauna.directories.roles import must_not_be_cache
 from fauna.encryption import keyring
 from fauna.errors import StartError
 from fauna.printable import printable_lines
@@ -48,6 +49,7 @@ def run(args: argparse.Namespace) -> int:
         each.verify(None if args.public_key is None else given_key(args.public_key))
     progress = Progress("verify", quiet=args.json)
     try:
+        must_not_be_cache(directory)
         keyring.unlock_to_read(directory, settings.key)
         report = verify(
             directory, configure_connection, Request(args.table, witnessed.heights(kept)), processes=args.processes, told=progress

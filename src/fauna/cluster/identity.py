@@ -13,9 +13,11 @@ from typing import Any, Final
 
 from fauna.cluster.topology import Group
 from fauna.directories import write_private
+from fauna.directories.occupied import holds_database
+from fauna.directories.roles import DATA_NODE_FILE, must_not_be_cache, standalone_refusal
 from fauna.errors import StartError
 
-_FILE: Final = "node.json"
+_FILE: Final = DATA_NODE_FILE
 _LOCK: Final = "LOCK"
 
 
@@ -26,7 +28,7 @@ class NodeIdentity:
     """
 
     def __init__(self, directory: Path, name: str, *, bootstraps: bool = False, shard: int = 0) -> None:
-        """Read the identity; raise StartError if the directory belongs to another node or shard.
+        """Read the identity; raise StartError if the directory belongs to another node, shard or kind of server.
 
         `bootstraps` means that the operator asked to recreate the group from this node's data.
         """
@@ -36,6 +38,9 @@ class NodeIdentity:
         self._founds = bootstraps
         self.shard = shard
         file = directory / _FILE
+        if not file.exists() and holds_database(directory):
+            must_not_be_cache(directory)
+            raise standalone_refusal(directory, "data node")
         known: dict[str, Any] = json.loads(file.read_bytes()) if file.exists() else {"name": name, "shard": shard}
         if known["name"] != name:  # its acknowledgements would be counted as another node's
             raise StartError(

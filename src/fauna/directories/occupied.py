@@ -7,6 +7,7 @@ import re
 from pathlib import Path
 from typing import Final
 
+from fauna.directories.roles import must_not_be_data_node
 from fauna.directories.staging import must_not_be_restoring
 from fauna.errors import StartError
 
@@ -33,9 +34,10 @@ def holds_database(path: Path) -> bool:
 
 
 def must_hold_no_other_database(path: Path) -> None:
-    """Raise StartError for the data directory of another database system, or a copy of one."""
+    """Raise StartError for the directory of a data node or of another database system, or a copy of one."""
     if holds_database(path):
         return
+    must_not_be_data_node(path)
     system = next((system for name, system in _OTHERS.items() if (path / name).exists()), None)
     if system is not None:
         bring = (

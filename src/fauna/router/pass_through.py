@@ -12,6 +12,8 @@ from fauna.router.classify import Route
 from fauna.router.references import StatementReferences
 from fauna.session.privileges.row_visibility import is_held
 from fauna.session.state import State
+from fauna.sql.convert.timestamp import system_zone_repeats_hours
+from fauna.sqltypes import Kind
 
 Key = tuple[str, str]
 
@@ -21,12 +23,14 @@ class _Verdict(NamedTuple):
 
     secured  the table, if it has row policies: only statements of accounts that are exempt pass through
     below    the relation and all that it reads
+    zoned    a statement on it can turn a local time into an instant
     """
 
     reads: bool = False
     writes: bool = False
     secured: Table | None = None
     below: frozenset[Key] = frozenset()
+    zoned: bool = False
 
 
 class PassThrough:
@@ -39,6 +43,10 @@ class PassThrough:
         """Tell whether every object that the statement names allows it to pass through. This checks no privilege."""
         catalog, database = session.storage.catalog, session.database or ""
         cluster = session.instance.cluster
+        # In SYSTEM, MariaDB's choice between the two instants of a repeated hour depends on the season in which it started.
+        is_ambiguous = session.zone() == "SYSTEM" and system_zone_repeats_hours() and not (route.functions or route.procedure)
+        if is_ambiguous and route.reads_local_time:
+            return False
         for schema, name in route.relations:
             key = schema or database, name
             if session.temporaries.by_name and key in session.temporaries.by_name:
@@ -49,6 +57,8 @@ class PassThrough:
                 continue
             verdict = self._verdict(catalog, key)
             if not (verdict.writes if (schema, name) in route.written else verdict.reads):
+                return False
+            if is_ambiguous and verdict.zoned:
                 return False
             if verdict.secured is not None and is_held(session.security.subject(), verdict.secured):
                 return False
@@ -82,14 +92,20 @@ class PassThrough:
         keys = [key for key in keys if key[1].lower() not in used.with_names or catalog.relation(*key) is not None]
         verdicts = [self._verdict(catalog, key) for key in keys]
         reads = not (used.uses_session or used.functions) and all(each.reads and each.secured is None for each in verdicts)
-        return _Verdict(reads, reads and all(each.writes for each in verdicts), None, own.union(*[e.below for e in verdicts]))
+        below, zoned = (
+            own.union(*[each.below for each in verdicts]),
+            used.reads_local_time or any(each.zoned for each in verdicts),
+        )
+        return _Verdict(reads, reads and all(each.writes for each in verdicts), None, below, zoned)
 
 
 def _of_table(table: Table) -> _Verdict:
     reads = not any(column.secret for column in table.columns)
     writes = reads and all(trigger.native for trigger in table.triggers)
     writes = writes and (bool(table.native) or not any(_uses_session(column.default_expr) for column in table.columns))
-    return _Verdict(reads, writes, table if table.row_security.enabled else None, frozenset([(table.schema, table.name)]))
+    needs_server = bool(table.native) or any(trigger.native for trigger in table.triggers)
+    zoned = not needs_server and any(column.sql_type.kind is Kind.TIMESTAMP for column in table.columns)
+    return _Verdict(reads, writes, table if table.row_security.enabled else None, frozenset([(table.schema, table.name)]), zoned)
 
 
 def _uses_session(expression: str) -> bool:

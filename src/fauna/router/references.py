@@ -34,6 +34,7 @@ class StatementReferences:
     asks        those that read the previous statement's outcome; LAST_INSERT_ID(n) only sets it
     functions   the other functions
     locks       it has a locking read
+    reads_local_time  a function turns a local time into an instant
     refused     what it uses that a cluster does not have, or ""
     """
 
@@ -45,7 +46,7 @@ class StatementReferences:
         self.asks: set[str] = set()
         self.functions: dict[Name, None] = {}
         self.refused = ""
-        self.locks = self._has_state = self._differs = False
+        self.locks = self.reads_local_time = self._has_state = self._differs = False
         for node in walk(tree):
             self._use(node)
 
@@ -63,6 +64,7 @@ class StatementReferences:
                 self.calls.add(node.name)
                 if node.name in _OUTCOME_FUNCTIONS and not node.args:
                     self.asks.add(node.name)
+                self.reads_local_time |= node.name == "UNIX_TIMESTAMP" and bool(node.args)
                 self._differs |= node.written == "->" or node.name == "REGEXP_REPLACE"  # JSON types, and $1
             else:
                 self.functions[node.schema, node.name] = None

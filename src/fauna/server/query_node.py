@@ -42,6 +42,7 @@ from fauna.router.shards.mover import ClusterMover
 from fauna.server.initial_sql import InitialSql, scripts_in
 from fauna.server.initial_sql_mark import ClusterMark
 from fauna.server.monitors import QueryNodeMonitor
+from fauna.server.query_cache import claim_existing, claim_if_new
 from fauna.server.standalone import Backend, describe_ports, first_start, prepare_process
 from fauna.server.web_front_end import Membership, start_web
 from fauna.serving.ports import Ports, advertised_address
@@ -107,8 +108,10 @@ def serve(settings: Settings, coordinator: Coordinator, name: str, tls: ssl.SSLC
     supervise_planning()
     inet6.follow_mariadb()
     with contextlib.closing(Ports.take(settings)) as ports:
+        claim_if_new(settings.data)
         # Checkpoints and auditing concern the cluster, not the node's own database, so they start later.
-        instance = Instance.open(settings.data, replace(settings, checkpoint_target="", server_audit_logging=False))
+        own = replace(settings, checkpoint_target="", server_audit_logging=False)
+        instance = Instance.open(settings.data, own, as_cache=True)
         instance.variables.set("server_audit_logging", int(settings.server_audit_logging))
         try:
             uvloop.run(_serve(instance, settings, ports, coordinator, name, tls))
@@ -127,9 +130,10 @@ async def _serve(
     primary, pool, control, kills = first.primary, first.pool, first.control, first.target.kills
     stored = CatalogStore(control)
     await stored.create()
+    accounts = GroupAccounts(control, instance.accounts)
+    await claim_existing(instance, control, accounts)
     if not await stored.is_imported() and (count := await asyncio.to_thread(shards.available)) > 1:
         await shards.create_tables(count)
-    accounts = GroupAccounts(control, instance.accounts)
     catalog = GroupCatalog(instance, pool, accounts, partial(old_query_nodes, coordinator, name), shards)
     await asyncio.to_thread(drop_local_copies, instance)
     await accounts.start()

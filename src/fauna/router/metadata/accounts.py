@@ -40,12 +40,20 @@ class GroupAccounts:
 
     async def start(self) -> None:
         """Load the accounts, if there are any.  This waits for a primary."""
-        if not await self._control.ask(f"SHOW TABLES IN {SHARED} LIKE 'accounts'"):
+        if not await self._has_table():
             await self._control.ask(_MADE)
         if not await self._control.ask(f"SELECT 1 FROM {ACCOUNTS}"):  # another node may have created only the table so far
             await self._control.ask(f"INSERT IGNORE INTO {ACCOUNTS} VALUES (1, 0, {_written(AclSnapshot({}, {}))})")
         await self.take(0)
         self._accounts.agree = self.change
+
+    async def stored_names(self) -> set[tuple[str, str]]:
+        """Return the user and host of the cluster's accounts, without loading them into this node."""
+        rows = await self._control.ask(f"SELECT number, roster FROM {ACCOUNTS}") if await self._has_table() else []
+        return {name for row in rows for name in self._read(*row)[1].accounts}
+
+    async def _has_table(self) -> bool:
+        return bool(await self._control.ask(f"SHOW TABLES IN {SHARED} LIKE 'accounts'"))
 
     async def reload(self) -> None:
         await self.take(int((await self._control.ask(f"SELECT number FROM {ACCOUNTS} WHERE id = 1"))[0][0] or 0))

@@ -30,6 +30,7 @@ from fauna.chain.checkpoints import Checkpoints
 from fauna.changes import chain_rows
 from fauna.changes.later_secrets import masked_since
 from fauna.clock import HybridClock, SystemClock
+from fauna.directories.roles import must_not_be_cache
 from fauna.errors import SqlError, StartError
 from fauna.execute.auto_increment import AutoIncrement
 from fauna.execute.engine import configure, open_directory, scratches, shard_opener, without_tables
@@ -185,9 +186,11 @@ class Instance:
         self.event_runs.changed()
 
     @classmethod
-    def open(cls, path: str | Path, settings: Settings | None = None) -> Instance:
-        """Open or create the database in directory `path`; raise StartError on failure."""
+    def open(cls, path: str | Path, settings: Settings | None = None, *, as_cache: bool = False) -> Instance:
+        """Open or create the database in directory `path`; raise StartError on failure.  Only a query node sets `as_cache`."""
         settings = settings or Settings(data=Path(path))
+        if not as_cache:
+            must_not_be_cache(Path(path))
         with report_full_disk(path):
             directory = open_directory(path, settings.key)
             try:

@@ -30,6 +30,7 @@ def open_transactions(session: State) -> list[OpenTransaction]:
 
 def _in_this_process(session: State) -> list[OpenTransaction]:
     found = _running(session)
+    # Each number is read once, because a session can begin its next transaction at any time.
     numbers = {transaction.lock_owner: each.transactions.opened.number for each, transaction in found}
     return [_described(session, each, transaction, numbers) for each, transaction in found]
 
@@ -53,7 +54,7 @@ def _described(session: State, each: Connected, transaction: Transaction, number
     runs = each.statement.runs or wanted is not None  # a waiting statement is called again later
     text = shown_text(each, session.storage.catalog) if runs else None
     return OpenTransaction(
-        opened.number,
+        numbers[owner],
         client.connection_id,
         client.user,
         client.host,

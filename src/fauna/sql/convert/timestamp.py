@@ -14,6 +14,7 @@ import struct
 import time
 from contextlib import suppress
 from functools import cache, lru_cache
+from itertools import pairwise
 from pathlib import Path
 from typing import Final
 from zoneinfo import ZoneInfo, ZoneInfoNotFoundError, available_timezones
@@ -37,6 +38,7 @@ _DEFAULT_DATES: Final = ",M3.2.0,M11.1.0"  # C assumes the daylight saving time 
 _ZERO_DIGITS: Final = str.maketrans("123456789", "000000000")
 _LAST_SECOND: Final = datetime.timedelta(seconds=3599)
 _NO_TIME: Final = datetime.timedelta(0)
+_WEEK_S: Final = 7 * 86_400
 _HOUR: Final = datetime.timedelta(hours=1)
 
 
@@ -229,6 +231,15 @@ def lasting_name(tz_name: str) -> str:
     name = zone_names().get(str(path.resolve()).rpartition("zoneinfo/")[2].lower())
     # A container's /etc/localtime is mounted over the file that the link names, which then has the same content.
     return name if name is not None and name not in _UTC_FILES else tz_name
+
+
+@cache
+def system_zone_repeats_hours() -> bool:
+    """Return whether the system's zone has set its clocks back in the past year, or will in the next."""
+    tz, now = zone("SYSTEM"), int(time.time())
+    weeks = range(now - 53 * _WEEK_S, now + 53 * _WEEK_S, _WEEK_S)
+    offsets = [datetime.datetime.fromtimestamp(second, tz).utcoffset() or _NO_TIME for second in weeks]
+    return any(later < earlier for earlier, later in pairwise(offsets))
 
 
 def system_zone_name() -> str:
