@@ -5,6 +5,7 @@ from __future__ import annotations
 import shutil
 import subprocess
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import pymysql
@@ -12,6 +13,7 @@ import pytest
 
 import fauna
 from tests.harness import Server, faunadb
+from tests.router.shards.support import until
 
 LOGIN = "SELECT * FROM users WHERE username = %s AND password = %s"
 TABLE = """CREATE TABLE IF NOT EXISTS users (
@@ -120,3 +122,20 @@ def test_a_hundred_at_most(users: Server) -> None:
         assert caught.value.args[0] == 1104
         cursor.execute(LOGIN, ("bob", "x"))
         assert names(cursor.fetchall()) == ["bob"]
+
+
+def test_prepared_updates_that_wait_for_one_row_all_finish(users: Server) -> None:
+    login = {"host": users.host, "port": users.port, "user": "root", "password": users.password}
+
+    def change(number: int) -> int:
+        with fauna.connect(**login, database="drivers", autocommit=True) as connection:
+            change = "UPDATE users SET password = %s WHERE id = %s AND password = %s"
+            connection.cursor().execute(change, ("", 0, ""))  # the second execution uses the last plan
+            return connection.cursor().execute(change, (f"new{number}", 2, "x")).rowcount
+
+    with ThreadPoolExecutor(5) as pool, users.connect(database="drivers", autocommit=False) as holder:
+        holder.cursor().execute("SELECT id FROM users WHERE id = 2 FOR UPDATE")
+        changes = [pool.submit(change, number) for number in range(5)]
+        until(lambda: sum(str(row[6]).startswith("Waiting for lock") for row in users.query("SHOW PROCESSLIST")) == 5)
+        holder.commit()
+        assert sorted(each.result(60) for each in changes) == [0, 0, 0, 0, 1]

@@ -141,7 +141,7 @@ class Session(State):
             try:
                 plan = self.instance.plans.find(normalized.digest, scope.key, normalized) if normalized is not None else None
                 if normalized is not None and plan is not None:
-                    return self._run_normalized(normalized, None, plan)
+                    return self._run_normalized(normalized, None, None if running.wide or running.constants_by_row else plan)
                 if normalized is not None and self.instance.plans.find_past(normalized.digest, scope.key):
                     return self._run_normalized(normalized)
                 return self._run_text(text, normalized)
@@ -193,6 +193,8 @@ class Session(State):
         previous = self.untimed
         if previous is not None and previous.retried:
             running.received_s = previous.received_s
+            # Failing with the first plan again would release the lock that the statement has waited for.
+            running.wide, running.constants_by_row = previous.wide, previous.constants_by_row
             self.untimed = None
         elif previous is not None:  # an earlier statement of the same text
             self.timed(0)
@@ -471,9 +473,11 @@ class Session(State):
         return self.run_statement(statement, running.params, running.inline)
 
     def _run_again(self, statement: PreparedStatement, params: Params) -> Result | None:
-        """Run the statement with its last plan; return None, having done nothing, if that plan is no longer valid."""
+        """Run the statement with its last plan; return None, having done nothing, if that plan does not apply."""
         plan, types = statement.last_plan, statement.last_types
         if plan is None or statement.last_scope != self.scope.key or self.temporaries.missed or len(types) != len(params):
+            return None
+        if self.statement.wide or self.statement.constants_by_row:
             return None
         args: list[Stored] = []
         for sql_type, value in params:
@@ -490,15 +494,24 @@ class Session(State):
         except (MustWait, MustMove):
             self.variables.restore_user_defined(saved)
             raise
-        except REPLAN_ERRORS:
+        except REPLAN_ERRORS as problem:
             self.variables.restore_user_defined(saved)
-            self.transactions.statement_failed()
-            return None
+            return self.run_cached(statement, params, self.packet_forms, problem)
 
-    def run_cached(self, statement: PreparedStatement, params: Params, forms: PacketForms | None = None) -> Result:
+    def run_cached(
+        self, statement: PreparedStatement, params: Params, forms: PacketForms | None = None, failure: Exception | None = None
+    ) -> Result:
+        """Run a prepared statement.  `failure` is one of `REPLAN_ERRORS` that ended an attempt with its last plan."""
         types = tuple([sql_type for sql_type, _ in params])
         args = [value for _, value in params]
-        return self.guarded(lambda: run_plans.run(self, self.plan_prepared(statement, types, args), args, forms))
+        failures = [failure] if failure is not None else []
+
+        def run() -> Result:
+            if failures:
+                raise failures.pop()
+            return run_plans.run(self, self.plan_prepared(statement, types, args), args, forms)
+
+        return self.guarded(run)
 
     def plan_prepared(self, statement: PreparedStatement, types: tuple[SqlType, ...], args: Sequence[Stored]) -> Plan:
         """Return the plan, possibly cached, for parameters of these types."""
