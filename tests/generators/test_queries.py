@@ -3,13 +3,22 @@
 import itertools
 import re
 
+import pytest
+
 from fauna.shard.sqlite.compile.arithmetic import ARITHMETIC
 from fauna.shard.sqlite.compile.functions import NATIVE, OF_TIME
+from tests.generators import nesting
 from tests.generators.queries import differences
 
 
 def test_queries_agree(mariadb_server, faunadb_server):
     found = differences([mariadb_server.port, faunadb_server.port], 1, 600)
+    assert [str(each) for each in itertools.islice(found, 3)] == []
+
+
+@pytest.mark.parametrize("count", [1000, pytest.param(10_000, marks=pytest.mark.long)])
+def test_nested_queries_agree(mariadb_server, faunadb_server, count):
+    found = nesting.differences([mariadb_server.port, faunadb_server.port], 1, count)
     assert [str(each) for each in itertools.islice(found, 3)] == []
 
 

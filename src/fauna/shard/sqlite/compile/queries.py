@@ -106,6 +106,7 @@ class Emitter:
         self.params: list[ParamSource] = []
         self.given = 0
         self._numbers: dict[ParamSource, int] = {}
+        self._has_sorted = False  # a query with ORDER BY has been written
         self._volatile = 0  # how many volatile calls have been written
 
     def place(self, source: ParamSource) -> str:
@@ -385,7 +386,7 @@ class Emitter:
         rows, names, shown = self._before_distinct(select)
         sorted_by = [shown[place] for place in places if place is not None]
         order = tuple([replace(key, expr=by, position=0) for key, by in zip(select.order_by, sorted_by, strict=True)])
-        keys = ", ".join([self._sort_key(column) for column in shown])
+        keys = ", ".join([self._unordered(self._sort_key(column), column) for column in shown])
         return f"SELECT {', '.join(names)} FROM ({rows}) GROUP BY {keys}{self._tail(replace(select, order_by=order))}"
 
     def _before_distinct(self, select: BoundSelect) -> tuple[str, list[str], list[Typed]]:
@@ -429,7 +430,14 @@ class Emitter:
     def _group_key(self, key: OrderKey) -> str:
         assert key.expr is not None
         text = self._sort_key(key.expr)
-        return _no_position(text, key.expr)
+        return self._unordered(_no_position(text, key.expr), key.expr)
+
+    def _unordered(self, text: str, node: Typed) -> str:
+        """Keep SQLite from taking a subquery's order for that of a group key.
+
+        It ignores the subquery's direction when it groups, and then skips an ORDER BY or a window's sort by the same keys."""
+        is_stored = isinstance(node, ColumnRef) and node.table is not None
+        return f"+({text})" if self._has_sorted and not is_stored else text
 
     def _tail(self, query: BoundQuery) -> str:
         text = ""
@@ -438,6 +446,9 @@ class Emitter:
             terms = [self._compared(key) if first else self.key(key) for key in query.order_by]
             if native.compiled() is None:  # comparisons in Python are slow; the later terms stay, and so does the plan
                 terms[0] = self.key(query.order_by[0])
+            if self._has_sorted and isinstance(query, BoundSelect) and query.distinct:
+                terms.append("NULL")  # or SQLite turns DISTINCT into GROUP BY; see `_unordered`
+            self._has_sorted = True
             text += " ORDER BY " + ", ".join(terms)
         if query.limit is not None:
             # SQLite plans with the value of a bare parameter, and so prepares the statement again for each run.
@@ -538,6 +549,7 @@ class Emitter:
         names = ", ".join(o.alias for o in select.outputs)
         distinct = "DISTINCT " if select.distinct else ""
         tail = self._tail(replace(select, order_by=()))
+        self._has_sorted = True
         return f"SELECT {distinct}{names} FROM ({' UNION ALL '.join(levels)}) ORDER BY {order}{tail}"
 
 
