@@ -6,6 +6,7 @@ from pathlib import Path
 import fauna
 from fauna import aio
 
+CHANGED_SINCE_PREVIEW = 1020
 TABLES = (
     """CREATE TABLE IF NOT EXISTS player (
         name VARCHAR(20) PRIMARY KEY, level INT NOT NULL DEFAULT 1, gold INT NOT NULL DEFAULT 0 CHECK (gold >= 0))""",
@@ -50,7 +51,13 @@ async def undo(db, player, commit):
         conflict = next(row for row in preview if row.kind == "conflict")
         print(f"{player}: too late to undo, the {conflict.table} has changed since")
         return
-    await query_with_retries(db, f"{flashback} EXPECT '{total.digest}'")
+    try:
+        await query_with_retries(db, f"{flashback} EXPECT '{total.digest}'")
+    except fauna.Error as problem:
+        if problem.errno != CHANGED_SINCE_PREVIEW:
+            raise
+        print(f"{player}: too late to undo, a row has changed since the preview")
+        return
     print(f"{player}: undone, {total.rows} rows put back")
 
 

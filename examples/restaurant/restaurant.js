@@ -15,8 +15,8 @@ async function follow(db, table, position) {
     for (const row of await db.query('CALL fauna.changes(?, 100, 10000, ?)', [position, table])) {
       position = row.position;
       const event = row.event && JSON.parse(row.event);
-      if (event?.key) changes.emit('order', event.after ?? { ...event.key, status: 'cancelled' });
-      else if (event) changes.emit('order', null); // TRUNCATE or DDL: any order may have changed
+      if (Number.isSafeInteger(event?.key?.id)) changes.emit('order', event.after ?? { ...event.key, status: 'cancelled' });
+      else if (event) changes.emit('order', null); // TRUNCATE, DDL or a row without a usable key: any order may have changed
     }
   }
 }

@@ -43,8 +43,9 @@ async def lifespan(app: FastAPI):
     with Session() as session:
         is_new = session.scalar(select(Product).limit(1)) is None
     if is_new:
-        with Session.begin() as session:  # a transaction of its own: an older snapshot would conflict with another shop's rows
-            session.execute(insert(Product).values(PRODUCTS).prefix_with("IGNORE"))
+        with engine.connect() as connection:  # the server repeats an autocommit statement that conflicts with another shop's
+            connection.execution_options(isolation_level="AUTOCOMMIT")
+            connection.execute(insert(Product).values(PRODUCTS).prefix_with("IGNORE"))
     yield
     engine.dispose()
 

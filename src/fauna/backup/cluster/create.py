@@ -205,6 +205,8 @@ class Backup:
             if problems and all(BEGINS_LATER in problem for problem in problems.values()):
                 raise ChangesGone(f"no member has the binlog since {since} any more")
         said = "; ".join(f"{node}: {problem}" for node, problem in problems.items()) or "no member answers"
+        if list(givers) == [group.primary] and len(group.voters) > 1:
+            said += "; no replica answers, and the primary needs one to acknowledge its commits: start a replica"
         raise BackupError(f"no member could supply a backup, and '{self._target}' is unchanged ({said})")
 
     def _givers(self, group: Group) -> dict[str, str]:
