@@ -141,3 +141,12 @@ def test_an_index_does_not_change_a_json_comparison(session: Session) -> None:
     run_on(session, "CREATE TABLE u (id INT PRIMARY KEY, j JSON, KEY ((j->'$.a' = 1)))")
     run_on(session, """INSERT INTO u VALUES (1, '{"a": 1}'), (2, '{"a": "1"}')""")
     assert rows(session, "SELECT id FROM u WHERE j->'$.a' = 1") == [(1,)]
+
+
+def test_an_index_does_not_ignore_the_connection_collation_or_zero_dates(session: Session) -> None:
+    named, day = "CASE CONCAT('v', id) WHEN 'V1' THEN 1 ELSE 0 END", "CAST(CONCAT(id, '024-00-01') AS DATE)"
+    run_on(session, f"CREATE TABLE u (id INT PRIMARY KEY, KEY (({named})), KEY (({day})))")
+    run_on(session, "INSERT INTO u VALUES (1)")
+    assert rows(session, f"SELECT id FROM u WHERE {named} = 1 AND {day} IS NOT NULL") == [(1,)]
+    run_on(session, "SET NAMES utf8mb4 COLLATE utf8mb4_bin, sql_mode = 'NO_ZERO_IN_DATE'")
+    assert rows(session, f"SELECT id FROM u WHERE {named} = 0 AND {day} IS NULL") == [(1,)]

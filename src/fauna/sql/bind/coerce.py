@@ -134,6 +134,8 @@ def converted(node: Typed, target: SqlType, mode: Mode = Mode.IMPLICIT) -> Typed
         node = read_as_number(node, target, mode)
     elif target.kind in TEMPORAL and is_json_typed(node):
         node = unquoted(node)
+    elif target.kind in DATETIMES and node.type.kind is Kind.YEAR and mode is not Mode.STORE:
+        node = mapped(node, BIGINT_TYPE, _null_safe(lambda year: year * 10_000), "YEAR", Rescaled(0, 4, "FITTING"))  # YYYY-00-00
     elif _is_temporal_text(node) and target.kind in NUMERIC:
         node = Op(node.type, node.nullable, "DIGITS", (node,), CallbackFunction("temporal_digits"))
     elif target.kind in FLOATS:

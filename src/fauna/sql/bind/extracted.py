@@ -28,6 +28,11 @@ def _as_extracted(node: Typed) -> Typed:
     return Op(node.type, node.nullable, "JSON_EXTRACT", (node,), SAME)
 
 
+def as_json_text(node: Typed) -> Typed:
+    """Return a result of JSON_EXTRACT as ordinary text, with its quotes.  CASE compares it so with a string."""
+    return Op(node.type, node.nullable, "JSON TEXT", (node,), SAME) if is_extracted(node) else node
+
+
 def compared_as(expr: Typed, column: Typed) -> Typed:
     """Mark a subquery's `column` as a result of JSON_EXTRACT if `expr`, which the subquery selects, is one."""
     return _as_extracted(column) if is_extracted(expr) and not is_extracted(column) else column

@@ -21,6 +21,7 @@ SEARCHING_CLAUSES: Final = frozenset({"WHERE", "ON", "ORDER"})
 _LEAVES: Final = (ast.Name, ast.Literal, ast.Marker)
 _NOT_INDEXED: Final = (ast.Marker, ast.Known, ast.Query)
 _DATE_MODES: Final = frozenset({"TIME_ROUND_FRACTIONAL", "ALLOW_INVALID_DATES"})  # an index is computed without them
+_OF_SETTINGS: Final = frozenset({"with_setting", "allowed_date"})
 _LITERAL: Final = re.compile(r"'(?:[^'\\]|\\.)*'|\d[\d.]*", re.DOTALL)
 
 
@@ -88,7 +89,7 @@ def _has_same_value(binder: Binder, bound: Typed, source: ScopeSource, column: C
         return False
     if given.kind in CHARS and given.collation != held.collation:
         return False
-    if contains(bound, _depends_on_setting):
+    if contains(bound, _depends_on_setting) or contains(bound, _uses_connection_collation):
         return False
     if not _DATE_MODES.isdisjoint(binder.context.scope.sql_mode) and contains(bound, _is_temporal):
         return False
@@ -105,4 +106,16 @@ def _is_temporal(node: Typed) -> bool:
 
 def _depends_on_setting(node: Typed) -> bool:
     """Tell whether a function is called with a non-default session setting.  An index is computed with the defaults."""
-    return isinstance(node, Op) and isinstance(node.operation, CallbackFunction) and node.operation.name == "with_setting"
+    return isinstance(node, Op) and isinstance(node.operation, CallbackFunction) and node.operation.name in _OF_SETTINGS
+
+
+def _uses_connection_collation(node: Typed) -> bool:
+    """Tell whether an operation examines texts that come from no text column, as `CONCAT('v', id) = 'V1'` does."""
+    if not isinstance(node, Op) or node.type.kind in CHARS or node.name == "CONVERT":
+        return False
+    texts = [arg for arg in node.args if arg.type.kind in CHARS]
+    return bool(texts) and not any(contains(text, _is_text_column) for text in texts)
+
+
+def _is_text_column(node: Typed) -> bool:
+    return isinstance(node, ColumnRef) and bool(node.type.collation)

@@ -389,7 +389,8 @@ class InsertBinder:
         for assignment in self.statement.on_duplicate:
             for name in _names_in(assignment.value):
                 qualifier = name.parts[-2] if len(name.parts) > 1 else ""
-                if qualifier != self.target.name if qualifier else self.target.column(name.parts[-1]) is None:
+                is_elsewhere = len(name.parts) > 2 and name.parts[-3] != self.target.row("a0").schema
+                if is_elsewhere or (qualifier != self.target.name if qualifier else self.target.column(name.parts[-1]) is None):
                     named.setdefault(name.parts, name)
                 elif not qualifier and query.source is not None:
                     self._must_be_of_one(name, query.source)

@@ -106,6 +106,10 @@ def instant_to_store(context: BindContext, node: Typed) -> Typed | None:
     if isinstance(node, Op) and node.name == "NOW" and context.scope.time_zone != "UTC":
         args = [replace(arg, name="utc_now") if isinstance(arg, SessionValue) and arg.name == "now" else arg for arg in node.args]
         return replace(node, type=SqlType(Kind.TIMESTAMP, scale=node.type.scale), name="UTC_TIMESTAMP", args=tuple(args))
+    if isinstance(node, QueryOp) and node.name == "SUBQUERY" and isinstance(node.query, BoundSelect) and not node.query.source:
+        query = with_instants(context, node.query, stored=(0,))
+        if query.outputs[0].form == INSTANT:
+            return replace(node, type=query.outputs[0].expr.type, query=query)
     return instant_of(context, node)
 
 

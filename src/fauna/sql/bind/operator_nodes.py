@@ -12,7 +12,7 @@ from fauna.sql.bind.arguments import must_not_be_rows
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.coerce import shown, to_boolean, to_bytes, unrounded
 from fauna.sql.bind.expression_text import with_overflow_text
-from fauna.sql.bind.extracted import without_json_type
+from fauna.sql.bind.extracted import as_json_text, without_json_type
 from fauna.sql.bind.forms import form_of
 from fauna.sql.bind.hashed import hidden, must_not_have
 from fauna.sql.bind.merge import aggregate_collation
@@ -149,9 +149,12 @@ def _in_common_collation(binder: Binder, operand: Typed, whens: list[Typed]) -> 
     return Op(operand.type.with_(collation=collation), operand.nullable, "COLLATE", (operand,), SAME)
 
 
-def _case_operand(node: Typed) -> Typed:
-    """Return a value as CASE compares it. Unlike `=`, CASE uses all digits of a quotient and gives a year no century."""
-    return as_plain_number(unrounded(node))
+def _case_equals(binder: Binder, operand: Typed, when: Typed) -> Typed:
+    """Compare as CASE does. Unlike `=`, it uses all digits of a quotient, gives a year no century and keeps JSON's quotes."""
+    pair = [as_plain_number(unrounded(each)) for each in (operand, when)]
+    if all(each.type.kind in CHARS for each in pair):
+        pair = [as_json_text(without_json_type(each)) for each in pair]
+    return compare(binder.context, "=", *pair)
 
 
 def _case(binder: Binder, node: ast.Case, operand: Typed | None) -> Typed:
@@ -160,7 +163,7 @@ def _case(binder: Binder, node: ast.Case, operand: Typed | None) -> Typed:
         conditions = [to_boolean(when) for when in whens]
     else:
         compared = _in_common_collation(binder, without_json_type(operand), whens)
-        conditions = [compare(binder.context, "=", _case_operand(compared), _case_operand(when)) for when in whens]
+        conditions = [_case_equals(binder, compared, when) for when in whens]
     values = [binder.scalar(then) for _, then in node.whens]
     if node.default is not None:
         values.append(binder.scalar(node.default))

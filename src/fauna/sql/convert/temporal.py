@@ -38,8 +38,8 @@ DATE_NUMBER_MAX: Final = 99_991_231
 TIMESTAMP_NUMBER_MIN: Final = 10_000_000_000
 TIMESTAMP_NUMBER_MAX: Final = 99_991_231_235_959
 _THREE_PARTS: Final = re.compile(r"\s*+(?:\d++[^\w\s]++\d++[^\w\s]++\d|\d{5})", re.ASCII)
-_NO_TIME: Final = re.compile(r"\s*+-?(?:\.|\d++(?:\.\d*+)?[eE][-+]?\d)", re.ASCII)
-_LEADING_NUMBER: Final = re.compile(r"\s*+-?(\d{10,20})", re.ASCII)
+_NO_TIME: Final = re.compile(r"\s*+[-+]?(?:\.|\d++(?:\.\d*+)?[eE][-+]?\d)", re.ASCII)
+_LEADING_NUMBER: Final = re.compile(r"\s*+[-+]?(\d{10,20})", re.ASCII)
 _DATE_AND_TIME: Final = re.compile(r"\s*+\d++-\d++-\d++[ T]\d", re.ASCII)
 UINT32_MAX: Final = (1 << 32) - 1
 

@@ -202,6 +202,9 @@ def datetime_fields(text: str) -> Fields | None:
     text = shortened(text)
     reader = _Reader(text)
     reader.spaces()
+    if text.startswith("+", reader.pos):
+        reader.pos += 1
+        reader.spaces()
     start = reader.pos
     if start == reader.end or text[start] not in _DIGITS:
         return None
@@ -288,7 +291,7 @@ def time_fields(text: str, most: int = TIME_MAX_US) -> TimeFields | None:
     text = shortened(text)
     stripped = text.strip(_SPACES)
     negative = stripped.startswith("-")
-    body = stripped[1:] if negative else stripped
+    body = stripped[1:].lstrip(_SPACES) if stripped.startswith(("-", "+")) else stripped
     if len(body) >= TIMESTAMP_TEXT_MIN and not negative and _FULL.match(body):
         full = datetime_fields(body)
         if full is not None and full.has_time:
