@@ -171,11 +171,11 @@ def in_checking_order(catalog: Catalog, schema: str, name: str) -> list[tuple[Ta
 
 
 def _parent_triggers_in_order(catalog: Catalog, parent: tuple[str, str]) -> dict[str, str]:
-    """Return a parent's triggers in the order in which to create them; none if its keys all act alike, so that any order does.
+    """Return a parent's triggers in the order in which to create them; none if no key changes rows, so that any order does.
 
-    One key may cascade to a row that another restricts.  SQLite fires the newest trigger first."""
+    One key may cascade to a row that another key, of any table, restricts.  SQLite fires the newest trigger first."""
     keys = in_checking_order(catalog, *parent)
-    if len({(key.on_delete, key.on_update) for _, key in keys}) < 2:
+    if len(keys) < 2 or not any({key.on_delete, key.on_update} & {"CASCADE", "SET NULL"} for _, key in keys):
         return {}
     return {name: text for name, text in _triggers_of(catalog, reversed(keys)).items() if name.endswith(("_pd", "_pu"))}
 
