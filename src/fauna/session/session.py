@@ -322,8 +322,10 @@ class Session(State):
             except NoSuchObject:
                 self.transactions.statement_failed()
                 gate, storage = self.storage.gate, self.storage
-                if gate is not None and self.scope.catalog is storage.catalog:
-                    gate.pass_through(inline=False)  # a shard may have committed DDL that is not yet in the catalog
+                if self.scope.catalog is storage.catalog:  # a shard may have committed DDL that is not yet in the catalog
+                    storage.publishing.pass_through(inline=statement.inline)
+                    if gate is not None:
+                        gate.pass_through(inline=False)
                 if self.scope.catalog is storage.catalog and not lost_temporary_tables.restore(self):
                     if self.transactions.explicit or not self.transactions.autocommit:  # its snapshot is older
                         raise error("TABLE_DEF_CHANGED") from None

@@ -34,6 +34,7 @@ class Storage:
     shards     by number; the first has the catalog, the accounts and all single tables
     catalogs   a counter that increases with each new `catalog`
     gate       the commit gate; None while there is one shard
+    publishing  held from the commit of DDL until `catalog` has its result
     database   the name by which followers, backups and checkpoints identify the database
     read_only  True on a follower, whose shards only the applier writes
     """
@@ -53,6 +54,7 @@ class Storage:
         self.catalogs: Final = native.generation()
         self._changing = threading.Lock()
         self.gate: CommitGate | None = None
+        self.publishing: Final = CommitGate()
         self.committer: Committer | None = None
         self._coordinator: LocalCoordinator | None = None
         self._parts: SharedParts | None = None  # shared by distributed transactions
