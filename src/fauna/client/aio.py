@@ -17,7 +17,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable, Generator, Iterable
-from contextlib import asynccontextmanager
+from contextlib import ExitStack, asynccontextmanager
 from datetime import date, datetime
 from itertools import islice
 from types import TracebackType
@@ -178,16 +178,8 @@ class Database(_Queries):
     @asynccontextmanager
     async def transaction(self, isolation: str | None = None, *, read_only: bool = False) -> AsyncIterator[Transaction]:
         """Open a transaction that commits when the block ends, and rolls back if it raises or its task is cancelled."""
-        try:
-            async with _entered(self._worker, self._blocking.transaction(isolation, read_only=read_only)) as blocking:
-                yield Transaction(blocking, self._worker)
-        except asyncio.CancelledError:
-            await self._worker.run(self._roll_back)  # the cancellation may have come just after the transaction began
-            raise
-
-    def _roll_back(self) -> None:
-        if self._blocking.open and self._blocking.in_transaction:
-            self._blocking.execute("ROLLBACK")
+        async with _entered(self._worker, self._blocking.transaction(isolation, read_only=read_only)) as blocking:
+            yield Transaction(blocking, self._worker)
 
     async def run(
         self, work: Callable[[Transaction], Awaitable[Returned]], *, attempts: int = 5, isolation: str | None = None
@@ -225,9 +217,11 @@ class Database(_Queries):
 
     async def close(self) -> None:
         """Close the connection and roll back any open transaction. Repeated calls do nothing."""
-        if self._blocking.open:
-            await self._worker.run(self._blocking.close)
-        self._worker.end()
+        try:
+            if self._blocking.open:
+                await self._worker.finish(self._blocking.close)
+        finally:
+            self._worker.end()
 
     async def __aenter__(self) -> Database:
         return self
@@ -240,14 +234,19 @@ class Database(_Queries):
 
 @asynccontextmanager
 async def _entered(worker: WorkerThread, manager: Any) -> AsyncIterator[Any]:
-    """Enter and exit a blocking context manager in the worker thread."""
-    entered = await worker.run(manager.__enter__)
+    """Enter and exit a blocking context manager in the worker thread.
+
+    A manager that was entered is exited wherever a cancellation strikes. Left to the garbage collector, it would roll back
+    whichever transaction the connection has by then.
+    """
+    stack = ExitStack()
     try:
-        yield entered
+        yield await worker.run(stack.enter_context, manager)
+        await worker.run(stack.close)
     except BaseException as problem:
-        await worker.run(manager.__exit__, type(problem), problem, problem.__traceback__)
+        if worker.is_running:  # otherwise the connection is closed
+            await worker.finish(stack.__exit__, type(problem), problem, problem.__traceback__)
         raise
-    await worker.run(manager.__exit__, None, None, None)
 
 
 class Pool:
@@ -298,12 +297,13 @@ class Pool:
         try:
             if connection.in_transaction:
                 await connection.execute("ROLLBACK")
-            if connection.open and not self._closed:
-                self._free.append(connection)
-                return
         except Error:
-            pass
-        await connection.close()
+            pass  # it is closed below
+        finally:
+            if connection.open and not connection.in_transaction and not self._closed:
+                self._free.append(connection)
+            else:
+                await connection.close()
 
     async def close(self) -> None:
         """Close the idle connections now, and the others when they are returned."""

@@ -3,12 +3,9 @@
 from __future__ import annotations
 
 import asyncio
-import contextlib
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any, ParamSpec, TypeVar
-
-from fauna.link.exceptions import Error
 
 Given = ParamSpec("Given")
 Returned = TypeVar("Returned")
@@ -23,6 +20,7 @@ class WorkerThread:
     def __init__(self) -> None:
         self._executor = ThreadPoolExecutor(1, "fauna-aio")
         self.interrupt: Callable[[], None] = lambda: None
+        self.is_running = True
 
     async def run(self, call: Callable[Given, Returned], /, *args: Given.args, **named: Given.kwargs) -> Returned:
         """Run `call` and return its result. If the task is cancelled, `interrupt` the statement and wait for it to end."""
@@ -35,17 +33,36 @@ class WorkerThread:
                 await self._stop(ended)
             raise
 
+    async def finish(self, call: Callable[Given, Returned], /, *args: Given.args, **named: Given.kwargs) -> Returned:
+        """Run a clean-up to its end. A cancellation takes effect only afterwards."""
+        ended = asyncio.wrap_future(self._executor.submit(call, *args, **named))
+        if await _outlast_cancellation(ended):
+            raise asyncio.CancelledError
+        return ended.result()
+
     def begin(self, call: Callable[[], object]) -> None:
         """Submit a call without waiting for it."""
         self._executor.submit(call)
 
     async def _stop(self, ended: asyncio.Future[Any]) -> None:
-        with contextlib.suppress(Error):  # if the server is unreachable, the statement ends by itself
-            await asyncio.to_thread(self.interrupt)
-        await asyncio.wait([ended])
-        if not ended.cancelled():
-            ended.exception()  # retrieve it: no caller is left to receive it
+        """Wait for the interrupt too, so that it cannot reach a later statement. If it fails, the statement ends by itself."""
+        await _outlast_cancellation(asyncio.get_running_loop().run_in_executor(None, self.interrupt))
+        await _outlast_cancellation(ended)
 
     def end(self) -> None:
         """Stop the thread once the submitted calls are done."""
+        self.is_running = False
         self._executor.shutdown(wait=False)
+
+
+async def _outlast_cancellation(future: asyncio.Future[Any]) -> bool:
+    """Wait until the future is done, and return whether the task was cancelled meanwhile."""
+    was_cancelled = False
+    while not future.done():
+        try:
+            await asyncio.wait([future])
+        except asyncio.CancelledError:
+            was_cancelled = True
+    if not future.cancelled():
+        future.exception()  # retrieve it, because a cancelled caller does not
+    return was_cancelled

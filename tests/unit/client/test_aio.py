@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import asyncio
+import gc
+import random
 import time
 from collections.abc import Awaitable, Callable
 from typing import Any
@@ -130,3 +132,44 @@ def test_what_cannot_be_opened() -> None:
             await aio.connect(path=":memory:", colour="red")
 
     asyncio.run(story())
+
+
+def test_cancellation_at_any_step_leaves_whole_transactions(connect_args: Given) -> None:
+    dice = random.Random(1)
+
+    async def transfer(pool: aio.Pool) -> None:
+        async with pool.connection() as db, db.transaction() as tx:
+            await tx.execute("UPDATE t SET n = n - 1 WHERE id = 1")
+            async with tx.savepoint():
+                await tx.execute("UPDATE t SET n = n + 1 WHERE id = 2")
+
+    async def story() -> None:
+        async with aio.pool(**connect_args, size=1) as pool:
+            async with pool.connection() as db:
+                await db.execute("CREATE TABLE t (id INT PRIMARY KEY, n INT)")
+                await db.execute("INSERT INTO t VALUES (1, 0), (2, 0)")
+            for _ in range(60):
+                cancelled = asyncio.create_task(transfer(pool))
+                for _ in range(dice.randrange(25)):
+                    time.sleep(0.001)  # lets the worker get ahead of the event loop
+                    await asyncio.sleep(0)
+                while cancelled.cancel():
+                    await asyncio.sleep(dice.choice((0, 0.001)))
+                async with pool.connection() as db, db.transaction() as tx:
+                    await tx.execute("INSERT INTO t VALUES (3, 1)")
+                    del cancelled
+                    gc.collect(1)
+                    assert (await tx.query("SELECT @@in_transaction, SUM(n) FROM t")).first() == (1, 1)
+                    await tx.execute("DELETE FROM t WHERE id = 3")
+
+    asyncio.run(story())
+
+
+def test_doubles_with_fixed_decimals_are_rounded_everywhere(run: Any) -> None:
+    async def story(db: aio.Database) -> None:
+        await db.execute("CREATE TABLE f (g DOUBLE(8,2), h FLOAT(7,2), n INT)")
+        await db.execute("INSERT INTO f VALUES (0.1, 19.99, 1), (0.2, 19.99, 2), (0, 19.99, 4)")
+        found = await db.query("SELECT SUM(g), MAX(h * 2), MAX(h), STDDEV_POP(n) FROM f")
+        assert tuple(found.first()) == (0.3, 39.98, 19.99, 1.2472)
+
+    run(story)
