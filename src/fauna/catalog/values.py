@@ -235,7 +235,9 @@ def to_python(sql_type: SqlType) -> Callable[[Any], Any]:
     kind = sql_type.kind
     if kind is Kind.DECIMAL:
         return _decimal_object(sql_type.scale)
-    if kind is Kind.FLOAT and sql_type.scale >= SCALE_NOT_FIXED:
+    if kind in FLOATS and sql_type.scale < SCALE_NOT_FIXED:
+        return lambda value: round(float(value), sql_type.scale) + 0.0
+    if kind is Kind.FLOAT:
         return lambda value: float(f"{value:.{FLOAT_DIGITS}g}")
     if kind is Kind.DATE:
         return _date_object
