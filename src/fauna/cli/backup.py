@@ -10,7 +10,7 @@
   faunadb backup verify /backups/shop --restore --scratch /tmp     also do a trial restore and check every row
 
 To encrypt a backup, give --passphrase-file or --key-file, or set FAUNADB_BACKUP_PASSPHRASE, for the first backup to a
-directory. A running server reads the secret itself, so the file must be on its disk, or the variable in its environment.
+directory. A running server reads the secret itself, so a file must be on its disk, and that variable in its environment.
 
 Exit code of verify: 0 the backup is intact; 1 it is damaged; 2 it is not a backup, or the secret is wrong.
 """
@@ -31,7 +31,7 @@ from fauna.backup.errors import BackupError, Damaged
 from fauna.backup.manifest import shown_utc
 from fauna.backup.progress import Step, Watcher
 from fauna.backup.runner import DONE, RUNNING
-from fauna.cli.backup_options import add_secret, given_secret, named_secret, progress_watcher, warn
+from fauna.cli.backup_options import add_secret, given_secret, named_secret, progress_watcher, secret_files, warn
 from fauna.cli.sql import add_connection, connector
 from fauna.errors import FaunaError, SqlError
 from fauna.link.interface import Link
@@ -118,7 +118,7 @@ def _of_directory(args: argparse.Namespace, target: Path) -> int:
 def _of_server(args: argparse.Namespace, target: Path) -> int:
     """Ask the server to take the backup. The server writes to its own disk and reads the secret there."""
     named = [str(target.absolute())]
-    named += [str(Path(file).absolute()) if file else "" for file in (args.passphrase_file, args.key_file)]
+    named += [str(Path(file).absolute()) if file else "" for file in secret_files(args)]
     directory, passphrase_file, key_file = named
     link = connector(args, ask=sys.stdin.isatty(), existing=True)()
     progress = Progress("backup", quiet=args.json)

@@ -20,6 +20,7 @@ from fauna.progress import Progress, shown_bytes
 from fauna.settings import password_from, with_key
 
 PASSPHRASE: Final = "FAUNADB_BACKUP_PASSPHRASE"
+_KEY_FILE: Final = "FAUNADB_BACKUP_KEY_FILE"
 TO_TIME_HELP: Final = "restore to this time: YYYY-MM-DD HH:MM:SS[.ffffff][+HH:MM], UTC by default"
 
 
@@ -33,8 +34,20 @@ def add_secret(parser: argparse.ArgumentParser) -> None:
 
 def named_secret(args: argparse.Namespace) -> Secret | None:
     """Return the backup's secret from the flags or the environment."""
-    key_file = os.environ.get("FAUNADB_BACKUP_KEY_FILE", "")
+    key_file = os.environ.get(_KEY_FILE, "")
     return secret_of(args.passphrase_file or "", args.key_file or "", password_from(PASSPHRASE), key_file)
+
+
+def secret_files(args: argparse.Namespace) -> tuple[str, str]:
+    """Return the passphrase file and the key file that a server is to read, with the precedence of `named_secret`."""
+    if args.passphrase_file or args.key_file:
+        return args.passphrase_file or "", args.key_file or ""
+    if key_file := os.environ.get(_KEY_FILE):
+        return "", os.path.expanduser(key_file)
+    if os.environ.get(PASSPHRASE):
+        warn([f"{PASSPHRASE} is not sent to the server; unless the server has a backup secret of its own, the backup is not "
+              "encrypted. Use --passphrase-file"])  # fmt: skip
+    return os.path.expanduser(os.environ.get(f"{PASSPHRASE}_FILE", "")), ""
 
 
 def given_secret(args: argparse.Namespace) -> Secret | None:
