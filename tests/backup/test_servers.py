@@ -66,6 +66,10 @@ def test_a_running_server(server: Server, tmp_path: Path) -> None:
     server.query("INSERT INTO t (v) VALUES ('d')", database="shop")
     done = faunadb_command("backup", str(target), *sealed, "--json", server=server)
     assert json.loads(done.stdout)["number"] == 2
+    faunadb_command("backup", str(tmp_path / "second"), server=server, FAUNADB_BACKUP_PASSPHRASE_FILE=str(secret))
+    assert "a passphrase is required" in faunadb_command("backup", "verify", str(tmp_path / "second")).stderr
+    done = faunadb_command("backup", str(tmp_path / "third"), server=server, FAUNADB_BACKUP_PASSPHRASE="open sesame")
+    assert "is not sent to the server" in done.stderr
     done = faunadb_command("backup", str(target), server=server)
     assert done.returncode == 1 and "a passphrase is required" in done.stderr and done.stderr.count("\n") == 1
     done = faunadb_command("backup", str(tmp_path / "data" / "here"), server=server)
