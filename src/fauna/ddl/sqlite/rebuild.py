@@ -393,8 +393,7 @@ def _copied_value(work: DdlWork, old: Table, new: Table, column: Column, previou
         place = ", ".join(str(sqlite_literal(part)) for part in (column.declared, new.schema, new.name, column.name))
         text = f"declared({text}, {place})"
     if column.auto_increment and not previous.auto_increment:
-        by_engine = column is new.rowid_column and _series(work) == (1, 1, 0)  # SQLite numbers a NULL rowid in this way
-        return _given_number(work, text) if by_engine and not _has_bound_values(new) else _numbered(work, old, text)
+        return _numbered(work, old, text)
     if previous.nullable and not column.nullable and column.sql_type.kind is Kind.TIMESTAMP:
         return f"coalesce({text}, {sqlite_literal(_now(work, column))})"
     if previous.nullable and not column.nullable and not work.context.strict:
