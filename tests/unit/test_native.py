@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import functools
+import random
 import re
 from pathlib import Path
 
@@ -144,3 +146,18 @@ def test_rows_in_order(connection: apsw.Connection, distinct: bool) -> None:
     else:
         assert told_in(False) == [None, None, "A", "a", "b", "B ", "b", "c"]
         assert told_in(True) == ["c", "b", "B ", "b", "A", "a", None, None]
+
+
+@pytest.mark.parametrize("pads", [False, True])
+@pytest.mark.parametrize("descending", [False, True])
+def test_abbreviated_keys_keep_the_order_of_the_collation(connection: apsw.Connection, pads: bool, descending: bool) -> None:
+    library, dice = native.library(connection), random.Random(1)
+    texts = ["".join(dice.choices("aAb \t\0-ßsé\U0010ffff", k=dice.randrange(6))) for _ in range(2000)]
+    connection.executemany("INSERT INTO t (a) VALUES (?)", [(text,) for text in texts])
+    collation = library.Collation(lambda page: [chr(256 * page + i).upper().replace("-", "") for i in range(256)], pads)
+    sort, layout = library.Sort(((0, collation, descending),), False), library.Format(b"t\0", (told,), False)
+    rows, found = library.Query(connection, "SELECT a FROM t").rows((), layout, 0, len(texts) + 1, 10**6, sort), []
+    while rows:
+        found.append(rows[5 : 4 + rows[0]].decode())
+        rows = rows[4 + rows[0] :]
+    assert found == sorted(texts, key=functools.cmp_to_key(collation.compare), reverse=descending)

@@ -1,6 +1,6 @@
 #include "sorting.h"
 
-enum { KEY_HEAD_BYTES = 5 };
+enum { KEY_HEAD_BYTES = 5, ABBREVIATED_WEIGHTS = 3, WEIGHT_BITS = 21 };
 
 PyTypeObject *SortType;
 
@@ -19,6 +19,18 @@ static int note_key(SortedRows *rows, const struct SortKey *key, sqlite3_stmt *s
   return !rows->keys.failed;
 }
 
+/* Pack a bit for NOT NULL and the first weights of a recorded key into a number, so that most comparisons need nothing else. */
+static uint64_t abbreviated(const struct SortKey *key, const unsigned char *head, const unsigned char *end) {
+  const uint32_t padding = key->collation->pads ? key->collation->space : 0;
+  Reader reader = {key->collation, head + KEY_HEAD_BYTES, end, NULL};
+  uint64_t packed = *head;
+  for (int i = 0; i < ABBREVIATED_WEIGHTS; i++) {
+    uint32_t weight = next_weight(&reader); /* a code point plus 1, so it fits */
+    packed = packed << WEIGHT_BITS | (weight ? weight : padding);
+  }
+  return key->descending ? ~packed : packed;
+}
+
 Outcome note_row(SortedRows *rows, const Sort *sort, sqlite3_stmt *statement, const Buffer *out, size_t packet) {
   if (rows->count == rows->capacity) {
     size_t capacity = rows->capacity ? 2 * rows->capacity : 128;
@@ -27,15 +39,18 @@ Outcome note_row(SortedRows *rows, const Sort *sort, sqlite3_stmt *statement, co
     rows->rows = more;
     rows->capacity = capacity;
   }
-  rows->rows[rows->count++] = (SortedRow){packet, out->size - packet, rows->keys.size};
-  for (int i = 0; i < sort->keys; i++)
+  SortedRow *row = &rows->rows[rows->count++];
+  *row = (SortedRow){packet, out->size - packet, rows->keys.size, 0};
+  for (int i = 0; i < sort->keys; i++) {
     if (!note_key(rows, &sort->of[i], statement)) return UNKNOWN;
+    if (i == 0) row->abbreviation = abbreviated(sort->of, rows->keys.data + row->key, rows->keys.data + rows->keys.size);
+  }
   return WRITTEN;
 }
 
 /* --- Sorting ------------------------------------------------------------------------------------------------------- */
 
-static int compare(const SortedRows *rows, const Sort *sort, const SortedRow *one, const SortedRow *other) {
+static int compare_keys(const SortedRows *rows, const Sort *sort, const SortedRow *one, const SortedRow *other) {
   const unsigned char *a = rows->keys.data + one->key, *b = rows->keys.data + other->key;
   for (int i = 0; i < sort->keys; i++) {
     uint32_t a_size, b_size;
@@ -48,6 +63,11 @@ static int compare(const SortedRows *rows, const Sort *sort, const SortedRow *on
     b += KEY_HEAD_BYTES + b_size;
   }
   return 0;
+}
+
+static inline int compare(const SortedRows *rows, const Sort *sort, const SortedRow *one, const SortedRow *other) {
+  if (one->abbreviation != other->abbreviation) return one->abbreviation < other->abbreviation ? -1 : 1;
+  return compare_keys(rows, sort, one, other);
 }
 
 /* A stable bottom-up merge sort. Returns the array that holds the sorted rows. */

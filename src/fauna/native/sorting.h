@@ -20,6 +20,7 @@ extern PyTypeObject *SortType;
 
 typedef struct {
   size_t packet, packet_size, key; /* where they begin */
+  uint64_t abbreviation;           /* rows with different values are in the order of these; equal ones need their keys compared */
 } SortedRow;
 
 /* The positions and sort keys of the written rows. */
