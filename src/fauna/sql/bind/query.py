@@ -777,7 +777,9 @@ class QueryBinder:
         if asked:
             on = all_of([*[each.condition for each in asked], *([on] if on is not None else [])])
         on = on and with_index_conditions(self.context, on, of_outer_join=join.kind != "INNER")
-        joined = JoinSource(right, left, "LEFT", on) if is_mirrored else JoinSource(left, right, join.kind, on)
+        # SQLite runs a RIGHT JOIN from the left, without the left table's indexes.  A nested join would be materialized.
+        is_swapped = is_mirrored or join.kind == "RIGHT" and not isinstance(left, JoinSource)
+        joined = JoinSource(right, left, "LEFT", on) if is_swapped else JoinSource(left, right, join.kind, on)
         check_reach(joined, {source.alias for source in (*scope.sources[:start], *(right_sources if is_mirrored else lefts))})
         return joined
 
