@@ -270,3 +270,10 @@ def test_local_infile_and_the_database_character_set_govern_load_data(db, tmp_pa
             client.query(f"SET {assignment}")
             client.query(load)
         assert db.query("SELECT s FROM probe.t") == (("é",), ("й",))
+
+
+@pytest.mark.parametrize("mode", ["aes-128-ofb", "aes-256-gcm", "junk"])
+def test_an_unknown_block_encryption_mode_is_refused(faunadb_server, mode):
+    with pytest.raises(pymysql.MySQLError) as refused:
+        faunadb_server.query(f"SET block_encryption_mode = '{mode}'")
+    assert refused.value.args[0] == 1231

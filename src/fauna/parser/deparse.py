@@ -463,8 +463,6 @@ _CALLS: Final[dict[str, Callable[[Call], tuple[str, int] | None]]] = {
     "JSON_VALUE": _json_value,
     "INSTR": _instr,
     "DATE": _as_cast(TypeName("DATE")),
-    "TIME": _as_cast(TypeName("TIME")),
-    "TIMESTAMP": _as_cast(TypeName("DATETIME", 6)),
     "WEEKOFYEAR": _weekofyear,
 }
 

@@ -48,7 +48,10 @@ def check_plan(session: State, requirements: RequiredPrivileges, *, writes: bool
 def check_statement(session: State, statement: ast.Statement, requirements: Iterable[RequiredPrivilege]) -> None:
     """Check a writing statement that has no plan."""
     if type(statement).__name__ in _UNDER_LOCK:
-        _check(session, accesses(session, requirements))
+        wanted, named = accesses(session, requirements), None
+        if isinstance(statement, ast.AlterTable):  # its new name and its parents need not be locked
+            named = statement.table.schema or session.database or "", statement.table.name
+        _check(session, wanted, named)
         return
     wanted = {NO_TABLE: True, **accesses(session, requirements)}
     if isinstance(statement, ast.DropDatabase) or isinstance(statement, ast.CreateDatabase) and statement.or_replace:
@@ -76,7 +79,8 @@ def check_commit(session: State) -> None:
         raise error("OPTION_PREVENTS_STATEMENT", "--read-only")
 
 
-def _check(session: State, wanted: dict[TableKey, bool]) -> None:
+def _check(session: State, wanted: dict[TableKey, bool], named: TableKey | None = None) -> None:
+    """Check the accesses.  Under LOCK TABLES all of these tables must be locked, or only `named` if that is given."""
     writes = [key for key, written in wanted.items() if written]
     if writes:
         session.must_pass_read_only()
@@ -85,7 +89,7 @@ def _check(session: State, wanted: dict[TableKey, bool]) -> None:
         return
     held = locks.held_by(session.client.connection_id)
     if held is not None and not session.transactions.within:  # a trigger's tables need not be named
-        _must_be_held(held, wanted)
+        _must_be_held(held, {key: written for key, written in wanted.items() if named in (None, key)})
     _add_children(session, wanted, writes)
     request(session, wanted)
 

@@ -150,6 +150,7 @@ def _one_of(*choices: str) -> Callable[[str, Value], Value]:
     return check
 
 
+_AES_MODES: Final = [f"aes-{bits}-{mode}" for mode in ("ecb", "cbc", "ctr") for bits in (128, 192, 256)]
 _MODES_NOT_SUPPORTED: Final = frozenset({
     "POSTGRESQL", "ORACLE", "MSSQL", "DB2", "MAXDB", "EMPTY_STRING_IS_NULL", "SIMULTANEOUS_ASSIGNMENT", "PAD_CHAR_TO_FULL_LENGTH",
     "IGNORE_BAD_TABLE_OPTIONS",
@@ -235,7 +236,7 @@ _ROWS: Final[tuple[Variable, ...]] = (
     Variable("auto_increment_offset", 1, check=_integer(1, 65535)),
     Variable("autocommit", True, check=_boolean),
     Variable("big_tables", False, check=_boolean),
-    Variable("block_encryption_mode", "aes-128-ecb", check=_text),
+    Variable("block_encryption_mode", "aes-128-ecb", check=_one_of(*_AES_MODES)),
     Variable("character_set_client", "utf8mb4", check=_client_charset),
     Variable("character_set_connection", "utf8mb4", check=_charset),
     Variable("character_set_database", "utf8mb4", check=_charset),

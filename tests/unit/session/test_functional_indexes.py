@@ -150,3 +150,9 @@ def test_an_index_does_not_ignore_the_connection_collation_or_zero_dates(session
     assert rows(session, f"SELECT id FROM u WHERE {named} = 1 AND {day} IS NOT NULL") == [(1,)]
     run_on(session, "SET NAMES utf8mb4 COLLATE utf8mb4_bin, sql_mode = 'NO_ZERO_IN_DATE'")
     assert rows(session, f"SELECT id FROM u WHERE {named} = 0 AND {day} IS NULL") == [(1,)]
+
+
+def test_an_index_keeps_the_fraction_of_a_time(session: Session) -> None:
+    run_on(session, "CREATE TABLE u (id INT PRIMARY KEY, dt DATETIME(3), UNIQUE KEY ((TIME(dt))), KEY ((MICROSECOND(TIME(dt)))))")
+    run_on(session, "INSERT INTO u VALUES (1, '2024-01-01 12:30:01.125'), (2, '2024-01-01 12:30:01.250')")
+    assert rows(session, "SELECT id FROM u WHERE MICROSECOND(TIME(dt)) = 125000") == [(1,)]
