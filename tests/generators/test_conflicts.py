@@ -59,3 +59,38 @@ def test_the_error_names_the_switch_and_the_global_value_holds_for_new_sessions(
 def test_the_switch_is_a_server_setting():
     with faunadb.start("--innodb-snapshot-isolation", "off") as server:
         assert update_after_another_commit(server) == ((11,),)
+
+
+STALE_WRITES = [
+    "DELETE FROM post WHERE id = 1 AND n = 0",
+    "DELETE FROM post WHERE n = 0 ORDER BY id LIMIT 1",
+    "DELETE IGNORE FROM post WHERE id = 1 AND n = 0",
+    "DELETE post FROM post JOIN reply USING (id) WHERE post.n = 0",
+    "UPDATE post SET id = 7 WHERE id = 1 AND n = 0",
+    "UPDATE post SET n = 5 WHERE id = 1 AND n = 0 LIMIT 1",
+    "UPDATE IGNORE post SET n = 5 WHERE id = 1 AND n = 0",
+    "UPDATE post SET n = (SELECT MAX(id) FROM reply) WHERE id = 1 AND n = 0",
+    "UPDATE post JOIN reply USING (id) SET post.n = 5, reply.n = 5 WHERE post.n = 0",
+    "SELECT * FROM post JOIN reply USING (id) WHERE post.n = 0 FOR UPDATE",
+    "UPDATE post SET n = 1 WHERE id = 1 LIMIT 1",
+    "REPLACE INTO tag VALUES ('1', 5)",
+    "INSERT INTO tag VALUES ('1', 5) ON DUPLICATE KEY UPDATE n = 5",
+]
+
+
+@pytest.mark.parametrize("change", ["DELETE FROM {} WHERE id = '1'", "UPDATE {} SET n = 1 WHERE id = '1'"])
+def test_a_row_that_matches_only_in_the_snapshot_is_a_conflict(mariadb_server, tested, change):
+    for server, errno in ((mariadb_server, conflicts.RECORD_CHANGED), (tested, conflicts.DEADLOCK)):
+        with conflicts.clients(server, snapshot_isolation=True) as found:
+            for write in STALE_WRITES:
+                for sql in (*conflicts.RESET, "UPDATE reply SET post = NULL"):
+                    found["b"].query(sql)
+                found["a"].begin()
+                found["a"].cursor().execute(conflicts.TABLES)
+                for table in ("post", "tag"):
+                    found["b"].query(change.format(table))
+                with pytest.raises(pymysql.MySQLError) as refused:
+                    found["a"].cursor().execute(write)
+                    pytest.fail(write)
+                assert refused.value.args[0] == errno, write
+                found["a"].rollback()

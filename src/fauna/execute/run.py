@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from typing import Any, Protocol
 
@@ -41,6 +41,10 @@ class Counts:
         self.rows: list[Row] = []
 
 
+Search = tuple[ShardStatement, Distribution | None, Args, Sequence[TableAccess]]
+"""A query, with all that is needed to run it."""
+
+
 class Read(Protocol):
     def __call__(
         self, statement: ShardStatement, distribution: Distribution | None, args: Args, reads: Sequence[TableAccess],
@@ -62,6 +66,7 @@ class Run:
     fire             runs triggers, for plans whose rows have any
     reserve_ids      on a cluster, reserves AUTO_INCREMENT values; `autos` then serves only temporary tables
     next_row_id      on a cluster, replaces `row_ids`
+    check_found      raises error 1213 for target rows that others have changed; see `session.missed_conflicts`
     """
 
     transaction: Transaction
@@ -85,6 +90,7 @@ class Run:
     fire: Fire = no_triggers
     reserve_ids: Callable[[Table, Sequence[Column], Sequence[Stored], int, int], int] | None = None
     next_row_id: Callable[[Table], int] | None = None
+    check_found: Callable[[Sequence[tuple[str, int]], Iterable[Row], Search | None], None] | None = None
 
     def counts_ids(self, table: Table) -> bool:
         """Tell whether `autos` has the table's counter."""

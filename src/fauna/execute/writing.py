@@ -183,6 +183,19 @@ def update_rowwise(run: Run, plan: RowwiseUpdatePlan, args: Args) -> Counts:
 
 
 def _rows_of(run: Run, plan: RowwisePlan, args: Args) -> RowBuffer:
+    rows = _locked_rows(run, plan, args)
+    if plan.match is None and run.check_found is not None:  # a match is checked as its rows are locked
+        targets = [(target.table.physical, _rowid_at(target)) for target in plan.targets]
+        search = (plan.select, plan.distribution, args, plan.reads(args, run.supply)) if plan.is_pure else None
+        run.check_found(targets, rows, search)
+    return rows
+
+
+def _rowid_at(target: TargetUpdate | TargetDelete) -> int:
+    return target.first if isinstance(target, TargetUpdate) else target.position
+
+
+def _locked_rows(run: Run, plan: RowwisePlan, args: Args) -> RowBuffer:
     """Return all rows that a rowwise plan finds, with the hashes that it stores in HASHED columns."""
     if plan.ignore:
         run.context.scratch[IGNORING] = None
@@ -204,7 +217,7 @@ def _is_worker(run: Run) -> bool:
 def _lock_found(run: Run, plan: RowwisePlan, args: Args, rows: RowBuffer) -> None:
     """Lock the found rows before any trigger runs.  Rows beyond a limit are locked as they are written."""
     target = plan.targets[0]
-    table, at = target.table.physical, target.first if isinstance(target, TargetUpdate) else target.position
+    table, at = target.table.physical, _rowid_at(target)
     keys: dict[int, list[tuple[str, Stored]]] = {}
     for row in islice(rows, _LOCKED_AHEAD_MAX):
         if row[at] is not None:

@@ -283,6 +283,7 @@ class RowwiseUpdatePlan:
                  unless `found_alone`
     found_alone  only the rows that `select` finds need locks.  With `reads_others` this holds only for a worker, which waits
                  for no other worker's rows
+    is_pure      `select` has no effects beyond user variables, so it may run twice
     """
 
     select: ShardStatement
@@ -296,6 +297,7 @@ class RowwiseUpdatePlan:
     match: ShardStatement | None = None
     found_alone: bool = False
     reads_others: bool = False
+    is_pure: bool = False
     locks: tuple[InnerLock, ...] = ()
     is_multi: bool = False  # written with a list of tables
 
@@ -321,7 +323,7 @@ class DeletePlan:
 class RowwiseDeletePlan:
     """DELETE from several tables, or with ORDER BY/LIMIT or triggers: the select gives one rowid per target.
 
-    match, found_alone, reads_others   as in `RowwiseUpdatePlan`
+    match, found_alone, reads_others, is_pure   as in `RowwiseUpdatePlan`
     returning    RETURNING of a single-table DELETE; its values start at column `returned_from`
     limit_at     the column with the LIMIT, which counts only rows that IGNORE does not skip; -1 if `select` applies it
     """
@@ -339,6 +341,7 @@ class RowwiseDeletePlan:
     limit_at: int = -1
     found_alone: bool = False
     reads_others: bool = False
+    is_pure: bool = False
     locks: tuple[InnerLock, ...] = ()
     is_multi: bool = False  # written with a list of tables
 

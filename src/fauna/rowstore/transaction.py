@@ -62,6 +62,7 @@ class RemoteTransaction:
     """
 
     holds_lock = False
+    snapshots = ()
     spans_shards = True
     slots = None
     is_worker = reads_lock = is_binding = False

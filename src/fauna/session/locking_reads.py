@@ -16,6 +16,7 @@ from fauna.plan.distribution import Distribution
 from fauna.plan.parameters import ShardStatement
 from fauna.plan.query import INSIDE, SKIP_LOCKED, TAKEN, InnerLock, QueryPlan
 from fauna.session import reading
+from fauna.session.missed_conflicts import check_found_rows
 from fauna.shard.engine_errors import EngineError, NoSuchObject, Overflow
 from fauna.shard.shard import LATEST, MatchCheck, Rows, TableAccess, Transaction
 from fauna.sqltypes import MustMove, Row, Stored
@@ -118,6 +119,9 @@ def _match(session: State, transaction: Transaction, plan: QueryPlan, args: Args
     rows = reading.lock_and_read(session, transaction, plan.match[0].find, plan.match_distribution, args, (), locking)
     with closing(rows):
         numbers = [row[: len(plan.match)] for row in islice(rows, LOCKED_ROWS_MAX + 1)]
+    if not skips:
+        targets, reads = [(each.table, at) for at, each in enumerate(plan.match)], plan.reads(args, session.supply)
+        check_found_rows(session, transaction, targets, numbers, (plan.match[0].find, plan.match_distribution, args, reads))
     if len(numbers) > LOCKED_ROWS_MAX:
         return None
     return _together([

@@ -189,6 +189,11 @@ class Transaction(Protocol):
         ...
 
     @property
+    def snapshots(self) -> Sequence[Snapshot]:
+        """Return the snapshots of its branches; none if the row store checks conflicts itself."""
+        ...
+
+    @property
     def has_written(self) -> bool:
         """Return whether there is anything to commit."""
         ...
@@ -448,6 +453,10 @@ class Snapshot(Protocol):
 
     def is_outdated(self, tables: Iterable[str]) -> bool:
         """Tell whether others have changed one of the tables since it was opened."""
+        ...
+
+    def may_have_changed(self, table: str, rowid: int) -> bool:
+        """Tell whether others have changed this row since the snapshot, or too many rows of its table to know."""
         ...
 
     def finds(self, match: MatchCheck) -> bool:

@@ -21,7 +21,7 @@ from fauna.catalog.slot_map import ONE_SHARD, SlotMap
 from fauna.clock import HybridClock
 from fauna.errors import FaunaError, error
 from fauna.shard.deadlocks import Owner
-from fauna.shard.shard import Branch, Isolation, MatchCheck, Shard, Statements, TransactionOptions
+from fauna.shard.shard import Branch, Isolation, MatchCheck, Shard, Snapshot, Statements, TransactionOptions
 from fauna.shard.write_lock import COMMIT_WAIT_S
 from fauna.sqltypes import Ticket
 from fauna.ticket import done_ticket
@@ -161,6 +161,10 @@ class DistributedTransaction:
             return True
         self.rollback()
         return False
+
+    @property
+    def snapshots(self) -> Sequence[Snapshot]:
+        return [branch.snapshot for branch in self._branches.values()]
 
     @property
     def holds_lock(self) -> bool:

@@ -41,6 +41,7 @@ class ShardedTransaction:
     """
 
     holds_lock = False
+    snapshots = ()
     spans_shards = True
     slots = None
 

@@ -109,6 +109,10 @@ class SqliteBranch:
         self.rows = TransactionRowLocks(shard.row_locks, owner, self.work, self.give_way, pausable=pausable, alone=terms.alone)
 
     @property
+    def snapshots(self) -> Sequence[Snapshot]:
+        return (self.snapshot,)
+
+    @property
     def holds_lock(self) -> bool:
         return self.work.locked
 

@@ -15,7 +15,7 @@ from fauna.sql.bind.access import access_rules
 from fauna.sql.bind.call_effects import calls_have_effects
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.deferred_predicates import defer_hash_comparisons
-from fauna.sql.bind.inner_locks import locks_found_alone, reads_others
+from fauna.sql.bind.inner_locks import is_pure, locks_found_alone, reads_others
 from fauna.sql.bind.point import point_delete
 from fauna.sql.bind.query import QueryBinder
 from fauna.sql.bind.returning import returned_columns, unqualified
@@ -118,6 +118,7 @@ def bind_delete(context: BindContext, statement: ast.Delete) -> Plan:
         limit_at=limit_at,
         found_alone=locks_found_alone(context, targets),
         reads_others=reads_others(context, select, targets),
+        is_pure=is_pure(context),
     )
 
 

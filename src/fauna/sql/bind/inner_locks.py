@@ -20,6 +20,7 @@ from fauna.parser import ast
 from fauna.plan.query import SKIP_LOCKED, InnerLock, QueryPlan, accesses
 from fauna.sql.bind.access import access_rules
 from fauna.sql.bind.bound_trees import everything
+from fauna.sql.bind.call_effects import calls_have_effects
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.locked_rows import check_names, locked_rows, row_numbers, without_locked_rows
 from fauna.sql.bind.locked_tables import has_untraceable_rows, locked_tables
@@ -106,6 +107,11 @@ def locks_found_alone(context: BindContext, targets: list[TableSource]) -> bool:
     """Return whether an UPDATE or DELETE can find its rows first and lock them afterwards.  After a wait it finds them again."""
     needed = context.needed
     return len(targets) == 1 and not (context.users.assignments or needed.hashes.any or needed.functions or needed.sequences)
+
+
+def is_pure(context: BindContext) -> bool:
+    """Return whether the statement's expressions can be evaluated again, with no effect beyond user variables."""
+    return not (context.needed.hashes.any or context.needed.sequences or calls_have_effects(context))
 
 
 def reads_others(context: BindContext, select: BoundQuery, targets: list[TableSource]) -> bool:

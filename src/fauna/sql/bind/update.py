@@ -39,7 +39,7 @@ from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.deferred_predicates import defer_hash_comparisons
 from fauna.sql.bind.expressions import ExpressionBinder
 from fauna.sql.bind.hashed import as_hash
-from fauna.sql.bind.inner_locks import locks_found_alone, reads_others
+from fauna.sql.bind.inner_locks import is_pure, locks_found_alone, reads_others
 from fauna.sql.bind.instants import in_session_zone
 from fauna.sql.bind.new_rows import Given, assigns_twice, checked_sets, staying_in, with_new_values
 from fauna.sql.bind.point import point_update
@@ -365,4 +365,5 @@ def _rowwise_update(
         distribution=distribute(context, select),
         found_alone=locks_found_alone(context, sources),
         reads_others=reads_others(context, select, sources),
+        is_pure=is_pure(context),
     )

@@ -55,9 +55,11 @@ class Commit:
         self.changes: Final = changes
         self.whole: Final = whole
 
-    def add_to(self, changed: dict[str, set[int] | None]) -> None:
-        """Merge this commit's changes into `changed`."""
+    def add_to(self, changed: dict[str, set[int] | None], deleted_from: set[str] | None = None) -> None:
+        """Merge this commit's changes into `changed`, and the tables that it has deleted from into `deleted_from`."""
         for change in self.changes:
+            if deleted_from is not None and change[1] == "DELETE":
+                deleted_from.add(change[0])
             rowids = changed.setdefault(change[0], set())
             if rowids is not None:
                 rowids.add(change[2])

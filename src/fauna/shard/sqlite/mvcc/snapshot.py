@@ -58,6 +58,7 @@ class Snapshot:
     __slots__ = (
         "_changed", "_changed_to", "_pinned", "_position", "_results", "_abort", "_shard", "_siblings", "found_rows", "mixed",
         "_overwrites", "conditions", "provisional", "queues", "reader", "_reads", "_read_later", "_starts", "_work", "retired",
+        "_deleted_from",
     )  # fmt: skip
 
     def __init__(
@@ -88,6 +89,7 @@ class Snapshot:
         self._position = 0
         self._changed: dict[str, set[int] | None] = {}  # by others, from `_position` up to `_changed_to`
         self._changed_to = 0
+        self._deleted_from: set[str] = set()  # the tables among them that have lost rows
         self._pinned = False  # it does not move any more
 
     def open(self) -> Handle:
@@ -105,6 +107,7 @@ class Snapshot:
         if self._starts is not None:
             self._starts.snapshot_opened()
         self._changed = {}
+        self._deleted_from.clear()
         self._changed_to = self._position
         return reader
 
@@ -241,18 +244,24 @@ class Snapshot:
     def is_outdated(self, tables: Iterable[str]) -> bool:
         return self.reader is not None and not self.changed_by_others().keys().isdisjoint(tables)
 
+    def may_have_changed(self, table: str, rowid: int) -> bool:
+        return is_changed(table, rowid, self.changed_by_others())
+
     def has_changed_row(self, table: str, rowid: int) -> bool:
         """Tell whether others are known to have changed this very row since the snapshot."""
         rowids = self._changed.get(table) if self.reader is not None and self._catch_up() else None
         return rowids is not None and rowid in rowids
 
     def finds(self, match: MatchCheck) -> bool:
+        return bool(self._first_found(match))
+
+    def _first_found(self, match: MatchCheck) -> Sequence[Any]:
         if self.reader is None:
-            return False
+            return ()
         with suppress(NoSuchObject):  # the table or a column is newer than the snapshot
             with closing(self._results.query(self.reader, match.sql, match.params, inline=False)) as rows:
-                return bool(rows.fetch(1))
-        return False
+                return rows.fetch(1)
+        return ()
 
     def _reused_rowids(self, table: str) -> set[int]:
         """Return the rowids whose rows others have deleted since the snapshot, so that other rows may have them now.
@@ -274,7 +283,7 @@ class Snapshot:
             if commits is None:
                 return False
             for commit in commits:
-                commit.add_to(self._changed)
+                commit.add_to(self._changed, self._deleted_from)
                 self._changed_to = commit.position
         return True
 
@@ -370,9 +379,7 @@ class Snapshot:
         if reader is None or siblings is None or not is_changed(table, rowid, self.changed_by_others()):
             return
         reader.guard.start(None, inline=False)
-        key = [f'"{name}"' for name in visible_key(reader.connection, table)] or ["rowid"]
-        same = f'SELECT rowid FROM "{table}" WHERE {" AND ".join([f"{name} = ?" for name in key])}'
-        key_of = f'SELECT {", ".join(key)} FROM "{table}" WHERE rowid = ?'
+        key_of, same = _key_queries(table, visible_key(reader.connection, table))
         for values in self._shard.read_latest(key_of, (rowid,), inline=False, watch=None):
             match = MatchCheck(same, values, table)
             if not self.finds(match) and siblings.snapshots_find(match):
@@ -404,8 +411,36 @@ class Snapshot:
         if any(is_changed(table, rowid, changed) for table, rowid in left.rows) or not left.tables.isdisjoint(changed):
             self.must_move()
             return
-        if not writer.change_capture.whole.isdisjoint(changed):
+        if not writer.change_capture.whole.isdisjoint(changed) or self._refills_deleted_key(mark):
             self.must_move()
+
+    def _refills_deleted_key(self, mark: int) -> bool:
+        """Tell whether a row written from `mark` on has the primary key, but not the rowid, of one that others have deleted."""
+        writer, reader = self._work.writer, self.reader
+        if not self._deleted_from or reader is None or self.provisional:
+            return False
+        written: dict[str, list[int]] = {}
+        for change in writer.change_capture.changes[mark:]:
+            if change[0] in self._deleted_from and change[1] != "DELETE":
+                written.setdefault(change[0], []).append(change[3])
+        for table, rowids in written.items():
+            writer.handle.guard.start(None, inline=False)
+            key = visible_key(writer.handle.connection, table)
+            key_of, same = _key_queries(table, key)
+            for rowid in rowids if key else ():
+                for values in writer.handle.execute(key_of, (rowid,)).fetchall():
+                    if any(
+                        is_changed(table, row[0], self._changed) for row in self._first_found(MatchCheck(same, values, table))
+                    ):
+                        return True
+        return False
+
+
+def _key_queries(table: str, names: Sequence[str]) -> tuple[str, str]:
+    """Return the queries for the key of a rowid and for the rowid of a key.  Without `names` the rowid is the key."""
+    key = [f'"{name}"' for name in names] or ["rowid"]
+    same = " AND ".join([f"{name} = ?" for name in key])
+    return f'SELECT {", ".join(key)} FROM "{table}" WHERE rowid = ?', f'SELECT rowid FROM "{table}" WHERE {same}'
 
 
 def _are_few(rowids: set[int] | None) -> bool:
