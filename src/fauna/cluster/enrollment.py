@@ -92,6 +92,11 @@ def enroll(
 ) -> None:
     """Raise StartError unless the node may run in this place."""
     shard, own = placement.shard, read_group(coordinator, placement.shard)
+    if restored is not None and not identity.cluster and own is not None and name in own.members:
+        raise StartError(  # under the name of the last primary, it would lead with older data than the other shards have
+            f"this node was restored from a backup, but shard {shard} already exists with '{name}' as a member",
+            "to rejoin, empty this directory; to go back to the backup, restore every shard into a new cluster",
+        )
     if own is not None:
         identity.must_be_of(own)
     elif identity.cluster and is_retired(coordinator, shard):

@@ -188,3 +188,5 @@ def test_restored_shards_keep_their_places_and_share_one_point(cluster: Cluster)
     with pytest.raises(StartError, match="shard 1 is empty"):
         cluster.start("b", 1, 2)
     cluster.start("b", 1, 2, restored=second)
+    with pytest.raises(StartError, match="shard 1 already exists with 'b' as a member"):
+        cluster.start("b", 1, 2, data="restored again", restored=second)
