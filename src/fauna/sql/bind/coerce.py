@@ -135,7 +135,7 @@ def converted(node: Typed, target: SqlType, mode: Mode = Mode.IMPLICIT) -> Typed
     elif target.kind in TEMPORAL and is_json_typed(node):
         node = unquoted(node)
     elif target.kind in DATETIMES and node.type.kind is Kind.YEAR and mode is not Mode.STORE:
-        node = mapped(node, BIGINT_TYPE, _null_safe(lambda year: year * 10_000), "YEAR", Rescaled(0, 4, "FITTING"))  # YYYY-00-00
+        node = mapped(node, BIGINT_TYPE, _year_as_date_number, "YEAR", Rescaled(0, 4, "FITTING"))
     elif _is_temporal_text(node) and target.kind in NUMERIC:
         node = Op(node.type, node.nullable, "DIGITS", (node,), CallbackFunction("temporal_digits"))
     elif target.kind in FLOATS:
@@ -156,6 +156,11 @@ def converted(node: Typed, target: SqlType, mode: Mode = Mode.IMPLICIT) -> Typed
         return retyped(node, target)
     operation = native or Converted(spec(source, target, mode))
     return mapped(node, target, _null_safe(function), "CONVERT", operation)
+
+
+def _year_as_date_number(year: Stored) -> Stored:
+    """Return the number that means YYYY-00-00."""
+    return year * 10_000 if isinstance(year, int) else None
 
 
 DATE_SUMS: Final = frozenset({"DATE_ADD", "DATE_SUB", "ADDDATE", "SUBDATE", "TIMESTAMPADD"})
