@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import contextlib
-from collections.abc import Callable
+from collections.abc import Callable, Generator
 from typing import NamedTuple
 
 from fauna.chain import table_names
@@ -23,25 +23,39 @@ class Place(NamedTuple):
     change: int | None
 
 
-def of_event(source: ChangeSource, text: str) -> Place:
-    """Return the place of the event at a stream position; for DDL, that is its block. Raise error 1236 if there is none."""
+def of_event(source: ChangeSource, text: str) -> list[Place]:
+    """Return the places of the event at a stream position; for DDL, that is its block. Raise error 1236 if there is none.
+
+    Events follow the primary key, and blocks the stored row. So two changes may record one event: the first place has its new
+    row, and the second its old row.
+    """
     told = _event(source, text)
     if told.op in (event.DDL, event.TRUNCATE):
-        return Place(told.header.shard, told.header.height, None)
-    time_us, shards = told.header.time_us, source.shards()
+        return [Place(told.header.shard, told.header.height, None)]
+    of_new: list[Place] = []
+    of_old: list[Place] = []
+    with contextlib.closing(_changes_of(source, told)) as changes:
+        for place, change in changes:
+            if (change.before or b"", change.after or b"") == (told.before or b"", told.after or b""):
+                return [place]
+            if told.after and change.after == told.after and not of_new:
+                of_new.append(place)
+            if told.before and change.before == told.before and not of_old:
+                of_old.append(place)
+    if not (of_new if told.after else of_old):
+        raise error("WRONG_POSITION", text, "this row was not written by the commit, which only added a column; prove its block")
+    return of_new + of_old
 
-    def is_it(change: Change) -> bool:
-        # An event may combine a removal and an insertion; the insertion stands for it.
-        is_row = change.after == told.after and (bool(told.after) or change.before == told.before)
-        return change.table == told.table.physical and is_row
 
+def _changes_of(source: ChangeSource, told: Told) -> Generator[tuple[Place, Change], None, None]:
+    """Yield the changes that the event's transaction has made to its table."""
+    shards = source.shards()
     for number in dict.fromkeys([told.header.shard, *told.header.shards]):
         with shards[number].chain.reading() as blocks:
-            height = blocks.height_at(time_us)
-            for index, encoded in enumerate(blocks.changes_at(height)):
-                if is_it(decode_change(encoded)):
-                    return Place(number, height, index)
-    raise error("WRONG_POSITION", text, "this row was not written by the commit, which only added a column; prove its block")
+            height = blocks.height_at(told.header.time_us)
+            for index, change in enumerate(map(decode_change, blocks.changes_at(height))):
+                if change.table == told.table.physical:
+                    yield Place(number, height, index), change
 
 
 def _event(source: ChangeSource, text: str) -> Told:

@@ -47,12 +47,13 @@ def prove_block(session: State, block: int, shard: int | None, change: int | Non
 
 
 def prove_change(session: State, position: str, given: str | None) -> Result:
-    """Run change_proof(position[, checkpoint]): `prove_block` for the change with this position in fauna.changes."""
+    """Run change_proof(position[, checkpoint]): `prove_block` for each change that records the event at this position."""
     must_see_whole_chain(session, "fauna.proof")
     _sources(session)
     assert session.instance.chain is not None
-    place = change_places.of_event(session.instance.chain.changes, position)
-    return prove_block(session, place.height, place.shard, place.change, given)
+    places = change_places.of_event(session.instance.chain.changes, position)
+    results = [prove_block(session, place.height, place.shard, place.change, given) for place in places]
+    return Result(results[0].columns, iter([row for each in results for row in each.rows]), status=session.status, ready=True)
 
 
 def _proved(session: State, place: Place, given: str | None) -> tuple[str, str]:
