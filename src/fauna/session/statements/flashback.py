@@ -17,6 +17,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import closing, contextmanager
 from dataclasses import dataclass, replace
+from functools import partial
 from itertools import islice
 from typing import TYPE_CHECKING, Any, Final, cast
 
@@ -278,6 +279,8 @@ def transaction(session: State, statement: ast.FlashbackTransaction) -> Result:
             hooks.writes(session, {undo.table.id: undo.table for undo in undone}.values())
         if session.remote is not None:
             undone = _by_key(session, own, undone)
+        elif session.storage.catalog.slots.shards == 1:  # a sharded table never reuses a row id
+            undone = list(_with_free_row_ids(own, undone))
         conflicts = [undo for undo in undone if _row(own, undo) != encoded(undo.expected)]
         if conflicts and not statement.mode.dry_run:
             raise error("ROWS_HAVE_CHANGED", statement.name, _named(session, conflicts))
@@ -298,6 +301,26 @@ def transaction(session: State, statement: ast.FlashbackTransaction) -> Result:
         session.transactions.rollback()
         raise
     return _end(session, len(undone), preview)
+
+
+def _with_free_row_ids(transaction: Transaction, undone: Sequence[_Undo]) -> Iterator[_Undo]:
+    """Give a deleted row a new hidden row id if a row with another primary key has taken its own."""
+    greatest: dict[int, int] = {}
+    for undo in undone:
+        table, wanted = undo.table, undo.wanted
+        key = [each.physical for each in key_columns(table)]
+        if undo.expected is None and wanted is not None and key and table.rowid_column is None:
+            names, query = ", ".join(key), partial(transaction.writer(undo.shard).query, reads=(), inline=False)
+            holder = query(f"SELECT {names} FROM {table.physical} WHERE _rowid_ = ?1", (undo.key,)).fetch(1)
+            if holder and list(holder[0]) != [wanted[undo.columns.index(name)] for name in key]:
+                if table.id not in greatest:
+                    [(stored,)] = query(f"SELECT max(_rowid_) FROM {table.physical}", ()).fetch(1)
+                    assert isinstance(stored, int)
+                    greatest[table.id] = max(stored, *[each.key for each in undone if each.table is table])
+                free = greatest[table.id] = greatest[table.id] + 1
+                values = [free if name == "_rowid" else value for name, value in zip(undo.columns, wanted, strict=True)]
+                undo = replace(undo, key=free, wanted=tuple(values))
+        yield undo
 
 
 def _difference(transaction: Transaction, undo: _Undo) -> Difference:
