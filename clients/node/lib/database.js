@@ -9,6 +9,18 @@ const { shardConfig } = require('./shards.js');
 const { explained, run } = require('./statement.js');
 const { transaction } = require('./transaction.js');
 
+/** Returns the names with `_2`, `_3` and so on after repeated ones. */
+function uniqueNames(given) {
+  const names = [...given];
+  given.forEach((name, at) => {
+    if (names.indexOf(name) === at) return;
+    let number = 2;
+    while (names.includes(`${name}_${number}`)) number++;
+    names[at] = `${name}_${number}`;
+  });
+  return names;
+}
+
 /** A pool of connections to a server, opened on demand.  One object serves a whole program. */
 class Database extends Queries {
   constructor(pool, acquireTimeout, closed) {
@@ -28,10 +40,14 @@ class Database extends Queries {
     return transaction((each) => this._use(each), work, options);
   }
 
-  /** Returns the versions of the row with that primary key, newest first. */
+  /** Returns the versions of the row with that primary key, newest first.  A table's column named `user`, for example, is `user_2`. */
   async history(table, ...key) {
     const values = [table, ...key.flat()];
-    return this.query(`CALL fauna.history(${values.map(() => '?').join(', ')})`, values);
+    const sql = `CALL fauna.history(${values.map(() => '?').join(', ')})`;
+    const found = await this._use((connection) => run(connection, sql, values, { rowsAsArray: true }));
+    const columns = uniqueNames(found.columns);
+    const rows = found.rows.map((row) => Object.fromEntries(columns.map((name, at) => [name, row[at]])));
+    return Object.defineProperties(rows, { columns: { value: columns }, affectedRows: { value: 0 }, insertId: { value: 0 } });
   }
 
   /** Returns the database as it was at a time, for SELECT statements. */

@@ -49,9 +49,9 @@ function explained(problem) {
 
 /**
  * Runs one statement on a mysql2/promise connection and returns `{ rows, columns, header }`; for CALL, the rows of the first
- * result.  Values are sent as bound parameters, never in the SQL text.
+ * result.  Values are sent as bound parameters, never in the SQL text.  `rowsAsArray` applies to a statement with values.
  */
-async function run(connection, sql, params) {
+async function run(connection, sql, params, { rowsAsArray = false } = {}) {
   if (typeof sql !== 'string') throw new TypeError(`the statement must be a string, not ${typeof sql}`);
   let answer;
   try {
@@ -59,7 +59,7 @@ async function run(connection, sql, params) {
     else {
       const [text, values] = arrange(sql, params);
       for (const value of values) refuse(value);
-      answer = await (values.length ? connection.execute(text, values) : connection.query(text));
+      answer = await (values.length ? connection.execute({ sql: text, rowsAsArray }, values) : connection.query(text));
     }
   } catch (problem) {
     throw explained(problem);

@@ -282,6 +282,14 @@ onFaunaDB('history, and the database as it was', async () => {
   assert.throws(() => db.asOf("' OR 1"), /YYYY-MM-DD/);
 });
 
+onFaunaDB('history keeps a column that has the name of one of its own', async () => {
+  await db.execute('CREATE TABLE lent (id INT PRIMARY KEY, user VARCHAR(9))');
+  await db.execute("INSERT INTO lent VALUES (1, 'ann')");
+  const [version] = await db.history('lent', 1);
+  assert.match(version.user, /^root@/);
+  assert.equal(version.user_2, 'ann');
+});
+
 onFaunaDB('where the slots are', async () => {
   await db.execute('CREATE TABLE spread (id INT PRIMARY KEY, u INT)');
   await db.execute('CREATE TABLE by_user (id INT PRIMARY KEY, u INT, v INT) PARTITION BY KEY (v, u)');

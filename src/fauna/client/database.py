@@ -45,7 +45,7 @@ from fauna.link.exceptions import (
     not_supported,
 )
 from fauna.link.interface import Answer, Link, rows_of
-from fauna.link.row import Row, Rows
+from fauna.link.row import Row, Rows, row_class, unique_names
 from fauna.settings import KEYS, Settings, with_key
 
 __all__ = [
@@ -377,10 +377,14 @@ class Database(_Queries):
         """Return the versions of the row with this primary key, newest first.
 
         Each has op, row_start, row_end (None for the current version), transaction, user and the table's columns. A deleted
-        row has a `DELETE` version that names the user who deleted it.
+        row has a `DELETE` version that names the user who deleted it. A column with one of the first five names gets the
+        suffix `_2`.
         """
         marks = ", ".join(["%s"] * (1 + len(key)))
-        return rows_of(self._link.run(f"CALL fauna.history({marks})", (table, *key)))
+        versions = rows_of(self._link.run(f"CALL fauna.history({marks})", (table, *key)))
+        versions.columns = tuple(unique_names(versions.columns))
+        versions[:] = map(row_class(versions.columns), list(versions))
+        return versions
 
     def as_of(self, moment: str | datetime | date) -> AsOf:
         """Return a view of the database at a past time: `db.as_of("2026-11-01").query("SELECT …")`.
