@@ -1,5 +1,6 @@
 'use strict';
 
+const { AsyncLocalStorage } = require('node:async_hooks');
 const { setTimeout: pause } = require('node:timers/promises');
 const { run } = require('./statement.js');
 const { Queries } = require('./queries.js');
@@ -9,17 +10,54 @@ const ISOLATIONS = ['READ COMMITTED', 'REPEATABLE READ', 'SERIALIZABLE'];
 const RETRY_PAUSE_MS = 10; // doubled at each attempt, with jitter so that conflicting transactions do not collide again
 const RETRY_PAUSE_MAX_MS = 1000;
 
-/** An open transaction, which `db.transaction` passes to its callback. */
+const ROLLED_BACK = [1213, 1020]; // a deadlock or a conflict, and MariaDB's number for a conflict
+const savepoints = new AsyncLocalStorage(); // the queues of the savepoints that the caller is inside
+
+/** Runs calls one after another. */
+class Queue {
+  constructor() {
+    this.last = Promise.resolve();
+  }
+
+  run(call) {
+    const result = this.last.then(call);
+    this.last = result.catch(() => {});
+    return result;
+  }
+}
+
+/**
+ * An open transaction, which `db.transaction` passes to its callback.  Its calls run one at a time, so that none is sent after
+ * an error has rolled the transaction back, or inside another caller's savepoint.
+ */
 class Transaction extends Queries {
   constructor(connection) {
     super();
     this._connection = connection;
     this._savepoints = 0;
+    this._queues = [new Queue()]; // that of the transaction, and one for each open savepoint
+    this._undone = new WeakSet(); // the queues of savepoints that were rolled back
+    this._failure = null;
+  }
+
+  get _queue() {
+    const inside = savepoints.getStore() ?? [];
+    return this._queues.findLast((queue) => inside.includes(queue)) ?? this._queues[0];
   }
 
   async _use(work) {
-    if (!this._connection) throw new Error('this transaction has ended: await everything inside its function');
-    return work(this._connection);
+    const inside = savepoints.getStore() ?? [];
+    return this._queue.run(async () => {
+      if (inside.some((queue) => this._undone.has(queue))) throw new Error('this savepoint was rolled back: await everything inside it');
+      if (this._failure) throw this._failure;
+      if (!this._connection) throw new Error('this transaction has ended: await everything inside its function');
+      try {
+        return await work(this._connection);
+      } catch (problem) {
+        if (ROLLED_BACK.includes(problem?.errno)) this._failure = problem;
+        throw problem;
+      }
+    });
   }
 
   async _together(work, { readOnly = false }) {
@@ -39,8 +77,22 @@ class Transaction extends Queries {
     });
   }
 
-  /** Runs `work` in a savepoint: if it fails, only its changes are rolled back. */
+  /** Runs `work` in a savepoint: if it fails, only its changes are rolled back.  Calls from outside it wait for its end. */
   async savepoint(work) {
+    const own = new Queue();
+    const inside = [...(savepoints.getStore() ?? []), own];
+    return this._queue.run(async () => {
+      this._queues.push(own);
+      try {
+        return await savepoints.run(inside, () => this._withSavepoint(work, own));
+      } finally {
+        this._queues = this._queues.filter((queue) => queue !== own);
+        await own.last;
+      }
+    });
+  }
+
+  async _withSavepoint(work, queue) {
     const name = `fauna_${++this._savepoints}`;
     await this.execute(`SAVEPOINT ${name}`);
     let result;
@@ -48,7 +100,11 @@ class Transaction extends Queries {
       result = await work(this);
     } catch (problem) {
       // A deadlock has ended the whole transaction, and with it the savepoint: the caller must see the first error.
-      await this.execute(`ROLLBACK TO SAVEPOINT ${name}`).catch(() => {});
+      const undo = (connection) => {
+        this._undone.add(queue);
+        return run(connection, `ROLLBACK TO SAVEPOINT ${name}`);
+      };
+      await this._use(undo).catch(() => {});
       throw problem;
     }
     await this.execute(`RELEASE SAVEPOINT ${name}`);
@@ -73,11 +129,14 @@ async function once(connection, work, options) {
   const tx = new Transaction(connection);
   try {
     const result = await work(tx);
+    await tx._queues[0].last;
     tx._connection = null;
+    if (tx._failure) throw tx._failure;
     await run(connection, 'COMMIT');
     return result;
   } catch (problem) {
     tx._connection = null;
+    await tx._queues.at(-1).last; // a running call may have more statements to send
     // A connection that cannot roll back must not be reused; the server rolls back when it is closed.
     await run(connection, 'ROLLBACK').catch(() => connection.destroy());
     throw problem;

@@ -290,6 +290,26 @@ onFaunaDB('history keeps a column that has the name of one of its own', async ()
   assert.equal(version.user_2, 'ann');
 });
 
+onFaunaDB('calls that overlap in a transaction stay inside it, and outside each other', async () => {
+  await db.execute('CREATE TABLE purse (id INT PRIMARY KEY, gold INT CHECK (gold >= 0))');
+  await db.execute('CREATE TABLE bought (name VARCHAR(9))');
+  await db.execute('INSERT INTO purse VALUES (1, 100)');
+  const buy = (tx, name, price) =>
+    Promise.all([tx.execute('UPDATE purse SET gold = gold - ?', [price]), tx.execute('INSERT INTO bought VALUES (?)', [name])]);
+  let attempt = 0;
+  const conflicting = async (tx) => {
+    await tx.query('SELECT * FROM purse');
+    if (!attempt++) await db.execute('UPDATE purse SET gold = 90');
+    await buy(tx, 'rope', 10).catch(() => {});
+  };
+  await db.transaction(conflicting, { attempts: 2 });
+  await db.transaction((tx) =>
+    Promise.allSettled([tx.savepoint(() => buy(tx, 'sword', 400)), tx.savepoint(() => buy(tx, 'lamp', 40)), buy(tx, 'map', 1)]),
+  );
+  assert.deepEqual((await db.query('SELECT name FROM bought ORDER BY name')).map(({ name }) => name), ['lamp', 'map', 'rope']);
+  assert.deepEqual(await db.query('SELECT gold FROM purse'), [{ gold: 39 }]);
+});
+
 onFaunaDB('where the slots are', async () => {
   await db.execute('CREATE TABLE spread (id INT PRIMARY KEY, u INT)');
   await db.execute('CREATE TABLE by_user (id INT PRIMARY KEY, u INT, v INT) PARTITION BY KEY (v, u)');

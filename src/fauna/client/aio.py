@@ -17,11 +17,13 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import AsyncIterator, Awaitable, Callable, Generator, Iterable
-from contextlib import ExitStack, asynccontextmanager
+from contextlib import AbstractAsyncContextManager, ExitStack, asynccontextmanager, nullcontext
+from contextvars import ContextVar
 from datetime import date, datetime
 from itertools import islice
 from types import TracebackType
 from typing import Any, Final, TypeVar
+from weakref import WeakSet
 
 from fauna.client import database
 from fauna.client.memory import NAME, new_name
@@ -34,6 +36,8 @@ __all__ = ["AsOf", "Database", "Pool", "Stream", "Transaction", "connect", "pool
 Returned = TypeVar("Returned")
 
 STREAMED_ROWS: Final = 100  # rows fetched at a time
+_SAVEPOINTS: Final[ContextVar[tuple[asyncio.Lock, ...]]] = ContextVar("savepoints", default=())
+"""The savepoint blocks that a task is inside, or was started in."""
 
 
 def connect(uri: str | None = None, **options: Any) -> Connecting:
@@ -125,14 +129,21 @@ class _Queries:
     _blocking: database.Database | database.Transaction
     _worker: WorkerThread
 
+    def _turn(self) -> AbstractAsyncContextManager[object]:
+        """Return the context in which the current task may run a statement."""
+        return nullcontext()
+
     async def query(self, sql: str, params: Any = None) -> Rows:
-        return await self._worker.run(self._blocking.query, sql, params)
+        async with self._turn():
+            return await self._worker.run(self._blocking.query, sql, params)
 
     async def execute(self, sql: str, params: Any = None) -> int:
-        return await self._worker.run(self._blocking.execute, sql, params)
+        async with self._turn():
+            return await self._worker.run(self._blocking.execute, sql, params)
 
     async def execute_many(self, sql: str, rows: Iterable[Any]) -> int:
-        return await self._worker.run(self._blocking.execute_many, sql, rows)
+        async with self._turn():
+            return await self._worker.run(self._blocking.execute_many, sql, rows)
 
     def stream(self, sql: str, params: Any = None) -> Stream:
         return Stream(self._worker, lambda: self._blocking.stream(sql, params))
@@ -144,12 +155,36 @@ class Transaction(_Queries):
     def __init__(self, blocking: database.Transaction, worker: WorkerThread) -> None:
         self._blocking: database.Transaction = blocking
         self._worker = worker
+        self._levels = [asyncio.Lock()]  # that of the transaction, and one for each open savepoint
+        self._undone: WeakSet[asyncio.Lock] = WeakSet()  # savepoints that were rolled back, while a task is still inside
+
+    @asynccontextmanager
+    async def _turn(self) -> AsyncIterator[None]:
+        """Hold the lock of the innermost level that the task is inside. An open savepoint holds that of its parent."""
+        inside = _SAVEPOINTS.get()
+        async with next((level for level in reversed(self._levels) if level in inside), self._levels[0]):
+            if not self._undone.isdisjoint(inside):
+                raise InterfaceError(0, "this savepoint was rolled back: finish all its statements inside its block")
+            yield
 
     @asynccontextmanager
     async def savepoint(self) -> AsyncIterator[Transaction]:
-        """Open a savepoint; only this part of the transaction is rolled back if the block raises."""
-        async with _entered(self._worker, self._blocking.savepoint()):
-            yield self
+        """Open a savepoint; only this part of the transaction is rolled back if the block raises.
+
+        Tasks outside the block wait for its end, or its rollback would undo their statements too.
+        """
+        level, outer = asyncio.Lock(), _SAVEPOINTS.get()
+        async with self._turn(), _entered(self._worker, self._blocking.savepoint()):
+            self._levels.append(level)
+            _SAVEPOINTS.set((*outer, level))
+            try:
+                yield self
+            except BaseException:
+                self._undone.add(level)
+                raise
+            finally:
+                _SAVEPOINTS.set(outer)
+                self._levels.remove(level)
 
 
 class AsOf:

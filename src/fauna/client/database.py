@@ -204,12 +204,41 @@ class _Queries:
         return Stream(self._link.run(sql, params, stream=True))
 
 
+_ROLLED_BACK: Final = (1213, 1020)  # a deadlock or a conflict, and MariaDB's number for a conflict
+
+
 class Transaction(_Queries):
-    """An open transaction, from `db.transaction()`."""
+    """An open transaction, from `db.transaction()`.
+
+    Once it has ended, by its block or by an error that rolled it back, it refuses statements: they would commit on their own.
+    """
 
     def __init__(self, link: Link) -> None:
         self._link = link
         self._savepoints = 0
+        self._ended: Error | None = None
+
+    def query(self, sql: str, params: Any = None) -> Rows:
+        return self._inside(super().query, sql, params)
+
+    def execute(self, sql: str, params: Any = None) -> int:
+        return self._inside(super().execute, sql, params)
+
+    def execute_many(self, sql: str, rows: Iterable[Any]) -> int:
+        return self._inside(super().execute_many, sql, rows)
+
+    def stream(self, sql: str, params: Any = None) -> Stream:
+        return self._inside(super().stream, sql, params)
+
+    def _inside(self, call: Callable[[str, Any], Returned], sql: str, params: Any) -> Returned:
+        if self._ended is not None:
+            raise self._ended
+        try:
+            return call(sql, params)
+        except Error as problem:
+            if problem.errno in _ROLLED_BACK:
+                self._ended = problem
+            raise
 
     @contextmanager
     def savepoint(self) -> Iterator[Transaction]:
@@ -220,7 +249,7 @@ class Transaction(_Queries):
         try:
             yield self
         except BaseException:
-            if self._link.in_transaction:
+            if self._ended is None and self._link.in_transaction:
                 self.execute(f"ROLLBACK TO SAVEPOINT {name}")
             raise
         self.execute(f"RELEASE SAVEPOINT {name}")
@@ -323,16 +352,15 @@ class Database(_Queries):
         if isolation is not None:
             self.execute(f"SET TRANSACTION ISOLATION LEVEL {_isolation(isolation)}")
         self.execute("START TRANSACTION READ ONLY" if read_only else "START TRANSACTION")
+        transaction = Transaction(self._link)
         try:
-            yield Transaction(self._link)
+            yield transaction
+            transaction.execute("COMMIT")
         except BaseException:
             self._roll_back()
             raise
-        try:
-            self.execute("COMMIT")
-        except BaseException:
-            self._roll_back()
-            raise
+        finally:
+            transaction._ended = ProgrammingError(0, "this transaction has ended: finish all its statements inside its block")
 
     def _roll_back(self) -> None:
         if self._link.open and self._link.in_transaction:

@@ -173,3 +173,39 @@ def test_doubles_with_fixed_decimals_are_rounded_everywhere(run: Any) -> None:
         assert tuple(found.first()) == (0.3, 39.98, 19.99, 1.2472)
 
     run(story)
+
+
+def test_no_statement_of_an_ended_transaction_commits(run: Any, connect_args: Given) -> None:
+    async def story(db: aio.Database) -> None:
+        if "FaunaDB" not in (await db.query("SELECT VERSION()")).scalar():
+            await db.execute("SET innodb_snapshot_isolation = ON")
+        with pytest.raises(database.Error) as refused:
+            async with aio.connect(**connect_args) as other, db.transaction() as tx:
+                await tx.query("SELECT * FROM t")
+                await other.execute("UPDATE t SET n = 11 WHERE id = 1")
+                with pytest.raises(database.Error):
+                    async with tx.savepoint():
+                        await tx.execute("UPDATE t SET n = 12 WHERE id = 1")
+                with pytest.raises(database.Error):
+                    await tx.execute("INSERT INTO t VALUES (3, 30)")
+        assert refused.value.errno in (1213, 1020)
+        with pytest.raises(database.ProgrammingError):
+            await tx.execute("INSERT INTO t VALUES (4, 40)")
+        assert await db.query("SELECT n FROM t ORDER BY id") == [(11,), (20,)]
+
+    run(story)
+
+
+def test_a_savepoint_undoes_only_its_own_task(run: Any) -> None:
+    async def part(tx: aio.Transaction, *keys: int) -> None:
+        async with tx.savepoint():
+            await asyncio.gather(*[tx.execute("INSERT INTO t VALUES (%s, 0)", (key,)) for key in keys])
+
+    async def story(db: aio.Database) -> None:
+        async with db.transaction() as tx:
+            await asyncio.gather(
+                part(tx, 3, 1, 6, 7, 8), part(tx, 4), tx.execute("INSERT INTO t VALUES (5, 0)"), return_exceptions=True
+            )
+        assert await db.query("SELECT id FROM t ORDER BY id") == [(1,), (2,), (4,), (5,)]
+
+    run(story)
