@@ -143,7 +143,7 @@ class _Queries:
 
     async def execute_many(self, sql: str, rows: Iterable[Any]) -> int:
         async with self._turn():
-            return await self._worker.run(self._blocking.execute_many, sql, rows)
+            return await self._worker.run(self._blocking.execute_many, sql, self._worker.until_cancelled(rows))
 
     def stream(self, sql: str, params: Any = None) -> Stream:
         return Stream(self._worker, lambda: self._blocking.stream(sql, params))

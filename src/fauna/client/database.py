@@ -225,7 +225,8 @@ class Transaction(_Queries):
         return self._inside(super().execute, sql, params)
 
     def execute_many(self, sql: str, rows: Iterable[Any]) -> int:
-        return self._inside(super().execute_many, sql, rows)
+        with self._savepoint("fauna_many"):
+            return self._inside(super().execute_many, sql, rows)
 
     def stream(self, sql: str, params: Any = None) -> Stream:
         return self._inside(super().stream, sql, params)
@@ -244,15 +245,20 @@ class Transaction(_Queries):
     def savepoint(self) -> Iterator[Transaction]:
         """Open a savepoint; only this part of the transaction is rolled back if the block raises."""
         self._savepoints += 1
-        name = f"fauna_{self._savepoints}"
+        with self._savepoint(f"fauna_{self._savepoints}"):
+            yield self
+
+    @contextmanager
+    def _savepoint(self, name: str) -> Iterator[None]:
         self.execute(f"SAVEPOINT {name}")
         try:
-            yield self
+            yield
         except BaseException:
             if self._ended is None and self._link.in_transaction:
                 self.execute(f"ROLLBACK TO SAVEPOINT {name}")
             raise
-        self.execute(f"RELEASE SAVEPOINT {name}")
+        if self._link.in_transaction:  # DDL commits, which releases it
+            self.execute(f"RELEASE SAVEPOINT {name}")
 
 
 _MOMENT: Final = "system_versioning_asof"
@@ -335,9 +341,9 @@ class Database(_Queries):
 
     def execute_many(self, sql: str, rows: Iterable[Any]) -> int:
         if self._link.in_transaction:
+            return Transaction(self._link).execute_many(sql, rows)
+        with self.transaction():  # makes the statements atomic
             return super().execute_many(sql, rows)
-        with self.transaction() as tx:  # makes the statements atomic
-            return tx.execute_many(sql, rows)
 
     # ── transactions ───────────────────────────────────────────────────────────────────────────────────────────
 

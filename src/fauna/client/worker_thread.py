@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
+from collections.abc import Callable, Iterable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any, ParamSpec, TypeVar
 
@@ -21,6 +21,7 @@ class WorkerThread:
         self._executor = ThreadPoolExecutor(1, "fauna-aio")
         self.interrupt: Callable[[], None] = lambda: None
         self.is_running = True
+        self._is_stopping = False
 
     async def run(self, call: Callable[Given, Returned], /, *args: Given.args, **named: Given.kwargs) -> Returned:
         """Run `call` and return its result. If the task is cancelled, `interrupt` the statement and wait for it to end."""
@@ -46,8 +47,18 @@ class WorkerThread:
 
     async def _stop(self, ended: asyncio.Future[Any]) -> None:
         """Wait for the interrupt too, so that it cannot reach a later statement. If it fails, the statement ends by itself."""
+        if self.is_running:
+            self._is_stopping = True
+            self.begin(lambda: setattr(self, "_is_stopping", False))  # runs once the cancelled call has ended
         await _outlast_cancellation(asyncio.get_running_loop().run_in_executor(None, self.interrupt))
         await _outlast_cancellation(ended)
+
+    def until_cancelled(self, items: Iterable[Returned]) -> Iterator[Returned]:
+        """Yield the items to a call that runs several statements; an interrupt between two of them would be lost."""
+        for item in items:
+            if self._is_stopping:
+                raise InterruptedError("the task was cancelled")
+            yield item
 
     def end(self) -> None:
         """Stop the thread once the submitted calls are done."""

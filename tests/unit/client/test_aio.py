@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import gc
+import itertools
 import random
 import time
 from collections.abc import Awaitable, Callable
@@ -207,5 +208,26 @@ def test_a_savepoint_undoes_only_its_own_task(run: Any) -> None:
                 part(tx, 3, 1, 6, 7, 8), part(tx, 4), tx.execute("INSERT INTO t VALUES (5, 0)"), return_exceptions=True
             )
         assert await db.query("SELECT id FROM t ORDER BY id") == [(1,), (2,), (4,), (5,)]
+
+    run(story)
+
+
+def test_execute_many_is_atomic_in_a_transaction_and_when_cancelled(run: Any) -> None:
+    async def story(db: aio.Database) -> None:
+        async with db.transaction() as tx:
+            await tx.execute("INSERT INTO t VALUES (3, 0)")
+            with pytest.raises(database.IntegrityError):
+                await tx.execute_many("INSERT INTO t VALUES (%s, 0)", [(key,) for key in (*range(10, 700), 1)])
+        loop = asyncio.get_running_loop()
+
+        def rows() -> Any:
+            yield from ((key,) for key in range(10, 700))
+            loop.call_soon_threadsafe(endless.cancel)
+            yield from ((key,) for key in itertools.count(700))
+
+        endless = asyncio.create_task(db.execute_many("INSERT INTO t VALUES (%s, 0)", rows()))
+        with pytest.raises(asyncio.CancelledError):
+            await endless
+        assert await db.query("SELECT id FROM t ORDER BY id") == [(1,), (2,), (3,)]
 
     run(story)
