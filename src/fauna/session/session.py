@@ -323,7 +323,7 @@ class Session(State):
                 self.transactions.statement_failed()
                 gate, storage = self.storage.gate, self.storage
                 if self.scope.catalog is storage.catalog:  # a shard may have committed DDL that is not yet in the catalog
-                    storage.publishing.pass_through(inline=statement.inline)
+                    storage.await_catalog(inline=statement.inline)
                     if gate is not None:
                         gate.pass_through(inline=False)
                 if self.scope.catalog is storage.catalog and not lost_temporary_tables.restore(self):

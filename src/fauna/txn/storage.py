@@ -21,6 +21,7 @@ from fauna.shard.data_directory import DataDirectory
 from fauna.shard.identity import decide_chain, identify, name_database
 from fauna.shard.interrupt import Watch
 from fauna.shard.shard import Isolation, Transaction, TransactionOptions, locked
+from fauna.sqltypes import MustMove
 from fauna.txn.commit_gate import CommitGate
 from fauna.txn.commit_notifier import CommitNotifier
 from fauna.txn.committer import Committer
@@ -54,7 +55,7 @@ class Storage:
         self.catalogs: Final = native.generation()
         self._changing = threading.Lock()
         self.gate: CommitGate | None = None
-        self.publishing: Final = CommitGate()
+        self.publishing: Final = threading.RLock()
         self.committer: Committer | None = None
         self._coordinator: LocalCoordinator | None = None
         self._parts: SharedParts | None = None  # shared by distributed transactions
@@ -81,6 +82,12 @@ class Storage:
     def catalog(self, catalog: Catalog) -> None:
         self._catalog = catalog
         self.catalogs.rise()
+
+    def await_catalog(self, *, inline: bool) -> None:
+        """Wait until `catalog` has the DDL that is being committed, if any. Raise MustMove in place of an `inline` wait."""
+        if not self.publishing.acquire(blocking=not inline):
+            raise MustMove
+        self.publishing.release()
 
     def change_catalog(self, change: Callable[[Catalog], Catalog]) -> None:
         """Replace the catalog by one derived from it, for callers that the write locks do not keep apart."""

@@ -1,32 +1,24 @@
 """A read that meets a committed ALTER TABLE before the catalog has it is planned again."""
 
-import threading
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, wait
 
 from fauna import database
-from fauna.txn.commit_gate import CommitGate
-from fauna.txn.storage import Storage
+from fauna.execute.auto_increment import AutoIncrement
 
 
 def test_a_read_between_the_commit_and_the_new_catalog(tmp_path, monkeypatch):
-    failed, reads = threading.Event(), []
-    install, pass_through = Storage.catalog.fset, CommitGate.pass_through
+    reads, forget = [], AutoIncrement.forget
 
-    def waiting(gate, *, inline):
-        failed.set()
-        pass_through(gate, inline=inline)
-
-    def install_late(storage, catalog):
+    def read_first(numbers, *catalogs):
+        """Run just before the catalog is published. The read can only fail or wait here."""
         reads.append(pool.submit(lambda: reader.query("SELECT SUM(a) FROM t").scalar()))
-        reads[0].add_done_callback(lambda _: failed.set())
-        assert failed.wait(60)
-        install(storage, catalog)
+        wait(reads, 0.5)
+        forget(numbers, *catalogs)
 
     with database.connect(path=tmp_path, database="d") as db, database.connect(path=tmp_path, database="d") as reader:
         db.execute("CREATE TABLE t (id INT PRIMARY KEY, a INT)")
         db.execute("INSERT INTO t VALUES (1, 5)")
-        monkeypatch.setattr(CommitGate, "pass_through", waiting)
-        monkeypatch.setattr(Storage, "catalog", Storage.catalog.setter(install_late))
+        monkeypatch.setattr(AutoIncrement, "forget", read_first)
         with ThreadPoolExecutor(1) as pool:
             db.execute("ALTER TABLE t FORCE")
         assert [each.result() for each in reads] == [5]

@@ -129,7 +129,7 @@ def _run_locked(
     if not plan.commits:
         publish()  # only the version changes
     commits = (plan.commits or ends_transaction) and session.transactions.explicit
-    with session.storage.publishing.commit() if plan.commits else nullcontext():
+    with session.storage.publishing if plan.commits else nullcontext():
         durable = session.transactions.commit() if commits else session.transactions.end_statement()
     if isinstance(statement, _OF_EVENTS):
         session.instance.event_runs.changed()
