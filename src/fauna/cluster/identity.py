@@ -17,7 +17,6 @@ from fauna.directories.occupied import holds_database
 from fauna.directories.roles import DATA_NODE_FILE, must_not_be_cache, standalone_refusal
 from fauna.errors import StartError
 
-_FILE: Final = DATA_NODE_FILE
 _LOCK: Final = "LOCK"
 
 
@@ -37,7 +36,7 @@ class NodeIdentity:
         self._name = name
         self._founds = bootstraps
         self.shard = shard
-        file = directory / _FILE
+        file = directory / DATA_NODE_FILE
         if not file.exists() and holds_database(directory):
             must_not_be_cache(directory)
             raise standalone_refusal(directory, "data node")
@@ -65,7 +64,7 @@ class NodeIdentity:
 
     def _save(self) -> None:
         content = {"name": self._name, "cluster": self.cluster, "shard": self.shard, "shards": self.shards, "origin": self.origin}
-        write_private(self._directory / _FILE, json.dumps(content).encode())
+        write_private(self._directory / DATA_NODE_FILE, json.dumps(content).encode())
 
     def close(self) -> None:
         """Unlock the directory."""

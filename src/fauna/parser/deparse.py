@@ -420,11 +420,8 @@ def _instr(expr: Call) -> tuple[str, int] | None:
     return (f"locate({_list((expr.args[1], expr.args[0]))})", _ATOM) if len(expr.args) == 2 else None
 
 
-def _as_cast(to: TypeName) -> Callable[[Call], tuple[str, int] | None]:
-    def parse(expr: Call) -> tuple[str, int] | None:
-        return _cast(Cast(expr.args[0], to)) if len(expr.args) == 1 else None
-
-    return parse
+def _date(expr: Call) -> tuple[str, int] | None:
+    return _cast(Cast(expr.args[0], TypeName("DATE"))) if len(expr.args) == 1 else None
 
 
 def _weekofyear(expr: Call) -> tuple[str, int]:
@@ -462,7 +459,7 @@ _CALLS: Final[dict[str, Callable[[Call], tuple[str, int] | None]]] = {
     "JSON_MEMBER_OF": _member_of,
     "JSON_VALUE": _json_value,
     "INSTR": _instr,
-    "DATE": _as_cast(TypeName("DATE")),
+    "DATE": _date,
     "WEEKOFYEAR": _weekofyear,
 }
 

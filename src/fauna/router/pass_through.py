@@ -44,7 +44,7 @@ class PassThrough:
         catalog, database = session.storage.catalog, session.database or ""
         cluster = session.instance.cluster
         # In SYSTEM, MariaDB's choice between the two instants of a repeated hour depends on the season in which it started.
-        is_ambiguous = session.zone() == "SYSTEM" and system_zone_repeats_hours() and not (route.functions or route.procedure)
+        is_ambiguous = system_zone_repeats_hours() and session.zone() == "SYSTEM" and not (route.functions or route.procedure)
         if is_ambiguous and route.reads_local_time:
             return False
         for schema, name in route.relations:
@@ -92,10 +92,8 @@ class PassThrough:
         keys = [key for key in keys if key[1].lower() not in used.with_names or catalog.relation(*key) is not None]
         verdicts = [self._verdict(catalog, key) for key in keys]
         reads = not (used.uses_session or used.functions) and all(each.reads and each.secured is None for each in verdicts)
-        below, zoned = (
-            own.union(*[each.below for each in verdicts]),
-            used.reads_local_time or any(each.zoned for each in verdicts),
-        )
+        below = own.union(*[each.below for each in verdicts])
+        zoned = used.reads_local_time or any(each.zoned for each in verdicts)
         return _Verdict(reads, reads and all(each.writes for each in verdicts), None, below, zoned)
 
 

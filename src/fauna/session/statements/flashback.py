@@ -6,7 +6,7 @@
     … EXPECT 'digest'                         fails with error 1020 unless the diff is still that of the dry run
 
 Foreign key actions do not fire while rows are restored; afterwards every row must have its parent.  A transaction is undone
-only if none of its rows has changed since: otherwise error 1020 names the changed rows, and nothing is restored.
+only if its rows still have the values that it left: otherwise error 1020 names the changed rows, and nothing is restored.
 
 Limits (error 1235): a table whose definition has changed since, or whose rows have moved between shards, and a transaction
 that contains DDL.
