@@ -10,8 +10,17 @@ const ISOLATIONS = ['READ COMMITTED', 'REPEATABLE READ', 'SERIALIZABLE'];
 const RETRY_PAUSE_MS = 10; // doubled at each attempt, with jitter so that conflicting transactions do not collide again
 const RETRY_PAUSE_MAX_MS = 1000;
 
-const ROLLED_BACK = [1213, 1020]; // a deadlock or a conflict, and MariaDB's number for a conflict
+const CONFLICTS = [1213, 1020]; // a deadlock or a conflict, and MariaDB's number for a conflict
+const COMMITS_FIRST = /^\s*(CREATE|ALTER|DROP|TRUNCATE|RENAME|GRANT|REVOKE|LOCK)\b/i;
+const IN_TRANSACTION = 1; // SERVER_STATUS_IN_TRANS
 const savepoints = new AsyncLocalStorage(); // the queues of the savepoints that the caller is inside
+
+/** Returns whether an error has ended the transaction.  An error packet has no status flags, so the server is asked. */
+async function isRolledBack(connection, problem) {
+  if (CONFLICTS.includes(problem?.errno)) return true;
+  if (!problem?.sqlState || COMMITS_FIRST.test(problem.sql ?? '')) return false;
+  return run(connection, 'DO 0').then(({ header }) => !(header.serverStatus & IN_TRANSACTION), () => true);
+}
 
 /** Runs calls one after another. */
 class Queue {
@@ -51,10 +60,11 @@ class Transaction extends Queries {
       if (inside.some((queue) => this._undone.has(queue))) throw new Error('this savepoint was rolled back: await everything inside it');
       if (this._failure) throw this._failure;
       if (!this._connection) throw new Error('this transaction has ended: await everything inside its function');
+      const connection = this._connection;
       try {
-        return await work(this._connection);
+        return await work(connection);
       } catch (problem) {
-        if (ROLLED_BACK.includes(problem?.errno)) this._failure = problem;
+        if (await isRolledBack(connection, problem)) this._failure = problem;
         throw problem;
       }
     });

@@ -350,3 +350,15 @@ test('a write is committed although the global autocommit is off', async () => {
     await db.execute('SET GLOBAL autocommit = 1');
   }
 });
+
+onFaunaDB('nothing commits after any error that has rolled the transaction back', async () => {
+  await db.execute('CREATE TABLE halves (id INT PRIMARY KEY)');
+  await db.execute("CREATE PROCEDURE give_up() BEGIN ROLLBACK; SIGNAL SQLSTATE '45000'; END");
+  const work = async (tx) => {
+    await tx.execute('INSERT INTO halves VALUES (1)');
+    await tx.execute('CALL give_up()').catch(() => {});
+    await tx.execute('INSERT INTO halves VALUES (2)');
+  };
+  await assert.rejects(db.transaction(work), { errno: 1644 });
+  assert.deepEqual(await db.query('SELECT * FROM halves'), []);
+});

@@ -31,6 +31,7 @@ from fauna.client.changes import ChangeEvent, ChangeStream
 from fauna.client.executemany import run_many
 from fauna.client.memory import NAME, new_name
 from fauna.client.pool import Pool
+from fauna.client.transaction_guard import TransactionGuard
 from fauna.link.address import address_of, flag, refuse
 from fauna.link.exceptions import (
     DatabaseError,
@@ -44,7 +45,8 @@ from fauna.link.exceptions import (
     ProgrammingError,
     not_supported,
 )
-from fauna.link.interface import Answer, Link, rows_of
+from fauna.link.interface import Answer, Link, Runner, rows_of
+from fauna.link.invalidation import first_keyword
 from fauna.link.row import Row, Rows, row_class, unique_names
 from fauna.settings import KEYS, Settings, with_key
 
@@ -179,32 +181,29 @@ class Stream:
 class _Queries:
     """The query methods that connections and transactions share."""
 
-    _link: Link
+    _runner: Runner
 
     def query(self, sql: str, params: Any = None) -> Rows:
         """Run one statement and return all its rows; if it has several results (CALL), those of the first.
 
         `params` are bound to `%s` (a sequence) or `%(name)s` (a mapping); a list among them fills `IN %s`.
         """
-        return rows_of(self._link.run(sql, params))
+        return rows_of(self._runner.run(sql, params))
 
     def execute(self, sql: str, params: Any = None) -> int:
         """Run one statement and return the number of affected rows; for a CALL, those of the whole procedure."""
-        return self._link.run(sql, params).raise_pending_error().affected_rows
+        return self._runner.run(sql, params).raise_pending_error().affected_rows
 
     def execute_many(self, sql: str, rows: Iterable[Any]) -> int:
         """Run a statement for each row of parameters, all or nothing, and return the total number of affected rows.
 
         INSERT … VALUES (…) is sent as multi-row statements.
         """
-        return run_many(self._link, sql, rows).affected_rows
+        return run_many(self._runner, sql, rows).affected_rows
 
     def stream(self, sql: str, params: Any = None) -> Stream:
         """Run one statement and return its rows one at a time, in bounded memory."""
-        return Stream(self._link.run(sql, params, stream=True))
-
-
-_ROLLED_BACK: Final = (1213, 1020)  # a deadlock or a conflict, and MariaDB's number for a conflict
+        return Stream(self._runner.run(sql, params, stream=True))
 
 
 class Transaction(_Queries):
@@ -213,33 +212,14 @@ class Transaction(_Queries):
     Once it has ended, by its block or by an error that rolled it back, it refuses statements: they would commit on their own.
     """
 
-    def __init__(self, link: Link) -> None:
+    def __init__(self, link: Link, guard: TransactionGuard | None = None) -> None:
         self._link = link
+        self._runner = self._guard = guard or TransactionGuard(link)
         self._savepoints = 0
-        self._ended: Error | None = None
-
-    def query(self, sql: str, params: Any = None) -> Rows:
-        return self._inside(super().query, sql, params)
-
-    def execute(self, sql: str, params: Any = None) -> int:
-        return self._inside(super().execute, sql, params)
 
     def execute_many(self, sql: str, rows: Iterable[Any]) -> int:
         with self._savepoint("fauna_many"):
-            return self._inside(super().execute_many, sql, rows)
-
-    def stream(self, sql: str, params: Any = None) -> Stream:
-        return self._inside(super().stream, sql, params)
-
-    def _inside(self, call: Callable[[str, Any], Returned], sql: str, params: Any) -> Returned:
-        if self._ended is not None:
-            raise self._ended
-        try:
-            return call(sql, params)
-        except Error as problem:
-            if problem.errno in _ROLLED_BACK:
-                self._ended = problem
-            raise
+            return super().execute_many(sql, rows)
 
     @contextmanager
     def savepoint(self) -> Iterator[Transaction]:
@@ -254,10 +234,10 @@ class Transaction(_Queries):
         try:
             yield
         except BaseException:
-            if self._ended is None and self._link.in_transaction:
+            if not self._guard.has_ended() and self._link.in_transaction:
                 self.execute(f"ROLLBACK TO SAVEPOINT {name}")
             raise
-        if self._link.in_transaction:  # DDL commits, which releases it
+        if self._guard.has_ended() or self._link.in_transaction:  # DDL commits, which releases the savepoint
             self.execute(f"RELEASE SAVEPOINT {name}")
 
 
@@ -306,8 +286,7 @@ def _moment(moment: str | datetime | date) -> tuple[str, str | Decimal]:
 
 def _select(sql: str) -> str:
     """Refuse anything but a query, because a write would change the present data."""
-    first = sql.lstrip(" \t\r\n(").split(None, 1)
-    if not first or first[0].upper() not in ("SELECT", "WITH", "VALUES", "TABLE"):
+    if first_keyword(sql) not in ("SELECT", "WITH", "VALUES", "TABLE"):
         raise ProgrammingError(0, "as_of(…) supports only SELECT statements")
     return sql
 
@@ -336,12 +315,13 @@ class Database(_Queries):
     """A connection; see the module docstring."""
 
     def __init__(self, link: Link) -> None:
-        self._link = link
+        self._runner = self._link = link
         self.shards = Shards(link)
 
     def execute_many(self, sql: str, rows: Iterable[Any]) -> int:
-        if self._link.in_transaction:
-            return Transaction(self._link).execute_many(sql, rows)
+        guard = self._runner if isinstance(self._runner, TransactionGuard) else None
+        if (guard is not None and guard.has_ended()) or self.in_transaction:
+            return Transaction(self._link, guard).execute_many(sql, rows)
         with self.transaction():  # makes the statements atomic
             return super().execute_many(sql, rows)
 
@@ -353,25 +333,27 @@ class Database(_Queries):
 
         `isolation` is READ COMMITTED, REPEATABLE READ (the default) or SERIALIZABLE.
         """
-        if self._link.in_transaction:
+        if self.in_transaction:
             raise ProgrammingError(0, "a transaction is already open on this connection; use tx.savepoint() to nest one")
         if isolation is not None:
             self.execute(f"SET TRANSACTION ISOLATION LEVEL {_isolation(isolation)}")
         self.execute("START TRANSACTION READ ONLY" if read_only else "START TRANSACTION")
-        transaction = Transaction(self._link)
+        guard, outer = TransactionGuard(self._link), self._runner
+        self._runner = guard  # the connection's own statements belong to the transaction too
         try:
-            yield transaction
-            transaction.execute("COMMIT")
+            yield Transaction(self._link, guard)
+            guard.run("COMMIT")
         except BaseException:
             self._roll_back()
             raise
         finally:
-            transaction._ended = ProgrammingError(0, "this transaction has ended: finish all its statements inside its block")
+            self._runner = outer
+            guard.ended = ProgrammingError(0, "this transaction has ended: finish all its statements inside its block")
 
     def _roll_back(self) -> None:
         if self._link.open and self._link.in_transaction:
             try:
-                self.execute("ROLLBACK")
+                self._link.run("ROLLBACK")
             except Error:
                 # The connection is lost: the server rolls back.  What the caller must see is the first error.
                 self._link.close()
@@ -393,7 +375,7 @@ class Database(_Queries):
 
     @property
     def in_transaction(self) -> bool:
-        return self._link.in_transaction
+        return self._link.open and self._link.in_transaction
 
     # ── history ──
 

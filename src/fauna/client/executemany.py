@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator
 from itertools import islice
 from typing import Any, Final
 
-from fauna.link.interface import Answer, Link
+from fauna.link.interface import Answer, Runner
 from fauna.link.placeholders import Statement, arrange, statement_of
 
 ROWS_MAX: Final = 500  # rows in one statement
@@ -16,10 +16,11 @@ BYTES_MAX: Final = 1 << 20  # text and bytes after which a statement is sent; fa
 
 # INSERT … VALUES (one group with placeholders) [ON DUPLICATE KEY UPDATE without placeholders]
 _VALUES: Final = re.compile(r"^(\s*(?:INSERT|REPLACE)\b.+?\bVALUES?\s*)(\(.*\))(\s*(?:ON\s+DUPLICATE\b.*)?;?\s*)$", re.I | re.S)
+_SEES_EARLIER_ROWS: Final = re.compile(r"\b(?:SELECT|LAST_INSERT_ID|ROW_COUNT)\b", re.I)
 _PLACEHOLDER: Final = re.compile(r"%\((?:[^)]*)\)s|%s|\?")
 
 
-def run_many(link: Link, sql: str, rows: Iterable[Any]) -> Answer:
+def run_many(link: Runner, sql: str, rows: Iterable[Any]) -> Answer:
     """Run `sql` for each row of parameters. The result has the summed counts and the last insert id."""
     form = _multi_row_form(sql)
     rows = iter(rows)
@@ -66,7 +67,9 @@ def _multi_row_form(sql: str) -> tuple[str, str, str] | None:
     if match is None:
         return None
     head, group, tail = match.groups()
-    if _PLACEHOLDER.search(head) or _PLACEHOLDER.search(tail) or not _is_one_group(group):
+    if _PLACEHOLDER.search(head) or _PLACEHOLDER.search(tail) or _SEES_EARLIER_ROWS.search(group + tail):
+        return None
+    if not _is_one_group(group):
         return None
     return head, group, tail
 

@@ -106,6 +106,12 @@ class Answer:
         return self
 
 
+class Runner(Protocol):
+    """The part of a link that runs statements."""
+
+    def run(self, sql: str, params: Any = None, *, stream: bool = False) -> Answer: ...
+
+
 class Link(Protocol):
     """The interface of a connection. `run` raises only the exceptions of `fauna.link.exceptions`."""
 

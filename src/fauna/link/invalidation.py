@@ -9,14 +9,23 @@ from __future__ import annotations
 import re
 from typing import Final
 
+_LEADING: Final = r"(?: [\s(] | --[ \t][^\n]*(?:\n|$) | \#[^\n]*(?:\n|$) | /\*(?!M?!)(?:(?!\*/).)*\*/ |(?!))*+"
+_KEYWORD: Final = re.compile(_LEADING + r"(\w*)", re.VERBOSE | re.DOTALL)
 # Unknown keywords invalidate: preparing again costs a round trip, but a stale statement gives a wrong result.
 _KEEPS: Final = re.compile(
-    r"""(?: [\s(] | --[ \t][^\n]*(?:\n|$) | \#[^\n]*(?:\n|$) | /\*(?!M?!)(?:(?!\*/).)*\*/ |(?!))*+
+    _LEADING
+    + r"""
     (?: (?: SELECT | INSERT | UPDATE | DELETE | REPLACE | WITH | VALUES | CALL | DO | LOAD | SHOW | EXPLAIN | DESCRIBE | DESC
           | BEGIN | START | COMMIT | ROLLBACK | SAVEPOINT | RELEASE | KILL | XA ) \b
       | SET \s+ (?: STATEMENT \b | (?:SESSION\s+|LOCAL\s+)?TRANSACTION \b | (?:autocommit\b | @(?!@)) [^,]* $ ) )""",
     re.VERBOSE | re.DOTALL | re.IGNORECASE,
 )
+
+
+def first_keyword(sql: str) -> str:
+    """Return a statement's first word in upper case, after comments and parentheses; "" if something else comes first."""
+    found = _KEYWORD.match(sql)
+    return found[1].upper() if found else ""
 
 
 def keeps_prepared_valid(sql: str) -> bool:

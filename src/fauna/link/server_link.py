@@ -27,7 +27,7 @@ from fauna.link.address import Address
 from fauna.link.binary_protocol import Read, execute_payload, read_row, reader
 from fauna.link.exceptions import Error, InterfaceError, OperationalError, ProgrammingError, error_of
 from fauna.link.interface import Answer, Column, Guard, Shape
-from fauna.link.invalidation import keeps_prepared_valid
+from fauna.link.invalidation import first_keyword, keeps_prepared_valid
 from fauna.link.placeholders import arrange, statement_of
 from fauna.link.surrogate_utf8 import ANY_BYTES
 
@@ -35,9 +35,10 @@ STATEMENTS_MAX: Final = 256  # prepared statements kept open per connection; the
 _SECURE_TRANSPORT_REQUIRED: Final = 3159
 _SERVER_LOST: Final = 2013
 _TRY_ANOTHER: Final = frozenset({1040, 1053, 1429, 2002, 2003, 2006, 2013})  # the host is down or busy
-_MAY_COMMIT: Final = re.compile(
-    r"\s*(?:COMMIT|BEGIN|START|SET|CALL|EXECUTE|CREATE|ALTER|DROP|TRUNCATE|RENAME|GRANT|REVOKE|LOCK)\b", re.IGNORECASE
-)
+_NEVER_COMMITS: Final = frozenset(
+    {"SELECT", "INSERT", "UPDATE", "DELETE", "REPLACE", "WITH", "VALUES", "TABLE", "DO", "LOAD", "SHOW", "EXPLAIN", "DESCRIBE",
+     "DESC", "SAVEPOINT", "RELEASE", "ROLLBACK"}
+)  # fmt: skip
 _UNREADABLE: Final = 2027
 _PLUGIN_FAILED: Final = 2061
 _TELLING: Final = ("mysql_clear_password", "dialog", "mysql_old_password")  # authentication methods that reveal the password
@@ -124,7 +125,7 @@ class ServerLink:
         `held` means that the statement did not commit by itself.
         """
         if isinstance(problem, OperationalError) and problem.errno in (2006, _SERVER_LOST) and self._address.others:
-            problem.retryable = held and not _MAY_COMMIT.match(sql)
+            problem.retryable = held and first_keyword(sql) in _NEVER_COMMITS and not self._is_script(sql)
             if not problem.retryable:
                 problem.message += "; the last statement may or may not have been executed"
         return problem
@@ -213,7 +214,11 @@ class ServerLink:
 
     def _keeps_meanings(self, sql: str) -> bool:
         """Return whether the statements prepared before `sql` keep their meaning after it."""
-        return keeps_prepared_valid(sql) and not (self._address.multi_statements and ";" in sql)
+        return keeps_prepared_valid(sql) and not self._is_script(sql)
+
+    def _is_script(self, sql: str) -> bool:
+        """Return whether `sql` may hold several statements."""
+        return self._address.multi_statements and ";" in sql
 
     # ── prepared statements ────────────────────────────────────────────────────────────────────────────────────
 

@@ -396,3 +396,54 @@ def test_a_directory_that_cannot_be(tmp_path: Path) -> None:
         database.connect(path=file)
     with pytest.raises(fauna.OperationalError):
         fauna.connect(path=file)
+
+
+@pytest.mark.parametrize("through", ["transaction", "connection", "stream"])
+def test_nothing_commits_after_an_error_has_rolled_the_transaction_back(db: database.Database, through: str) -> None:
+    db.execute("CREATE TABLE t (id INT PRIMARY KEY)")
+    db.execute("CREATE PROCEDURE give_up() BEGIN SELECT 1; ROLLBACK; SIGNAL SQLSTATE '45000'; END")
+    with pytest.raises(fauna.Error), db.transaction() as tx:
+        tx.execute("INSERT INTO t VALUES (1)")
+        with pytest.raises(fauna.Error, match="1644"):
+            list({"transaction": tx.query, "connection": db.query, "stream": tx.stream}[through]("CALL give_up()"))
+        for each in (tx, db):
+            with pytest.raises(fauna.Error):
+                each.execute("INSERT INTO t VALUES (2)")
+            with pytest.raises(fauna.Error):
+                each.execute_many("INSERT INTO t VALUES (%s)", [(3,)])
+    assert db.query("SELECT * FROM t") == []
+
+
+def test_a_transaction_goes_on_after_errors_that_do_not_roll_it_back(db: database.Database) -> None:
+    db.execute("CREATE TABLE t (id INT PRIMARY KEY)")
+    with db.transaction() as tx:
+        tx.execute("INSERT INTO t VALUES (1)")
+        for failing in ("INSERT INTO t VALUES (1)", "/* commits */ CREATE TABLE t (a INT)", "INSERT INTO t VALUES (1)"):
+            with pytest.raises(fauna.Error):
+                tx.execute(failing)
+            assert tx.query("SHOW ERRORS")
+        tx.execute("INSERT INTO t VALUES (2)")
+    assert db.query("SELECT * FROM t ORDER BY id") == [(1,), (2,)]
+
+
+def test_a_transaction_does_not_go_on_at_another_host(faunadb_server: Server) -> None:
+    server = faunadb_server
+    host = f"{server.host}:{server.port}"
+    with server.database("two_hosts"):
+        uri = f"mysql://{server.user}:{server.password}@{host},{host}/two_hosts"
+        with database.connect(uri) as db:
+            db.execute("CREATE TABLE t (id INT PRIMARY KEY)")
+            with pytest.raises(fauna.OperationalError), db.transaction() as tx:
+                tx.execute("INSERT INTO t VALUES (1)")
+                server.query(f"KILL {tx.query('SELECT CONNECTION_ID()').scalar()}")
+                for key in (2, 3):
+                    with pytest.raises(fauna.OperationalError):
+                        tx.execute("INSERT INTO t VALUES (%s)", (key,))
+            with db.transaction() as tx:
+                assert tx.query("SELECT * FROM t") == []
+
+
+def test_a_subquery_of_execute_many_sees_the_earlier_rows(db: database.Database) -> None:
+    db.execute("CREATE TABLE t (id INT PRIMARY KEY, place INT)")
+    db.execute_many("INSERT INTO t VALUES (%s, (SELECT COUNT(*) FROM t AS earlier))", [(1,), (2,), (3,)])
+    assert db.query("SELECT place FROM t ORDER BY id") == [(0,), (1,), (2,)]
