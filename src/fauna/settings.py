@@ -15,6 +15,7 @@ import ipaddress
 import math
 import os
 import re
+import stat
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, fields, replace
 from pathlib import Path
@@ -625,7 +626,15 @@ def _config_path(config: Path | None, environment: Mapping[str, str]) -> Path | 
             raise SettingsError(f"configuration file {str(config)!r} does not exist")
         return config
     default = Path(CONFIG_FILE)
-    return default if default.is_file() else None
+    try:
+        return default if stat.S_ISREG(default.stat().st_mode) else None
+    except FileNotFoundError:
+        return None
+    except OSError as problem:
+        raise SettingsError(
+            f"cannot read the working directory {os.getcwd()}: {problem.strerror}",
+            "give this user access to it, or start in another directory",
+        ) from None
 
 
 def _from_file(path: Path | None) -> dict[str, Value]:

@@ -129,6 +129,7 @@ _FORMS: Final[dict[bytes, Callable[[IO[bytes]], Any]]] = {
     b"BZh": lambda file: _StreamsFile(file, bz2.BZ2Decompressor),
     b"\xfd7zXZ\0": lambda file: _StreamsFile(file, lzma.LZMADecompressor),
     b"\x28\xb5\x2f\xfd": _ZstdFile,
+    b"\x50\x2a\x4d\x18": _ZstdFile,  # a skippable frame, with which pzstd begins
     _ZIP: _zip_member,
 }  # fmt: skip
 

@@ -26,3 +26,9 @@ def test_every_stream_is_read_or_reported(module):
     for damaged in (b"X" + second[1:], second[:2], second[:-1]):
         with pytest.raises(InterfaceError, match="cannot decompress"):
             content(first + damaged)
+
+
+def test_zstd_may_begin_with_a_skippable_frame():
+    frame = zstandard.compress(b"SELECT 1;")
+    skippable = b"\x50\x2a\x4d\x18\x04\0\0\0" + len(frame).to_bytes(4, "little")
+    assert content((skippable + frame) * 2) == b"SELECT 1;" * 2
