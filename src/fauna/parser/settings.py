@@ -143,7 +143,7 @@ _WORD_VALUES: Final = frozenset({"ON", "ALL", "BINARY", "ROW", "SYSTEM"})
 def _value(p: Stream) -> Expr | None:
     """Parse an expression, DEFAULT (None), or one of the reserved words ON, ALL, BINARY, which arrive as names."""
     following = p.peek()
-    alone = following.key in (",", ";") or following.kind == "end"
+    alone = following.key in (",", ";", "FOR") or following.kind == "end"
     if p.at("DEFAULT") and alone:
         p.advance()
         return None

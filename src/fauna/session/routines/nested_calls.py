@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager, nullcontext
+from operator import itemgetter
 from typing import TYPE_CHECKING, Final
 from typing import Literal as OneOf
 
@@ -17,6 +18,12 @@ if TYPE_CHECKING:
     from fauna.session.state import State
 
 WITHIN_MAX: Final = 24  # bodies inside one another; each takes some of the thread's stack
+_OPTIONS: Final = (
+    "foreign_key_checks", "unique_checks", "check_constraint_checks", "sql_safe_updates", "sql_notes", "sql_warnings",
+    "sql_big_selects", "sql_buffer_result", "sql_if_exists", "sql_quote_show_create", "explicit_defaults_for_timestamp",
+)  # fmt: skip
+"""The variables that MariaDB restores when a function or trigger ends, though not when a procedure does."""
+_options_in: Final = itemgetter(*_OPTIONS)
 
 
 def run_within(session: State, frame: Frame, kind: OneOf["function", "trigger"], label: str = "") -> tuple[Frame, Value | None]:
@@ -51,7 +58,7 @@ def _part_of_statement(session: State, *, tells: bool) -> Iterator[None]:
     if transactions.within >= WITHIN_MAX:
         raise error("STACK_OVERRUN_NEED_MORE", WITHIN_MAX)
     told = diagnostics.context, diagnostics.row_count, diagnostics.last_insert_id, diagnostics.found_rows
-    context = current()
+    context, options = current(), _options_in(session.variables.values)
     diagnostics.reusable = None
     session.new_context(storing=False)
     if not transactions.within:
@@ -64,6 +71,9 @@ def _part_of_statement(session: State, *, tells: bool) -> Iterator[None]:
         if tells and diagnostics.context.warnings_count:
             _pass_on(diagnostics.context, context)
     finally:
+        if _options_in(session.variables.values) != options:
+            session.variables.values.update(zip(_OPTIONS, options, strict=True))
+            session.scope_changed()
         transactions.leave_body()
         diagnostics.context, diagnostics.row_count, diagnostics.last_insert_id, diagnostics.found_rows = told
         diagnostics.reusable = None
