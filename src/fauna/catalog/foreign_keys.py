@@ -39,7 +39,7 @@ Action = Literal["RESTRICT", "CASCADE", "SET NULL", "NO ACTION"]
 def parent_of(table: Table, key: ForeignKey, catalog: Catalog) -> Table | None:
     if is_self_reference(table, key):
         return table
-    relation = catalog.relation(key.ref_schema, key.ref_table)
+    relation = catalog.referenced_by(key)
     return relation if isinstance(relation, Table) else None
 
 
@@ -100,7 +100,7 @@ def is_enforced_by_query_node(catalog: Catalog, table: Table, key: ForeignKey) -
         parent = parent_of(child, each, catalog)
         if child.placement != "SINGLE" or parent is not None and parent.placement != "SINGLE":
             return True
-        ahead += catalog.references_to(child.schema, child.name)
+        ahead += catalog.children_of(child)
     return False
 
 

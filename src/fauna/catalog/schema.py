@@ -493,8 +493,16 @@ class Catalog:
         """Return the lookup indexes.  A loaded catalog builds them on first use; later versions derive theirs."""
         lookup = self._lookup
         if lookup is None:
-            lookup = _Lookup.of(self.databases)
+            lookup = _Lookup.of(self.databases) if self._shared is None else self._lookup_with_temporaries(self._shared)
             object.__setattr__(self, "_lookup", lookup)
+        return lookup
+
+    def _lookup_with_temporaries(self, shared: Catalog) -> _Lookup:
+        """A temporary table hides only a name: the base table keeps its id and its foreign keys."""
+        lookup = shared._found()
+        for table in self.tables():
+            if table.temporary:
+                lookup = lookup.exchanged((), table)
         return lookup
 
     def table_by_id(self, table_id: int) -> Table | None:
@@ -518,8 +526,16 @@ class Catalog:
         return [lookup.by_id[number] for number in sorted(lookup.secured)]
 
     def references_to(self, schema: str, name: str) -> Sequence_[tuple[Table, ForeignKey]]:
-        """Return the foreign keys that reference this table, with their child tables."""
+        """Return the foreign keys that reference the base table of this name, with their child tables."""
         return self._found().children.get((schema, name), ())
+
+    def children_of(self, table: Table) -> Sequence_[tuple[Table, ForeignKey]]:
+        """Return `references_to` this table. A temporary table has none, even with the name of a parent."""
+        return () if table.temporary else self.references_to(table.schema, table.name)
+
+    def referenced_by(self, key: ForeignKey) -> Relation | None:
+        """Return what a foreign key names as its parent, which is never a temporary table."""
+        return self.without_temporaries().relation(key.ref_schema, key.ref_table)
 
     def with_temporaries(self, temporaries: Mapping[tuple[str, str], Table]) -> Catalog:
         """Return a session's view of the catalog, in which its temporary tables hide base tables of the same name."""

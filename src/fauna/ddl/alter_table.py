@@ -440,7 +440,7 @@ def _install(work: DdlWork, alteration: Alteration, new: Table, *, ignore: bool)
         work.online = None
     new = _partitioned(work, alteration, new)
     work.put(new)
-    if alteration.renames:
+    if alteration.renames and not old.temporary:
         here = (old.schema, old.name)
         work.catalog = foreign_keys.rename_in_references(work.catalog, here, here, alteration.renames)
     if alteration.new_name is not None and alteration.new_name != (old.schema, old.name):

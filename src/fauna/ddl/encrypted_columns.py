@@ -130,11 +130,7 @@ def check(table: Table, catalog: Catalog, context: DdlContext) -> None:
     if secret:
         _check_columns(table, secret, context)
     for key in table.foreign_keys:
-        parent = (
-            table
-            if (key.ref_schema, key.ref_table) == (table.schema, table.name)
-            else (catalog.relation(key.ref_schema, key.ref_table))
-        )
+        parent = table if (key.ref_schema, key.ref_table) == (table.schema, table.name) else (catalog.referenced_by(key))
         referred = [parent.column(name) for name in key.ref_columns] if isinstance(parent, Table) else []
         for name, other in zip(key.columns, referred, strict=False):
             if other is not None and other.is_encrypted != (name.lower() in secret):

@@ -126,7 +126,7 @@ def has_index_on(table: Table, columns: Sequence[str], without: str | None = Non
 
 def other_references(catalog: Catalog, table: Table) -> list[tuple[Table, ForeignKey]]:
     """Return the foreign keys of other tables that reference this one, sorted by name."""
-    found = [(child, key) for child, key in catalog.references_to(table.schema, table.name) if child.id != table.id]
+    found = [(child, key) for child, key in catalog.children_of(table) if child.id != table.id]
     return sorted(found, key=lambda each: (each[0].schema, each[1].name))
 
 

@@ -48,7 +48,7 @@ def apply(
 ) -> Table:
     """Add the statements that change the SQLite table to match `new`; return `new` with its final id."""
     # IGNORE drops the rows that break a new key.  A parent's rows are never dropped.
-    ignore = ignore and not work.catalog.references_to(old.schema, old.name)
+    ignore = ignore and not work.catalog.children_of(old)
     skips = ignore and not _unique_keys(new) <= _unique_keys(old)
     in_place = not skips and _in_place(work, old, new, renames)
     if in_place and not force and not (len(new.columns) > len(old.columns) and work.context.is_cheap_to_copy(old)):
@@ -478,7 +478,7 @@ def check_new_foreign_keys(work: DdlWork, old: Table, new: Table) -> None:
 
 
 def _orphan_check(work: DdlWork, table: Table, key: ForeignKey) -> list[ScriptLine]:
-    parent = table if is_self_reference(table, key) else work.catalog.relation(key.ref_schema, key.ref_table)
+    parent = table if is_self_reference(table, key) else work.catalog.referenced_by(key)
     if not isinstance(parent, Table) or is_enforced_by_query_node(work.catalog, table, key):
         return []
     pairs = [

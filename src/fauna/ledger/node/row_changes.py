@@ -125,7 +125,7 @@ class RowChanges:
         """Return the foreign keys with actions in InnoDB's order. With several shards, the query nodes log those actions."""
         if table.id not in self._children:
             catalog = self._store.catalog
-            found = catalog.references_to(table.schema, table.name) if catalog.slots.shards == 1 else ()
+            found = catalog.children_of(table) if catalog.slots.shards == 1 else ()
             acting = [(child, key) for child, key in found if _ACTIONS & {key.on_delete, key.on_update}]
             self._children[table.id] = sorted(acting, key=lambda each: (each[0].schema, each[1].name, each[0].name))
         return self._children[table.id]

@@ -79,6 +79,6 @@ def _with_related(catalog: Catalog, written: Collection[Table]) -> dict[int, Tab
         table = waiting.pop()
         if table.id not in found:
             found[table.id] = table
-            waiting += [child for child, _ in catalog.references_to(table.schema, table.name)]
-    parents = [catalog.relation(key.ref_schema, key.ref_table) for table in found.values() for key in table.foreign_keys]
+            waiting += [child for child, _ in catalog.children_of(table)]
+    parents = [catalog.referenced_by(key) for table in found.values() for key in table.foreign_keys]
     return found | {parent.id: parent for parent in parents if isinstance(parent, Table)}

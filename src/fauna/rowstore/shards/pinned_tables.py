@@ -106,7 +106,7 @@ def _is_unchanged(table: Table, planned: Catalog, latest: Catalog) -> bool:
 
 def constraints_of(table: Table, catalog: Catalog) -> object:
     """Return all that a plan assumes about a table, including the keys that only the query node enforces."""
-    children = {(child.id, key.number) for child, key in catalog.references_to(table.schema, table.name)}
+    children = {(child.id, key.number) for child, key in catalog.children_of(table)}
     return (
         shape_of(table),
         [index for index in table.indexes if index.unique],

@@ -73,7 +73,7 @@ def find_orphans(session: State, transaction: Transaction, after: Catalog) -> No
         old = earlier.get(table.origin or table.id)  # the statement may have renamed or copied it
         known = {key.number for key in old.foreign_keys} if old is not None else set()
         for key in table.foreign_keys if old is not None else ():
-            parent = table if is_self_reference(table, key) else after.relation(key.ref_schema, key.ref_table)
+            parent = table if is_self_reference(table, key) else after.referenced_by(key)
             if key.number not in known and isinstance(parent, Table) and is_enforced_by_query_node(after, table, key):
                 find_orphan(session, transaction, table, key, parent)
 

@@ -72,7 +72,7 @@ def _new_parents(before: Catalog, after: Catalog) -> set[str]:
     lost, made = difference.lost_tables(before, after), difference.made_tables(before, after)
     known = {(table.origin or table.id, key.number) for table in lost for key in table.foreign_keys}
     added = [key for table in made for key in table.foreign_keys if (table.origin or table.id, key.number) not in known]
-    parents = [before.relation(key.ref_schema, key.ref_table) for key in added]
+    parents = [before.referenced_by(key) for key in added]
     return {parent.physical for parent in parents if isinstance(parent, Table)}
 
 

@@ -268,7 +268,7 @@ def _counts_records(statement: ast.Statement) -> bool:
 
 def _is_cheap_to_copy(session: State, transaction: Transaction, table: Table) -> bool:
     catalog = session.storage.catalog
-    if catalog.tables_count < _MANY_TABLES or len(catalog.references_to(table.schema, table.name)) > _CHILDREN_COPIED_MAX:
+    if catalog.tables_count < _MANY_TABLES or len(catalog.children_of(table)) > _CHILDREN_COPIED_MAX:
         return False
     shards = range(len(session.storage.shards)) if is_spread(catalog, table) else (SINGLE_SHARD,)
     more = f"SELECT 1 FROM {table.physical} LIMIT 1 OFFSET {_ROWS_COPIED_MAX}"

@@ -504,11 +504,11 @@ def _check(session: State, transaction: Transaction, tables: Sequence[Table]) ->
     for each in tables:
         for key in each.foreign_keys:
             keys[each.id, key.number] = (each, key)
-        for child, key in catalog.references_to(each.schema, each.name):
+        for child, key in catalog.children_of(each):
             keys[child.id, key.number] = (child, key)
         for spread in spread_keys(COMPILER, catalog, each):
             cross_shard_keys.find_duplicate(session, transaction, catalog, each, spread)
     for child, key in keys.values():
-        parent = child if is_self_reference(child, key) else catalog.relation(key.ref_schema, key.ref_table)
+        parent = child if is_self_reference(child, key) else catalog.referenced_by(key)
         if isinstance(parent, Table):
             cross_shard_keys.find_orphan(session, transaction, child, key, parent)

@@ -73,7 +73,7 @@ def bind_delete(context: BindContext, statement: ast.Delete) -> Plan:
         apart = apart or meets_triggers(source.table, "DELETE") or calls_have_effects(context)
         apart = apart or differs_by_copy(context, source, where)
         # IGNORE skips a row that has children, and deletes the others.
-        apart = apart or statement.ignore and bool(context.catalog.references_to(source.table.schema, source.table.name))
+        apart = apart or statement.ignore and bool(context.catalog.children_of(source.table))
         if not apart and not children_of(context.compiler, context.catalog, source.table):
             route = route_to(context, source, where)
             return DeletePlan(
@@ -93,7 +93,7 @@ def bind_delete(context: BindContext, statement: ast.Delete) -> Plan:
         children = children_of(context.compiler, context.catalog, target.table)
         deletes.append(TargetDelete(target.table, sql, position, place, children, meets_triggers(target.table, "DELETE")))
     limit_at = -1
-    if limit is not None and statement.ignore and context.catalog.references_to(targets[0].table.schema, targets[0].table.name):
+    if limit is not None and statement.ignore and context.catalog.children_of(targets[0].table):
         limit_at = len(outputs)
         outputs.append(OutputColumn("", f"k{limit_at + 1}", limit))
         limit = None

@@ -557,7 +557,7 @@ class InsertBinder:
         keys = tuple(_unique_keys(table))
         if not keys:
             return None
-        met = self.context.catalog.references_to(table.schema, table.name) or meets_triggers(table, "DELETE")
+        met = self.context.catalog.children_of(table) or meets_triggers(table, "DELETE")
         # Deleting the row of one key may cascade to that of another, which then does not count.
         if _has_computed_key(table) or met and table.foreign_keys and len(keys) > 1:
             return Replacement("", (), self._finds())

@@ -89,4 +89,4 @@ def _writes_alone(catalog: Catalog, table: Table) -> bool:
     plain = not (table.checks or table.foreign_keys or table.partitioning is not None and table.partitioning.refuses)
     plain = plain and not any(column.generated or column.declared_json or column.is_encrypted for column in table.columns)
     unique = any(index.unique and index.kind != "PRIMARY" for index in table.indexes)
-    return plain and not unique and not catalog.references_to(table.schema, table.name)
+    return plain and not unique and not catalog.children_of(table)

@@ -43,7 +43,7 @@ def checked_again_after(catalog: Catalog, table: Table, key: Sequence[str]) -> s
 def _parent_check(compiler: Compiler, catalog: Catalog, table: Table, key: ForeignKey) -> ParentCheck:
     names = tuple([name.lower() for name in key.columns])
     text = f"fk:child:{table.id}.{key.number}"
-    parent = table if is_self_reference(table, key) else catalog.relation(key.ref_schema, key.ref_table)
+    parent = table if is_self_reference(table, key) else catalog.referenced_by(key)
     targets = [parent.column(name) for name in key.ref_columns] if isinstance(parent, Table) else []
     columns = [column for column in targets if column is not None]
     if not isinstance(parent, Table) or len(columns) != len(key.columns):
@@ -59,7 +59,7 @@ def children_of(compiler: Compiler, catalog: Catalog, table: Table) -> tuple[Chi
         [
             _child_action(compiler, catalog, table, child, key)
             for child, key in in_checking_order(catalog, table.schema, table.name)
-            if is_enforced_by_query_node(catalog, child, key)
+            if not table.temporary and is_enforced_by_query_node(catalog, child, key)
         ]
     )
 

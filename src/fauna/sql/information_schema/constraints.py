@@ -98,7 +98,7 @@ def referential_constraints(context: InfoContext) -> Iterator[Row]:
 
 def _parent_key(context: InfoContext, key: ForeignKey) -> str | None:
     """Return the parent's index that the key refers to."""
-    parent = context.catalog.relation(key.ref_schema, key.ref_table)
+    parent = context.catalog.referenced_by(key)
     if not isinstance(parent, Table):
         return None
     wanted = sorted(name.lower() for name in key.ref_columns)
