@@ -156,3 +156,10 @@ def test_an_index_keeps_the_fraction_of_a_time(session: Session) -> None:
     run_on(session, "CREATE TABLE u (id INT PRIMARY KEY, dt DATETIME(3), UNIQUE KEY ((TIME(dt))), KEY ((MICROSECOND(TIME(dt)))))")
     run_on(session, "INSERT INTO u VALUES (1, '2024-01-01 12:30:01.125'), (2, '2024-01-01 12:30:01.250')")
     assert rows(session, "SELECT id FROM u WHERE MICROSECOND(TIME(dt)) = 125000") == [(1,)]
+
+
+def test_an_index_does_not_ignore_div_precision_increment(session: Session) -> None:
+    run_on(session, "CREATE TABLE u (id INT PRIMARY KEY, KEY ((CONCAT(id / 3))))")
+    run_on(session, "INSERT INTO u VALUES (1)")
+    run_on(session, "SET div_precision_increment = 8")
+    assert rows(session, "SELECT id FROM u WHERE CONCAT(id / 3) = '0.33333333'") == [(1,)]

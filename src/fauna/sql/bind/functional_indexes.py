@@ -13,6 +13,7 @@ from fauna.parser.deparse import deparse
 from fauna.parser.trees import walk
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.bound_trees import contains
+from fauna.sql.bind.context import SessionScope
 from fauna.sql.bind.merge import EXPLICIT, NOT_FIXED, coercibility
 from fauna.sql.bind.scope import ScopeSource
 from fauna.sqltypes import CHARS, TEMPORAL, Kind
@@ -21,6 +22,7 @@ SEARCHING_CLAUSES: Final = frozenset({"WHERE", "ON", "ORDER"})
 _LEAVES: Final = (ast.Name, ast.Literal, ast.Marker)
 _NOT_INDEXED: Final = (ast.Marker, ast.Known, ast.Query)
 _DATE_MODES: Final = frozenset({"TIME_ROUND_FRACTIONAL", "ALLOW_INVALID_DATES"})  # an index is computed without them
+_INCREMENT: Final = SessionScope().div_precision_increment  # with which an index is computed
 _OF_SETTINGS: Final = frozenset({"with_setting", "allowed_date"})
 _LITERAL: Final = re.compile(r"'(?:[^'\\]|\\.)*'|\d[\d.]*", re.DOTALL)
 
@@ -49,7 +51,7 @@ def _is_expression_of(binder: Binder, node: ast.Expr, source: ScopeSource, colum
     indexed = query.items[0].expr
     if _names(indexed) != _names(node) or any(isinstance(part, _NOT_INDEXED) for part in walk(node)):
         return False
-    if _uses_json_type(node):
+    if _uses_json_type(node) or binder.context.scope.div_precision_increment != _INCREMENT and _divides(node):
         return False
     text, indexed_text = _text(node), _text(indexed)
     if _LITERAL.sub("?", text) != _LITERAL.sub("?", indexed_text):
@@ -72,6 +74,10 @@ def _uses_json_type(expr: ast.Expr) -> bool:
     converted += [arg for part in parts if isinstance(part, ast.Call) and part.name.startswith("JSON_") for arg in part.args]
     arrows = [part for part in parts if isinstance(part, ast.Call) and part.written == "->"]
     return not set(map(id, arrows)) <= set(map(id, converted))
+
+
+def _divides(expr: ast.Expr) -> bool:
+    return any(isinstance(part, ast.Binary) and part.op == "/" for part in walk(expr))
 
 
 def _names(expr: ast.Expr) -> list[str]:
