@@ -30,14 +30,15 @@ def show_audit_trail(db):
 def deliver(db):
     """Write a signed checkpoint of the whole history, and a proof of each change to a loan."""
     DELIVERY.mkdir(exist_ok=True)
+    # List the changes first, so that the checkpoint covers them all even if other connections go on writing.
+    changes = db.query("""SELECT position FROM fauna.changes
+        WHERE `database` = 'bank' AND `table` = 'loan' AND op IN ('c', 'u', 'd') ORDER BY time""")
     if AUDITORS_CHECKPOINT.exists():  # prove that nothing which the auditor has seen was rewritten
         consistency = db.query("CALL fauna.consistency(%s)", (AUDITORS_CHECKPOINT.read_text(),)).scalar()
         (DELIVERY / "consistency.json").write_text(consistency)
         checkpoint = json.dumps(json.loads(consistency)["checkpoint"])
     else:
         checkpoint = db.query("CALL fauna.checkpoint()").scalar()
-    changes = db.query("""SELECT position FROM fauna.changes
-        WHERE `database` = 'bank' AND `table` = 'loan' AND op IN ('c', 'u', 'd') ORDER BY time""")
     proofs = [json.loads(db.query("CALL fauna.change_proof(%s, %s)", (each.position, checkpoint)).scalar()) for each in changes]
     (DELIVERY / "proofs.json").write_text(json.dumps(proofs, indent=1))
     (DELIVERY / "checkpoint.json").write_text(checkpoint)
