@@ -35,7 +35,7 @@ from fauna.session.privileges.check import must_hold, must_keep_masks
 from fauna.session.privileges.definers import definer_of, note_missing, with_kept_clauses
 from fauna.session.statements.hash_wait import awaited
 from fauna.shard.engine_errors import EngineError
-from fauna.shard.shard import Transaction, lock_now, waited
+from fauna.shard.shard import Transaction, waited
 from fauna.sql.bind.context import SlotTypes
 from fauna.sql.bind.functions import is_native
 from fauna.sql.distribute.place import is_spread, spread_of
@@ -380,23 +380,25 @@ def _fill(session: State, transaction: Transaction, plan: DdlPlan) -> tuple[int,
 
 
 def drop_temporaries(session: State) -> None:
-    """Drop the temporary tables of a closing session.  If writers block that for too long, the next session to close drops
-    them.
+    """Drop the temporary tables of a closing session, and those that others have left.
+
+    It never waits for the write lock, because it may run on the event loop: the next session to close tries again.
     """
     if session.remote is not None:
         session.temporaries.by_name = {}
         session.remote.reset()
         return
-    if not (session.temporaries.by_name or session.instance.sessions.temporaries_left) or session.instance.sessions.closing:
+    sessions = session.instance.sessions
+    if not (session.temporaries.by_name or sessions.temporaries_left) or sessions.closing:
         return
-    left, session.instance.sessions.temporaries_left = session.instance.sessions.temporaries_left, []
-    tables = [*session.temporaries.by_name.values(), *left]
-    session.temporaries.by_name = {}
+    tables, session.temporaries.by_name = list(session.temporaries.by_name.values()), {}
     try:
         writer = session.transactions.for_statement().writer(SINGLE_SHARD)
-        lock_now(writer.branch)
+        writer.branch.lock()
+        left, sessions.temporaries_left = sessions.temporaries_left, []
+        tables += left
         writer.execute_ddl([(f"DROP TABLE IF EXISTS {t.physical}", ()) for t in tables], [t.physical for t in tables])
         session.transactions.commit() if session.transactions.explicit else session.transactions.end_statement()
-    except (SqlError, EngineError):
+    except (SqlError, EngineError, MustWait):
         session.transactions.rollback()
-        session.instance.sessions.temporaries_left += tables
+        sessions.temporaries_left += tables
