@@ -163,3 +163,12 @@ def test_an_index_does_not_ignore_div_precision_increment(session: Session) -> N
     run_on(session, "INSERT INTO u VALUES (1)")
     run_on(session, "SET div_precision_increment = 8")
     assert rows(session, "SELECT id FROM u WHERE CONCAT(id / 3) = '0.33333333'") == [(1,)]
+
+
+def test_an_index_does_not_keep_the_settings_of_its_creator(session: Session) -> None:
+    second, part = "CAST(dt AS DATETIME)", "CAST(REGEXP_SUBSTR(s, 'a+') AS CHAR(5))"
+    run_on(session, "SET sql_mode = 'TIME_ROUND_FRACTIONAL', default_regex_flags = 'UNGREEDY'")
+    run_on(session, f"CREATE TABLE u (id INT PRIMARY KEY, dt DATETIME(3), s VARCHAR(9), KEY (({second})), KEY (({part})))")
+    run_on(session, "INSERT INTO u VALUES (1, '2020-01-01 10:00:00.7', 'aaa')")
+    run_on(session, "SET sql_mode = DEFAULT, default_regex_flags = ''")
+    assert rows(session, f"SELECT id FROM u WHERE {second} = '2020-01-01 10:00:00' AND {part} = 'aaa'") == [(1,)]

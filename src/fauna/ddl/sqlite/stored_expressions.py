@@ -30,5 +30,6 @@ def stored_expression(context: DdlContext, table: Table, text: str, column: Colu
     if column.sql_type.kind is Kind.TIMESTAMP and context.compile_instant is not None:
         sql, source = context.compile_instant(table, expr)
         return stored_value(context, source, sql, column)
-    sql, source = context.compile_expression(table, expr)
+    compiled = context.compile_key_part if column.is_functional else None
+    sql, source = (compiled or context.compile_expression)(table, expr)
     return context.store_expression(source, column.sql_type, sql, column.name)

@@ -52,6 +52,7 @@ def ddl_context(session: State) -> DdlContext:
         time_zone=lasting_name(session.zone()),
         auto_increment=(session.variables.values["auto_increment_increment"], session.variables.values["auto_increment_offset"]),
         compile_instant=lambda table, expr: compile_expression(session, table, expr, as_instant=True),
+        compile_key_part=lambda table, expr: compile_expression(session, table, expr, of_index=True),
         compile_default=lambda table, expr, instant: compile_expression(session, table, expr, as_instant=instant, once=True),
         foreign_key_checks=bool(session.variables.values["foreign_key_checks"]),
         character_set_client=str(session.variables.values["character_set_client"]),

@@ -17,13 +17,15 @@ from fauna.session.binding import bind_context
 from fauna.sql.bind.assignment import stored
 from fauna.sql.bind.bound_trees import rewritten
 from fauna.sql.bind.coerce import unrounded
-from fauna.sql.bind.context import BindContext, SlotTypes
+from fauna.sql.bind.context import BindContext, SessionScope, SlotTypes
 from fauna.sql.bind.expressions import ExpressionBinder
+from fauna.sql.bind.functional_indexes import UNINDEXED_MODES
 from fauna.sql.bind.instants import instant_or_datetime
 from fauna.sql.bind.query import QueryBinder
 from fauna.sql.bind.scope import STORED_CLAUSE, Scope, ScopeSource
 from fauna.sql.convert import StoreLabel, store_conversion
 from fauna.sql.convert.timestamp import instant_of_shown, lasting_name
+from fauna.sql.functions.settings import DEFAULT_SETTINGS
 from fauna.sqltypes import Kind, SqlType, Stored
 
 if TYPE_CHECKING:
@@ -43,26 +45,33 @@ def parse_expression(text: str) -> ast.Expr:
 
 
 def compile_expression(
-    session: State, table: Table, expr: ast.Expr, *, as_instant: bool = False, once: bool = False
+    session: State, table: Table, expr: ast.Expr, *, as_instant: bool = False, once: bool = False, of_index: bool = False
 ) -> tuple[str, SqlType]:
     """Compile a generated column or CHECK expression to SQLite text over the table's own columns.
 
     as_instant  the value is for a TIMESTAMP column.  It is in UTC if its type is TIMESTAMP, and a local time otherwise.
     once        only the running statement evaluates the text, so NOW() and the like become constants
+    of_index    the expression is a functional key part, which stands for its value in any session
     """
 
     def fixed(node: object) -> Typed | None:
         return Const(node.type, node.nullable, value_of(node)((), session.supply)) if isinstance(node, SessionValue) else None
 
     context = fresh_context(session)
-    context = replace(context, scope=replace(context.scope, time_zone=lasting_name(context.scope.time_zone)))
+    lasting = replace(context.scope, time_zone=lasting_name(context.scope.time_zone))
+    if not once:
+        lasting = replace(lasting, functions=DEFAULT_SETTINGS, div_precision_increment=SessionScope().div_precision_increment)
+    if of_index:
+        lasting = replace(lasting, sql_mode=lasting.sql_mode - UNINDEXED_MODES)
+    context = replace(context, scope=lasting)
     scope = Scope(clause=STORED_CLAUSE)
     columns: list[tuple[str, Typed]] = [
         (c.name, ColumnRef(c.sql_type, c.nullable, "", c.physical, c.name, table.name, table, c, unmasked=True))
         for c in table.columns
     ]
     scope.add(ScopeSource(table.name, table.schema, "", columns))
-    with using(replace(current(), muted=True)):  # no execution could report these warnings
+    dates = replace(current().dates, round_fractions=False) if of_index else current().dates
+    with using(replace(current(), muted=True, dates=dates)):  # no execution could report these warnings
         bound = unrounded(ExpressionBinder(context, scope, QueryBinder(context).subquery).scalar(expr))
         bound = instant_or_datetime(context, bound) if as_instant else bound
         bound = rewritten(bound, fixed) if once else bound
@@ -78,7 +87,8 @@ def compile_generated(session: State, table: Table, column: Column) -> tuple[str
     The conversion is silent; writing the row reports values that do not fit.
     """
     is_timestamp = column.sql_type.kind is Kind.TIMESTAMP
-    text, source = compile_expression(session, table, parse_expression(column.generated), as_instant=is_timestamp)
+    expr = parse_expression(column.generated)
+    text, source = compile_expression(session, table, expr, as_instant=is_timestamp, of_index=column.is_functional)
     zone = session.zone() if is_timestamp and source.kind is not Kind.TIMESTAMP else "UTC"
     convert = store_conversion(source, column.sql_type, StoreLabel("", "", column.name))
 
