@@ -138,7 +138,7 @@ def _value(connection: apsw.Connection, sql: str, params: Sequence[Any] = ()) ->
 
 def _rowids(connection: apsw.Connection, table: str) -> range:
     low, high = (_value(connection, f"SELECT {extreme}(rowid) FROM {table}") for extreme in ("min", "max"))
-    return range(0) if low is None else range(low, high + 1)
+    return range(0) if low is None or high is None else range(low, high + 1)
 
 
 def _span(rowids: range) -> int:

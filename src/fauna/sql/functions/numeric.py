@@ -9,6 +9,7 @@ from collections.abc import Callable, Sequence
 from decimal import Decimal
 from typing import Any, Final
 
+from fauna.catalog.values import format_time
 from fauna.errors import error
 from fauna.ir.operations import CallbackFunction, Native, Operation
 from fauna.plan.context import current
@@ -142,6 +143,8 @@ def _from_base(text: str, base: int) -> int:
 def _conv(value: Any, source: int, target: int, letters: str) -> str | None:
     if not 2 <= abs(source) <= 62 or not 2 <= abs(target) <= 62 or abs(source) > 36 or abs(target) > 36:
         return None
+    if letters[0] == "t":
+        value = format_time(value, 0)
     text = value.decode("latin-1") if isinstance(value, bytes) else str(int(Decimal(value))) if letters[0] == "d" else str(value)
     if not text:
         return None

@@ -169,6 +169,9 @@ def _char(*values: Any) -> Text | None:
     charset = find_charset(numbers[-1]) if len(numbers) > 1 and isinstance(numbers[-1], str) else None
     if charset is not None:
         numbers.pop()
+    numbers = [
+        int(format_time(n, 0).replace(":", "")) if letter == "t" and n else n for n, letter in zip(numbers, letters, strict=False)
+    ]
     unit = _UNITS.get(charset.name, 1) if charset is not None else 1
     data = b"".join(
         _number_bytes(integer_of(n, letter), unit) for n, letter in zip(numbers, letters, strict=False) if n is not None
@@ -777,6 +780,8 @@ def _sformat(pattern: str, *rest: Any) -> str | None:
         value = values[index]
         if letters[index + 1] in "d":
             value = float(value)
+        elif letters[index + 1] == "t":
+            value = format_time(value, 6 if value % 1_000_000 else 0)
         text = format(as_str(value) if isinstance(value, bytes) else value, match[2] or "")
         size += len(text)
         return text if size <= limit else ""
