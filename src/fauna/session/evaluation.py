@@ -42,7 +42,7 @@ def evaluate_all(session: State, exprs: Sequence[ast.Expr]) -> None:
 
 
 def _replanned(session: State, attempt: Callable[[], _Found]) -> _Found:
-    saved = session.variables.save_user_defined()
+    saved = session.variables.save()
     try:
         for _ in range(_REPLANS_MAX):
             try:
@@ -51,10 +51,10 @@ def _replanned(session: State, attempt: Callable[[], _Found]) -> _Found:
                 postponed.let_go()
             except RowsMoved:
                 session.scope_changed()  # slots have moved since the statement began
-            session.variables.restore_user_defined(saved)
+            session.variables.restore(saved)
         return attempt()
     except (MustWait, MustMove):
-        session.variables.restore_user_defined(saved)
+        session.variables.restore(saved)
         raise
 
 

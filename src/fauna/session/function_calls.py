@@ -44,7 +44,7 @@ class AtomicCalls:
     def __init__(self, session: State) -> None:
         self._session = session
         self._is_outermost = not (session.transactions.within or session.transactions.gathering)
-        self._variables = session.variables.save_user_defined() if self._is_outermost else None
+        self._variables = session.variables.save() if self._is_outermost else None
 
     def __enter__(self) -> None:
         if self._is_outermost:
@@ -52,7 +52,7 @@ class AtomicCalls:
 
     def __exit__(self, problem: object, raised: object, _: object) -> None:
         if self._is_outermost and isinstance(raised, (MustWait, MustMove)):
-            self._session.variables.restore_user_defined(self._variables)
+            self._session.variables.restore(self._variables)
         if self._is_outermost and self._session.transactions.end_gathering(keep=problem is None) and problem is None:
             end_calls(self._session)
 

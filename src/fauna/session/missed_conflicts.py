@@ -37,7 +37,7 @@ def check_found_rows(
         outdated[0].conflict()
     if search is None:
         return
-    context, variables = session.diagnostics.context, session.variables.save_user_defined()
+    context, variables = session.diagnostics.context, session.variables.save()
     muted, context.muted = context.muted, True
     try:
         with closing(reading.read(session, transaction, *search)) as rows:
@@ -48,7 +48,7 @@ def check_found_rows(
         return  # an expression failed on an old row, which the statement itself does not evaluate
     finally:
         context.muted = muted
-        session.variables.restore_user_defined(variables)
+        session.variables.restore(variables)
     if is_changed:
         outdated[0].conflict()
 

@@ -116,9 +116,9 @@ def query(session: State, plan: QueryPlan, args: Args, forms: PacketForms | None
         context.warnings_count = count
     found_rows = None
     if plan.count is not None and plan.requirements.assigns:  # both passes must start from the same user variables
-        saved = session.variables.save_user_defined()
+        saved = session.variables.save()
         found_rows = _counted_rows(session, transaction, plan, args)
-        session.variables.restore_user_defined(saved)
+        session.variables.restore(saved)
     if transaction is None:
         if plan.tables:
             session.transactions.end_autocommit_read()

@@ -199,10 +199,10 @@ class Sequences:
 class SessionSequences:
     """The state of NEXTVAL, LASTVAL and SETVAL in one session. On a cluster, `remote` replaces the pools."""
 
-    def __init__(self, shared: Sequences) -> None:
+    def __init__(self, shared: Sequences, last: dict[int, int]) -> None:
         self._shared = shared
         self._private: dict[int, _Pool] = {}
-        self._last: dict[int, int] = {}
+        self._last = last
         self.moved: list[int] = []  # sequences whose SETVAL must be persisted
         self.remote: RemoteSequences | None = None
 

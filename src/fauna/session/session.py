@@ -58,7 +58,7 @@ from fauna.session.statements import bulk, dispatch, set_statement_for
 from fauna.session.statements import set as set_statement
 from fauna.session.statements.hash_wait import awaited
 from fauna.session.status import statement_timing
-from fauna.session.variables import UserDefined
+from fauna.session.variables import Saved
 from fauna.shard.engine_errors import NoSuchObject, Overflow
 from fauna.shard.postponed import Postponed
 from fauna.sql.bind.context import ListOutOfPlace, SlotTypes
@@ -296,18 +296,18 @@ class Session(State):
 
     def guarded(self, attempt: Callable[[], Found]) -> Found:
         """Plan and run; retry if the schema changed, a DECIMAL did not fit 64 bits, or a sequence ran out of reserved values."""
-        saved = self.variables.save_user_defined()
+        saved = self.variables.save()
         try:
             return self._attempts(attempt, saved)
         except (MustWait, MustMove):
-            self.variables.restore_user_defined(saved)
+            self.variables.restore(saved)
             raise
 
-    def _attempts(self, attempt: Callable[[], Found], saved: UserDefined | None) -> Found:
+    def _attempts(self, attempt: Callable[[], Found], saved: Saved | None) -> Found:
         statement = self.statement
         for wanted in range(REPLANS_MAX):
             if wanted:
-                self.variables.restore_user_defined(saved)
+                self.variables.restore(saved)
             if statement.past_states:
                 statement.past_states = []
             try:
@@ -486,18 +486,18 @@ class Session(State):
             if sql_type is not types[len(args)]:
                 return None
             args.append(value)
-        saved = self.variables.save_user_defined()
+        saved = self.variables.save()
         try:
             return run_plans.run(self, plan, args, self.packet_forms)
         except Postponed as postponed:
-            self.variables.restore_user_defined(saved)
+            self.variables.restore(saved)
             postponed.let_go()
             raise
         except (MustWait, MustMove):
-            self.variables.restore_user_defined(saved)
+            self.variables.restore(saved)
             raise
         except REPLAN_ERRORS as problem:
-            self.variables.restore_user_defined(saved)
+            self.variables.restore(saved)
             return self.run_cached(statement, params, self.packet_forms, problem)
 
     def run_cached(

@@ -159,7 +159,7 @@ class State:
         if most_s:
             self.variables.values["max_statement_time"] = most_s
         self.refresh_privileges()
-        self.sequences: SessionSequences = SessionSequences(self.instance.numbers.sequences)
+        self.sequences: SessionSequences = SessionSequences(self.instance.numbers.sequences, self.variables.last_values)
         user = f"{client.user}@{client.host}"
         self.transactions: Transactions = Transactions(self.storage, user, self.variables, self.watch, self._transaction_ended)
         if self.remote is not None:

@@ -30,30 +30,41 @@ def is_restricted(session: State) -> bool:
     return session.table_locks.active or bool(session.instance.variables.values["read_only"])
 
 
-def accesses(session: State, requirements: Iterable[RequiredPrivilege], *, writes: bool = False) -> dict[TableKey, bool]:
-    """List the non-temporary tables in the required privileges; `writes` counts all of them as written."""
+def accesses_of_plan(session: State, requirements: RequiredPrivileges, *, writes: bool = False) -> dict[TableKey, bool]:
+    """List the non-temporary tables of a plan. A view's table is never temporary, even if a temporary table has its name."""
+    own = _without_temporaries(session, [*requirements.tables, *requirements.columns])
+    return _accesses([*own, *[each for view in requirements.views for each in view.requirements]], writes=writes)
+
+
+def _without_temporaries(session: State, requirements: Iterable[RequiredPrivilege]) -> list[RequiredPrivilege]:
+    return [each for each in requirements if (each.database, each.table) not in session.temporaries.by_name]
+
+
+def _accesses(requirements: Iterable[RequiredPrivilege], *, writes: bool = False) -> dict[TableKey, bool]:
+    """List the tables in the required privileges; `writes` counts all of them as written."""
     found: dict[TableKey, bool] = {}
     for requirement in requirements:
         key = (requirement.database, requirement.table)
-        if requirement.table and not requirement.routine and key not in session.temporaries.by_name:
+        if requirement.table and not requirement.routine:
             found[key] = found.get(key, writes) or requirement.privilege in _WRITING
     return found
 
 
 def check_plan(session: State, requirements: RequiredPrivileges, *, writes: bool = False) -> None:
     """Check a query or a write.  writes: it locks the rows that it reads exclusively."""
-    _check(session, accesses(session, requirements.each(), writes=writes))
+    _check(session, accesses_of_plan(session, requirements, writes=writes))
 
 
 def check_statement(session: State, statement: ast.Statement, requirements: Iterable[RequiredPrivilege]) -> None:
     """Check a writing statement that has no plan."""
+    wanted = _accesses(_without_temporaries(session, requirements))
     if type(statement).__name__ in _UNDER_LOCK:
-        wanted, named = accesses(session, requirements), None
+        named = None
         if isinstance(statement, ast.AlterTable):  # its new name and its parents need not be locked
             named = statement.table.schema or session.database or "", statement.table.name
         _check(session, wanted, named)
         return
-    wanted = {NO_TABLE: True, **accesses(session, requirements)}
+    wanted = {NO_TABLE: True, **wanted}
     if isinstance(statement, ast.DropDatabase) or isinstance(statement, ast.CreateDatabase) and statement.or_replace:
         wanted[statement.name, ""] = True
     elif isinstance(statement, ast.FlashbackTransaction):

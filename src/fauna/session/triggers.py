@@ -123,14 +123,14 @@ def _definer_must_hold(session: State, table: Table, trigger: Trigger, body: Bod
 def atomic_with_triggers(session: State) -> Iterator[None]:
     """Make a statement and its triggers' writes one atomic unit.  If it restarts, user variables are restored."""
     variables, transactions = session.variables, session.transactions
-    before, part = variables.save_user_defined(), transactions.part
+    before, part = variables.save(), transactions.part
     transactions.part = True
     try:
         yield
     except SqlError:
         raise
     except BaseException:
-        variables.restore_user_defined(before)
+        variables.restore(before)
         raise
     finally:
         transactions.part = part

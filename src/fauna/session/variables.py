@@ -522,6 +522,7 @@ def _assign(values: dict[str, Value], variable: Variable, value: Value, given_na
 
 
 UserDefined = dict[str, tuple[SqlType, Stored]]
+Saved = tuple[UserDefined, dict[int, int]]
 
 
 class SessionVariables:
@@ -532,9 +533,13 @@ class SessionVariables:
     results_collation  the collation announced for results: from SET NAMES, or the default of character_set_results
     literal_collation  the collation of the running prepared statement, if it differs from the connection's
     user_defined       user variables (@name), by lower-case name
+    last_values        the number that the session last took from each sequence
     """
 
-    __slots__ = ("_globals", "literal_collation", "names_set", "results_collation", "schema_chosen", "user_defined", "values")
+    __slots__ = (
+        "_globals", "last_values", "literal_collation", "names_set", "results_collation", "schema_chosen", "user_defined",
+        "values",
+    )  # fmt: skip
 
     def __init__(self, globals_: GlobalVariables) -> None:
         self._globals = globals_
@@ -544,16 +549,19 @@ class SessionVariables:
         self.results_collation = ""
         self.literal_collation: str | None = None
         self.user_defined: UserDefined = {}
+        self.last_values: dict[int, int] = {}
 
-    def save_user_defined(self) -> UserDefined | None:
-        """Copy the user variables before a statement that may have to run again; None: there are none."""
-        return dict(self.user_defined) if self.user_defined else None
+    def save(self) -> Saved | None:
+        """Copy the user variables and LASTVAL's numbers before a statement that may have to run again; None: there are none."""
+        return (dict(self.user_defined), dict(self.last_values)) if self.user_defined or self.last_values else None
 
-    def restore_user_defined(self, saved: UserDefined | None) -> None:
+    def restore(self, saved: Saved | None) -> None:
         """Undo the assignments of an attempt, so that `@n := @n + 1` counts each row once."""
         self.user_defined.clear()
+        self.last_values.clear()
         if saved is not None:
-            self.user_defined.update(saved)
+            self.user_defined.update(saved[0])
+            self.last_values.update(saved[1])
 
     def get(self, name: str, scope: str | None = None) -> Value:
         variable = must_variable(name)

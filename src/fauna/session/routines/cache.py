@@ -19,15 +19,17 @@ class RoutineCache:
     running  the bodies running inside the current statement, innermost last
     frame    the frame of the current instruction, if any
     nested   the nesting depth of interpreters
+    overwritten  the earlier values of the system variables that the running function or trigger has set
     hops     the cached scope switches of `execution_context.exchange`
     """
 
-    __slots__ = ("_kept", "frame", "hops", "nested", "running")
+    __slots__ = ("_kept", "frame", "hops", "nested", "overwritten", "running")
 
     def __init__(self) -> None:
         self.running: list[object] = []
         self.frame: Any = None  # a Frame; untyped because Frame depends on the session
         self.nested = 0
+        self.overwritten: dict[str, Any] = {}
         self.hops: BoundedCache[object, object] = BoundedCache(_HOPS_MAX)
         self._kept: BoundedCache[int, tuple[object, Any]] = BoundedCache(KEPT_MAX)
 

@@ -4,26 +4,25 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager, nullcontext
-from operator import itemgetter
-from typing import TYPE_CHECKING, Final
+from typing import TYPE_CHECKING, Any, Final
 from typing import Literal as OneOf
 
-from fauna.errors import error
+from fauna.errors import SqlError, error
 from fauna.plan.context import StatementContext, current, this_thread
 from fauna.session.routines.frame import Frame, Value
 from fauna.session.routines.interpreter import Running
 from fauna.sqltypes import MustMove
 
 if TYPE_CHECKING:
+    from fauna.catalog.schema import Table
     from fauna.session.state import State
 
 WITHIN_MAX: Final = 24  # bodies inside one another; each takes some of the thread's stack
-_OPTIONS: Final = (
+_OPTIONS: Final = frozenset({
     "foreign_key_checks", "unique_checks", "check_constraint_checks", "sql_safe_updates", "sql_notes", "sql_warnings",
     "sql_big_selects", "sql_buffer_result", "sql_if_exists", "sql_quote_show_create", "explicit_defaults_for_timestamp",
-)  # fmt: skip
+})  # fmt: skip
 """The variables that MariaDB restores when a function or trigger ends, though not when a procedure does."""
-_options_in: Final = itemgetter(*_OPTIONS)
 
 
 def run_within(session: State, frame: Frame, kind: OneOf["function", "trigger"], label: str = "") -> tuple[Frame, Value | None]:
@@ -58,26 +57,50 @@ def _part_of_statement(session: State, *, tells: bool) -> Iterator[None]:
     if transactions.within >= WITHIN_MAX:
         raise error("STACK_OVERRUN_NEED_MORE", WITHIN_MAX)
     told = diagnostics.context, diagnostics.row_count, diagnostics.last_insert_id, diagnostics.found_rows
-    context, options = current(), _options_in(session.variables.values)
+    context, temporaries, outer = current(), session.temporaries.by_name, session.bodies.overwritten
+    session.bodies.overwritten = {}
     diagnostics.reusable = None
     session.new_context(storing=False)
     if not transactions.within:
         session.security.of_statement = session.security.granted_privileges
     transactions.within += 1
-    transaction = transactions.current
+    transaction, is_abandoned = transactions.current, False
     try:
         with transaction.aside() if transaction is not None else nullcontext():
             yield
         if tells and diagnostics.context.warnings_count:
             _pass_on(diagnostics.context, context)
+    except BaseException as problem:
+        is_abandoned = not isinstance(problem, SqlError)  # the statement will run again
+        if is_abandoned and session.temporaries.by_name is not temporaries:
+            _restore_temporaries(session, temporaries)
+        raise
     finally:
-        if _options_in(session.variables.values) != options:
-            session.variables.values.update(zip(_OPTIONS, options, strict=True))
-            session.scope_changed()
+        own, session.bodies.overwritten = session.bodies.overwritten, outer
+        if own:
+            _restore_variables(session, own, every=is_abandoned)
         transactions.leave_body()
         diagnostics.context, diagnostics.row_count, diagnostics.last_insert_id, diagnostics.found_rows = told
         diagnostics.reusable = None
         this_thread.context = context
+
+
+def _restore_temporaries(session: State, tables: dict[tuple[str, str], Table]) -> None:
+    """Restore the names of the temporary tables, whose rows the undoing of the statement restores."""
+    sessions, ids = session.instance.sessions, {table.id for table in tables.values()}
+    sessions.temporaries_left[:] = [table for table in sessions.temporaries_left if table.id not in ids]
+    session.temporaries.by_name = tables
+    session.scope_changed()
+
+
+def _restore_variables(session: State, overwritten: dict[str, Any], *, every: bool) -> None:
+    """Restore the options that a body has set, or with `every` all its variables.  An enclosing body inherits the rest."""
+    for name, value in overwritten.items():
+        if every or name in _OPTIONS:
+            session.variables.values[name] = value
+        elif session.transactions.within > 1:
+            session.bodies.overwritten.setdefault(name, value)
+    session.scope_changed()
 
 
 def _pass_on(own: StatementContext, context: StatementContext) -> None:

@@ -152,7 +152,7 @@ class _Load:
         """Load the file. A lock wait undoes the statement, which then starts again in this thread."""
         session = self.session
         session.statement.inline = False  # the file arrives in a thread that may wait
-        file, variables = RewindableFile(pieces), session.variables.save_user_defined()
+        file, variables = RewindableFile(pieces), session.variables.save()
         try:
             while True:
                 try:
@@ -161,7 +161,7 @@ class _Load:
                     if not file.can_rewind:
                         raise error("LOCK_WAIT_TIMEOUT") from None
                     ticket = waiting.ticket
-                session.variables.restore_user_defined(variables)
+                session.variables.restore(variables)
                 session.transactions.pause(retried=True)
                 with contextlib.suppress(SqlError):  # the next attempt reports it
                     ticket.wait()

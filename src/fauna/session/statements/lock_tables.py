@@ -107,7 +107,7 @@ def _with_base_tables(session: State, key: TableKey, relation: object) -> list[T
     query = ast.QueryStatement(ast.Select(_ALL_COLUMNS, ast.NamedTable(ast.TableName(schema=key[0], name=key[1]))))
     plan = bind_statement(bind_context(session, SlotTypes()), query)
     assert isinstance(plan, QueryPlan)
-    return [key, *table_access.accesses(session, plan.requirements.each())]
+    return [key, *table_access.accesses_of_plan(session, plan.requirements)]
 
 
 def _add_policy_tables(session: State, wanted: dict[TableKey, bool]) -> None:

@@ -17,6 +17,7 @@ from fauna.session.function_calls import AtomicCalls
 from fauna.session.privileges.check import must_hold
 from fauna.session.privileges.required_set import required_to_set
 from fauna.session.remote.limits import must_be_settable
+from fauna.session.routines.execution_context import OWN
 from fauna.session.state import State
 from fauna.session.statements import stop_words
 from fauna.session.variables import checked, must_variable
@@ -136,6 +137,8 @@ def _set_variable(session: State, item: ast.SetSystemVariable, value: Any) -> No
     if name == "max_allowed_packet" and checked(variable, value, given) != session.instance.variables.values[name]:
         # A higher value lifts a limit of the server, and a lower one turns the strings in a row policy into NULL.
         must_hold(session, required_to_set(name, of_server=True))
+    if session.transactions.within and name not in OWN:
+        session.bodies.overwritten.setdefault(name, variables.values.get(name))
     variables.set(given, value)
     if name == "last_insert_id":
         session.diagnostics.last_insert_id = int(variables.values[name])
