@@ -41,9 +41,10 @@ def granted(grants: Grants, level: Level, privileges: Granted) -> Grants:
     whole = frozenset([name for name, columns in privileges.items() if not columns])
     changed = _with(grants, level, held(grants, level) | whole)
     columns = dict(changed.columns)
+    spelled = {key[2].lower(): key[2] for key in columns if key[:2] == (level.database, level.table)}
     for name, of in privileges.items():
         for column in of:
-            key = level.database, level.table, column
+            key = level.database, level.table, spelled.get(column.lower(), column)
             columns[key] = columns.get(key, NONE) | {name}
     return replace(changed, columns=columns)
 
@@ -55,7 +56,7 @@ def revoked(grants: Grants, level: Level, privileges: Granted) -> Grants:
     columns = dict(changed.columns)
     for key, names in changed.columns.items():
         if level.table and not level.routine and key[:2] == (level.database, level.table):
-            left = names - whole - {name for name, of in privileges.items() if key[2] in of}
+            left = names - whole - {name for name, of in privileges.items() if key[2].lower() in map(str.lower, of)}
             _put(columns, key, left)
     return replace(changed, columns=columns)
 

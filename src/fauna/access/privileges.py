@@ -56,6 +56,7 @@ class Grants:
     tables: Mapping[tuple[str, str], Privileges] = field(default_factory=dict)
     columns: Mapping[tuple[str, str, str], Privileges] = field(default_factory=dict)
     routines: Mapping[tuple[str, str, str], Privileges] = field(default_factory=dict)
+    _by_lower_name: dict[tuple[str, str, str], Privileges] = field(default_factory=dict, init=False, compare=False, repr=False)
 
     def on_database(self, database: str) -> Privileges:
         """Return the privileges of the most specific matching pattern only, as MySQL does."""
@@ -64,6 +65,15 @@ class Grants:
             return exact
         matching = [pattern for pattern in self.databases if matches(pattern, database)]
         return self.databases[max(matching, key=says)] if matching else NONE
+
+    def on_column(self, database: str, table: str, column: str) -> Privileges:
+        """Return the privileges granted on the column itself, in whichever letter case its name had then."""
+        return self._by_lower_name.get((database, table, column.lower()), NONE)
+
+    def __post_init__(self) -> None:
+        for (database, table, column), privileges in self.columns.items():
+            key = database, table, column.lower()
+            self._by_lower_name[key] = self._by_lower_name.get(key, NONE) | privileges
 
 
 @dataclass(frozen=True, slots=True)
@@ -115,7 +125,7 @@ class GrantedPrivileges:
         return None
 
     def _has_column(self, privilege: str, column: tuple[str, str, str]) -> bool:
-        return any(privilege in each.columns.get(column, NONE) for each in self.of)
+        return any(privilege in each.on_column(*column) for each in self.of)
 
 
 def literal(name: str) -> str:

@@ -49,7 +49,7 @@ def sees_all_tables(granted_privileges: GrantedPrivileges, database: str) -> boo
 def sees_column(granted_privileges: GrantedPrivileges, database: str, table: str, column: str) -> bool:
     """Return whether any privilege is held on the column or its table."""
     return sees_all_tables(granted_privileges, database) or any(
-        (database, table) in each.tables or (database, table, column) in each.columns for each in granted_privileges.of
+        (database, table) in each.tables or each.on_column(database, table, column) for each in granted_privileges.of
     )
 
 
@@ -81,7 +81,7 @@ def on_column(granted_privileges: GrantedPrivileges, database: str, table: str, 
     """Return the privileges held on a column."""
     held = set(_on(granted_privileges, database, ON_TABLE))
     for each in granted_privileges.of:
-        held |= each.tables.get((database, table), NONE) | each.columns.get((database, table, column), NONE)
+        held |= each.tables.get((database, table), NONE) | each.on_column(database, table, column)
     return tuple([name for name in COLUMN_PRIVILEGES if name in held])
 
 
