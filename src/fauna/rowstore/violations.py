@@ -26,6 +26,7 @@ class ServerDuplicate(UniqueViolation):
     def __init__(self, problem: SqlError, table: Table) -> None:
         super().__init__("duplicate key", table.physical, ())
         self._problem = problem
+        self.quoted_key = problem.message.rpartition(" for key '")[2].removesuffix("'")
 
     def sql_error(self) -> SqlError:
         return self._problem

@@ -536,7 +536,7 @@ def explain(
         raise problem
     violation = explain_violation(catalog or session.catalog, problem.text)
     if violation is None:
-        return problem.sql_error()
+        return _as_reported(session, problem)
     values: list[Stored] = []
     if isinstance(problem, UniqueViolation) and violation.index is not None and row is not None:
         if _hides_key(session, violation.table, [part.column for part in violation.index.parts]):
@@ -546,6 +546,17 @@ def explain(
         columns = [violation.table.by_name[part.column.lower()] for part in violation.index.parts]
         values = [_shown(session, violation.table, *each) for each in zip(columns, values, strict=True)]
     return without_hidden_tables(session, violation.to_error(values))
+
+
+def _as_reported(session: State, problem: EngineError) -> SqlError:
+    """Return the engine's own error, without the values of a duplicate key if the session may not read them."""
+    if isinstance(problem, UniqueViolation) and problem.quoted_key:
+        table = session.catalog.table_by_id(int(problem.table[1:]))
+        indexes = table.indexes if table is not None else ()
+        parts = [part.column for index in indexes if index.name == problem.quoted_key for part in index.parts]
+        if table is None or _hides_key(session, table, parts or list(table.by_name)):
+            return error("DUP_ENTRY", "<hidden>", problem.quoted_key)
+    return problem.sql_error()
 
 
 def _hides_key(session: State, table: Table, columns: list[str]) -> bool:

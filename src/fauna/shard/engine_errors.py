@@ -30,6 +30,8 @@ class UniqueViolation(EngineError):
         self.columns = columns
         self.index = index
         self.primary = primary
+        self.quoted_key = ""
+        """The name of the key, if `sql_error` quotes its values."""
 
     def sql_error(self) -> SqlError:
         key = self.index or ("PRIMARY" if self.primary else "_".join(self.columns))
