@@ -30,11 +30,15 @@ Names = dict[str, dict[str, Field]]
 
 @dataclass(slots=True)
 class _Join:
-    """The base tables of a FROM clause with views merged, its conditions, and the column pairs of USING."""
+    """The base tables of a FROM clause with views merged, its conditions, and the column pairs of USING.
+
+    outer_joins  for each, the places of the tables that it may fill with NULLs, and its own conditions and pairs
+    """
 
     tables: list[Table] = field(default_factory=list)
     conditions: list[tuple[ast.Expr, Names]] = field(default_factory=list)
     pairs: list[tuple[Field, Field]] = field(default_factory=list)
+    outer_joins: list[tuple[range, _Join]] = field(default_factory=list)
 
 
 def check_scans(context: BindContext, statement: ast.Statement) -> None:
@@ -61,6 +65,10 @@ def _scanned(context: BindContext, source: ast.TableRef, where: ast.Expr | None,
     names = _add_source(context, join, source, database)
     if where is not None:
         join.conditions.append((where, names))
+    for nullable, own in join.outer_joins[::-1]:
+        if any(_rejects_nulls(node, names, nullable) for node, names in join.conditions):  # then it is an inner join
+            join.conditions += own.conditions
+            join.pairs += own.pairs
     known: set[int] = set()
     scanned: list[Table] = []
     while left := [place for place in range(len(join.tables)) if place not in known]:
@@ -74,14 +82,20 @@ def _scanned(context: BindContext, source: ast.TableRef, where: ast.Expr | None,
 
 def _add_source(context: BindContext, join: _Join, source: ast.TableRef, database: str | None) -> Names:
     if isinstance(source, ast.Join):
-        left, right = (_add_source(context, join, side, database) for side in (source.left, source.right))
+        first = len(join.tables)
+        left = _add_source(context, join, source.left, database)
+        middle = len(join.tables)
+        right = _add_source(context, join, source.right, database)
+        own = join if source.kind == "INNER" else _Join(join.tables)
+        if own is not join:
+            join.outer_joins.append((range(middle, len(join.tables)) if source.kind == "LEFT" else range(first, middle), own))
         shared = [name for columns in right.values() for name in columns] if source.natural else source.using
         for name in shared:
             one, other = _find(left, ast.Name((name,))), _find(right, ast.Name((name,)))
             if one is not None and other is not None:
-                join.pairs += [(one, other), (other, one)]
+                own.pairs += [(one, other), (other, one)]
         if source.on is not None:
-            join.conditions.append((source.on, left | right))
+            own.conditions.append((source.on, left | right))
         return left | right
     if not isinstance(source, ast.NamedTable):
         return {}
@@ -108,7 +122,23 @@ def _find(names: Names, node: object) -> Field | None:
     return next((columns[name.lower()] for columns in candidates if name.lower() in columns), None)
 
 
+def _rejects_nulls(node: ast.Expr, names: Names, places: range) -> bool:
+    """Tell whether a condition cannot be true if the tables at `places` are filled with NULLs."""
+    if isinstance(node, ast.Binary) and node.op in ("AND", "OR"):
+        return (any if node.op == "AND" else all)(_rejects_nulls(side, names, places) for side in (node.left, node.right))
+    operands: tuple[ast.Expr, ...] = (node,)
+    if isinstance(node, ast.Binary) and node.op != "<=>":
+        operands = node.left, node.right
+    elif isinstance(node, (ast.Between, ast.InList, ast.Like)):
+        operands = (node.operand,)
+    elif isinstance(node, ast.IsTest) and node.what == "NULL" and node.negated:
+        operands = (node.operand,)
+    return any((found := _find(names, each)) is not None and found[0] in places for each in operands)
+
+
 def _has_key(join: _Join, place: int, known: set[int]) -> bool:
+    if any(place in nullable and _has_key(own, place, known) for nullable, own in join.outer_joins):
+        return True
     leading = {index.parts[0].column.lower() for index in join.tables[place].indexes if not index.ignored}
     if any(own[0] == place and own[1].name.lower() in leading and other[0] in known for own, other in join.pairs):
         return True
