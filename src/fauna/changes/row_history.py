@@ -239,7 +239,7 @@ def _told(
         end = None if each.row_end == CURRENT else each.row_end
         before = told[-1] if told else None
         follows = before is not None and before.row_end_us == each.row_start
-        if before is not None and follows and before.values == values and not _has_other_secrets(before, each):
+        if before is not None and follows and before.values == values and not _was_written(before, each):
             told[-1] = replace(before, row_end_us=end, table=each.table, stored=each.stored)  # the row only moved
             continue
         if before is not None and before.row_end_us is not None and not follows:
@@ -253,12 +253,12 @@ def _told(
     return told
 
 
-def _has_other_secrets(before: Version, after: _Found) -> bool:
-    """Tell whether a secret column was written, which the caller's masks do not show.  ALTER encrypts equal values anew."""
+def _was_written(before: Version, after: _Found) -> bool:
+    """Tell whether a stored value has changed, which the caller's masks may not show.  ALTER encrypts equal values anew."""
     if before.table is None or before.table.id != after.table.id:
         return False
-    names = [column.physical for column in after.table.columns if column.secret and column.physical in before.stored]
-    return any(before.stored[name] != after.stored.get(name) for name in names)
+    names = {column.physical for column in after.table.columns} & before.stored.keys() & after.stored.keys()
+    return any(before.stored[name] != after.stored[name] for name in names)
 
 
 def _deleted(

@@ -238,13 +238,15 @@ def test_masked(users: Session, open_session: Callable[[], Session], monkeypatch
 def test_the_past_is_masked_too(users: Session, open_session: Callable[[], Session], monkeypatch: pytest.MonkeyPatch) -> None:
     """Also from before the column was HASHED."""
     run_on(users, "CREATE TABLE old (id INT PRIMARY KEY, pw VARCHAR(20))")
-    run_on(users, "INSERT INTO old VALUES (1, 'plain')")
+    run_on(users, "INSERT INTO old VALUES (1, 'first')")
+    run_on(users, "UPDATE old SET pw = 'plain'")
     run_on(users, "ALTER TABLE old MODIFY pw VARCHAR(20) HASHED")
     run_on(users, "UPDATE old SET pw = 'later'")
     monkeypatch.setattr(session_module, "may_decrypt", lambda session, *column: False)
     other = open_session()
     assert {value for (value,) in rows(other, "SELECT pw FROM old FOR SYSTEM_TIME ALL")} == {MASK}
     assert {row[-1] for row in rows(other, "CALL fauna.history('old', 1)")} == {MASK}
+    assert [row[0] for row in rows(other, "CALL fauna.history('old', 1)")] == ["UPDATE", "UPDATE", "INSERT"]
     changes = "".join([str(row) for row in rows(users, "CALL fauna.changes('start', 100, 0, 'd.old')")])
     assert "argon2id" not in changes and MASK in changes
     sealed = str(rows(other, "SELECT * FROM fauna.changes WHERE `table` = 'old'"))
