@@ -78,12 +78,13 @@ def _has_effect(node: object) -> bool:
 
 
 def _arguments(session: State, prepared: PreparedStatement, using: Sequence[ast.Expr]) -> Params:
-    """Evaluate the USING arguments; strings get the collation of the statement's literals."""
+    """Evaluate the USING arguments; strings get the collation of the statement's literals, unless theirs is binary."""
     if len(using) != prepared.param_count:
         raise error("WRONG_ARGUMENTS", "EXECUTE")
     collation = current_revision((prepared.home or session.scope.home).literal_collation)
     values = [(NULL_TYPE, None) if isinstance(each, NoArgument) else evaluate(session, each) for each in using]
-    return [(t.with_(collation=collation) if t.kind in CHARS else t, value) for t, value in values]
+    binary = f"{collation.partition('_')[0]}_bin"
+    return [(t.with_(collation=collation) if t.kind in CHARS and t.collation != binary else t, value) for t, value in values]
 
 
 def deallocate(session: State, statement: ast.DeallocateStatement) -> Result:
