@@ -14,6 +14,7 @@ from collections.abc import Iterator
 from contextlib import ExitStack
 from pathlib import Path
 
+import mysql.connector
 import pymysql
 import pytest
 
@@ -49,6 +50,49 @@ SCRIPTS = {
         ann: EXPLAIN EXTENDED SELECT * FROM shown WHERE code = 1 => 1345
         EXPLAIN SELECT * FROM shown
         DROP VIEW shown
+    """,
+    "a duplicate key of hidden rows": """
+        CREATE TABLE dp_far.pk (a INT, s VARCHAR(20), PRIMARY KEY (a, s))
+        INSERT INTO dp_far.pk VALUES (1, 'HIDDEN'), (2, 'HIDDEN')
+        CREATE POLICY w ON dp_far.pk FOR UPDATE USING (1)
+        ALTER TABLE dp_far.pk ENABLE ROW LEVEL SECURITY
+        GRANT SELECT, UPDATE ON dp_far.pk TO dp_ann
+        ann: UPDATE dp_far.pk SET a = 5 => 1062
+        REVOKE SELECT, UPDATE ON dp_far.pk FROM dp_ann
+        DROP TABLE dp_far.pk
+    """,
+    "a column's name in another case": """
+        CREATE TABLE dp_far.c AS SELECT 1 AS id, 2 AS x
+        GRANT SELECT (x) ON dp_far.c TO dp_ann
+        ALTER TABLE dp_far.c RENAME COLUMN x TO X
+        ann: SELECT x FROM dp_far.c => [(2,)]
+        GRANT SELECT (x) ON dp_far.c TO dp_ann
+        REVOKE SELECT (x) ON dp_far.c FROM dp_ann
+        ann: SELECT x FROM dp_far.c => 1142
+        DROP TABLE dp_far.c
+    """,
+    "maintenance of partitions": """
+        CREATE TABLE dp_far.pt (id INT PRIMARY KEY) PARTITION BY RANGE (id) (PARTITION p0 VALUES LESS THAN (5))
+        GRANT SELECT, INSERT ON dp_far.pt TO dp_ann
+        ann: ALTER TABLE dp_far.pt ANALYZE PARTITION p0
+        ann: ALTER TABLE dp_far.pt TRUNCATE PARTITION p0 => 1142
+        GRANT DROP ON dp_far.pt TO dp_ann
+        ann: ALTER TABLE dp_far.pt TRUNCATE PARTITION p0
+        ann: ALTER TABLE dp_far.pt DROP PARTITION p0 => 1142
+        REVOKE SELECT, INSERT, DROP ON dp_far.pt FROM dp_ann
+        DROP TABLE dp_far.pt
+    """,
+    "table locks through views": """
+        CREATE SQL SECURITY INVOKER VIEW as_reader AS SELECT code FROM dp_far.hid
+        CREATE VIEW as_root AS SELECT code FROM dp_far.hid
+        GRANT SELECT ON dp_far.hid TO dp_ann
+        ann: CREATE VIEW as_ann AS SELECT code FROM dp_far.hid
+        ann: LOCK TABLES as_reader WRITE => 1356
+        ann: LOCK TABLES as_ann WRITE => 1356
+        ann: LOCK TABLES as_root WRITE
+        ann: UNLOCK TABLES
+        REVOKE SELECT ON dp_far.hid FROM dp_ann
+        DROP VIEW as_reader, as_root, as_ann
     """,
     "a hashed column for old rows": """
         CREATE TABLE old AS SELECT 1 AS id
@@ -417,6 +461,20 @@ def deployment(request: pytest.FixtureRequest) -> Iterator[Deployment]:
 def test_script(deployment: Deployment, name: str) -> None:
     deployment.tell(SCRIPTS[name])
     deployment.tell("SELECT * FROM o WHERE id > 1 => [(2, 'bob@%', 'BOB', 4242)] \n SELECT s FROM dp_far.hid => [('HIDDEN',)]")
+
+
+def test_a_prepared_statement_can_be_reset_after_a_refusal(deployment: Deployment) -> None:
+    server = deployment.server
+    options = {"host": server.host, "port": server.port, "user": "dp_nob", "password": "pw", "autocommit": True}
+    query = "SELECT s FROM dp.mine WHERE s = ?"
+    with mysql.connector.connect(**options, use_pure=True) as connection, connection.cursor(prepared=True) as cursor:
+        for _ in range(2):
+            deployment.tell("GRANT SELECT ON mine TO dp_nob")
+            cursor.execute(query, ("mine",))  # the driver resets the statement before each execution
+            assert cursor.fetchall() == [("mine",)]
+            deployment.tell("REVOKE SELECT ON mine FROM dp_nob")
+            with pytest.raises(mysql.connector.Error, match="1142"):
+                cursor.execute(query, ("mine",))
 
 
 def test_an_export_takes_names_for_text(deployment: Deployment, tmp_path: Path, capfd: pytest.CaptureFixture[str]) -> None:

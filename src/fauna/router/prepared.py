@@ -225,7 +225,8 @@ class RouterPrepared:
         """Send a command to where the statement has last run."""
         number = self._number(payload)
         statement = self._on_server.get(number)
-        if statement is not None and not statement.ran_locally:
+        # If the local session has refused to prepare the statement, only the server can reset it.
+        if statement is not None and (not statement.ran_locally or route is _RESET and not statement.is_local):
             self._forward(route, _with_number(payload, number), None)
         else:
             payload = payload if statement is None else _with_number(payload, number)

@@ -77,6 +77,17 @@ def may_explain(session: State, requirements: RequiredPrivileges) -> None:
             raise error("VIEW_NO_EXPLAIN")
 
 
+def may_lock_views(session: State, requirements: RequiredPrivileges) -> None:
+    """Raise error 1356 unless the session or a view's definer may read and lock what the view reads."""
+    for view in requirements.views:
+        read = [each for each in view.requirements if each.table and not each.routine]
+        needed = [*read, *[RequiredPrivilege("LOCK TABLES", each.database) for each in read]]
+        if any(lacks(session, each) for each in needed):
+            whose = session.instance.accounts.acl.definer_privileges(view.definer) if view.definer else None
+            if not view.definer or whose is not None and whose.first_lacking(needed) is not None:
+                raise error("VIEW_INVALID", view.schema, view.name)
+
+
 def may_name(session: State, requirements: RequiredPrivileges) -> None:
     """Require any row privilege on the tables and columns, which is weaker than `must_hold_all`."""
     for asked in requirements.tables, requirements.columns:

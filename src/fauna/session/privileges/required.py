@@ -92,6 +92,9 @@ def create_table(session: State, statement: ast.CreateTable) -> Iterator[Require
 
 def alter_table(session: State, statement: ast.AlterTable) -> Iterator[RequiredPrivilege]:
     """List the privileges on the table itself.  Those on other tables belong to its clauses."""
+    if statement.actions and all(isinstance(action, TruncatePartitions) for action in statement.actions):
+        yield from unless_temporary(session, statement.table, "DROP")
+        return
     drops = any(isinstance(action, (ast.RenameTableTo, DropPartitions, TruncatePartitions)) for action in statement.actions)
     yield from unless_temporary(
         session, statement.table, *(("DROP",) if drops else ()), "INDEX" if statement.of_index else "ALTER"
@@ -296,7 +299,7 @@ def flashback_table(session: State, statement: ast.FlashbackTable) -> Iterator[R
 def admin_tables(session: State, statement: ast.AdminTables) -> Iterator[RequiredPrivilege]:
     for name in statement.tables:
         if statement.partitions is not None:
-            yield from unless_temporary(session, name, "ALTER")
+            yield from unless_temporary(session, name, "SELECT", "INSERT", instead=("ALTER",))
         elif statement.action == "CHECK":
             yield from unless_temporary(session, name, "CHECK TABLE", instead=ANY_OF_TABLE)
         elif statement.action == "CHECKSUM":

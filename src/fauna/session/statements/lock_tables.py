@@ -15,6 +15,7 @@ from fauna.result import Result
 from fauna.session import table_access
 from fauna.session.binding import bind_context
 from fauna.session.instance.table_locks import EVERYTHING, Accesses, TableKey
+from fauna.session.privileges.check import may_lock_views
 from fauna.session.remote.table_locks import lock_clauses
 from fauna.session.state import State
 from fauna.session.system_tables import SYSTEM_TABLES
@@ -95,18 +96,20 @@ def _named_tables(session: State, statement: ast.LockTables) -> dict[TableKey, b
         relation = None if (schema.lower(), name.lower()) in SYSTEM_TABLES else find_relation(session.catalog, schema, name)
         if isinstance(relation, Table) and relation.temporary:
             continue
-        for key in _with_base_tables(session, (schema, name), relation):
+        for key in _with_base_tables(session, (schema, name), relation, checked=True):
             wanted[key] = wanted.get(key, False) or kind == "WRITE"
     _add_policy_tables(session, wanted)
     return wanted
 
 
-def _with_base_tables(session: State, key: TableKey, relation: object) -> list[TableKey]:
+def _with_base_tables(session: State, key: TableKey, relation: object, *, checked: bool = False) -> list[TableKey]:
     if not isinstance(relation, View):
         return [key]
     query = ast.QueryStatement(ast.Select(_ALL_COLUMNS, ast.NamedTable(ast.TableName(schema=key[0], name=key[1]))))
     plan = bind_statement(bind_context(session, SlotTypes()), query)
     assert isinstance(plan, QueryPlan)
+    if checked:
+        may_lock_views(session, plan.requirements)
     return [key, *table_access.accesses_of_plan(session, plan.requirements)]
 
 
