@@ -56,7 +56,12 @@ class CallbackFunction(Operation):
 
 @dataclass(frozen=True, slots=True)
 class Case(Operation):
-    """CASE.  Operands: the conditions, a value for each, and the ELSE value if there is one."""
+    """CASE.  Operands: the conditions, a value for each, and the ELSE value if there is one.
+
+    is_barrier  the engine must test the condition on each row, whatever the other terms of WHERE imply about it
+    """
+
+    is_barrier: bool = False
 
 
 @dataclass(frozen=True, slots=True)

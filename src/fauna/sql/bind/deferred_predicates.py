@@ -25,7 +25,7 @@ def defer_hash_comparisons(context: BindContext, where: Typed | None, source: So
     first = [term for term in [*others, *_inner_conditions(source)] if _is_repeatable(term)]
     asked = all_of(late)
     if first:
-        asked = Op(BOOL_TYPE, True, "CASE", (all_of(first), asked), Case())
+        asked = Op(BOOL_TYPE, True, "CASE", (all_of(first), asked), Case(is_barrier=True))
     return all_of([*others, asked])
 
 

@@ -67,7 +67,7 @@ def lateral_source(scope: Scope, packed: Typed, width: int, alias: str) -> Sourc
     read = sources_read(packed)
     guards = [allowed_or_none(each) for each in (*scope.pending, *scope.allowed) if each.alias in read]
     if guards:
-        packed = Op(PACKED_TYPE, True, "CASE", (all_of(guards), packed), Case())
+        packed = Op(PACKED_TYPE, True, "CASE", (all_of(guards), packed), Case(is_barrier=True))
     source = DerivedSource(BoundSelect((OutputColumn("", "k1", packed),)), alias, materialized=True, unpacked=width)
     if not read.isdisjoint(scope.aliases() - {alias}):
         return source

@@ -62,7 +62,7 @@ def behind(allowed: Sequence[Typed], condition: Typed) -> Typed:
         return condition
     first = all_of(list(allowed))
     return all_of([
-        term if is_leakproof(term) else Op(BOOL_TYPE, True, "CASE", (first, term), Case()) for term in terms
+        term if is_leakproof(term) else Op(BOOL_TYPE, True, "CASE", (first, term), Case(is_barrier=True)) for term in terms
     ])  # fmt: skip
 
 

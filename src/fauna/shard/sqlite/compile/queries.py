@@ -51,10 +51,25 @@ from fauna.ir.expressions import (
     of_definer,
     place_of,
 )
-from fauna.ir.operations import SAME, Arithmetic, CallbackFunction, Count, Is, Named, Native, OnlyValue, Operation, ShortCircuit
-from fauna.shard.sqlite.compile.conditions import with_column_collation
+from fauna.ir.operations import (
+    AND,
+    SAME,
+    Arithmetic,
+    CallbackFunction,
+    Case,
+    Comparison,
+    Count,
+    Is,
+    Named,
+    Native,
+    OnlyValue,
+    Operation,
+    ShortCircuit,
+)
+from fauna.shard.sqlite.compile.conditions import logic, with_column_collation
 from fauna.shard.sqlite.compile.distinct import counts_texts, prefilter_duplicates
 from fauna.shard.sqlite.compile.index_rewrites import for_indexes
+from fauna.shard.sqlite.compile.merged_copies import MergedCopies
 from fauna.shard.sqlite.compile.past_rows import past_rows
 from fauna.shard.sqlite.compile.rollup import at_level
 from fauna.shard.sqlite.compile.secrets import by_column, known, referring
@@ -85,6 +100,19 @@ def _has_volatile_call(node: Typed) -> bool:
     return isinstance(node, Op) and (is_volatile_call(node) or any(map(_has_volatile_call, node.args)))
 
 
+def _terms(node: Typed) -> list[Typed]:
+    return [term for arg in node.args for term in _terms(arg)] if isinstance(node, Op) and node.operation == AND else [node]
+
+
+def _equates_other_type(term: Typed) -> bool:
+    """Return whether a term may compare a number column with a constant that is stored as another SQLite type."""
+    if not isinstance(term, Op) or not isinstance(term.operation, Comparison):
+        return False
+    kinds = {arg.type.kind for arg in term.args}
+    columns = sum(isinstance(arg, ColumnRef) for arg in term.args)
+    return term.name == "=" and columns == 1 and (Kind.DECIMAL in kinds or Kind.DOUBLE in kinds and len(kinds) > 1)
+
+
 def _no_position(text: str, node: Typed) -> str:
     """Return `text` as a sort or group key. SQLite would read a bare integer as a column number."""
     return f"({text})+0" if _is_integer(node) else text
@@ -96,16 +124,19 @@ class Emitter:
     whole   the statement, if it is a query; unlike its subqueries, it is sure to run once
     params  the parameters in the order of their numbers
     given   the number of preceding parameters that the caller supplies: the values of a row
+    has_barrier  the statement has a CASE that is a barrier; its conditions are right only if this was known from the start
     """
 
-    def __init__(self, whole: object = None, *, searches: bool = True) -> None:
+    def __init__(self, whole: object = None, *, searches: bool = True, has_barrier: bool = False) -> None:
         """searches: false for an expression that is never a search condition, such as one in a table's definition."""
         self._searches = searches
         self._opaque = 0  # how many expressions have been written whose value SQLite's planner cannot compute
         self.whole = whole
+        self.has_barrier = has_barrier
         self.params: list[ParamSource] = []
         self.given = 0
         self._numbers: dict[ParamSource, int] = {}
+        self._copies = MergedCopies()
         self._has_sorted = False  # a query with ORDER BY has been written
         self._volatile = 0  # how many volatile calls have been written
 
@@ -133,6 +164,17 @@ class Emitter:
             return f"CASE WHEN 1 THEN {text} END"
         return text
 
+    def condition(self, node: Typed) -> str:
+        """Write a WHERE or ON condition.
+
+        Given the term `column = constant`, SQLite puts the constant in place of the column in all other terms, and may test
+        those first.  That would open a barrier, and would pass functions a value of another type.  COLLATE hides a term from
+        this rewrite, but not from the choice of indexes."""
+        terms = [(term, self.has_barrier or _equates_other_type(term)) for term in _terms(node)]
+        if not any(hidden for _, hidden in terms):
+            return self.expr(node)
+        return logic(AND, [f"({self.expr(term)}) COLLATE BINARY" if hidden else self.expr(term) for term, hidden in terms])
+
     def _expr(self, node: Typed, over: str) -> str:
         if isinstance(node, ColumnRef):
             source = f"{node.source}." if node.source else ""
@@ -143,6 +185,8 @@ class Emitter:
             return source + node.physical
         if isinstance(node, Op):
             operation = node.operation
+            if isinstance(operation, Case) and operation.is_barrier:
+                self.has_barrier = True
             pair = referring(operation, node.args)
             if pair is not None:
                 self._opaque += 1
@@ -293,6 +337,7 @@ class Emitter:
             columns = ", ".join(f"json_extract(value, '$[{i}]') AS {c}" for i, c in enumerate(source.columns))
             return f"(SELECT {columns} FROM json_each({rows})) AS {source.alias}"
         if isinstance(source, CteSource):
+            self._copies.alias(source.alias, source.cte)
             return f"{source.cte} AS {source.alias}"
         if isinstance(source, GatheredSource):
             return f"{source.table} AS {source.alias}"
@@ -305,19 +350,20 @@ class Emitter:
 
     def _derived(self, source: DerivedSource) -> str:
         text = self.query(source.query)
-        return f"WITH m AS MATERIALIZED ({text}) SELECT * FROM m" if source.materialized else text
+        is_apart = source.materialized or not self._copies.may_merge(source.alias, text)
+        return f"WITH m AS MATERIALIZED ({text}) SELECT * FROM m" if is_apart else text
 
     def _join(self, join: JoinSource) -> str:
         right = self.source(join.right)
         if isinstance(join.right, JoinSource) and join.kind == "INNER" and has_lateral(join.right):
             if is_associative(join.right):  # parentheses would hide the left side from the lateral source
-                on = f" JOIN (SELECT 1) ON {self.expr(join.on)}" if join.on is not None else ""
+                on = f" JOIN (SELECT 1) ON {self.condition(join.on)}" if join.on is not None else ""
                 return f"{self.source(join.left)} JOIN {right}{on}"
         if isinstance(join.right, JoinSource):
             right = f"({right})"
         left = self.source(join.left)
         word = {"INNER": "JOIN", "LEFT": "LEFT JOIN", "RIGHT": "RIGHT JOIN"}[join.kind]
-        on = f" ON {self.expr(join.on)}" if join.on is not None else " ON 1" if join.kind != "INNER" else ""
+        on = f" ON {self.condition(join.on)}" if join.on is not None else " ON 1" if join.kind != "INNER" else ""
         return f"{left} {word} {right}{on}"
 
     # ── queries ──
@@ -336,7 +382,11 @@ class Emitter:
     def _ctes(self, ctes: tuple[BoundCte, ...]) -> str:
         if not ctes:
             return ""
-        texts = [f"{c.name}({', '.join(c.columns)}) AS ({self.query(c.query)})" for c in ctes]
+        texts = []
+        for cte in ctes:
+            text = self.query(cte.query)
+            hint = "" if self._copies.may_merge(cte.name, text) else "MATERIALIZED "
+            texts.append(f"{cte.name}({', '.join(cte.columns)}) AS {hint}({text})")
         return "WITH RECURSIVE " + ", ".join(texts) + " "
 
     def _select(self, select: BoundSelect) -> str:
@@ -358,7 +408,7 @@ class Emitter:
         if select.source is not None:
             text += f" FROM {self.source(select.source)}"
         if select.where is not None:
-            text += f" WHERE {self.expr(select.where)}"
+            text += f" WHERE {self.condition(select.where)}"
         if grouped:
             text += " GROUP BY " + ", ".join(self._group_key(OrderKey(o.expr)) for o in select.outputs)
         if select.group_by:

@@ -51,6 +51,9 @@ class SqliteDialect:
     def statement(self, statement: s.Statement) -> tuple[str, Sequence[ParamSource]]:
         emitter = Emitter(statement)
         text = STATEMENTS[type(statement)](emitter, statement)
+        if emitter.has_barrier:
+            emitter = Emitter(statement, has_barrier=True)
+            text = STATEMENTS[type(statement)](emitter, statement)
         return text, emitter.params
 
     def row_statement(self, statement: r.RowStatement) -> str:

@@ -26,7 +26,7 @@ def matching(emitter: Emitter, statement: s.Matching) -> str:
     if statement.where is None:
         return text
     long = if_long(source.table, source.alias) if statement.deletes else ""
-    return f"{text} WHERE ({emitter.expr(statement.where)}){long}"
+    return f"{text} WHERE ({emitter.condition(statement.where)}){long}"
 
 
 def named(emitter: Emitter, statement: s.Named) -> str:
@@ -39,7 +39,7 @@ def named(emitter: Emitter, statement: s.Named) -> str:
 def update(emitter: Emitter, statement: s.Update) -> str:
     source, sets = statement.source, statement.sets
     settings = assignments(source.table, {column.physical: emitter.value(value) for column, value in sets}, f"{source.alias}.")
-    wanted = emitter.expr(statement.where) if statement.where is not None else ""
+    wanted = emitter.condition(statement.where) if statement.where is not None else ""
     matched = _matched(emitter, source.table, source.alias, sets)
     if any(_converts(value) for _, value in sets):
         matched = f"um_row() AND {matched}"
@@ -58,7 +58,7 @@ def new_values(emitter: Emitter, statement: s.NewValues) -> str:
     source, values = statement.source, ", ".join([emitter.value(value) for value in statement.values])
     text = f"SELECT {source.alias}._rowid_, {values} FROM {source.table.physical} AS {source.alias}"
     if statement.where is not None:
-        text += f" WHERE {emitter.expr(statement.where)}"
+        text += f" WHERE {emitter.condition(statement.where)}"
     return f"{text} LIMIT {statement.rows_max}"
 
 
@@ -66,7 +66,7 @@ def changed_row(emitter: Emitter, statement: s.ChangedRow) -> str:
     source, sets = statement.source, statement.sets
     changes = _changes(emitter, source.table, source.alias, sets)
     values = ", ".join(emitter.value(value) for _, value in sets)
-    condition = emitter.expr(statement.where) + if_long(source.table, source.alias)
+    condition = emitter.condition(statement.where) + if_long(source.table, source.alias)
     return f"SELECT {changes}, {values} FROM {source.table.physical} AS {source.alias} WHERE {condition}"
 
 
@@ -95,7 +95,7 @@ def _converts(node: Typed) -> bool:
 def delete(emitter: Emitter, statement: s.Delete) -> str:
     source = statement.source
     # WHERE 1 keeps SQLite from emptying the table without telling which rows went.
-    wanted = f"({emitter.expr(statement.where)})" if statement.where is not None else "1"
+    wanted = f"({emitter.condition(statement.where)})" if statement.where is not None else "1"
     long = if_long(source.table, source.alias)
     returning = _returning(statement.returning)
     return f"DELETE FROM {source.table.physical} AS {source.alias} WHERE {wanted}{long}{returning}"
