@@ -90,3 +90,32 @@ def test_a_client_with_a_temporary_table_leaves_while_another_holds_the_write_lo
         run(client, "BEGIN", "CREATE TEMPORARY TABLE w (a INT)")
     until(lambda: not run(client, f"SELECT 1 FROM information_schema.PROCESSLIST WHERE id = {number}"))
     assert run(client, "COMMIT", "SELECT COUNT(*) FROM w") == [(0,)]
+
+
+@pytest.mark.parametrize("timing", ["BEFORE", "AFTER"])
+@pytest.mark.parametrize(("errno", "timeout_s"), [(1213, 0), (1205, 0), (1205, 1)])
+def test_a_handler_in_a_trigger_cannot_catch_a_lock_error(server, client, timing, errno, timeout_s):
+    run(
+        client,
+        "CREATE TABLE q (id INT)",
+        "INSERT INTO p VALUES (2, 2), (3, 3)",
+        f"""CREATE TRIGGER counts {timing} INSERT ON q FOR EACH ROW BEGIN
+            DECLARE CONTINUE HANDLER FOR SQLEXCEPTION SET @caught = 1; UPDATE p SET n = n + 1 WHERE id = NEW.id; END""",
+        f"SET innodb_lock_wait_timeout = {timeout_s}",
+        "BEGIN",
+        "SELECT * FROM p",
+    )
+    with server.connect() as other:
+        run(other, "BEGIN", "UPDATE d.p SET n = 9 WHERE id = 1", "COMMIT" if errno == 1213 else "DO 0")
+        with pytest.raises(pymysql.OperationalError, match=str(errno)):
+            run(client, "INSERT INTO q VALUES (2), (1), (3)")
+    assert run(client, "COMMIT", "SELECT (SELECT COUNT(*) FROM q), SUM(n) FROM p WHERE id > 1") == [(0, 5)]
+
+
+def test_a_handler_in_a_function_catches_a_signal_with_the_number_of_a_lock_error(client):
+    run(
+        client,
+        """CREATE FUNCTION f() RETURNS INT BEGIN
+            DECLARE EXIT HANDLER FOR 1213 RETURN 1; SIGNAL SQLSTATE '45000' SET MYSQL_ERRNO = 1213; RETURN 0; END""",
+    )
+    assert run(client, "SELECT f()") == [(1,)]

@@ -31,6 +31,7 @@ if TYPE_CHECKING:
     from fauna.session.state import State
 
 _LOOK_INSTRUCTIONS: Final = 0x3F  # instructions between two checks for interruption
+_LOCK_ERRORS: Final = frozenset({1020, 1205, 1213})
 FRAMES_MAX: Final = 256
 NESTED_MAX: Final = 32  # by functions, triggers and EXECUTE; each takes some of the thread's stack
 CACHED: Final = (ast.QueryStatement, ast.Insert, ast.Update, ast.Delete)
@@ -182,6 +183,8 @@ class Running:
         stopped = session.watch.stop_reason()
         if not isinstance(found, SqlError) or stopped is not None:
             raise stopped or found from None
+        if session.transactions.within and self._ends_statement(found):
+            raise found from None
         caught = of_error(found)
         while True:
             frame = self._frames[-1]
@@ -190,6 +193,14 @@ class Running:
             if len(self._frames) == 1:
                 raise found from None
             self.leave()
+
+    def _ends_statement(self, problem: SqlError) -> bool:
+        """Tell whether an error has undone the statement around a function or trigger, so that no handler there may catch it."""
+        frame, transaction = self._frames[-1], self.session.transactions.current
+        if transaction is not None and not transaction.is_open:
+            return True
+        is_signal = frame.at < len(frame.code.instructions) and isinstance(frame.code.instructions[frame.at], code.Signal)
+        return problem.errno in _LOCK_ERRORS and not is_signal
 
     def _catch(self, frame: Frame, caught: Caught) -> bool:
         """Jump to the handler for the condition at the frame's position, if there is one."""
