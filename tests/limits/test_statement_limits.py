@@ -29,6 +29,8 @@ ENDLESS = {
     "LIKE": "SELECT REPEAT('a', 2000000) LIKE CONCAT('%', REPEAT('a_', 5000), 'b%')",
     "binding": DOUBLING,
     "a value of an INSERT": "INSERT INTO n VALUES (REPEAT('a', 1000000) REGEXP 'a*a*[bc]')",
+    "a value of SET": "SET @n = (SELECT SUM(a.i + b.i + c.i + d.i) FROM n a, n b, n c, n d)",
+    "a time of the past": "SELECT * FROM n FOR SYSTEM_TIME AS OF NOW() - INTERVAL (REPEAT('a', 1000000) REGEXP 'a*a*[bc]') SECOND",
     "many medium calls": "SELECT COUNT(*) FROM n a, n b WHERE SOUNDEX(REPEAT('bc', 30000 + a.i + b.i)) = ''",
 }
 
@@ -64,7 +66,9 @@ def test_the_time_limit_ends_it(cursor: Any, kind: str) -> None:
     assert answer(cursor, "SELECT REPEAT('a', 5000) REGEXP '^a+$'") == (1, [])
 
 
-@pytest.mark.parametrize("kind", ["regular expression", "one long call", "binding", "a value of an INSERT"])
+@pytest.mark.parametrize(
+    "kind", ["regular expression", "one long call", "binding", "a value of an INSERT", "a value of SET", "a time of the past"]
+)
 def test_a_neighbour_can_kill_it(server: Server, cursor: Any, kind: str) -> None:
     found: list[Any] = []
     thread = threading.Thread(target=lambda: found.append(answer(cursor, ENDLESS[kind])))
@@ -98,6 +102,14 @@ def test_an_insert_of_many_rows_is_stopped_and_undone(cursor: Any, row: str) -> 
     assert answer(cursor, "INSERT INTO many VALUES " + ", ".join([row] * 20_000)) == (1969, [])
     cursor.execute("SET max_statement_time = 0")
     assert answer(cursor, "SELECT COUNT(*) FROM many") == (0, [])
+
+
+@pytest.mark.parametrize("form", ["derived tables", "common table expressions"])
+def test_subqueries_that_each_name_a_column_twice_are_not_all_merged(cursor: Any, form: str) -> None:
+    first, levels = "SELECT i * 1e0 AS a FROM n WHERE i = 1", range(30)
+    nested = "SELECT a + a AS a FROM (" * len(levels) + first + ") q" * len(levels)
+    named = f"WITH q0 AS ({first}), " + ", ".join(f"q{n + 1} AS (SELECT a + a AS a FROM q{n})" for n in levels)
+    assert answer(cursor, nested if form == "derived tables" else f"{named} SELECT a FROM q{len(levels)}") == (2**30, [])
 
 
 def test_common_table_expressions_that_nest_too_deeply_are_a_clear_error(cursor: Any) -> None:

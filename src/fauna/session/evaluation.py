@@ -104,6 +104,8 @@ def queried(session: State, query: ast.Query, *, in_utc: bool = False, is_kept: 
         session.sequences_ready(plan.sequences)
     if plan.requirements.calls:
         begin_calls(session, plan)
+    if session.statement.inline and (plan.locking or plan.past):
+        raise MustMove
     if plan.locking:
         rows = locking_reads.all_rows(session, plan, args)
     elif plan.past:
@@ -111,7 +113,7 @@ def queried(session: State, query: ast.Query, *, in_utc: bool = False, is_kept: 
     else:
         transaction = session.transactions.for_reading() if plan.tables else None
         reads = plan.reads(args, session.supply)
-        rows = list(reading.read(session, transaction, plan.statement, plan.distribution, args, reads))
+        rows = list(reading.read(session, transaction, plan.statement, plan.distribution, args, reads, session.statement.inline))
     if session.diagnostics.context.insert_id is not None:
         session.diagnostics.last_insert_id = session.diagnostics.context.insert_id
     session.sequences_moved()

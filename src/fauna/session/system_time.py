@@ -170,7 +170,8 @@ def _time(session: State, moment: Moment, args: Sequence[Stored]) -> int | None:
         assert moment.statement is not None
         session.new_context(storing=False)
         params = moment.statement.params.build(args, session.supply)
-        text = next(iter(session.storage.shards[0].autocommit_query(moment.statement.sql, params, inline=False)))[0]
+        shard, inline = session.storage.shards[0], session.statement.inline
+        text = next(iter(shard.autocommit_query(moment.statement.sql, params, inline=inline, watch=session.watch)))[0]
     if text is None:
         given = moment.given(args, session.supply) if moment.given is not None else None
         if given is not None:
