@@ -58,8 +58,44 @@ SCRIPTS = {
         ALTER TABLE dp_far.pk ENABLE ROW LEVEL SECURITY
         GRANT SELECT, UPDATE ON dp_far.pk TO dp_ann
         ann: UPDATE dp_far.pk SET a = 5 => 1062
+        CREATE TABLE dp_far.child (a INT UNIQUE, s VARCHAR(20), FOREIGN KEY (a, s) REFERENCES dp_far.pk (a, s) ON UPDATE CASCADE)
+        UPDATE dp_far.pk SET s = CONCAT(s, a)
+        INSERT INTO dp_far.child SELECT * FROM dp_far.pk
+        ann: UPDATE dp_far.pk SET a = 5 => 1062 | node: 1761
+        DROP TABLE dp_far.child
         REVOKE SELECT, UPDATE ON dp_far.pk FROM dp_ann
         DROP TABLE dp_far.pk
+    """,
+    "an equality on the policy's column": """
+        CREATE TABLE eq (id INT PRIMARY KEY, o INT, s VARCHAR(20), k INT)
+        INSERT INTO eq VALUES (1, 1, '1', 1), (2, 2, 'HIDDEN', 1), (4, 3, 'HIDDEN', 1)
+        CREATE POLICY p ON eq USING (o = 1)
+        ALTER TABLE eq ENABLE ROW LEVEL SECURITY
+        ann: SELECT id FROM eq WHERE s = 1 AND o = 1 => [(1,)]
+        ann: SHOW WARNINGS => []
+        ann: SELECT id FROM eq WHERE id = 2 AND s = 1 AND o IN (1) => []
+        ann: SHOW WARNINGS => []
+        ann: SELECT b.id FROM (SELECT 1 k) a LEFT JOIN eq b ON b.k = a.k JOIN (SELECT 1 k) c ON c.k = b.k WHERE b.s > 0 => [(1,)]
+        ann: SHOW WARNINGS => []
+        ann: UPDATE eq SET k = 2 WHERE s = 1 AND o = 1
+        ann: DELETE FROM eq WHERE s = 7 AND o = 1
+        DROP TABLE eq
+    """,
+    "a role that a policy names": """
+        CREATE ROLE dp_limited
+        CREATE POLICY limited ON o AS RESTRICTIVE TO dp_limited USING (n < 0)
+        CREATE OR REPLACE ROLE dp_limited => 1396
+        DELETE FROM mysql.global_priv WHERE user = 'dp_limited' => 1396
+        DROP POLICY limited ON o
+        DROP ROLE dp_limited
+    """,
+    "a join that hides the updated row": """
+        CREATE TABLE moved AS SELECT 1 AS id, 1 AS o
+        CREATE POLICY s ON moved FOR SELECT USING (o = 1)
+        CREATE POLICY u ON moved FOR UPDATE USING (TRUE)
+        ALTER TABLE moved ENABLE ROW LEVEL SECURITY
+        ann: UPDATE moved JOIN mine ON moved.id = 1 SET o = 2 => 1369
+        DROP TABLE moved
     """,
     "a column's name in another case": """
         CREATE TABLE dp_far.c AS SELECT 1 AS id, 2 AS x

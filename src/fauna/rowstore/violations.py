@@ -12,6 +12,7 @@ from fauna.shard.engine_errors import CheckViolation, NoSuchObject, RaisedByTrig
 
 _DUPLICATES: Final = frozenset({1062, 1586})
 _FOREIGN_KEYS: Final = {1452: "child", 1451: "parent"}
+_CASCADE_DUPLICATES: Final = frozenset({1761, 1762})
 _CHECK: Final = 4025
 OVERFLOW: Final = 1690
 _NO_PARTITION: Final = 1526
@@ -60,6 +61,8 @@ def engine_error(problem: SqlError, table: Table, catalog: Catalog) -> FaunaErro
         return _duplicate(problem, table)
     if problem.errno in _FOREIGN_KEYS:
         return _foreign_key(problem, catalog)
+    if problem.errno in _CASCADE_DUPLICATES:  # MariaDB quotes a row and names a table that the account may not see
+        return SqlError(problem.errno, problem.sqlstate, "A foreign key action would lead to a duplicate entry in a child table")
     if problem.errno == _CHECK:
         return ServerCheck(problem)
     if problem.errno in _CHANGED_DEFINITIONS:

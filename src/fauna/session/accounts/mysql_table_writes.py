@@ -48,8 +48,9 @@ def write(session: State, table: str, statement: ast.Update | ast.Delete) -> Res
 def _change(session: State, operation: str, changed: Callable[[AclSnapshot], AclSnapshot]) -> None:
     """Apply a change of the accounts, unless it removes a name that a row policy uses."""
     before = session.instance.accounts.acl
-    left = changed(before).accounts
-    must_be_unnamed(session, operation, [name for name in before.accounts if name not in left])
+    after = changed(before)
+    roles = [Name(role) for role in before.roles if role not in after.roles]
+    must_be_unnamed(session, operation, [*[name for name in before.accounts if name not in after.accounts], *roles])
     change(session, changed)
 
 

@@ -46,7 +46,9 @@ def create_role(session: State, statement: CreateRole) -> Result:
         if statement.admin != CURRENT_USER and acl.document(admin) is None:
             notes.append(error("NO_SUCH_USER", admin.user, admin.host or "%"))
         made = [role for role in statement.roles if role not in there or statement.or_replace]
-        acl = acl.without_roles([role for role in made if role in there])
+        replaced = [role for role in made if role in there]
+        must_be_unnamed(session, "CREATE ROLE", [Name(role) for role in replaced])  # its members would lose it
+        acl = acl.without_roles(replaced)
         for role in made:
             acl = acl.with_document(Name(role), Document())
             if acl.document(admin) is not None:

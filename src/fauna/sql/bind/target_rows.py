@@ -45,7 +45,10 @@ def condition(queries: QueryBinder, scope: Scope, statement: ast.Update | ast.De
 
 def reads_rows(statement: ast.Update | ast.Delete) -> bool:
     """Return whether the write depends on the rows' values, in which case the SELECT policies apply too."""
-    read = (statement.where, statement.order_by)
+    joins = [node for node in walk(statement.source, without=(ast.Query,)) if isinstance(node, ast.Join)]
+    if any(join.natural or join.using for join in joins):
+        return True
+    read = (statement.where, statement.order_by, *[join.on for join in joins])
     if isinstance(statement, ast.Update):
         return any(isinstance(node, ast.Name) for node in walk((*read, *[each.value for each in statement.assignments])))
     return any(isinstance(node, (ast.Name, ast.Star)) for node in walk((*read, statement.returning)))

@@ -58,6 +58,14 @@ CREATE VIEW quoting AS SELECT id FROM t WHERE class = 0
 ann: SELECT * FROM quoting => 1227
 ALTER VIEW quoting AS SELECT id FROM t WHERE CAST(class AS CHAR(1)) = 's'
 ann: SELECT * FROM quoting => 1227
+ALTER VIEW quoting AS SELECT id FROM t WHERE FIELD(class, 1) = 0
+ann: SELECT * FROM quoting => 1227
+ALTER VIEW quoting AS SELECT id FROM t WHERE cap < CURRENT_DATE
+ann: SELECT * FROM quoting => 1227
+ALTER VIEW quoting AS SELECT id FROM t WHERE YEAR(cap) IS NULL
+ann: SELECT * FROM quoting => 1227
+ALTER VIEW quoting AS SELECT id FROM t WHERE ABS(IFNULL(cap, 0)) + 1 > 0 AND FIELD(class, 'secret') = 1
+ann: SELECT * FROM quoting => [(2,)]
 ALTER VIEW quoting AS SELECT id FROM t WHERE LOWER(LEFT(class, 1)) = 's'
 ann: SELECT * FROM quoting => [(2,)]
 ann: CREATE VIEW probe AS SELECT id FROM v WHERE class LIKE 'p%'

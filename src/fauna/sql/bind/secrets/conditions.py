@@ -35,11 +35,13 @@ from fauna.ir.expressions import (
 from fauna.ir.operations import Among, Between, CallbackFunction, Case, Collated, Comparison, Is, Like, Same
 from fauna.sql.bind.bound_trees import everything, rewritten, with_parts
 from fauna.sql.bind.context import BindContext
-from fauna.sqltypes import CHARS, STRINGS
+from fauna.sql.functions.registry import FUNCTIONS, Arg
+from fauna.sqltypes import CHARS, NUMERIC, STRINGS, TEMPORAL
 
 NOBODY: Final = "-"
 _COPY_SHIFT: Final = 44  # the numbers of copies are beyond those of all other columns of a table of the past
 _TESTS: Final = (Among, Between, Case, Collated, Comparison, Is, Like, Same)
+_TIME_ARGS: Final = frozenset({Arg.DATETIME, Arg.DATE, Arg.TIME, Arg.TEMPORAL})
 _OURS: Final = frozenset({"routine_", "save_", "is_hash_of", "is_no_hash_of"})
 _TEXT_FUNCTIONS: Final = frozenset(
     """
@@ -138,9 +140,10 @@ class _Unmasking:
         return with_parts(tree, lambda part: self.unmasked(part, below))
 
     def _may_quote(self, node: Op) -> bool:
-        """Tell whether a warning or an error of the operation could show an encrypted text to the reader."""
-        texts = tuple([each for each in node.args if each.type.kind in STRINGS])
-        return not _never_quotes(node) and any(map(self._is_masked, everything(texts)))
+        """Tell whether a warning or an error of the operation could show an encrypted text or number to the reader."""
+        texts = [each for each in node.args if each.type.kind in STRINGS and not _never_quotes(node)]
+        numbers = [each for each in node.args if each.type.kind in NUMERIC and _reads_times(node)]
+        return any(map(self._is_masked, everything((*texts, *numbers))))
 
     def _column(self, node: ColumnRef, authority: str) -> ColumnRef:
         source = self._sources[node.source]
@@ -261,10 +264,17 @@ def _tests_text_for_null(node: Op) -> bool:
 def _never_quotes(node: Op) -> bool:
     """Tell whether the operation has no warning or error that shows a text operand."""
     operation = node.operation
-    if node.name == "CAST":
+    if node.name == "CAST" or node.name == "FIELD" and any(each.type.kind not in STRINGS for each in node.args):
         return False
     is_ours = isinstance(operation, CallbackFunction) and operation.name in _OURS
     return is_ours or isinstance(operation, _TESTS) or node.name in _TEXT_FUNCTIONS
+
+
+def _reads_times(node: Op) -> bool:
+    """Tell whether the operation may take a number for a date or a time, and warn of one that is invalid."""
+    function = FUNCTIONS.get(node.name)
+    takes_times = function is not None and not _TIME_ARGS.isdisjoint(function.args)
+    return not isinstance(node.operation, _TESTS) and (takes_times or node.type.kind in TEMPORAL or node.name == "FROM_UNIXTIME")
 
 
 def _converts_text(node: object) -> bool:
