@@ -11,7 +11,7 @@ from fauna.ir.operations import SAME
 from fauna.sql.bind.coerce import mapped
 from fauna.sql.convert import Mode, conversion
 from fauna.sql.runtime.index_bounds import Rounding, number_form, stored_number
-from fauna.sqltypes import CHARS, FLOATS, INTEGERS, Kind, SqlType, Stored, decimal_type, from_unsigned, scaled_of
+from fauna.sqltypes import BYTES, CHARS, FLOATS, INTEGERS, Kind, SqlType, Stored, decimal_type, from_unsigned, scaled_of
 
 _WHOLE: Final = INTEGERS | {Kind.YEAR, Kind.BIT}
 _TEXT_SCALE: Final = 30  # a string is read as a DECIMAL(65,30)
@@ -74,7 +74,7 @@ def _reader(source: SqlType, column: Typed) -> Callable[[Stored], tuple[int, int
     if source.kind is Kind.DECIMAL:
         unit = int(10**source.scale)
         return lambda value: (scaled_of(value), unit)  # type: ignore[arg-type]
-    if source.kind in CHARS:
+    if source.kind in CHARS or source.kind in BYTES:
         return _text_reader(conversion(source, decimal_type(65, _TEXT_SCALE, wide=True), Mode.IMPLICIT))
     if source.kind not in FLOATS:
         return None

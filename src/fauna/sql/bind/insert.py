@@ -234,6 +234,8 @@ class InsertBinder:
                 binder.default_of = lambda name: self._default_of(name, shared.references(self.table, self._so_far(values)))
                 value = stored(self.context, binder.scalar(expr), self.table, as_given(self.table, column, "INSERT"), insert=True)
             values[column.name] = value
+            if column.auto_increment and isinstance(value, Const) and value.value is None:
+                continue  # later values still read the placeholder, 0
             for i, (name, _) in enumerate(source.columns):
                 if name == self.target.name_of(column):
                     source.columns[i] = (name, in_session_zone(self.context, shared.reference(self.table, column, value)))
@@ -535,7 +537,7 @@ class InsertBinder:
 
     def _assigned(self, scope: Scope, expr: ast.Expr, column: Column, inserted: Any, row: Given) -> Typed:
         if isinstance(expr, ast.DefaultValue) and expr.column is None:
-            return self._default(column, asked=True, row=row)
+            return self._placeholder(column) if column.auto_increment else self._default(column, asked=True, row=row)
         binder = ExpressionBinder(self.context, scope, self.queries.subquery)
         binder.inserted = scope.inserted = inserted
         binder.default_of = lambda name: self._default_of(name, row)

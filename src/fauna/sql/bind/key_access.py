@@ -183,7 +183,10 @@ class _Condition:
             return False
         if found[1].sql_type.kind in STRINGS and any(isinstance(v, ast.Literal) and v.kind in _NUMBERS for v in values):
             return False
-        for node in walk(values, without=(ast.Query,)):
+        inner = [node for node in walk(values) if isinstance(node, ast.Name) and len(node.parts) > 1]
+        own = {node.alias or node.table.name for node in walk(values) if isinstance(node, ast.NamedTable)}
+        correlated = [node for node in inner if node.parts[-2] not in own]
+        for node in (*walk(values, without=(ast.Query,)), *correlated):
             other = _find(self.names, node)
             if other is not None and other[0] not in self.known or isinstance(node, ast.Call) and node.name in _RANDOM:
                 return False

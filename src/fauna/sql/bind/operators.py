@@ -464,7 +464,8 @@ def _number_operands(operands: list[Typed], operation: str) -> list[Typed]:
         if against is not None:
             return against
     if any(n.type.kind in EXACT_KINDS for n in operands) and not any(n.type.kind in FLOATS for n in operands):
-        operands = [converted(n, decimal_type(65, 30, wide=True)) if n.type.kind in CHARS else n for n in operands]
+        exact = decimal_type(65, 30, wide=True)
+        operands = [converted(n, exact) if n.type.kind in CHARS or n.type.kind in BYTES else n for n in operands]
     numbers = [n if n.type.kind is Kind.NULL else exact_number(n) for n in operands]
     if any(n.type.kind in FLOATS for n in numbers):
         return [n if n.type.kind is Kind.NULL else to_real(n) for n in numbers]

@@ -253,6 +253,8 @@ def _note_reads(target: WrittenTable, value: ast.Expr, assigned: list[Column]) -
 
 def _default(context: BindContext, source: TableSource, column: Column, earlier: Given, *, ignore: bool) -> Typed:
     """Bind SET column = DEFAULT, which sees the assignments before it."""
+    if column.auto_increment:  # an update takes no new number
+        return Const(column.sql_type, False, implicit_default(column))
     value = default_in_row(context, source.table, column, with_new_values(source, earlier))
     if value is not None:
         return value
