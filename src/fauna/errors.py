@@ -692,6 +692,7 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
     "UNKNOWN_DATA_TYPE": (4161, "HY000", "Unknown data type: '{}'"),
     "NONEXISTING_GRANT": (1141, "42000", "There is no such grant defined for user '{}' on host '{}'"),
     "NOT_VALID_PASSWORD": (1819, "HY000", "Your password does not satisfy the current policy requirements: it must not be empty"),
+    "PASSWORD_TOO_LONG": (1819, "HY000", "Your password does not satisfy the current policy requirements: use at most {} bytes"),
     "PLUGIN_IS_NOT_LOADED": (1524, "HY000", "Plugin '{}' is not loaded"),
     "PASSWORD_FORM": (1827, "HY000", "The password hash doesn't have the expected format."),
     "PASSWORD_NO_MATCH": (1133, "28000", "Can't find any matching row in the user table"),

@@ -81,6 +81,16 @@ SCRIPTS = {
         ann: DELETE FROM eq WHERE s = 7 AND o = 1
         DROP TABLE eq
     """,
+    "a password that would take too long to hash": f"""
+        ALTER USER dp_nob IDENTIFIED WITH caching_sha2_password BY '{"a" * 100_000}' => 1819
+    """,
+    "the type of a column without a privilege": """
+        GRANT SELECT (code) ON dp_far.hid TO dp_ann
+        ann: BEGIN NOT ATOMIC DECLARE v TYPE OF dp_far.hid.code; END
+        ann: BEGIN NOT ATOMIC DECLARE v TYPE OF dp_far.hid.s; END => 1143
+        ann: BEGIN NOT ATOMIC DECLARE v ROW TYPE OF dp_far.hid; END => 1143
+        REVOKE SELECT (code) ON dp_far.hid FROM dp_ann
+    """,
     "a role that a policy names": """
         CREATE ROLE dp_limited
         CREATE POLICY limited ON o AS RESTRICTIVE TO dp_limited USING (n < 0)

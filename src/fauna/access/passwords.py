@@ -16,6 +16,7 @@ NONCE_BYTES: Final = 20
 _SALT_BYTES: Final = 20
 _ROUNDS: Final = 5000
 PASSWORD_BYTES_MAX: Final = 256  # caching_sha2_password's own limit (MAX_PLAINTEXT_LENGTH)
+HASHED_BYTES_MAX: Final = 4096  # the time and memory of SHA256-crypt grow with the square of the length
 
 
 def new_nonce(size: int = NONCE_BYTES) -> bytes:
@@ -62,7 +63,7 @@ def verify_password(stored: str, password: str) -> bool:
     if stored.startswith("*"):
         return hmac.compare_digest(stored_native(password).encode(), stored.upper().encode("utf-8", "replace"))
     parsed = _parse_caching_sha2(stored)
-    if parsed is None:
+    if parsed is None or len(password.encode()) > HASHED_BYTES_MAX:
         return False
     rounds, salt, digest = parsed
     return hmac.compare_digest(sha256_crypt(password.encode(), salt, rounds).encode(), digest.encode("utf-8", "replace"))

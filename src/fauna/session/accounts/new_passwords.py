@@ -8,7 +8,14 @@ from typing import TYPE_CHECKING, Final
 
 from fauna.access.accounts import stored_form
 from fauna.access.acl import Name, StoredAccount
-from fauna.access.passwords import MYSQL_NATIVE_PASSWORD, NO_PASSWORD_MATCHES, PLUGINS, stored_password, verify_password
+from fauna.access.passwords import (
+    HASHED_BYTES_MAX,
+    MYSQL_NATIVE_PASSWORD,
+    NO_PASSWORD_MATCHES,
+    PLUGINS,
+    stored_password,
+    verify_password,
+)
 from fauna.errors import error
 from fauna.parser.ast.accounts import Authentication
 from fauna.session.privileges.account_rules import DAY_S
@@ -64,6 +71,8 @@ class NewPasswords:
             return _changed(account, *found)
         if not how.text:
             raise error("NOT_VALID_PASSWORD")
+        if plugin != MYSQL_NATIVE_PASSWORD and len(how.text.encode()) > HASHED_BYTES_MAX:
+            raise error("PASSWORD_TOO_LONG", HASHED_BYTES_MAX)
         self._must_be_new(account, how.text)
         self._plain[account.name] = how.text
         if (plugin, how.text) not in self._stored:

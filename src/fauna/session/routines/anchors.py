@@ -16,11 +16,13 @@ if TYPE_CHECKING:
     from fauna.session.state import State
 
 
-def column_types(session: State, schema: str, table: str) -> dict[str, SqlType]:
-    """Return the column types of a table or view by lower-case name.  This requires SELECT on some column."""
+def column_types(session: State, schema: str, table: str, wanted: tuple[str, ...] = ()) -> dict[str, SqlType]:
+    """Return the column types of a table or view by lower-case name.  This requires SELECT on the `wanted` columns, or on all."""
     relation = session.catalog.relation(schema, table)
     if not (isinstance(relation, Table) and relation.temporary):
         must_hold(session, (RequiredPrivilege("SELECT", schema, table, ()),))
+        columns = relation.result_columns if isinstance(relation, View) else getattr(relation, "declared_columns", ())
+        must_hold(session, (RequiredPrivilege("SELECT", schema, table, wanted or tuple([each.name for each in columns])),))
     if isinstance(relation, View):
         return {column.name.lower(): variable_type(column.sql_type) for column in described_view(session, relation)}
     if not isinstance(relation, Table):
@@ -31,7 +33,7 @@ def column_types(session: State, schema: str, table: str) -> dict[str, SqlType]:
 def column_type(session: State, database: str, name: tuple[str, ...]) -> SqlType:
     """Return the type of the column [database.]table.column."""
     *schema, table, column = name
-    found = column_types(session, schema[0] if schema else database, table).get(column.lower())
+    found = column_types(session, schema[0] if schema else database, table, (column,)).get(column.lower())
     if found is None:
         raise error("BAD_FIELD", column, table)
     return found
