@@ -101,6 +101,8 @@ EXACT_KINDS = INTEGERS | {Kind.DECIMAL, Kind.YEAR, Kind.BIT}
 
 def arithmetic(b: BindContext, op: str, left: Typed, right: Typed) -> Typed:
     """Bind + - * / DIV %."""
+    if op == "DIV":
+        left, right = _exact_text(left), _exact_text(right)
     left, right = numeric_operand(left), numeric_operand(right)
     nullable = left.nullable or right.nullable or op in ("/", "DIV", "%")
     if op == "/":
@@ -452,6 +454,12 @@ def _date_or_datetime(convert: Convert, no_date: str | None) -> Convert:
     return shorten
 
 
+def _exact_text(node: Typed) -> Typed:
+    """Convert a string to a DECIMAL, because a DOUBLE would lose the digits of a large integer."""
+    is_text = node.type.kind in CHARS or node.type.kind in BYTES and not is_hex(node)
+    return converted(node, decimal_type(65, 30, wide=True)) if is_text else node
+
+
 def _number_operands(operands: list[Typed], operation: str) -> list[Typed]:
     """Prepare numbers, and strings that are compared with numbers."""
     columns = [n for n in operands if n.type.kind is not Kind.NULL and not isinstance(n, Constant)]
@@ -464,8 +472,7 @@ def _number_operands(operands: list[Typed], operation: str) -> list[Typed]:
         if against is not None:
             return against
     if any(n.type.kind in EXACT_KINDS for n in operands) and not any(n.type.kind in FLOATS for n in operands):
-        exact = decimal_type(65, 30, wide=True)
-        operands = [converted(n, exact) if n.type.kind in CHARS or n.type.kind in BYTES else n for n in operands]
+        operands = [_exact_text(n) for n in operands]
     numbers = [n if n.type.kind is Kind.NULL else exact_number(n) for n in operands]
     if any(n.type.kind in FLOATS for n in numbers):
         return [n if n.type.kind is Kind.NULL else to_real(n) for n in numbers]
