@@ -14,7 +14,7 @@ from fauna.catalog.sqlite.columns import column_collation
 from fauna.errors import error
 from fauna.execute.engine import equal_key
 from fauna.execute.row_moves import move_row
-from fauna.execute.run import Run, row_if_there, whole_row
+from fauna.execute.run import Run, row_if_there, shard_after_move, whole_row
 from fauna.execute.unique_keys import claim
 from fauna.plan.references import ChildAction, ParentCheck
 from fauna.shard.engine_errors import RaisedByTrigger
@@ -113,8 +113,10 @@ def _children(run: Run, child: ChildAction, values: Sequence[Stored], depth: int
 
 def _delete(run: Run, child: ChildAction, shard: int, rowid: Stored, depth: int) -> None:
     old = row_if_there(run.transaction.writer(shard), child.table, rowid)
-    if old is None:
-        return  # the cascade from an earlier sibling has deleted it
+    if old is None:  # the cascade from an earlier sibling has deleted or moved it
+        if (moved := shard_after_move(run, child.table, rowid, shard)) is not None:
+            _delete(run, child, moved, rowid, depth)
+        return
     for each in range(run.shards) if child.spread == "BROADCAST" else (shard,):
         run.transaction.writer(each).write(child.delete, (rowid,))
     parents_went(run, child.children(), old, depth + 1)
@@ -127,6 +129,8 @@ def _change(
     transaction, table = run.transaction, child.table
     old = row_if_there(transaction.writer(shard), table, rowid)
     if old is None:
+        if (moved := shard_after_move(run, table, rowid, shard)) is not None:
+            _change(run, child, moved, rowid, values, depth, before)
         return
     if before and not any(table.by_name[name].secret for name in child.columns):
         values = [old[name] if was == now else now for name, was, now in zip(child.columns, before, values, strict=True)]

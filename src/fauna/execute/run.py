@@ -6,6 +6,7 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass
 from typing import Any, Protocol
 
+from fauna.catalog.placement import placement_of
 from fauna.catalog.schema import Column, Table
 from fauna.errors import SqlError
 from fauna.execute.auto_increment import AutoIncrement
@@ -130,3 +131,13 @@ def row_if_there(writer: Statements, table: Table, rowid: Stored) -> dict[str, S
     for row in list(writer.query(text, (rowid,), (), inline=False)):
         return dict(zip([column.name.lower() for column in table.columns], row, strict=True))
     return None
+
+
+def shard_after_move(run: Run, table: Table, rowid: Stored, shard: int) -> int | None:
+    """Return the shard to which a cascade or a trigger has moved a row that is missing from `shard`; None if it is deleted.
+
+    A row keeps its rowid when it moves, and no two shards have the same rowid of a table."""
+    if run.shards == 1 or table.temporary or placement_of(table).kind != "HASH" or not placement_of(table).columns:
+        return None
+    others = [each for each in run.transaction.written if each != shard]
+    return next((each for each in others if row_if_there(run.transaction.writer(each), table, rowid) is not None), None)

@@ -15,7 +15,7 @@ from fauna.execute.references import hold_parents, parents_changed, parents_went
 from fauna.execute.row_buffer import RowBuffer
 from fauna.execute.row_moves import move_row
 from fauna.execute.row_queries import OutsideView, must_be_in_view, query_row
-from fauna.execute.run import Args, Counts, Run, assignments, check, row_if_there, whole_row
+from fauna.execute.run import Args, Counts, Run, assignments, check, row_if_there, shard_after_move, whole_row
 from fauna.execute.triggers import has_after, settle_nulls
 from fauna.execute.unique_keys import claim
 from fauna.ir.row_statements import ReadOther, ReadRow
@@ -153,6 +153,7 @@ def update_rowwise(run: Run, plan: RowwiseUpdatePlan, args: Args) -> Counts:
         run.context.muted = muted
     rows = _rows_of(run, plan, args)
     matched = changed = 0
+    may_have_moved = _moves_other_rows(run, plan)
     run.transaction.begin_statement()
     kept = False
     try:
@@ -168,7 +169,7 @@ def update_rowwise(run: Run, plan: RowwiseUpdatePlan, args: Args) -> Counts:
                     if not computed:  # a cascade from an earlier row has removed it
                         continue
                     values = (values[0], *computed[0])
-                shards = _shards_of_found(run, target.place, row)
+                shards = _shards_now(run, target, row, may_have_moved)
                 outcome = update_row(run, target, shards, values, ignore=plan.ignore)
                 if outcome is not None:
                     matched += 1
@@ -243,6 +244,22 @@ def _shards_of_found(run: Run, place: RowPlace | None, row: Row) -> Sequence[int
     if place.everywhere:
         return range(run.shards)
     return (place.shard_of([row[position] for position in place.positions]),)
+
+
+def _moves_other_rows(run: Run, plan: RowwisePlan) -> bool:
+    """Tell whether writing one row may move another that the statement has found, through a cascade, a trigger or an alias."""
+    if run.shards == 1:
+        return False
+    return len(plan.targets) > 1 or plan.requirements.calls or any(each.triggered or each.children for each in plan.targets)
+
+
+def _shards_now(run: Run, target: TargetUpdate | TargetDelete, row: Row, may_have_moved: bool) -> Sequence[int]:
+    """Return the shards that a found row is on when its turn comes."""
+    shards, rowid = _shards_of_found(run, target.place, row), row[_rowid_at(target)]
+    if may_have_moved and len(shards) == 1 and row_if_there(run.transaction.writer(shards[0]), target.table, rowid) is None:
+        moved = shard_after_move(run, target.table, rowid, shards[0])
+        return shards if moved is None else (moved,)
+    return shards
 
 
 def update_row(
@@ -387,7 +404,7 @@ def delete_rowwise(run: Run, plan: RowwiseDeletePlan, args: Args) -> Counts:
     if run.inline:
         raise MustMove
     rows = _rows_of(run, plan, args)
-    counts = Counts()
+    counts, may_have_moved = Counts(), _moves_other_rows(run, plan)
     run.transaction.begin_statement()
     kept = False
     try:
@@ -401,7 +418,7 @@ def delete_rowwise(run: Run, plan: RowwiseDeletePlan, args: Args) -> Counts:
                     continue
                 seen.add(rowid)
                 try:
-                    gone = delete_row(run, target, _shards_of_found(run, target.place, row), rowid, ignore=plan.ignore)
+                    gone = delete_row(run, target, _shards_now(run, target, row, may_have_moved), rowid, ignore=plan.ignore)
                     counts.affected += gone
                     if gone and plan.returning is not None:
                         counts.rows.append(row[plan.returned_from :])

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
 from itertools import combinations
 
@@ -351,6 +352,7 @@ def _rowwise_update(
         check = written[alias].check()
         target = TargetUpdate(table, text, first, width, names, place, move, keys, *references, triggered, check, later)
         targets.append(replace(target, sql_if_assigned=update_if_assigned(context, table, chosen)))
+    targets = sorted(targets, key=lambda each: not _is_renumbered(each, targets))
     select = replace(rows, outputs=tuple(outputs))
     volatile = any_volatile([value for chosen in sets.values() for _, value in chosen])
     # A value that does not fit its column is no error in a row that LIMIT leaves out.
@@ -369,3 +371,16 @@ def _rowwise_update(
         reads_others=reads_others(context, select, sources),
         is_pure=is_pure(context),
     )
+
+
+def _is_renumbered(target: TargetUpdate, targets: Sequence[TargetUpdate]) -> bool:
+    """Tell whether another table's new key may cascade to the rowids by which the target's rows were found.
+
+    Such a target must be written first."""
+    number = target.table.rowid_column
+    if number is None or number.name.lower() in target.columns:
+        return False
+    keys = [key for key in target.table.foreign_keys if key.on_update == "CASCADE"]
+    follows = any(number.name.lower() in map(str.lower, key.columns) for key in keys)
+    keyed = {(each.table.id, part.column.lower()) for each in targets for index in each.table.indexes for part in index.parts}
+    return follows and any((each.table.id, name) in keyed for each in targets if each is not target for name in each.columns)
