@@ -189,6 +189,8 @@ class _Load:
             session.sequences_ready(plan.sequences)
         plan, front = self._plain(plan)
         rows = self._rows(pieces, context, front)
+        if plan.triggered or plan.requirements.calls:  # their bodies see the record's variables, and the earlier rows
+            plan, rows = replace(plan, triggered=True), self._with_variables(rows)
         with session.hashes.at_once():
             run, file = run_plans.run_of(session, transaction, context), [(plan, rows)]
             try:
@@ -332,8 +334,13 @@ class _Load:
         as_stored = replace(values, build=lambda args, supply: args if type(args) is tuple else build(args, supply))
         return replace(plan, rows=(replace(plan.rows[0], values=as_stored),)), front
 
-    def _keep_variables(self, row: list[Stored]) -> None:
-        """Set the user variables to the last record's fields."""
+    def _with_variables(self, rows: Iterator[Sequence[Stored]]) -> Iterator[Sequence[Stored]]:
+        for row in rows:
+            self._keep_variables(row)
+            yield row
+
+    def _keep_variables(self, row: Sequence[Stored]) -> None:
+        """Set the user variables to a record's fields."""
         named = {target.variable: value for target, value in zip(self.targets, row, strict=False) if target.variable}
         if named:
             sql_type = variable_type(self.file)
