@@ -91,6 +91,18 @@ SCRIPTS = {
         ann: BEGIN NOT ATOMIC DECLARE v ROW TYPE OF dp_far.hid; END => 1143
         REVOKE SELECT (code) ON dp_far.hid FROM dp_ann
     """,
+    "ALL and ANY over a policy with a subquery": """
+        CREATE TABLE q (id INT PRIMARY KEY, s VARCHAR(40))
+        INSERT INTO q VALUES (1, '1'), (2, 'HIDDEN')
+        CREATE TABLE acl AS SELECT 1 AS id
+        CREATE POLICY p ON q USING (NOT EXISTS (SELECT 1 FROM acl WHERE acl.id = q.id - 1))
+        ALTER TABLE q ENABLE ROW LEVEL SECURITY
+        ann: SELECT 5 > ALL (SELECT s + 0 FROM q), 5 < ANY (SELECT s FROM q) => [(1, 0)]
+        ann: SHOW WARNINGS => []
+        ann: SELECT id FROM acl WHERE id >= ALL (SELECT s + 0 FROM q WHERE q.id >= acl.id) => [(1,)]
+        ann: SHOW WARNINGS => []
+        DROP TABLE q, acl
+    """,
     "a role that a policy names": """
         CREATE ROLE dp_limited
         CREATE POLICY limited ON o AS RESTRICTIVE TO dp_limited USING (n < 0)

@@ -74,6 +74,7 @@ from fauna.sql.bind.security_barrier import (
     among_allowed,
     behind,
     fenced,
+    finished,
     is_leakproof_over,
     reads_computed,
 )
@@ -157,7 +158,7 @@ class QueryBinder:
                 guards, assignments = self.context.guards, self.context.users.assignments
                 body = with_instants(self.context, kept(inner.bind(cte.query, parent)))
                 if self.context.guards > guards or self.context.users.assignments > assignments or has_random_column(body):
-                    body = _finished(self.context, body)
+                    body = finished(self.context, body)
                 else:
                     body = with_hidden_digits(body)
                 outputs = _renamed(body.outputs, cte.columns)
@@ -868,16 +869,6 @@ def _renamed(outputs: tuple[OutputColumn, ...], names: tuple[str, ...]) -> tuple
     if len(names) != len(outputs):
         raise error("WRONG_NUMBER_OF_COLUMNS_IN_SELECT")
     return tuple(replace(o, name=n) for o, n in zip(outputs, names, strict=True))
-
-
-def _finished(context: BindContext, query: BoundQuery) -> BoundQuery:
-    """Materialize a query, so that its rows are complete before any outer condition is evaluated."""
-    alias = context.new_alias()
-    columns = [
-        replace(o, expr=ColumnRef(o.expr.type, o.expr.nullable, alias, o.alias, o.name, form=output_form(o)))
-        for o in query.outputs
-    ]
-    return BoundSelect(tuple(columns), DerivedSource(query, alias, materialized=True))
 
 
 def _with_outputs(context: BindContext, query: BoundQuery, conversions: list[Callable[[Typed], Typed]]) -> BoundQuery:

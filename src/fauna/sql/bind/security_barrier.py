@@ -47,6 +47,8 @@ from fauna.ir.operations import (
 from fauna.parser import ast
 from fauna.parser.trees import walk
 from fauna.sql.bind.binder import Binder
+from fauna.sql.bind.context import BindContext
+from fauna.sql.bind.forms import output_form
 from fauna.sql.bind.operators import all_of, any_of, is_test
 from fauna.sql.bind.scope import Allowed, Scope
 from fauna.sql.bind.terms import conjuncts
@@ -149,6 +151,16 @@ def fenced(source: Source) -> Source:
     if isinstance(source, JoinSource):
         return replace(source, left=fenced(source.left), right=fenced(source.right))
     return source
+
+
+def finished(context: BindContext, query: BoundQuery) -> BoundQuery:
+    """Materialize a query, so that its rows are complete before any outer condition is evaluated."""
+    alias = context.new_alias()
+    columns = [
+        replace(o, expr=ColumnRef(o.expr.type, o.expr.nullable, alias, o.alias, o.name, form=output_form(o)))
+        for o in query.outputs
+    ]
+    return BoundSelect(tuple(columns), DerivedSource(query, alias, materialized=True))
 
 
 def among_allowed(scope: Scope, where: Typed | None) -> Typed | None:
