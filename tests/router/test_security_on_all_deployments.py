@@ -103,6 +103,28 @@ SCRIPTS = {
         ann: SHOW WARNINGS => []
         DROP TABLE q, acl
     """,
+    "a virtual column of hidden rows": """
+        CREATE TABLE q (id INT PRIMARY KEY, s VARCHAR(40), n INT AS (s + 0) VIRTUAL)
+        INSERT IGNORE INTO q (id, s) VALUES (1, '1'), (2, 'HIDDEN')
+        CREATE TABLE acl AS SELECT 1 AS id
+        CREATE POLICY p ON q USING (NOT EXISTS (SELECT 1 FROM acl WHERE acl.id = q.id - 1))
+        ALTER TABLE q ENABLE ROW LEVEL SECURITY
+        ann: SELECT id FROM q WHERE n = 1 => [(1,)]
+        ann: SHOW WARNINGS => []
+        ann: SELECT id FROM (SELECT * FROM q) d WHERE n = 1 => [(1,)]
+        ann: SHOW WARNINGS => []
+        DROP TABLE q, acl
+    """,
+    "a duplicate that a cascade causes": """
+        CREATE TABLE dp_far.parent (id INT PRIMARY KEY, s VARCHAR(20))
+        INSERT INTO dp_far.parent VALUES (1, 'HIDDEN')
+        CREATE TABLE child (p INT, s VARCHAR(20), FOREIGN KEY (p) REFERENCES dp_far.parent (id) ON UPDATE CASCADE, UNIQUE (p, s))
+        SET STATEMENT foreign_key_checks = 0 FOR INSERT INTO child VALUES (1, ''), (5, '')
+        GRANT UPDATE (id) ON dp_far.parent TO dp_ann
+        ann: UPDATE dp_far.parent SET id = 5 => 1062 | node: 1761
+        REVOKE UPDATE (id) ON dp_far.parent FROM dp_ann
+        DROP TABLE child, dp_far.parent
+    """,
     "a role that a policy names": """
         CREATE ROLE dp_limited
         CREATE POLICY limited ON o AS RESTRICTIVE TO dp_limited USING (n < 0)

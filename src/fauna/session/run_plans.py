@@ -539,6 +539,8 @@ def explain(
         return _as_reported(session, problem)
     values: list[Stored] = []
     if isinstance(problem, UniqueViolation) and violation.index is not None and row is not None:
+        if violation.table.id != table.id:  # a cascade has failed, and `row` has the values of another table
+            return error("DUP_ENTRY", "<hidden>", violation.index.name)
         if _hides_key(session, violation.table, [part.column for part in violation.index.parts]):
             return error("DUP_ENTRY", "<hidden>", violation.index.name)
         given = dict(zip([c if isinstance(c, str) else c.name.lower() for c in columns], row, strict=False))

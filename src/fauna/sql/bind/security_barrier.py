@@ -28,6 +28,7 @@ from fauna.ir.expressions import (
     Source,
     Typed,
     ValueList,
+    has_query,
 )
 from fauna.ir.operations import (
     Among,
@@ -59,13 +60,22 @@ _LEAKPROOF: Final = (Among, Between, Collated, Comparison, Is, Like, Logic, Name
 
 def behind(allowed: Sequence[Typed], condition: Typed) -> Typed:
     """Return the condition with its leaky terms evaluated only after `allowed` holds."""
-    terms = conjuncts(condition)
-    if not allowed or all(map(is_leakproof, terms)):
+    if not allowed:
         return condition
     first = all_of(list(allowed))
+    is_late = has_query(first)  # the engine tests such a policy last, and any other one first
+    terms = [(term, is_leakproof(term) and not (is_late and _reads_virtual(term))) for term in conjuncts(condition)]
+    if all(is_safe for _, is_safe in terms):
+        return condition
     return all_of([
-        term if is_leakproof(term) else Op(BOOL_TYPE, True, "CASE", (first, term), Case(is_barrier=True)) for term in terms
+        term if is_safe else Op(BOOL_TYPE, True, "CASE", (first, term), Case(is_barrier=True)) for term, is_safe in terms
     ])  # fmt: skip
+
+
+def _reads_virtual(tree: Typed) -> bool:
+    """Tell whether an expression names a VIRTUAL column, which is computed on reading and may warn or fail."""
+    columns = [node.column for node in _nodes(tree) if isinstance(node, ColumnRef) and node.column is not None]
+    return any(column.generated and not column.stored for column in columns)
 
 
 def quietly(policy: Typed) -> Typed:
@@ -125,7 +135,7 @@ def _has_leakproof_output(query: BoundQuery, place: int) -> bool:
     if not isinstance(query, BoundSelect):
         return True
     expr = query.outputs[place].expr
-    return isinstance(expr, AggregateOp) or is_leakproof_over(expr, query.source)
+    return isinstance(expr, AggregateOp) or is_leakproof_over(expr, query.source) and not _reads_virtual(expr)
 
 
 def _tells_that_it_ran(node: object) -> bool:

@@ -14,7 +14,7 @@ from fauna.catalog.sqlite.row_versions import ROW_END, ROW_START, Layout
 from fauna.catalog.values import implicit_default, keeps_values
 from fauna.errors import SqlError, error, unsupported
 from fauna.ir.expressions import ColumnRef, Const, Op, PastRows, PastVersions, SessionValue, Slot, Typed, has_query
-from fauna.ir.operations import CallbackFunction, Generated, TimeOf
+from fauna.ir.operations import CallbackFunction, Generated, Native, TimeOf
 from fauna.ir.statements import Computed
 from fauna.parser import ast
 from fauna.plan.parameters import value_of
@@ -255,6 +255,8 @@ def _values(context: BindContext, table: Table, known: Table, now: Table, layout
         else:
             ref = ColumnRef(was.sql_type, True, "", was.physical, name, table.name, known, replace(was, name=name))
             node = in_later_type(ref, column)
+            if isinstance(node, Op) and (now.row_security.enabled or column.number in secret):  # a warning would quote the value
+                node = Op(node.type, True, "QUIETLY", (node,), Native("QUIETLY"))
             if column.number in secret and not was.is_encrypted:  # it was plain then
                 place = (int(column.sql_type.kind in CHARS), now.schema, now.name, name)
                 node = Op(column.sql_type, True, _SHOWN, (node,), CallbackFunction("shown_", place))

@@ -145,3 +145,22 @@ def test_a_cascade_from_a_parent_that_does_not_exist_yet(story: Story) -> None:
         GRANT DECRYPT ON d.* TO w
         w: CREATE TABLE ww.c (k CHAR(9) ENCRYPTED DETERMINISTIC, {key})
     """)
+
+
+def test_converting_old_versions_quotes_no_hidden_value(story: Story) -> None:
+    story.tell("""
+        REVOKE DECRYPT ON d.* FROM ann
+        CREATE TABLE j (id INT PRIMARY KEY, s VARCHAR(20))
+        INSERT INTO j VALUES (1, '1'), (2, 'HIDDEN')
+        CREATE TABLE e (id INT PRIMARY KEY, s VARCHAR(20))
+        INSERT INTO e SELECT * FROM j
+        UPDATE j SET s = id
+        UPDATE e SET s = id
+        CREATE POLICY p ON j USING (id + s = 2)
+        ALTER TABLE j ENABLE ROW LEVEL SECURITY, MODIFY s INT
+        ALTER TABLE e MODIFY s INT ENCRYPTED
+        ann: SELECT DISTINCT id FROM j FOR SYSTEM_TIME ALL WHERE s = 1 => [(1,)]
+        ann: SHOW WARNINGS => []
+        ann: SELECT DISTINCT s FROM e FOR SYSTEM_TIME ALL => [(None,)]
+        ann: SHOW WARNINGS => []
+    """)
