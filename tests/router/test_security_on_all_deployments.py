@@ -113,6 +113,7 @@ SCRIPTS = {
         ann: SHOW WARNINGS => []
         ann: SELECT id FROM (SELECT * FROM q) d WHERE n = 1 => [(1,)]
         ann: SHOW WARNINGS => []
+        ann: UPDATE q SET s = '1' WHERE n = 0
         DROP TABLE q, acl
     """,
     "a duplicate that a cascade causes": """

@@ -137,7 +137,10 @@ class Fragment:
         if stored is None:
             return f"{name} INTEGER", rowid_of(self.origins.get(name, (self.alias, name))[0])
         source, column = stored
-        return f"{name} {column_class(column)}{column_collation(column)}", column_of(source, column)
+        value: Typed = column_of(source, column)
+        if column.generated and not column.stored and source.table.row_security.enabled:  # hidden rows may be gathered too
+            value = Op(value.type, True, "QUIETLY", (value,), Native("QUIETLY"))
+        return f"{name} {column_class(column)}{column_collation(column)}", value
 
     def _is_covered_by_index(self, names: Collection[str]) -> bool:
         table = self.members[0].table
