@@ -498,7 +498,7 @@ class Catalog:
         return lookup
 
     def _lookup_with_temporaries(self, shared: Catalog) -> _Lookup:
-        """A temporary table hides only a name: the base table keeps its id and its foreign keys."""
+        """Return the shared lookup plus the temporary tables. A hidden base table keeps its id and its foreign keys."""
         lookup = shared._found()
         for table in self.tables():
             if table.temporary:

@@ -254,7 +254,7 @@ def _told(
 
 
 def _was_written(before: Version, after: _Found) -> bool:
-    """Tell whether a stored value has changed, which the caller's masks may not show.  ALTER encrypts equal values anew."""
+    """Tell whether a stored value has changed, which the caller's masks may not show.  ALTER re-encrypts equal values."""
     if before.table is None or before.table.id != after.table.id:
         return False
     names = {column.physical for column in after.table.columns} & before.stored.keys() & after.stored.keys()

@@ -239,7 +239,7 @@ def _normalize_plain(text: str, flags: int, split: _Splitter | None = None) -> N
             parts[position] = INT32 if value <= 0x7FFFFFFF else _wide_integer(value)
         elif first in _STAY:
             if first == '"' and not flags & ANSI_QUOTES:
-                if len(source) == 1 or parts[position - 1].endswith(("n", "N")):  # n"a" is no national string, as n'a' is
+                if len(source) == 1 or parts[position - 1].endswith(("n", "N")):  # unlike n'a', n"a" is a name and an alias
                     return None
                 add(decode_string(source, flags))
                 parts[position] = STRING

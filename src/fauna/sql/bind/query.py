@@ -72,9 +72,9 @@ from fauna.sql.bind.security_barrier import (
     after_grouping,
     allowed_or_none,
     among_allowed,
+    as_materialized,
     behind,
     fenced,
-    finished,
     is_leakproof_over,
     reads_computed,
 )
@@ -158,7 +158,7 @@ class QueryBinder:
                 guards, assignments = self.context.guards, self.context.users.assignments
                 body = with_instants(self.context, kept(inner.bind(cte.query, parent)))
                 if self.context.guards > guards or self.context.users.assignments > assignments or has_random_column(body):
-                    body = finished(self.context, body)
+                    body = as_materialized(self.context, body)
                 else:
                     body = with_hidden_digits(body)
                 outputs = _renamed(body.outputs, cte.columns)

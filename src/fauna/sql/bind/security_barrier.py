@@ -83,7 +83,12 @@ def quietly(policy: Typed) -> Typed:
     terms = conjuncts(policy)
     if not any(map(_may_quote, terms)):
         return policy
-    return all_of([Op(BOOL_TYPE, True, "QUIETLY", (term,), Native("QUIETLY")) if _may_quote(term) else term for term in terms])
+    return all_of([without_warnings(term) if _may_quote(term) else term for term in terms])
+
+
+def without_warnings(node: Typed) -> Typed:
+    """Return an expression with the same value, whose warnings are discarded."""
+    return Op(node.type, True, "QUIETLY", (node,), Native("QUIETLY"))
 
 
 def _may_quote(term: Typed) -> bool:
@@ -163,7 +168,7 @@ def fenced(source: Source) -> Source:
     return source
 
 
-def finished(context: BindContext, query: BoundQuery) -> BoundQuery:
+def as_materialized(context: BindContext, query: BoundQuery) -> BoundQuery:
     """Materialize a query, so that its rows are complete before any outer condition is evaluated."""
     alias = context.new_alias()
     columns = [

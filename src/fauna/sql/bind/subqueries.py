@@ -38,7 +38,7 @@ from fauna.sql.bind.merge import is_coercible, is_explicit, is_implicit
 from fauna.sql.bind.operators import all_of, any_of, compare, is_test, not_
 from fauna.sql.bind.outer_references import as_subquery_operand
 from fauna.sql.bind.quotients import as_quotient, before_rounding, keeps_digits
-from fauna.sql.bind.security_barrier import finished
+from fauna.sql.bind.security_barrier import as_materialized
 from fauna.sql.bind.terms import conjuncts, mentions
 from fauna.sql.bind.volatile import evaluated_once
 from fauna.sqltypes import BOOL_TYPE
@@ -186,7 +186,7 @@ def quantified(binder: Binder, node: ast.Quantified) -> Typed:
     if len(query.outputs) != 1:
         raise error("OPERAND_COLUMNS", 1)
     if binder.context.guards > guards:  # the engine would test the comparison on rows that a policy hides
-        query = finished(binder.context, query)
+        query = as_materialized(binder.context, query)
     alias = binder.context.new_alias()
     output = query.outputs[0]
     column = _column_of(output, alias, nullable=True)

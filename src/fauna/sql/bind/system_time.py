@@ -14,7 +14,7 @@ from fauna.catalog.sqlite.row_versions import ROW_END, ROW_START, Layout
 from fauna.catalog.values import implicit_default, keeps_values
 from fauna.errors import SqlError, error, unsupported
 from fauna.ir.expressions import ColumnRef, Const, Op, PastRows, PastVersions, SessionValue, Slot, Typed, has_query
-from fauna.ir.operations import CallbackFunction, Generated, Native, TimeOf
+from fauna.ir.operations import CallbackFunction, Generated, TimeOf
 from fauna.ir.statements import Computed
 from fauna.parser import ast
 from fauna.plan.parameters import value_of
@@ -26,6 +26,7 @@ from fauna.sql.bind.expressions import ExpressionBinder
 from fauna.sql.bind.instants import instant_or_datetime
 from fauna.sql.bind.required_privileges import PSEUDO_NUMBER, PrivilegeCollector
 from fauna.sql.bind.scope import STORED_CLAUSE, Scope, ScopeSource
+from fauna.sql.bind.security_barrier import without_warnings
 from fauna.sql.bind.times import PastReader, Period
 from fauna.sql.convert import Mode, StoreLabel, spec, store_conversion
 from fauna.sqltypes import BIGINT_TYPE, CHARS, Kind, SqlType, datetime_type
@@ -256,7 +257,7 @@ def _values(context: BindContext, table: Table, known: Table, now: Table, layout
             ref = ColumnRef(was.sql_type, True, "", was.physical, name, table.name, known, replace(was, name=name))
             node = in_later_type(ref, column)
             if isinstance(node, Op) and (now.row_security.enabled or column.number in secret):  # a warning would quote the value
-                node = Op(node.type, True, "QUIETLY", (node,), Native("QUIETLY"))
+                node = without_warnings(node)
             if column.number in secret and not was.is_encrypted:  # it was plain then
                 place = (int(column.sql_type.kind in CHARS), now.schema, now.name, name)
                 node = Op(column.sql_type, True, _SHOWN, (node,), CallbackFunction("shown_", place))

@@ -28,6 +28,7 @@ from fauna.ir.expressions import (
 from fauna.ir.operations import Among, Between, Comparison, Native
 from fauna.plan.distribution import ColumnTest, Route
 from fauna.sql.bind.bound_trees import everything, rewritten
+from fauna.sql.bind.security_barrier import without_warnings
 from fauna.sql.bind.target_rows import rowid_of
 from fauna.sql.distribute.conditions import aliases_in, equated, nodes_of, terms_in
 from fauna.sql.distribute.partial_aggregates import ALIKE, Split
@@ -139,7 +140,7 @@ class Fragment:
         source, column = stored
         value: Typed = column_of(source, column)
         if column.generated and not column.stored and source.table.row_security.enabled:  # hidden rows may be gathered too
-            value = Op(value.type, True, "QUIETLY", (value,), Native("QUIETLY"))
+            value = without_warnings(value)
         return f"{name} {column_class(column)}{column_collation(column)}", value
 
     def _is_covered_by_index(self, names: Collection[str]) -> bool:
