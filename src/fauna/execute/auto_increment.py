@@ -40,6 +40,10 @@ class Counter:
                 self.next = number + 1
 
 
+class CounterExhausted(SqlError):
+    """The column's type has no value left for a row."""
+
+
 class Numbers:
     """The AUTO_INCREMENT values that one statement generates.
 
@@ -89,7 +93,7 @@ class Numbers:
         if self._rows_left:
             self._rows_left -= 1
 
-    def take(self) -> int:
+    def take(self, row: int = 1) -> int:
         """Return the next value; raise error 167, or 1467 for BIGINT UNSIGNED, if the column's type is exhausted."""
         if self._forced:
             number, self._forced = self._forced, 0
@@ -101,7 +105,7 @@ class Numbers:
         if number > self._counter.limit:
             if self._counter.limit >= UINT64_MAX - 1:
                 raise error("AUTOINC_READ_FAILED")
-            raise SqlError(167, "22003", f"Out of range value for column '{self._column}' at row 1")
+            raise CounterExhausted(167, "22003", f"Out of range value for column '{self._column}' at row {row}")
         self.upcoming = number + self._increment
         return number
 

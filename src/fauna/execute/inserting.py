@@ -11,6 +11,7 @@ from typing import Final
 from fauna.access.secrets.hashes import Hashes
 from fauna.catalog.placement import SINGLE_SHARD
 from fauna.errors import SqlError
+from fauna.execute.auto_increment import CounterExhausted
 from fauna.execute.bulk_insert import BulkRows
 from fauna.execute.engine import COMPILER, insert_while_new
 from fauna.execute.references import hold_parents
@@ -26,6 +27,7 @@ from fauna.ir.row_statements import DeleteRow
 from fauna.plan.context import IGNORING
 from fauna.plan.parameters import ConstantRefused
 from fauna.plan.placement import CrossShardKey
+from fauna.plan.references import ParentCheck
 from fauna.plan.writing import InsertPlan, Replacement, RowProgram, RowQuery, TargetDelete, Upsert, UpsertByRow
 from fauna.shard.engine_errors import (
     CheckViolation,
@@ -132,7 +134,7 @@ class Inserter:
         reserves = plan.auto >= 0 and not self.run.counts_ids(plan.table)  # a retried batch could not take its ids again
         if home is None or each or plan.ignore and (self.rows_known or checked or reserves):
             for row in rows:
-                self._one(numbering.numbered(row))
+                self._number_and_write(row)
             return
         if plan.ignore:
             self._by_batches(home, rows)
@@ -153,7 +155,7 @@ class Inserter:
         counts, streak = self.counts, 0
         for row in rows:
             duplicates, affected = counts.duplicates, counts.affected
-            self._one(self.numbering.numbered(row))
+            self._number_and_write(row)
             streak = streak + 1 if counts.duplicates == duplicates and counts.affected > affected else 0
             if streak == _NEW_ROWS_MIN:
                 refused = insert_while_new(home, self.plan.insert, self._counted(rows), into, counts.records - duplicates)
@@ -166,7 +168,10 @@ class Inserter:
         counts, numbering, upsert = self.counts, self.numbering, self.plan.upsert
         params = upsert.params if upsert is not None and upsert.by_row is None and upsert.params.sources else None
         for row in rows:
-            yield numbering.numbered(row)
+            numbered = self._numbered_or_skipped(row)
+            if numbered is None:
+                continue
+            yield numbered
             if params is not None:
                 assignments(params, self.tail, self.run.supply)  # their conversion may warn
             counts.records += 1
@@ -318,17 +323,17 @@ class Inserter:
             numbered: list[Sequence[Stored]] = []
             begin, first = len(context.warnings), 0
             before = numbering.mark()
-            for row in islice(rows, BATCH_ROWS):
-                numbering.generated = 0
-                batch.append((row, len(context.warnings)))
-                numbered.append(numbering.numbered(row))
-                numbering.settle()
-                first = first or numbering.generated
-            if not batch:
-                return
             try:
+                for row in islice(rows, BATCH_ROWS):
+                    numbering.generated = 0
+                    batch.append((row, len(context.warnings)))
+                    numbered.append(numbering.numbered(row))
+                    numbering.settle()
+                    first = first or numbering.generated
+                if not batch:
+                    return
                 written = home.write_many(self.plan.insert, numbered, self.plan.into)
-            except EngineError:
+            except (EngineError, CounterExhausted):
                 numbering.go_back(before)
                 self._row_by_row(batch, begin)
                 continue
@@ -348,9 +353,26 @@ class Inserter:
             context.warnings += said[begin:end]
             begin = end
             self.numbering.generated = 0
-            self._one(self.numbering.numbered(row))
+            self._number_and_write(row)
         context.warnings += said[begin:]
         del context.warnings[context.warnings_max :]
+
+    def _numbered_or_skipped(self, row: Sequence[Stored]) -> Sequence[Stored] | None:
+        """Return the row with its AUTO_INCREMENT value, or None if no value is left and IGNORE skips the row."""
+        try:
+            return self.numbering.numbered(row)
+        except CounterExhausted as problem:
+            if not self.plan.ignore:
+                raise
+            self.counts.records += 1
+            self.counts.duplicates += 1
+            self.run.context.warn_error(problem)
+            return None
+
+    def _number_and_write(self, row: Sequence[Stored]) -> None:
+        numbered = self._numbered_or_skipped(row)
+        if numbered is not None:
+            self._one(numbered)
 
     def _one(self, row: Sequence[Stored]) -> None:
         plan, counts = self.plan, self.counts
@@ -424,7 +446,7 @@ class Inserter:
             if taken is not None:
                 raise taken.problem(plan.table)
         if self.parents:
-            hold_parents(run, self.parents, self._referring(row))
+            hold_parents(run, self.parents, self._referring(row, self.parents))
 
     def _after_insert(self, shard: int, rowid: int) -> None:
         """Do nothing; subclasses run AFTER INSERT triggers here."""
@@ -468,12 +490,11 @@ class Inserter:
                         query_row(run, replacement.policy_check, (), row)
                     yield shard, found[0]
 
-    def _referring(self, row: Sequence[Stored]) -> dict[str, Stored]:
+    def _referring(self, row: Sequence[Stored], parents: Sequence[ParentCheck]) -> dict[str, Stored]:
         """Return a new row by column name, with its foreign key values in stored form."""
         values = dict(zip(self.names, row, strict=False))
-        for check in self.parents:
-            for name in check.columns:
-                values[name] = as_stored(self.run, self.plan.table, name, values[name])
+        for name in {name for check in parents for name in check.columns}:
+            values[name] = as_stored(self.run, self.plan.table, name, values[name])
         return values
 
     def _updated_on(self, upsert: Upsert, row: Sequence[Stored], taken: Taken) -> int:
@@ -568,11 +589,14 @@ class Inserter:
         table = self.plan.table
         given = self._named(row)
         writer = self.run.transaction.writer(shard)
-        for names, find in by_row.finds:
+        for place, (names, find) in enumerate(by_row.finds):
             values = [given[name] for name in names]
             if None not in values:
                 match = MatchCheck(find, values, table.physical)
                 for found in list(writer.lock_query(find, values, (), match=match, inline=False)):
+                    parents = [check for check in by_row.parents[place] if not check.refers_to_itself(given)]
+                    if parents and self.run.context.foreign_key_checks:
+                        hold_parents(self.run, parents, self._referring(row, parents))
                     return found[0]
         return None
 

@@ -69,7 +69,8 @@ class RowNumbering:
         numbers.row_begins()
         value = row[self._at]
         if value is None or value == 0 and not self._run.zero_is_value:
-            number = self.generated = self.own_id = numbers.take()
+            place = self._counts.records + 1 if self._by_row else self._run.context.row  # IGNORE reads rows in batches
+            number = self.generated = self.own_id = numbers.take(place)
             if not self._by_row and not self._counts.generated_id:
                 self._counts.generated_id = number
             changed = list(row)

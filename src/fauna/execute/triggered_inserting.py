@@ -23,7 +23,9 @@ class TriggeredInserter(Inserter):
 
     def insert_all(self, rows: Iterator[Sequence[Stored]]) -> None:
         for row in rows:
-            numbered = self.numbering.numbered(self._before(row))
+            numbered = self._numbered_or_skipped(self._before(row))
+            if numbered is None:
+                continue
             if self.plan.policy_check is not None:
                 query_row(self.run, self.plan.policy_check, (), numbered)
             self._one(numbered)

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 
 from fauna.catalog.cascaded_values import Fit
@@ -21,6 +21,7 @@ class ParentCheck:
     parent    None if the parent table does not exist
     find      selects the parent row's rowid in `physical`, given the values
     shards    the shards that may hold the parent; None for any
+    own_key   the referenced columns, if the parent table is the row's own
     """
 
     columns: tuple[str, ...]
@@ -29,6 +30,10 @@ class ParentCheck:
     physical: str
     find: str
     shards: Callable[[Sequence[Stored]], Sequence[int] | None]
+    own_key: tuple[str, ...] = ()
+
+    def refers_to_itself(self, row: Mapping[str, Stored]) -> bool:
+        return [row.get(name) for name in self.own_key] == [row[name] for name in self.columns]
 
 
 @dataclass(frozen=True, slots=True)

@@ -100,12 +100,14 @@ class UpsertByRow:
               shards
     target    updates the existing row
     returned  selects RETURNING by rowid; "" if there is no RETURNING
+    parents   for each of `finds`: the foreign keys that the new row must satisfy although it conflicts on that key
     """
 
     finds: tuple[tuple[tuple[str, ...], str], ...]
     values: ShardStatement | RowQuery
     target: TargetUpdate
     returned: str
+    parents: tuple[tuple[ParentCheck, ...], ...]
 
 
 @dataclass(frozen=True, slots=True)

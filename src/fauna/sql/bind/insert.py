@@ -75,7 +75,7 @@ from fauna.sql.convert.timestamp import store_timestamp
 from fauna.sql.distribute.other_shards import set_keys, set_references, sets_shard_key
 from fauna.sql.distribute.place import keys_in_order, row_move, row_place, spread_keys
 from fauna.sql.distribute.query import distribute
-from fauna.sql.distribute.references import children_of, parents_of
+from fauna.sql.distribute.references import children_of, parents_indexed_by, parents_of
 from fauna.sqltypes import CHARS, NULL_TYPE, Kind, ResultColumn
 
 Constant = (Slot, Const, SessionValue)
@@ -533,7 +533,9 @@ class InsertBinder:
             sql_if_assigned=update_if_assigned(context, table, sets),
         )  # fmt: skip
         returned = context.compiler.row_statement(ReadReturned(table, insert.returning)) if insert.returning else ""
-        return UpsertByRow(self._finds(), values, target, returned)
+        keys = _unique_keys(table)
+        parents = [parents_indexed_by(context.compiler, context.catalog, table, keys[:place]) for place in range(len(keys))]
+        return UpsertByRow(self._finds(), values, target, returned, tuple(parents))
 
     def _assigned(self, scope: Scope, expr: ast.Expr, column: Column, inserted: Any, row: Given) -> Typed:
         if isinstance(expr, ast.DefaultValue) and expr.column is None:

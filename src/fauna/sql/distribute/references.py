@@ -7,7 +7,7 @@ from collections.abc import Callable, Sequence
 from fauna.catalog.cascaded_values import fit_of
 from fauna.catalog.foreign_keys import in_checking_order, is_enforced_by_query_node, is_self_reference
 from fauna.catalog.placement import placement_of
-from fauna.catalog.schema import Catalog, Column, ForeignKey, Table
+from fauna.catalog.schema import Catalog, Column, ForeignKey, Index, Table
 from fauna.catalog.shard_slots import slot_function
 from fauna.ir.row_statements import DeleteRow, ReadEqual, SetReferences
 from fauna.plan.compiler import Compiler
@@ -21,6 +21,21 @@ from fauna.sqltypes import Stored
 def parents_of(compiler: Compiler, catalog: Catalog, table: Table) -> tuple[ParentCheck, ...]:
     """Return the parent checks for a row of the table."""
     kept = [key for key in table.foreign_keys if is_enforced_by_query_node(catalog, table, key)]
+    return tuple([_parent_check(compiler, catalog, table, key) for key in kept])
+
+
+def parents_indexed_by(compiler: Compiler, catalog: Catalog, table: Table, indexes: Sequence[Index]) -> tuple[ParentCheck, ...]:
+    """Return the checks of the foreign keys that these indexes serve.
+
+    InnoDB checks a foreign key when it adds the row to that key's index, so before it finds a duplicate in a later index.
+    """
+    columns = [[part.column.lower() if part.length is None else "" for part in index.parts] for index in indexes]
+    kept = [
+        key
+        for key in table.foreign_keys
+        if any(each[: len(key.columns)] == [name.lower() for name in key.columns] for each in columns)
+        and not any(table.by_name[name.lower()].generated for name in key.columns)
+    ]
     return tuple([_parent_check(compiler, catalog, table, key) for key in kept])
 
 
@@ -50,7 +65,8 @@ def _parent_check(compiler: Compiler, catalog: Catalog, table: Table, key: Forei
         return ParentCheck(names, text, None, "", "", lambda values: None)
     sources = tuple([(table, table.by_name[name]) for name in names])
     find = compiler.row_statement(ReadEqual(parent, tuple(columns), sources))
-    return ParentCheck(names, text, parent, parent.physical, find, _shards(catalog, parent, columns))
+    own_key = tuple([column.name.lower() for column in columns]) if parent is table else ()
+    return ParentCheck(names, text, parent, parent.physical, find, _shards(catalog, parent, columns), own_key)
 
 
 def children_of(compiler: Compiler, catalog: Catalog, table: Table) -> tuple[ChildAction, ...]:
