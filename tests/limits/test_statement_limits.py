@@ -15,6 +15,7 @@ import pytest
 from pymysql.constants import COMMAND
 
 from fauna import native
+from fauna.long_strings import PIECE
 from tests.harness import Server
 from tests.limits import sweep
 from tests.limits.capped import CAP_BYTES, capped_server, peak_bytes
@@ -31,6 +32,11 @@ ENDLESS = {
     "a value of an INSERT": "INSERT INTO n VALUES (REPEAT('a', 1000000) REGEXP 'a*a*[bc]')",
     "a value of SET": "SET @n = (SELECT SUM(a.i + b.i + c.i + d.i) FROM n a, n b, n c, n d)",
     "a time of the past": "SELECT * FROM n FOR SYSTEM_TIME AS OF NOW() - INTERVAL (REPEAT('a', 1000000) REGEXP 'a*a*[bc]') SECOND",
+    "full-text indexing": "INSERT INTO words VALUES (REPEAT('cät dog ', 1000000))",
+    "a full-text search": "SELECT MATCH (v) AGAINST (REPEAT('a* b* (+cat) ', 100000) IN BOOLEAN MODE) FROM words",
+    "partitions": "CREATE TABLE parts (a INT) PARTITION BY LIST (a) ("
+    + ", ".join(f"PARTITION p{n} VALUES IN ({n})" for n in range(8000))
+    + ")",
     "many medium calls": "SELECT COUNT(*) FROM n a, n b WHERE SOUNDEX(REPEAT('bc', 30000 + a.i + b.i)) = ''",
 }
 
@@ -41,6 +47,8 @@ def server() -> Iterator[Server]:
         found.query("CREATE DATABASE d")
         found.query("CREATE TABLE d.n (i INT PRIMARY KEY)")
         found.query("INSERT INTO d.n VALUES " + ", ".join(f"({number})" for number in range(300)))
+        found.query("CREATE TABLE d.words (v LONGTEXT, FULLTEXT (v))")
+        found.query("INSERT INTO d.words VALUES ('cat')")
         yield found
 
 
@@ -77,6 +85,32 @@ def test_a_neighbour_can_kill_it(server: Server, cursor: Any, kind: str) -> None
         time.sleep(0.1)
         server.query(f"KILL QUERY {cursor.connection.thread_id()}")
     assert found == [(1317, [])]
+
+
+@pytest.mark.parametrize("call", ["ST_Union(@g, @g)", "ST_Contains(@g, @g)", "ST_Buffer(@g, 1)"])
+def test_a_geometry_that_overlaps_itself_too_often_is_refused(cursor: Any, call: str) -> None:
+    pytest.importorskip("shapely")
+    cursor.execute("SET @g = ST_GeomFromText(CONCAT('LINESTRING(', REPEAT('0 0, 9 9, ', 500), '0 0)'))")
+    assert answer(cursor, f"SELECT {call} IS NULL") == (1210, [])
+    zigzag = ", ".join(f"{n} {n % 2}" for n in range(1000))
+    cursor.execute(f"SET @g = ST_GeomFromText('LINESTRING({zigzag})')")
+    assert answer(cursor, f"SELECT {call} IS NULL") == (0, [])
+
+
+def test_a_text_that_is_indexed_in_pieces_keeps_its_words_and_phrases(cursor: Any) -> None:
+    cursor.execute("CREATE TABLE long_text (v LONGTEXT, FULLTEXT (v))")
+    for padding in range(PIECE - 12, PIECE + 2):
+        cursor.execute("INSERT INTO long_text VALUES (CONCAT(SPACE(%s), 'first second third'))", (padding,))
+    search = """SELECT COUNT(*) FROM long_text WHERE MATCH (v) AGAINST ('"first second third"' IN BOOLEAN MODE)"""
+    assert answer(cursor, search) == (14, [])
+
+
+def test_a_long_pattern_of_names_is_not_parsed_in_vain(cursor: Any) -> None:
+    cursor.execute("SET max_statement_time = 5")
+    count = "SELECT COUNT(*) FROM information_schema.columns WHERE table_schema = 'd' AND table_name LIKE %s"
+    assert answer(cursor, cursor.mogrify(count, ("_%a" * 500_000,))) == (0, [])
+    assert answer(cursor, cursor.mogrify(count, ("%" * 500_000 + "word_",))) == (1, [])
+    assert answer(cursor, "SET sql_mode = REPEAT('ANSI,', 3000000)") == (1231, [])
 
 
 def test_the_time_limit_ends_the_parser(cursor: Any) -> None:

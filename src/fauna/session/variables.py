@@ -151,6 +151,7 @@ def _one_of(*choices: str) -> Callable[[str, Value], Value]:
 
 
 _AES_MODES: Final = [f"aes-{bits}-{mode}" for mode in ("ecb", "cbc", "ctr") for bits in (128, 192, 256)]
+_SQL_MODE_MAX: Final = 1 << 16  # characters; all modes together have about 700
 _MODES_NOT_SUPPORTED: Final = frozenset({
     "POSTGRESQL", "ORACLE", "MSSQL", "DB2", "MAXDB", "EMPTY_STRING_IS_NULL", "SIMULTANEOUS_ASSIGNMENT", "PAD_CHAR_TO_FULL_LENGTH",
     "IGNORE_BAD_TABLE_OPTIONS",
@@ -165,6 +166,8 @@ def sql_mode(name: str, value: Value) -> str:
         value = ",".join([m for i, m in enumerate(SQL_MODES) if value >> i & 1])
     if not isinstance(value, str):
         raise error("WRONG_VALUE_FOR_VAR", "sql_mode", "NULL")
+    if len(value) > _SQL_MODE_MAX:
+        raise error("WRONG_VALUE_FOR_VAR", "sql_mode", value[:200])
     modes: set[str] = set()
     for part in value.split(","):
         mode = part.strip().upper()

@@ -32,11 +32,17 @@ from fauna.sql.bind.query import QueryBinder
 from fauna.sql.bind.secret_values import secrets_of
 from fauna.sql.convert import Mode, StoreLabel, spec, store_conversion
 from fauna.sql.convert.timestamp import lasting_name
-from fauna.sqltypes import ResultColumn, SqlType
+from fauna.sqltypes import ResultColumn, SqlType, Stored
 
 
 def ddl_context(session: State) -> DdlContext:
     """Return the DDL planning context of this session."""
+
+    def evaluated(expr: ast.Expr) -> tuple[SqlType, Stored]:
+        if session.statement.runs:  # a definition may have thousands of values, each too short for the progress handler
+            session.watch.handled(0)
+        return evaluate(session, expr)
+
     return DdlContext(
         session.database,
         lambda table, expr: compile_expression(session, table, expr),
@@ -46,7 +52,7 @@ def ddl_context(session: State) -> DdlContext:
         _store_expression(session),
         lambda query: select_columns(session, query),
         sql_mode=session.current_scope().settings.sql_mode,
-        evaluate=lambda expr: evaluate(session, expr),
+        evaluate=evaluated,
         now_utc=session.now(utc=True),
         now_local=session.now(),
         time_zone=lasting_name(session.zone()),

@@ -11,23 +11,41 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable
+from operator import length_hint
 from typing import Any, Final
 
 import apsw
 
+from fauna.shard.supervisor import supervised
+from fauna.shard.work_meter import SLICE_BYTES, work_meter_of
 from fauna.sql.fulltext.matching import NOTHING, search
 from fauna.sql.fulltext.relevance import by_mentions, rank, relevance_of, weighed
 from fauna.sql.fulltext.words import Rules, cut, indexer, is_found, runs, spelled
 
+_COST: Final = 8  # the work for each character, relative to that of a usual function
 _PHRASE: Final = re.compile(r'"[^"\n]*"')
 
 
 def register_fulltext(connection: apsw.Connection) -> None:
     """Make the functions above known to `connection`."""
     for name, function, arguments in _FUNCTIONS:
-        connection.create_scalar_function(name, function, arguments, deterministic=True)
+        connection.create_scalar_function(name, _paced(connection, function), arguments, deterministic=True)
     connection.create_aggregate_function("a_ft_expanded", _expanded, -1)
     connection.register_fts5_function("ft_rank", _ranking(connection))
+
+
+def _paced(connection: apsw.Connection, function: Callable[..., Any]) -> Callable[..., Any]:
+    """Wrap a function of texts, so that long ones leave the event loop and obey the statement's limits."""
+    meter = work_meter_of(connection)
+
+    def run(rules: Any, *values: Any) -> Any:
+        work = sum(map(length_hint, values)) * _COST
+        meter.spend(work)
+        if work < SLICE_BYTES or meter.watch is None or function is _relevance:  # it keeps state in a connection
+            return function(rules, *values)
+        return supervised(meter.watch, function, (rules, *values))
+
+    return run
 
 
 def _words(rules: Any, *columns: Any) -> str:

@@ -11,6 +11,7 @@ from dataclasses import dataclass, replace
 from functools import cache, lru_cache
 from typing import Final
 
+from fauna.long_strings import PIECE
 from fauna.sql.runtime.collation import character_weights
 
 MARK: Final = "-"
@@ -25,6 +26,7 @@ _PLAIN: Final = "0123456789_abcdefghijklmnopqrstuvwxyz"
 _WORD: Final = "[{0}]{{2,}}|[{0}](?!')"  # InnoDB's search leaves out the l of l'amour
 _ASCII_WORD: Final = re.compile(_WORD.format("0-9A-Za-z_"))
 _NGRAM_ENDS: Final = re.compile(r"[\x00-/:-@\[-^`{-\x7f]+")
+_SEPARATOR: Final = re.compile(r"[\x00-/:-@]")
 Spell = Callable[[str], str]
 
 
@@ -159,7 +161,11 @@ def border(number: int) -> str:
 def indexer(rules: str) -> Callable[[Sequence[str | None]], str]:
     """Return a function that turns a row's texts into the input of its index."""
     loaded = Rules.load(rules)
-    words = _words_of(loaded)
+    of_piece = _words_of(loaded)
+
+    def words(text: str) -> str:
+        return of_piece(text) if len(text) <= PIECE else " ".join(filter(None, map(of_piece, _pieces(text))))
+
     if loaded.columns == 1:
         return lambda texts: words(texts[0] or "")
 
@@ -170,6 +176,15 @@ def indexer(rules: str) -> Callable[[Sequence[str | None]], str]:
         return " ".join(parts)
 
     return joined
+
+
+def _pieces(text: str) -> Iterator[str]:
+    """Split a long text after separators, so that other threads run between two pieces."""
+    start = 0
+    while found := _SEPARATOR.search(text, start + PIECE):
+        yield text[start : found.end()]
+        start = found.end()
+    yield text[start:]
 
 
 def _words_of(rules: Rules) -> Spell:

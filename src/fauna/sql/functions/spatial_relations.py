@@ -19,6 +19,7 @@ from collections.abc import Callable
 from typing import Any, Final
 
 from fauna.errors import error, unsupported
+from fauna.sql.functions.crossings import SMALL_POINTS, check_crossings
 from fauna.sql.functions.figures import POINT, Figure, Point, figure_of
 from fauna.sql.functions.information import leave_the_event_loop
 from fauna.sql.functions.measures import BOOL, DOUBLE, GEOMETRY, covers, distance
@@ -69,6 +70,19 @@ def _computed(work: Callable[..., Any], *arguments: Any) -> Any:
         raise error("WRONG_ARGUMENTS", f"a geometry function ({str(failure).strip()})") from None
 
 
+def _bounded(work: Callable[..., Any], count: int) -> Callable[..., Any]:
+    """Wrap an operation whose cost grows with the crossings of its first `count` arguments."""
+
+    def call(*arguments: Any) -> Any:
+        library, shapes = _library(), arguments[:count]
+        if sum(library.get_num_coordinates(shape) for shape in shapes) > SMALL_POINTS:
+            leave_the_event_loop()
+            check_crossings(library, shapes)
+        return work(*arguments)
+
+    return call
+
+
 def _of_one(work: Callable[[Shape], Any], *kinds: str) -> Callable[..., Any]:
     """Wrap a function of one geometry, so that it returns NULL unless the geometry is of one of `kinds`."""
 
@@ -88,7 +102,7 @@ def _made(work: Callable[..., Any], *kinds: str) -> Callable[..., bytes | None]:
 def _of_two(work: Callable[[Shape, Shape], Any]) -> Callable[..., Any]:
     def call(one: bytes, other: bytes, *more: Any) -> Any:
         first, second = _shape(one), _shape(other)
-        return None if first is None or second is None else _computed(work, first, second, *more)
+        return None if first is None or second is None else _computed(_bounded(work, 2), first, second, *more)
 
     return call
 
@@ -106,7 +120,7 @@ _one("ST_CENTROID", _made(lambda shape: shape.centroid, "Polygon", "MultiPolygon
 _one("ST_CONVEXHULL", _made(lambda shape: shape.convex_hull), GEOMETRY, "CONVEXHULL")
 _one("ST_BOUNDARY", _made(lambda shape: shape.boundary), GEOMETRY, "BOUNDARY")
 _one("ST_POINTONSURFACE", _made(lambda shape: shape.point_on_surface(), "Polygon", "MultiPolygon"), GEOMETRY, "POINTONSURFACE")
-_one("ST_BUFFER", _made(lambda shape, distance: shape.buffer(distance)), GEOMETRY, "BUFFER", more=(Arg.REAL,))
+_one("ST_BUFFER", _made(_bounded(lambda shape, distance: shape.buffer(distance), 1)), GEOMETRY, "BUFFER", more=(Arg.REAL,))
 
 
 # ── two of them ──

@@ -28,7 +28,7 @@ from __future__ import annotations
 import re
 import zlib
 from collections.abc import Callable, Mapping, Sequence
-from functools import lru_cache
+from functools import cache, lru_cache
 from pathlib import Path
 from typing import Any, Final
 
@@ -36,7 +36,7 @@ from fauna.catalog.charsets import CHARSETS, charset_of, find_collation
 from fauna.errors import error, unsupported
 from fauna.parser.raw_text import raw
 from fauna.sql.runtime.contractions import Contractions, uca1400_contractions
-from fauna.sql.runtime.like_patterns import like_parts, like_test
+from fauna.sql.runtime.like_patterns import like_parts, like_test, without_repeated_percents
 
 Compare = Callable[[str, str], int]
 Fold = Callable[[str], str]
@@ -692,7 +692,12 @@ def folds_of_pages(collation: str) -> Callable[[int], list[str]] | None:
 
 def like(collation: str, pattern: str, escape: str = "\\") -> Callable[[str], bool]:
     """Return a function that matches texts against the LIKE pattern, character by character; trailing spaces count."""
-    return (_like if len(pattern) <= LIKE_CACHED_MAX else _like.__wrapped__)(collation, pattern, escape)
+    if len(pattern) <= LIKE_CACHED_MAX:
+        return _like(collation, pattern, escape)
+    # A long pattern is parsed only for a text that is long enough to match it.
+    shortest = (len(pattern) - pattern.count("%")) // 2
+    parsed = cache(lambda: _like.__wrapped__(collation, without_repeated_percents(pattern, escape), escape))
+    return lambda text: len(text) >= shortest and parsed()(text)
 
 
 @lru_cache(maxsize=_LIKE_PATTERNS_MAX)

@@ -12,6 +12,11 @@ _STEPS_MAX: Final = 1 << 22  # of one match of a regular expression, during whic
 _EXPRESSION_MAX: Final = 2048  # characters of a pattern that is worth compiling
 
 
+def without_repeated_percents(pattern: str, escape: str) -> str:
+    """Shorten each run of '%' to two, because the first may be escaped."""
+    return pattern if escape == "%" else re.sub("%%%+", "%%", pattern)
+
+
 def like_parts(pattern: str, escape: str) -> Parts:
     parts: Parts = []
     run: list[str] = []
