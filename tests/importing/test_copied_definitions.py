@@ -16,6 +16,7 @@ from fauna.exporting.portable import portable_table
 from fauna.importing import server_views
 from fauna.importing.renaming import with_database_renamed
 from tests.harness import Server, other_releases
+from tests.importing.importer import Importer
 
 
 class Copy:
@@ -185,3 +186,49 @@ def test_a_truncated_dump_is_refused_or_reported(copy: Copy) -> None:
     assert main([*command, "--json"]) == 0
     notes = " ".join(json.loads(copy.capsys.readouterr().out)["notes"])
     assert "may be truncated" in notes and "the expressions in t were written for version 11.8" in notes
+
+
+@pytest.mark.parametrize("way", ["live", "dump", "export"])
+def test_the_invalid_enum_value_is_copied(copy: Copy, way: str) -> None:
+    copy.prepare(
+        "SET sql_mode = ''",
+        "CREATE TABLE t (id INT PRIMARY KEY, e ENUM('a'))",
+        "INSERT INTO t SELECT seq, IF(seq % 2, 'a', 'other') FROM seq_1_to_300",
+    )
+    copy.run(way)
+    assert copy.rows("SELECT e + 0, COUNT(*) FROM t GROUP BY 1 ORDER BY 1") == [(0, 150), (1, 150)]
+
+
+def test_an_unknown_member_in_a_dump_still_stops_the_import(importer: Importer) -> None:
+    importer.clear()
+    dump = "SET sql_mode = '';\nCREATE TABLE t (e ENUM('a'));\nINSERT INTO t VALUES (''), ('b');\n"
+    assert "Data truncated for column 'e' at row 2" in importer.run(importer.file("t.sql", dump)).told
+
+
+def test_a_dump_keeps_the_text_of_a_latin1_client(
+    faunadb_server: Server, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    copy = Copy(faunadb_server, tmp_path, capsys)
+    try:
+        with faunadb_server.connect(database="origin", charset="latin1") as connection, connection.cursor() as cursor:
+            cursor.execute("CREATE TABLE t (a VARCHAR(9))")
+            cursor.execute("CREATE FUNCTION f() RETURNS VARCHAR(9) RETURN 'é'")
+            cursor.execute("CREATE TRIGGER g BEFORE INSERT ON t FOR EACH ROW SET NEW.a = 'è'")
+            cursor.execute("CREATE VIEW v AS SELECT 'ü' AS x")
+        copy.run("dump")
+    finally:
+        faunadb_server.query("DROP DATABASE origin")
+    with database.connect(path=copy.data, database="copy") as db:
+        db.execute("INSERT INTO t VALUES ('')")
+    assert copy.rows("SELECT f(), a, x FROM t, v") == [("é", "è", "ü")]
+
+
+def test_a_table_without_transactions_gets_each_row_once(copy: Copy) -> None:
+    copy.prepare("CREATE TABLE t (a INT, b TINYINT) ENGINE=MyISAM")
+    file = copy.file.with_name("t.csv")
+    file.write_text("a,b\n1,2\n3,4\n5,999\n7,8\n")
+    assert main(["import", str(file), "--uri", copy.uri]) == 1
+    assert "has no transactions" in copy.capsys.readouterr().err
+    copy.prepare("DELETE FROM t")
+    assert main(["import", str(file), "--uri", copy.uri, "--skip-bad"]) == 0
+    assert [int(row[0]) for row in copy.server.query("SELECT a FROM origin.t")] == [1, 3, 7]

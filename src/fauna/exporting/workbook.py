@@ -27,7 +27,7 @@ _DIGITS: Final = 15
 _DAY_ZERO: Final = datetime(1899, 12, 30)
 _FIRST_DAY: Final = datetime(1900, 3, 1)  # spreadsheets disagree about earlier days
 _CLOCK: Final = re.compile(r"([0-9]+):([0-9]{2}):([0-9]{2})(?:\.0+)?")
-_NOT_IN_XML: Final = re.compile(r"[\x00-\x08\x0b-\x1f\ufffe\uffff]|_(?=x[0-9A-Fa-f]{4}_)")
+_NOT_IN_XML: Final = re.compile(r"[\x00-\x08\x0b-\x1f\ufffe\uffff]|_(?=x[0-9A-Fa-f]{4})")
 _HEAD: Final = '<?xml version="1.0" encoding="UTF-8" standalone="yes"?>\n'
 _SCHEMAS: Final = "http://schemas.openxmlformats.org"
 _MAIN: Final = f"{_SCHEMAS}/spreadsheetml/2006/main"

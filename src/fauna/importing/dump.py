@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections import Counter
 from collections.abc import Callable, Iterator
+from contextlib import suppress
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Final
@@ -14,6 +15,7 @@ from fauna.client.sql_lines import sql_lines
 from fauna.client.statements import Piece, Splitter
 from fauna.exporting.snapshot import is_faunadb, is_mariadb
 from fauna.exporting.sql_text import masked
+from fauna.importing import invalid_members
 from fauna.importing.definitions import NOT_SUPPORTED, UNKNOWN_COLLATION, default_collation_notes, from_mysql, make
 from fauna.importing.empty_database import Databases
 from fauna.importing.encodings import SAMPLE_BYTES, recognised
@@ -274,7 +276,7 @@ class _Run:
         try:
             answer = self.link.run_bytes(piece.sql).raise_pending_error()
             if answer.warnings and insert is not None:
-                self._look_at_warnings(piece)
+                self._look_at_warnings(piece, answer.warnings)
         except Error as problem:
             if problem.errno not in (NOT_SUPPORTED, UNKNOWN_COLLATION) or not self._made_without(piece):
                 self._failed(problem, piece)
@@ -308,11 +310,14 @@ class _Run:
         self.report.left_out += [f"line {piece.line}: {what}" for what in left_out]
         return True
 
-    def _look_at_warnings(self, piece: Piece) -> None:
+    def _look_at_warnings(self, piece: Piece, count: int) -> None:
         """Raise an error if the server changed a value to fit, as it does outside strict mode, which most dumps turn off."""
-        for _, number, message in self.link.run("SHOW WARNINGS").rows:
-            if int(number) in _CHANGED_VALUES:
-                raise Error(int(number), str(message))
+        warnings = [(int(number), str(message)) for _, number, message in self.link.run("SHOW WARNINGS").rows]
+        changed = [each for each in warnings if each[0] in _CHANGED_VALUES]
+        if len(warnings) == count:  # otherwise a warning that is not listed may be of a changed value
+            changed = invalid_members.other_warnings(self.link, piece.sql, changed)
+        if changed:
+            raise Error(*changed[0])
 
     def _failed(self, problem: Error, piece: Piece) -> None:
         message = f"line {piece.line}: {problem.message}"
@@ -344,6 +349,8 @@ def import_dump(link: Link, path: Path, name: str, options: Options, progress: C
     run = _Run(link, name, options, databases, Report(name, "SQL statements"))
     try:
         _into(run)
+        with suppress(Error):  # MySQL requires a privilege
+            link.run("SET max_error_count = 65535")
         size = max(path.stat().st_size, 1)
         with path.open("rb") as file:
             splitter = Splitter()

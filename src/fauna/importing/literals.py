@@ -29,7 +29,7 @@ _FAMILIES: Final = {
     "binary": "binary varbinary tinyblob blob mediumblob longblob",
 }
 _TYPE: Final = re.compile(r"\s*(?P<word>\w*)(?:\s+precision)?\s*(?:\(\s*(?P<size>\d+)\s*(?:,\s*(?P<scale>\d+)\s*)?\))?")
-# As servers write them: with ZEROFILL, and with a month or day 0.
+# As servers write them: with ZEROFILL, and with a year, month or day 0.
 _SERVERS_NUMBER: Final = re.compile(r"-?[0-9]+(?:\.[0-9]+)?(?:[eE][+-]?[0-9]{1,3})?")
 _SERVERS_DATE: Final = re.compile(r"[0-9]{4}-[0-9]{2}-[0-9]{2}(?: [0-9]{2}:[0-9]{2}:[0-9]{2}(?:\.[0-9]+)?)?")
 _HEX: Final = re.compile(r"0x(?:[0-9A-Fa-f]{2})*")
@@ -37,6 +37,7 @@ _TEXT_BYTES: Final = {"tinytext": (1 << 8) - 1, "text": (1 << 16) - 1, "mediumte
 _GEOMETRIES: Final = frozenset(
     "geometry point linestring polygon multipoint multilinestring multipolygon geometrycollection geomcollection".split()
 )
+_WHITE_SPACE: Final = " \t\n\v\f\r"
 _FLOAT_BITS: Final = 24
 _FLOAT_MAX: Final = 3.4028234663852886e38
 _FLOAT_MAX_PRINTED: Final = 3.4028235e38  # the shortest spelling, which servers refuse as out of range
@@ -65,7 +66,9 @@ def family(sql_type: str) -> str:
 
 def for_numbers(sql_type: str, mark: str) -> Literal:
     word, size, scale = _parts(sql_type)
-    if word in ("float", "double", "real") and scale is None:
+    if word in ("float", "double", "real"):
+        if scale is not None:
+            return partial(_number, mark, partial(_scaled_float, scale, "f" if word == "float" else "d"))
         return partial(_number, mark, _float if word == "float" and size <= _FLOAT_BITS else _double)
     return partial(_number, mark, _year if word == "year" else partial(_fixed, scale or 0))
 
@@ -95,7 +98,7 @@ def for_texts(sql_type: str, *, formulas: bool, decodes: bool) -> Literal:
         members = frozenset(each.replace("''", "'").lower() for each in _MEMBER.findall(sql_type))
         return partial(_member, text, members, word == "set", "?" not in sql_type and "\\" not in sql_type)
     if word in ("char", "varchar"):
-        return partial(_spaces_kept, text, size if word == "varchar" else 0)
+        return partial(_spaces_kept, text, size, word == "char")
     return partial(_json, text, decodes) if word == "json" else text
 
 
@@ -135,6 +138,17 @@ def _fixed(scale: int, literal: str) -> str:
     return literal
 
 
+def _scaled_float(scale: int, form: str, literal: str) -> str:
+    """Convert for FLOAT(M,D) or DOUBLE(M,D), which show their binary value with D decimal places.  form: that of `struct`."""
+    value = float(_fixed(scale, literal))
+    if form == "f" and abs(value) > _FLOAT_MAX:
+        raise ValueError(literal)
+    stored = struct.unpack(form, struct.pack(form, value))[0]
+    if Decimal(literal) not in (Decimal(f"{stored:.{scale}f}"), Decimal(repr(stored))):
+        raise Inexact(literal)
+    return literal
+
+
 def _year(literal: str) -> str:
     if 0 < float(literal) < 100:
         raise Inexact(literal)
@@ -165,7 +179,7 @@ def _date(order: str, first_year: int, day_zero: datetime, digits: int | None, v
     found = dates.moment(value)
     if found is not None:
         text = found.literal(order, first_year)
-    elif _SERVERS_DATE.fullmatch(value) and "-00" in value:
+    elif _SERVERS_DATE.fullmatch(value) and ("-00" in value or value.startswith("0000")):
         text = value
     elif dates.is_serial(value):
         text = dates.of_serial(value, day_zero)
@@ -204,16 +218,16 @@ def _without_apostrophe(value: str) -> str:
     return quote_plain(value[1:] if guarded else value)
 
 
-def _spaces_kept(text: Literal, chars: int, value: str) -> str:
-    """Raise Inexact if the server would silently drop trailing spaces: those beyond the length, or any in a CHAR column."""
-    if value[-1:] == " " and len(value) > chars >= (len(value.rstrip(" ")) if chars else 0):
+def _spaces_kept(text: Literal, chars: int, is_char: bool, value: str) -> str:
+    """Raise Inexact if the server would silently drop white space beyond the length, or trailing spaces in a CHAR column."""
+    if is_char and value[-1:] == " " or len(value) > chars >= len(value.rstrip(_WHITE_SPACE)):
         raise Inexact(text(value))
     return text(value)
 
 
 def _spaces_fit(text: Literal, size: int, value: str) -> str:
-    """Raise Inexact if the server would silently drop trailing spaces beyond the `size` bytes of a TEXT column."""
-    if value[-1:] == " " and len(value.encode()) > size >= len(value.rstrip(" ")):
+    """Raise Inexact if the server would silently drop white space beyond the `size` bytes of a TEXT column."""
+    if value[-1:].isspace() and len(value.encode()) > size >= len(value.rstrip(_WHITE_SPACE)):
         raise Inexact(text(value))
     return text(value)
 

@@ -14,6 +14,7 @@ from fauna.exporting.programs import Program, programs
 from fauna.exporting.snapshot import Column, Snapshot, is_faunadb, is_generated, is_mariadb
 from fauna.exporting.sql_text import masked
 from fauna.exporting.visibility import hidden_objects
+from fauna.importing import invalid_members
 from fauna.importing.checksums import Checksums
 from fauna.importing.definitions import FLAT_GEOMETRY, default_collation_notes, from_mysql, make, run_in_dependency_order
 from fauna.importing.empty_database import Databases
@@ -209,7 +210,7 @@ def copy_rows(link: Link, old: Snapshot, name: str, report: Report, progress: Ca
     stored = [column for column in columns if not column.generated]
     table, read = Table(name), Checksums(columns)
     head = f"INSERT INTO {quote_name(name)} ({', '.join(quote_name(column.name) for column in stored)}) VALUES"
-    set_modes(link)
+    set_modes(link, strict=not invalid_members.are_in_table(old, name, stored))
     try:
         with old.rows(name, columns) as rows:
             for table.rows in insert(link, head, literals(read.passing(rows), stored)):

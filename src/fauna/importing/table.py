@@ -22,6 +22,7 @@ from fauna.importing.table_source import SourceOptions, TableSource, opened
 from fauna.importing.target import (
     RefusedRow,
     Row,
+    has_transactions,
     insert,
     make_database,
     set_modes,
@@ -124,7 +125,14 @@ def import_table(
         if made and options.types:
             decisions = _as_created(source, decisions, seen.columns, _columns_of(link, database, made), options)
         rows = _Rows(source, decisions, options, notices)
-        count = _write(link, quote_name(database, made or table), rows, seen.rows, progress)
+        atomic = has_transactions(link, database, made or table)
+        try:
+            count = _write(link, quote_name(database, made or table), rows, seen.rows, progress, atomic=atomic)
+        except InterfaceError as problem:
+            if atomic or made:
+                raise
+            kept = f"the earlier rows stay, because {table} has no transactions"
+            raise InterfaceError(problem.errno, problem.message.replace("nothing is imported", kept)) from None
     columns = [(each.name, each.sql_type) for each in decisions if each.written]
     notes = [
         *source.notes,
@@ -387,7 +395,7 @@ class _Rows:
             self.bad.stop(self.source.name, f"{hint}--skip-bad leaves such rows out")
 
 
-def _write(link: Link, target: str, rows: _Rows, total: int, progress: Callable[[float, str], None]) -> int:
+def _write(link: Link, target: str, rows: _Rows, total: int, progress: Callable[[float, str], None], *, atomic: bool) -> int:
     names = ", ".join(quote_name(each.name) for _, each in rows.columns)
     refused: Callable[[RefusedRow], None] | None = None
     if rows.options.skip_bad:
@@ -397,7 +405,7 @@ def _write(link: Link, target: str, rows: _Rows, total: int, progress: Callable[
 
     count = 0
     try:
-        for count in insert(link, f"INSERT INTO {target} ({names}) VALUES", rows, refused):
+        for count in insert(link, f"INSERT INTO {target} ({names}) VALUES", rows, refused, atomic=atomic):
             progress(count / max(total, 1), f"{count:,} rows")
     except RefusedRow as row:
         raise InterfaceError(0, f"{rows.source.name}, {row}; nothing is imported (--skip-bad leaves such rows out)") from None

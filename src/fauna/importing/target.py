@@ -11,6 +11,7 @@ from contextlib import contextmanager
 from typing import Final
 
 from fauna.catalog.literals import quote_for_any_mode, quote_name
+from fauna.exporting.snapshot import is_faunadb
 from fauna.link.exceptions import Error
 from fauna.link.interface import Link
 
@@ -28,9 +29,14 @@ def value_of(link: Link, sql: str) -> str | None:
     return None if row is None or row[0] is None else str(row[0])
 
 
-def set_modes(link: Link, *, backslash_escapes: bool = False) -> None:
-    """Set the session modes for an import.  `backslash_escapes` is for running the output of SHOW CREATE."""
+def set_modes(link: Link, *, backslash_escapes: bool = False, strict: bool = True) -> None:
+    """Set the session modes for an import.
+
+    backslash_escapes  for running the output of SHOW CREATE
+    strict             False only if the caller verifies the stored values
+    """
     mode = SQL_MODE.replace(",NO_BACKSLASH_ESCAPES", "") if backslash_escapes else SQL_MODE
+    mode = mode if strict else mode.replace("STRICT_ALL_TABLES,", "")
     link.run(f"SET NAMES utf8mb4, sql_mode = '{mode}', time_zone = '+00:00'")
 
 
@@ -64,17 +70,31 @@ def transaction(link: Link) -> Iterator[None]:
         raise
 
 
-def insert(link: Link, head: str, rows: Iterable[Row], refused: Callable[[RefusedRow], None] | None = None) -> Iterator[int]:
+def has_transactions(link: Link, database: str, table: str) -> bool:
+    """Return whether the server undoes a failed statement on the table.  FaunaDB does whatever its ENGINE says."""
+    if is_faunadb(link):
+        return True
+    found = link.run(
+        "SELECT 1 FROM information_schema.tables t JOIN information_schema.engines e ON e.engine = t.engine "
+        "WHERE t.table_schema = ? AND t.table_name = ? AND e.transactions = 'NO'", (database, table),
+    )  # fmt: skip
+    return not list(found.rows)
+
+
+def insert(
+    link: Link, head: str, rows: Iterable[Row], refused: Callable[[RefusedRow], None] | None = None, *, atomic: bool = True
+) -> Iterator[int]:
     """Insert the rows with `head` (INSERT INTO … VALUES), and yield the running count periodically.
 
     refused  is called for each row that the server refuses; without it, the first refusal is raised
+    atomic   False if a failed statement may keep some rows; each row then has its own statement
     """
     batch: list[Row] = []
     size = count = 0
     for row in rows:
         batch.append(row)
         size += len(row[1])
-        if size >= STATEMENT_CHARS or len(batch) >= STATEMENT_ROWS:
+        if size >= STATEMENT_CHARS or len(batch) >= STATEMENT_ROWS or not atomic:
             count += _write(link, head, batch, refused)
             batch, size = [], 0
             yield count

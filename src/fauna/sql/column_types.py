@@ -163,6 +163,8 @@ def _in_charset(member: str, charset: Charset) -> str:
 
 
 def _members(kind: Kind, name: ast.TypeName, column: str, collation: str) -> SqlType:
+    if collation == "binary" and not all(map(is_text, name.members)):
+        raise unsupported(f"a member of the binary {kind.name} column '{column}' that is not valid UTF-8; use VARBINARY")
     members = tuple(_in_charset(member.rstrip(" "), charset_of(collation)) for member in name.members)
     seen: dict[str, str] = {}
     for member in members:

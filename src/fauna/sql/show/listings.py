@@ -12,6 +12,7 @@ from functools import lru_cache, partial
 from typing import Final
 from typing import Literal as OneOf
 
+from fauna.catalog.charsets import find_charset
 from fauna.catalog.collation_revisions import public_name
 from fauna.catalog.number_table import number_table
 from fauna.catalog.schema import Column, Relation, Table, View, is_reserved
@@ -93,7 +94,28 @@ def show(statement: ast.Show | ast.Describe, context: ShowContext) -> ShowResult
         ansi = "ANSI_QUOTES" in context.sql_mode
         rows = [(row[0], create.requoted(str(row[1]), ansi=ansi, always=context.quotes), *row[2:]) for row in result.rows]
         result = replace(result, rows=rows)
+    result = _in_creation_charset(result)
     return _filtered(result, statement, 0)
+
+
+def _in_creation_charset(result: ShowResult) -> ShowResult:
+    """Give a definition the character set of the client that created it.
+
+    A dump reads the definition without conversion, and declares that character set for it.
+    """
+    names = [column.name for column in result.columns]
+    if "character_set_client" not in names or len(result.rows) != 1:
+        return result
+    charset = find_charset(str(result.rows[0][names.index("character_set_client")]))
+    if charset is None or charset.codec == "utf-8" or charset.name == "binary":
+        return result
+    columns = [
+        replace(column, sql_type=replace(column.sql_type, collation=charset.default_collation))
+        if column.name.startswith(("Create ", "SQL Original"))
+        else column
+        for column in result.columns
+    ]
+    return replace(result, columns=tuple(columns))
 
 
 _REQUOTED: Final = frozenset({"CREATE TABLE", "CREATE VIEW", "CREATE SEQUENCE", "CREATE DATABASE"})

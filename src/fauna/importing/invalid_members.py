@@ -1,0 +1,50 @@
+"""The invalid ENUM value (index 0), which a server stores outside strict mode and prints as ''.
+
+Writing '' again restores that value exactly, although the server refuses it in strict mode and otherwise warns.
+"""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterable
+from typing import Final
+
+from fauna.catalog.literals import quote_name
+from fauna.errors import SqlError
+from fauna.exporting.snapshot import Column, Snapshot
+from fauna.link.interface import Link
+from fauna.parser import ast, parse
+
+_TRUNCATED: Final = re.compile(r"Data truncated for column '(.+)' at row (\d+)")
+
+
+def are_in_table(source: Snapshot, table: str, columns: Iterable[Column]) -> bool:
+    tests = " OR ".join(f"{quote_name(column.name)} + 0 = 0" for column in columns if column.data_type == "enum")
+    return bool(tests and source.strings(f"SELECT 1 FROM {quote_name(table)} WHERE {tests} LIMIT 1"))
+
+
+def other_warnings(link: Link, sql: bytes, warnings: list[tuple[int, str]]) -> list[tuple[int, str]]:
+    """Return the warnings of an INSERT, except those that a '' for an ENUM column caused."""
+    if not any(_TRUNCATED.fullmatch(message) for _, message in warnings):
+        return warnings
+    try:
+        statement = parse(sql.decode("utf-8", "surrogateescape"))
+    except SqlError:
+        return warnings
+    if not isinstance(statement, ast.Insert):
+        return warnings
+    table = quote_name(*filter(None, (statement.table.schema, statement.table.name)))
+    columns = list(link.run(f"SHOW COLUMNS FROM {table}").rows)
+    enums = {str(row[0]).lower() for row in columns if str(row[1]).startswith("enum(")}
+    written = statement.columns or [str(row[0]) for row in columns if "INVISIBLE" not in str(row[5])]
+    empty = {
+        (name.lower(), str(number))
+        for number, row in enumerate(statement.rows, 1)
+        for name, value in zip(written, row, strict=False)
+        if name.lower() in enums and isinstance(value, ast.Literal) and value.value == ""
+    }
+    return [
+        (number, message)
+        for number, message in warnings
+        if not ((found := _TRUNCATED.fullmatch(message)) and (found[1].lower(), found[2]) in empty)
+    ]
