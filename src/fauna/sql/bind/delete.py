@@ -18,7 +18,7 @@ from fauna.sql.bind.deferred_predicates import defer_hash_comparisons
 from fauna.sql.bind.inner_locks import is_pure, locks_found_alone, reads_others
 from fauna.sql.bind.point import point_delete
 from fauna.sql.bind.query import QueryBinder
-from fauna.sql.bind.returning import returned_columns, unqualified
+from fauna.sql.bind.returning import needs_query, returned_columns, unqualified
 from fauna.sql.bind.rownum import with_rownum_as_limit
 from fauna.sql.bind.scope import Scope
 from fauna.sql.bind.secret_values import check_conditions
@@ -58,7 +58,7 @@ def bind_delete(context: BindContext, statement: ast.Delete) -> Plan:
     if statement.returning:
         returning, returned = returned_columns(context, queries, scope.sources[0], statement.returning)
         returned = views.substituted(returned)
-    direct = not (statement.order_by or statement.limit or statement.targets or ctes or any(map(has_query, returned)))
+    direct = not (statement.order_by or statement.limit or statement.targets or ctes or needs_query(context, returned))
     if isinstance(source, TableSource) and direct and not (context.remote and returned):
         compiler = context.compiler
         written = compiler.statement(Delete(source, where, unqualified(returned)))

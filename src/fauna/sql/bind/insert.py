@@ -61,7 +61,7 @@ from fauna.sql.bind.new_rows import (
 )
 from fauna.sql.bind.point import point_insert
 from fauna.sql.bind.query import QueryBinder
-from fauna.sql.bind.returning import returned_columns, unqualified
+from fauna.sql.bind.returning import needs_query, returned_columns, unqualified
 from fauna.sql.bind.row_defaults import default_in_row, is_strict, must_be_default, reads_row, with_row_defaults
 from fauna.sql.bind.row_queries import generated_query, row_query, row_value
 from fauna.sql.bind.scope import Scope, ScopeSource
@@ -125,7 +125,7 @@ class InsertBinder:
             returning, returned = returned_columns(self.context, self.queries, self.target.row(source.alias), statement.returning)
             returned = tuple([self.target.of_row(value, source.alias) for value in returned])
             # A subquery may read other shards, and a function cannot write while the engine's INSERT is running.
-            if self.context.remote or any(map(has_query, returned)) or calls_have_effects(self.context):
+            if self.context.remote or needs_query(self.context, returned) or calls_have_effects(self.context):
                 returned_by_query, returned = row_query(self.context, source, returned), (rowid_of(""),)
             returned = unqualified(returned)
         row = Insert(table, tuple(written), numbers_rows, returned)

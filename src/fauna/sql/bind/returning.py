@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import cast
 
 from fauna.catalog.schema import Column, Table
-from fauna.ir.expressions import ColumnRef, Typed
+from fauna.ir.expressions import ColumnRef, Typed, has_query
 from fauna.parser import ast
 from fauna.parser.trees import rebuilt
 from fauna.sql.bind.context import BindContext
@@ -15,6 +15,11 @@ from fauna.sql.bind.metadata import result_columns
 from fauna.sql.bind.query import QueryBinder, pin_all
 from fauna.sql.bind.scope import Scope, ScopeSource
 from fauna.sqltypes import ResultColumn, SqlType
+
+
+def needs_query(context: BindContext, values: tuple[Typed, ...]) -> bool:
+    """Return whether the values are beyond the engine's own RETURNING, which takes neither subqueries nor parameters."""
+    return any(has_query(value) or context.compiler.expression(value) is None for value in values)
 
 
 def unqualified(values: tuple[Typed, ...]) -> tuple[Typed, ...]:
