@@ -232,3 +232,60 @@ def test_a_table_without_transactions_gets_each_row_once(copy: Copy) -> None:
     copy.prepare("DELETE FROM t")
     assert main(["import", str(file), "--uri", copy.uri, "--skip-bad"]) == 0
     assert [int(row[0]) for row in copy.server.query("SELECT a FROM origin.t")] == [1, 3, 7]
+
+
+@pytest.mark.parametrize("way", ["live", "dump", "export"])
+def test_a_sequence_at_its_end_repeats_no_value(copy: Copy, way: str) -> None:
+    copy.prepare("CREATE SEQUENCE s MAXVALUE 999", "CREATE SEQUENCE c START WITH 5 MAXVALUE 9 CYCLE", "DO NEXTVAL(s), NEXTVAL(c)")
+    copy.run(way)
+    assert copy.rows("SELECT NEXTVAL(c)") == [(1,)]
+    with pytest.raises(Exception, match="has run out"):
+        copy.rows("SELECT NEXTVAL(s)")
+
+
+@pytest.mark.parametrize("way", ["live", "export"])
+def test_a_global_limit_on_rows_does_not_apply(copy: Copy, way: str) -> None:
+    copy.prepare("CREATE TABLE t AS SELECT seq AS a, seq AS b FROM seq_1_to_9", "SET GLOBAL sql_select_limit = 1")
+    try:
+        copy.run(way)
+    finally:
+        copy.server.query("SET GLOBAL sql_select_limit = DEFAULT")
+    assert copy.rows("SELECT SUM(b) FROM t") == [(45,)]
+
+
+def test_views_with_bytes_or_from_a_latin1_client(copy: Copy) -> None:
+    copy.prepare("CREATE VIEW b AS SELECT HEX(_latin1 X'E9') AS x", "SET NAMES latin1", "CREATE VIEW l AS SELECT 'é' AS x")
+    copy.run("live")
+    assert copy.rows("SELECT b.x, l.x FROM b, l") == [("E9", "Ã©")]
+
+
+def test_a_row_beyond_the_packet_limit_is_named(copy: Copy) -> None:
+    copy.prepare("CREATE TABLE t (a LONGTEXT)")
+    file = copy.file.with_name("t.csv")
+    file.write_text(f"a\nshort\n{'x' * (2 << 20)}\n")
+    ((limit,),) = copy.server.query("SELECT @@max_allowed_packet")
+    copy.server.query(f"SET GLOBAL max_allowed_packet = {1 << 20}")
+    try:
+        assert main(["import", str(file), "--uri", copy.uri, "--header"]) == 1
+    finally:
+        copy.server.query(f"SET GLOBAL max_allowed_packet = {limit}")
+    assert "line 3: the row takes" in copy.capsys.readouterr().err
+
+
+@pytest.mark.parametrize("way", ["live", "export"])
+def test_columns_that_the_account_cannot_read_are_reported(copy: Copy, way: str) -> None:
+    copy.prepare(
+        "CREATE TABLE t (id INT PRIMARY KEY, h INT)", "CREATE USER narrow IDENTIFIED BY 'x'",
+        "GRANT SELECT (id) ON t TO narrow", "GRANT SHOW VIEW, TRIGGER, EVENT ON origin.* TO narrow",
+    )  # fmt: skip
+    copy.uri = f"mysql://narrow:x@{copy.server.host}:{copy.server.port}/origin"
+    try:
+        assert "t: the values of 1 of its columns" in copy.run(way)
+    finally:
+        copy.server.query("DROP USER narrow")
+
+
+def test_a_counter_beyond_bigint(copy: Copy) -> None:
+    copy.prepare("CREATE TABLE t (id BIGINT UNSIGNED AUTO_INCREMENT PRIMARY KEY)", f"INSERT INTO t VALUES ({2**63})")
+    assert "AUTO_INCREMENT" in copy.run("live")
+    assert copy.rows("INSERT INTO t VALUES () RETURNING id") == [(2**63 + 1,)]

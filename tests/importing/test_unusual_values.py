@@ -8,10 +8,12 @@ import sqlite3
 import zipfile
 from contextlib import closing
 from datetime import datetime
+from pathlib import Path
 
 import pytest
 from openpyxl import Workbook
 
+from fauna.cli import main
 from tests.importing.importer import Importer, Outcome
 
 
@@ -28,6 +30,8 @@ from tests.importing.importer import Importer, Outcome
         ('"abc\n"', ["--type", "v=CHAR(3)"], "abc", "rounded or cut"),
         ("1234567.89", ["--type", "v=FLOAT(12,2)"], "1234567.88", "rounded or cut"),
         ("12345678901234567.89", ["--type", "v=DOUBLE(20,2)"], "12345678901234568.00", "rounded or cut"),
+        ("-1", ["--type", "v=BIT(64)"], None, "no such value"),
+        ("true", ["--type", "v=YEAR"], "2001", "rounded or cut"),
         ("0000-01-01", ["--type", "v=DATE"], "0000-01-01", ""),
         ("é", ["--type", "v=ENUM('e')"], None, "no such value"),
         ("+1", ["--type", "v=ENUM('e')"], None, "no such value"),
@@ -128,3 +132,41 @@ def test_sqlite_definitions(importer: Importer) -> None:
     assert outcome.types[:3] == ["DOUBLE", "DATETIME(3)", "TIME(6)"]
     for note in ("ON CONFLICT REPLACE", "DOUBLE instead of INT", "t.d: its default", "t.e: its default", "t.f: its default"):
         assert note in outcome.told
+
+
+@pytest.mark.parametrize("unit", ["USD", "SEK", "EUR", "m"])
+def test_a_number_with_an_unquoted_unit_is_no_date(unit: str, importer: Importer) -> None:
+    outcome = import_sheet(importer, [(1299.5, f"#,##0.00 {unit}"), (450, f"0.0 {unit}")])
+    assert unit in outcome.told and importer.texts("SELECT v FROM x.t") == [("1299.5",), ("450.0",)]
+
+
+def test_the_escapes_of_shared_strings_are_decoded_once(importer: Importer) -> None:
+    importer.clear()
+    book, saved, path = Workbook(), io.BytesIO(), importer.file("t.xlsx")
+    for row in [["k", "v"], [1, "FIRST"], [2, "ax005F_b"]]:
+        book.active.append(row)
+    book.save(saved)
+    with zipfile.ZipFile(saved) as old, zipfile.ZipFile(path, "w") as new:
+        for name in old.namelist():
+            new.writestr(name, old.read(name).replace(b"FIRST", b"_x005F_x000D_"))
+    importer.run(path)
+    assert importer.texts("SELECT v FROM t") == [("_x000D_",), ("ax005F_b",)]
+
+
+@pytest.mark.parametrize(
+    ("check", "is_reported"), [("a > 5", True), ("n << 1 < 10", True), ("length(a) < 5 AND a <> '' AND n > 0", False)]
+)
+def test_a_check_with_another_meaning_than_in_sqlite(
+    check: str, is_reported: bool, tmp_path: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    with closing(sqlite3.connect(tmp_path / "a.sqlite")) as file:
+        file.execute(f"CREATE TABLE t (a TEXT, n INT, CHECK ({check}))")
+    assert main(["import", str(tmp_path / "a.sqlite"), "--path", str(tmp_path / "data"), "--into", "a", "--json"]) == 0
+    assert ("may accept different rows" in capsys.readouterr().out) == is_reported
+
+
+@pytest.mark.parametrize("values", [["int x;", "int y;"], ["Dear John,", "how are you"], ["a|", "b;", "c,"]])
+def test_the_last_character_of_a_single_column_is_kept(values: list[str], importer: Importer) -> None:
+    importer.clear()
+    assert not importer.run(importer.file("t.csv", "\n".join(["line", *values]))).refused
+    assert importer.texts() == [(value,) for value in values]

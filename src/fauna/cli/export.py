@@ -119,7 +119,10 @@ def _export(source: Snapshot, form: str, args: argparse.Namespace, told: tables.
     path = Path(args.output) if args.output else None
     if form == "sqlite" and path is not None:
         with complete(path, replace=args.replace) as partial:
-            return sqlite_file.write_database(source, partial, told)
+            lost = sqlite_file.write_database(source, partial, told)
+            for suffix in ("-wal", "-shm", "-journal"):  # SQLite would apply those of a replaced file to the new one
+                path.with_name(path.name + suffix).unlink(missing_ok=True)
+        return lost
     left_out: list[str] = []
     if form == "sql":
         with text_output(path, replace=args.replace) as out:
@@ -128,7 +131,7 @@ def _export(source: Snapshot, form: str, args: argparse.Namespace, told: tables.
     elif args.query is not None:
         left_out = tables.write_query_result(source, args.query, path, _text_form(form, args), told)
     elif form == "xlsx" and path is not None:
-        tables.write_workbook(source, args.tables, path, _text_form(form, args), told)
+        left_out = tables.write_workbook(source, args.tables, path, _text_form(form, args), told)
     elif path is not None and args.output.endswith("/"):
         left_out = tables.write_tables(source, args.tables, path, _text_form(form, args), told)
     else:

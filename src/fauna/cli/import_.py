@@ -201,8 +201,9 @@ def _file(args: argparse.Namespace, progress: Told) -> Report:
             into = _into_database(args) or _named_after(args.source)
             delimiter = _DELIMITERS.get(args.delimiter, args.delimiter)
             return directory.import_directory(
-                link, Path(name), name, into, delimiter=delimiter, formulas=args.formulas, add=args.add, progress=progress
-            )
+                link, Path(name), name, into, delimiter=delimiter, formulas=args.formulas, add=args.add, progress=progress,
+                rounds=args.round, skip_bad=args.skip_bad,
+            )  # fmt: skip
     with _kept(args.source) as path:
         bring = _CALLS[kind_of(path, name)]
         if bring is not _table:

@@ -9,9 +9,11 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from typing import Any, Final
 
+from fauna.catalog.charsets import find_charset
 from fauna.catalog.literals import quote_for_any_mode, quote_name
-from fauna.exporting.exact import decoded, exact_table
+from fauna.exporting.exact import STRING, decoded, exact_table
 from fauna.exporting.portable import portable_table
+from fauna.exporting.sql_text import masked
 from fauna.link.exceptions import Error, InterfaceError
 from fauna.link.interface import Link
 
@@ -21,9 +23,15 @@ _SHAPES: Final = frozenset({"geometry", "point", "linestring", "polygon"})
 NUMBERS: Final = frozenset("tinyint smallint mediumint int bigint decimal double year float bit".split())
 _GENERATED: Final = re.compile(r"\b(?:GENERATED|VIRTUAL|PERSISTENT)\b", re.IGNORECASE)
 _SCALE: Final = re.compile(r",(\d+)\)")
+ALL_ROWS: Final = "sql_select_limit = 18446744073709551615"
+"""The assignment that overrides a server's global limit on the rows of a query."""
+OWN_SYNTAX: Final = "/*!999999"
+"""The start of a comment that only FaunaDB executes."""
 READ_ROUTINES: Final = "SHOW_ROUTINE ON *.* (MySQL) or SELECT ON mysql.proc (MariaDB)"
 _GRANTS: Final = {"VIEW": "SELECT and SHOW VIEW", "TRIGGER": "TRIGGER"}
 _DENIED: Final = frozenset({1142, 1143, 1227, 1370})
+_COLUMN_LINE: Final = re.compile(r"^ +`_+` ", re.MULTILINE)
+_BYPASSES_POLICIES: Final = re.compile(r"GRANT ALL PRIVILEGES ON \*\.\* .* WITH GRANT OPTION")
 _DEFINER: Final = re.compile(
     r"\s(?:/\*!\d+\s+)?DEFINER\s*=\s*(?:`(?:[^`]|``)*`|\"[^\"]*\"|'[^']*'|\w+)@(?:`(?:[^`]|``)*`|\"[^\"]*\"|'[^']*'|[\w%.]+)",
     re.I,
@@ -96,6 +104,13 @@ def is_faunadb(link: Link) -> bool:
     return "faunadb" in str(next(iter(link.run("SELECT CONCAT(VERSION(), @@version_comment)").rows))[0]).lower()
 
 
+def sequence_position(link: Link, name: str) -> str:
+    """Return the statement that moves a copy of the sequence past the values that this one may have given.  name is quoted."""
+    ((following, minimum, maximum),) = link.run(f"SELECT next_not_cached_value, minimum_value, maximum_value FROM {name}").rows
+    value = min(max(int(following), int(minimum)), int(maximum))  # MariaDB 11 ignores a value beyond the bounds
+    return f"SELECT SETVAL({name}, {value}, {int(value != int(following))})"
+
+
 def _is_json(data_type: str, checked: bool) -> bool:
     return checked or data_type.lower() == "json"
 
@@ -108,7 +123,7 @@ class Snapshot:
         self.database = database
         self.is_mariadb = is_mariadb(link)
         self.is_faunadb = is_faunadb(link)
-        link.run("SET sql_mode = '', time_zone = '+00:00'")
+        link.run(f"SET sql_mode = '', time_zone = '+00:00', sql_quote_show_create = 1, {ALL_ROWS}")
         with contextlib.suppress(Error):
             link.run(f"SET net_write_timeout = {_WRITE_TIMEOUT_S}")  # the server must wait for a slow consumer
         link.run("SET TRANSACTION ISOLATION LEVEL REPEATABLE READ")
@@ -128,8 +143,12 @@ class Snapshot:
     def shown(self, what: str, name: str, place: int = 1) -> str:
         """Return a column of SHOW CREATE.  Raises HiddenDefinition if the account may not read the definition."""
         try:
-            with self._unconverted() if what == "TABLE" else contextlib.nullcontext():
-                found = next(iter(self.link.run(f"SHOW CREATE {what} {quote_name(name)}").rows))[place]
+            with self._unconverted() if what in ("TABLE", "VIEW") else contextlib.nullcontext():
+                row = next(iter(self.link.run(f"SHOW CREATE {what} {quote_name(name)}").rows))
+            found = row[place]
+            if what == "VIEW" and isinstance(found, bytes):  # in the character set of the client that created the view
+                charset = find_charset(row[2].decode())
+                found = found if charset is None or charset.codec == "utf-8" else found.decode(charset.codec, "replace")
         except Error as problem:
             if what not in _GRANTS or problem.errno not in _DENIED:
                 raise
@@ -225,6 +244,46 @@ class Snapshot:
     def collation(self) -> str:
         return self.strings("SELECT @@collation_database")[0]
 
+    def inexact_values(self, table: str) -> list[str]:
+        """Report the values that `rows` omits or does not return exactly."""
+        return self.unreadable(table) + self.unconvertible(table) + self.empty_members(table)
+
+    def unreadable(self, table: str) -> list[str]:
+        """Report the columns and rows of a table that the account may not read."""
+        try:
+            definition = masked(self.shown("TABLE", table).replace(OWN_SYNTAX, ""))
+        except Error as problem:
+            if problem.errno not in _DENIED:
+                raise
+            return [
+                f"{table}: its other columns, if there are any: the source account cannot see them without SELECT on the table"
+            ]
+        visible = len(self.columns(table, computed=True))
+        if not visible:
+            raise InterfaceError(0, f"the source account cannot read any column of {table}; grant it SELECT on the table")
+        hidden = len(_COLUMN_LINE.findall(definition)) - visible
+        notes = [f"{table}: the values of {hidden} of its columns, on which the source account lacks SELECT"] * (hidden > 0)
+        if "ROW LEVEL SECURITY" in definition and not any(map(_BYPASSES_POLICIES.match, self.strings("SHOW GRANTS"))):
+            notes.append(f"{table}: any rows that its policies hide from the source account")
+        return notes
+
+    def empty_members(self, table: str) -> list[str]:
+        """Report the ENUM and SET values that change their number, because rows are read as texts."""
+        notes = []
+        for column in self.columns(table):
+            members = STRING.findall(masked(column.column_type)) if column.data_type in ("enum", "set") else []
+            if "''" not in members:
+                continue
+            name = quote_name(column.name)
+            if column.data_type == "enum":
+                holds, change = f"{name} + 0 = 0", "the invalid ENUM value (index 0) becomes the member ''"
+            else:
+                empty = 1 << members.index("''")
+                holds, change = f"{name} & {empty}", "SET values may lose the member '', which changes their numeric value"
+            if self.strings(f"SELECT 1 FROM {quote_name(table)} WHERE {holds} LIMIT 1"):
+                notes.append(f"{table}.{column.name}: {change}")
+        return notes
+
     def unconvertible(self, table: str) -> list[str]:
         """Report the text columns with bytes that do not survive the conversion to Unicode, in which rows are read."""
         if self.is_faunadb:
@@ -250,8 +309,8 @@ class Snapshot:
             if count
         ]
 
-    def next_number(self, sequence: str) -> int:
-        return int(self.strings(f"SELECT next_not_cached_value FROM {quote_name(sequence)}")[0])
+    def position(self, sequence: str) -> str:
+        return sequence_position(self.link, quote_name(sequence))
 
     @contextlib.contextmanager
     def rows(self, table: str, columns: list[Column]) -> Iterator[Iterator[tuple[Any, ...]]]:
@@ -263,10 +322,13 @@ class Snapshot:
         answer = self.link.run(f"SELECT {selected} FROM {quote_name(table)}", stream=True, as_text=True)
         try:
             yield iter(answer.rows)
-        except BaseException:
-            with contextlib.suppress(Error):  # avoids reading the remaining rows
+        except BaseException as problem:
+            with contextlib.suppress(Error, UnicodeDecodeError):  # avoids reading the remaining rows
                 self.link.interrupt()
                 answer.close()
+            if isinstance(problem, UnicodeDecodeError):
+                hint = "correct it or make its column binary in the source"
+                raise InterfaceError(0, f"{table}: the text {problem.object[:40]!r} is not valid Unicode; {hint}") from None
             raise
         answer.close()
         self.link.run("ROLLBACK TO SAVEPOINT before_table")

@@ -13,12 +13,11 @@ from typing import Any, Final
 import apsw
 
 from fauna.catalog.literals import quote_for_any_mode, quote_name
-from fauna.exporting.snapshot import Column, Snapshot
+from fauna.exporting.snapshot import OWN_SYNTAX, Column, Snapshot
 from fauna.exporting.sql_text import group_end, masked
 from fauna.link.exceptions import InterfaceError
 
 _DEFAULT: Final = re.compile(r"-?[0-9.]+|'(?:[^']|'')*'|current_timestamp\(?\)?", re.IGNORECASE)
-_OWN_SYNTAX: Final = "/*!999999"
 _INTEGER_MAX: Final = 2**63 - 1
 _REAL_DIGITS: Final = 15
 _PLAIN_TYPES: Final = frozenset(
@@ -38,12 +37,13 @@ def write_database(source: Snapshot, path: Path, progress: Callable[[str, int], 
             if kind == "SEQUENCE":
                 left_out.append(f"{name}: a sequence")
             elif kind != "VIEW":
-                left_out += _write_table(source, file, name, progress)
+                left_out += source.inexact_values(name) + _write_table(source, file, name, progress)
         readable = source.views([name for name, kind in objects.items() if kind == "VIEW"], left_out)
         views = {name: _view(source, name) for name in readable}
         for _ in range(len(views)):
             views = {name: sql for name, sql in views.items() if not _takes(file, name, sql)}
         left_out += [f"{name}: SQLite does not support this view's definition" for name in views]
+        left_out += [f"{name}: MySQL's rules for this view's operators and collations" for name in readable if name not in views]
         left_out += _programs(source)
     except apsw.Error as problem:
         raise InterfaceError(0, f"cannot write the SQLite file: {problem}") from None
@@ -84,6 +84,10 @@ def _lost_clauses(source: Snapshot, table: str, columns: Sequence[Column]) -> li
             lost.append(f"{table}.{name}: its ON UPDATE clause")
         if default not in (None, "NULL") and not _DEFAULT.fullmatch(str(default)):
             lost.append(f"{table}.{name}: its default {default}")
+    prefixed = source.strings(
+        f"SELECT DISTINCT index_name FROM information_schema.statistics WHERE {_of(table)} AND non_unique = 0 AND sub_part > 0"
+    )
+    lost += [f"{table}: the prefix length of the unique key {name}, which now compares whole values" for name in prefixed]
     definition = source.shown("TABLE", table)
     mask = masked(definition)
     lost += _lost_protections(table, definition)
@@ -94,7 +98,7 @@ def _lost_clauses(source: Snapshot, table: str, columns: Sequence[Column]) -> li
 
 def _lost_protections(table: str, definition: str) -> list[str]:
     """List the secret columns and the row policies, which a definition has in executable comments."""
-    mask, lost = masked(definition.replace(_OWN_SYNTAX, " " * len(_OWN_SYNTAX))), []
+    mask, lost = masked(definition.replace(OWN_SYNTAX, " " * len(OWN_SYNTAX))), []
     for found in re.finditer(r"^ *`(_*)` .*\b(HASHED|ENCRYPTED)\b", mask, re.M):
         held = "hashes, as ordinary text" if found[2] == "HASHED" else "values, unencrypted"
         lost.append(f"{table}.{definition[found.start(1) : found.end(1)]}: {found[2]}; the file has its {held}")

@@ -44,11 +44,11 @@ def statements(
     yield f"-- Server version: {_one_line(source.strings('SELECT VERSION()')[0])}\n{_HEAD}"
     for name, kind in objects.items():
         if kind == "SEQUENCE" and tables is None:
-            yield f"\n{source.shown('SEQUENCE', name)};\nSELECT SETVAL({quote_name(name)}, {source.next_number(name)}, 0);\n"
+            yield f"\n{source.shown('SEQUENCE', name)};\n{source.position(name)};\n"
     for name, kind in objects.items():
         if kind not in ("SEQUENCE", "VIEW") and (tables is None or name in tables):
             yield f"\n{source.table_definition(name, left_out)};\n"
-            left_out += source.unconvertible(name)
+            left_out += source.inexact_values(name)
             if rows:
                 if name in versioned:
                     left_out.append(f"{name}: the history of its rows; the current rows are exported")
@@ -58,6 +58,13 @@ def statements(
     if tables is None:
         yield from _programs(source, left_out)
         left_out += source.lost_definers()
+    else:
+        triggers = "SELECT trigger_name, event_object_table FROM information_schema.triggers WHERE trigger_schema = DATABASE()"
+        left_out += [
+            f"the trigger {name}; an export of the whole database has it"
+            for name, table in source.link.run(triggers).rows
+            if table in tables
+        ]
     views = [name for name, kind in objects.items() if kind == "VIEW" and (tables is None or name in tables)]
     yield from _views(source.views(views, left_out))
     yield _TAIL

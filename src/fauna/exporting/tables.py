@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any, Final
+from urllib.parse import quote
 
 from fauna.exporting import delimited, json_lines, workbook
 from fauna.exporting.output import complete, text_output
@@ -17,6 +18,8 @@ from fauna.link.exceptions import InterfaceError
 from fauna.link.row import unique_names
 
 SCHEMA: Final = "schema.sql"
+DATA_FORMS: Final = ("csv", "tsv", "json", "jsonl")
+SIZE_COMMENT: Final = "-- Bytes of the data file: "
 STEP_ROWS: Final = 10_000
 _WARNINGS_SHOWN: Final = 5
 _FLOAT: Final = 4
@@ -123,8 +126,9 @@ def _with_numbers_for_bits(row: Sequence[Any], bits: dict[int, int], doubtful: s
 def write_table(source: Snapshot, table: str, path: Path | None, form: Form, told: Told) -> list[str]:
     """Write the rows of a table; return what the file does not keep."""
     columns = source.columns(table, computed=True)
+    inexact = source.inexact_values(table)
     with source.rows(table, columns) as rows:
-        return _write(form, path, columns, rows, table, told)
+        return inexact + _write(form, path, columns, rows, table, told)
 
 
 def write_tables(source: Snapshot, tables: Sequence[str], directory: Path, form: Form, told: Told) -> list[str]:
@@ -133,21 +137,29 @@ def write_tables(source: Snapshot, tables: Sequence[str], directory: Path, form:
     directory.mkdir(0o700, parents=True, exist_ok=True)
     if any(directory.iterdir()) and not form.replace:
         raise InterfaceError(0, f"{directory} already exists and is not empty; use --replace to overwrite its files")
-    for table in tables or _all_tables(source):
-        left_out += write_table(source, table, directory / f"{file_name(table)}.{form.name}", form, told)
+    files = {table: directory / f"{file_name(table)}.{form.name}" for table in tables or _all_tables(source)}
+    for table, path in files.items():
+        left_out += write_table(source, table, path, form, told)
+    for path in sorted({path for path in directory.iterdir() if path.suffix[1:] in DATA_FORMS} - {*files.values()}):
+        left_out.append(f"{path} is not part of this export; delete it, or an import of the directory loads it too")
     with text_output(directory / SCHEMA, replace=form.replace) as out:
         for text in statements(source, tables or None, rows=False, progress=told, left_out=left_out):
             out.write(text)
-    return left_out
+        for table, path in files.items():  # so that an import notices a file that was cut
+            out.write(f"{SIZE_COMMENT}{path.stat().st_size} {quote(table)}\n")
+    return list(dict.fromkeys(left_out))
 
 
-def write_workbook(source: Snapshot, tables: Sequence[str], path: Path, form: Form, told: Told) -> None:
-    """Write a sheet for each table, for all tables if `tables` is empty."""
+def write_workbook(source: Snapshot, tables: Sequence[str], path: Path, form: Form, told: Told) -> list[str]:
+    """Write a sheet for each table, for all tables if `tables` is empty; return what the file does not keep."""
+    left_out: list[str] = []
     with complete(path, replace=form.replace) as partial, workbook.written(partial) as book:
         for table in tables or _all_tables(source):
             columns = source.columns(table, computed=True)
+            left_out += source.inexact_values(table)
             with source.rows(table, columns) as rows:
                 book.add_sheet(table, columns, _counted(rows, table, told))
+    return left_out
 
 
 def _all_tables(source: Snapshot) -> list[str]:

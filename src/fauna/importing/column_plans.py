@@ -19,6 +19,7 @@ WORDS: Final = ("text", "number", "date", "time", "boolean")
 """The generic type names that --type accepts in addition to MySQL's types."""
 SKIP: Final = "skip"
 """The --type value that leaves a column out."""
+COMPUTED: Final = "the table computes this column; the file's values are not used"
 NOW: Final = "the current time"
 NEXT_NUMBER: Final = "the next AUTO_INCREMENT value"
 NOT_DEFAULT: Final = "NULL, not the column's default, even if the JSON member is absent"
@@ -128,7 +129,7 @@ def into(column: Column, known: ExistingColumn, given: Conventions, *, formulas:
     told  the user specified a type, and so accepts the loss of units and time zones
     """
     if known.computed:
-        return replace(without(column), notes=(f"{known.name}: the table computes this column; the file's values are not used",))
+        return replace(without(column), notes=(f"{known.name}: {COMPUTED}",))
     kind = literals.family(known.sql_type)
     if kind == "number" and not told:
         inference.check_units(column, f"correct them, or drop the units with --type '{column.name}=number'")

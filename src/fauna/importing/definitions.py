@@ -10,17 +10,20 @@ from fauna.exporting.portable import INVISIBLE_INDEX
 from fauna.exporting.sql_text import masked, replaced
 from fauna.importing.substitutes import substituted
 from fauna.link.exceptions import Error
+from fauna.link.interface import Answer, Link
 
 SYNTAX_ERROR: Final = 1064
 NOT_SUPPORTED: Final = 1235
 UNKNOWN_COLLATION: Final = 1273
 INVISIBLE_WITHOUT_DEFAULT: Final = 4108
+_EVENT_IN_THE_PAST: Final = (1544, 1588)
 FLAT_GEOMETRY: Final = (
     "the stored bytes are the same, but the target computes on a plane: distances are in degrees instead of metres, and "
     "texts such as POINT(x y) have the longitude first"
 )
 # Clauses that a table works without, by the word in the server's refusal.
 _OPTIONAL: Final = {
+    "AUTO_INCREMENT": re.compile(r" AUTO_INCREMENT=\d{19,}"),
     "SPATIAL": re.compile(r",\s*\n\s*SPATIAL\s+(?:KEY|INDEX)\b[^\n]*?(?=,?\s*\n)", re.IGNORECASE),
     "PARTITION": re.compile(r"\s*(?:/\*!\d+\s*)?PARTITION\s+BY\s(?!\s*KEY\b)[\s\S]*\Z", re.IGNORECASE),
 }
@@ -173,6 +176,12 @@ def _with_indexes_added_later(run: Run, definition: str, problem: Error) -> list
             effect = "; uniqueness is no longer enforced" if index.startswith("UNIQUE") else ""
             told.append(f"{index[:120]}: {why}{effect}")
     return told
+
+
+def overdue_event(link: Link, answer: Answer) -> list[str]:
+    """Return the server's note if a statement has created an event whose time has passed, and dropped or disabled it."""
+    warnings = link.run("SHOW WARNINGS").rows if answer.warnings else ()
+    return [str(message) for _, number, message in warnings if int(number) in _EVENT_IN_THE_PAST]
 
 
 def run_in_dependency_order(statements: Mapping[str, str], run: Callable[[str], str]) -> dict[str, str]:

@@ -222,11 +222,19 @@ def recognised(
         raise InterfaceError(0, f"--delimiter must be one character, not {delimiter!r}")
     delimiters = [delimiter] if delimiter else [";"] if _is_one_column_of_numbers(sample) else list(DELIMITERS)
     forms = [_with_backslashes(sample, Format(each, quotes=quotes), name, backslashes) for each in delimiters]
+    if len(forms) > 1:
+        forms = [form for form in forms if not _only_ends_values(sample, form, name)] or forms
     fitness = {form: _fitness(sample, form, name) for form in forms}
     even = ["tab" if form.delimiter == "\t" else f"'{form.delimiter}'" for form in forms if fitness[form][0] == 1]
     if len(even) > 1:
         raise InterfaceError(0, f"{name}: several delimiters split all rows evenly: choose --delimiter {' or '.join(even)}")
     return max(forms, key=fitness.__getitem__)
+
+
+def _only_ends_values(sample: list[str], form: Format, name: str) -> bool:
+    """Return whether the delimiter is rather the last character of values in a single column, as in `Dear John,`."""
+    found = [cells for cells in _sampled(sample, form, name) if not isinstance(cells, Malformed)]
+    return any(len(cells) > 1 for cells in found) and len(found[0]) == 1 and not any(any(cells[1:]) for cells in found)
 
 
 def _is_one_column_of_numbers(sample: list[str]) -> bool:

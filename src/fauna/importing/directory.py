@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+import re
+from collections import Counter
+from collections.abc import Callable, Iterator
 from dataclasses import replace
 from pathlib import Path
 from typing import Final
 from urllib.parse import unquote
 
+from fauna.exporting.tables import SCHEMA, SIZE_COMMENT
 from fauna.importing import dump
+from fauna.importing.column_plans import COMPUTED
 from fauna.importing.columns import Conventions
 from fauna.importing.empty_database import Databases
 from fauna.importing.report import Report, Table
@@ -16,14 +20,16 @@ from fauna.importing.table import TableOptions, import_table
 from fauna.link.exceptions import InterfaceError
 from fauna.link.interface import Link
 
-SCHEMA: Final = "schema.sql"
 _FORMS: Final = {"csv": ",", "tsv": "\t", "json": None, "jsonl": None}
+_CREATED: Final = re.compile(r"^CREATE TABLE `((?:[^`]|``)+)`", re.MULTILINE)
+_SPLIT_WRONGLY: Final = re.compile(r"no column of the file|expected \d+ cells")
+_SIZE: Final = re.compile(rf"^{SIZE_COMMENT}(\d+) (\S+)$", re.MULTILINE)
 _EMPTY_JSON_BYTES: Final = len("\ufeff[\n]\n".encode())
 
 
 def import_directory(
     link: Link, directory: Path, name: str, into: str, *, delimiter: str | None, formulas: bool, add: bool,
-    progress: Callable[[float, str], None],
+    progress: Callable[[float, str], None], rounds: bool = False, skip_bad: bool = False,
 ) -> Report:  # fmt: skip
     """Import the directory into the database `into`, which must be new or empty.
 
@@ -32,11 +38,14 @@ def import_directory(
     files = sorted(path for path in directory.iterdir() if path.suffix[1:] in _FORMS)
     if not (directory / SCHEMA).exists():
         raise InterfaceError(0, f"{name} is a directory without {SCHEMA}; import its files one at a time")
+    if twice := [stem for stem, count in Counter(path.stem for path in files).items() if count > 1]:
+        raise InterfaceError(0, f"{name} has several files for the table {unquote(twice[0])}; delete all but one")
     databases = Databases(link, add=add)
     report = Report(name, "an exported directory", into)
     exact = TableOptions(
-        "utf-8-sig", ",", True, Conventions(".", "ymd"), sums=True, add=True, formulas=formulas, backslashes="plain"
-    )
+        "utf-8-sig", ",", True, Conventions(".", "ymd"), sums=True, add=True, formulas=formulas, backslashes="plain",
+        rounds=rounds, skip_bad=skip_bad,
+    )  # fmt: skip
 
     def define(*, triggers: bool) -> None:
         chosen = dump.Options(into, add=True, triggers=triggers)
@@ -47,6 +56,7 @@ def import_directory(
     try:
         databases.enter(into)
         define(triggers=False)
+        report.notes += _unmatched(directory, files)
         link.run("SET foreign_key_checks = 0")
         for number, path in enumerate(files):
             usual = _FORMS[path.suffix[1:]]
@@ -55,11 +65,33 @@ def import_directory(
                 continue
             options = replace(exact, delimiter=usual and (delimiter or usual))
             progress(number / len(files), path.name)
-            done = import_table(link, path, str(path), (into, unquote(path.stem)), options, lambda done, what: None)
+            try:
+                done = import_table(link, path, str(path), (into, unquote(path.stem)), options, lambda done, what: None)
+            except InterfaceError as problem:
+                hint = "; if the export had --delimiter, give it again" * bool(_SPLIT_WRONGLY.search(problem.message))
+                raise InterfaceError(problem.errno, problem.message + hint) from None
             report.tables += done.tables
+            report.notes += [f"{path.name}: {note}" for note in done.notes if not note.endswith(COMPUTED)]
+            report.left_out += [f"{path.name}: {what}" for what in done.left_out]
         define(triggers=True)  # last, because the rows already show their effects
     except BaseException:
         if link.open and not add:
             databases.take_back()
         raise
     return report
+
+
+def _unmatched(directory: Path, files: list[Path]) -> Iterator[str]:
+    """Report the tables without a data file, the files without a table, and the files that have changed their size."""
+    schema = (directory / SCHEMA).read_text("utf-8", "replace")
+    tables, stems = {table.replace("``", "`") for table in _CREATED.findall(schema)}, {unquote(path.stem) for path in files}
+    sizes = {unquote(table): int(size) for size, table in _SIZE.findall(schema)}
+    for path in files:
+        if (size := sizes.get(unquote(path.stem))) not in (None, path.stat().st_size):
+            yield f"{path.name} had {size:,} bytes when it was exported; it has been edited or truncated"
+    for table in sorted(tables - stems):
+        yield f"{table} has no rows, because the directory has no data file for it"
+    for table in sorted(stems - tables):
+        yield f"{table} is not in {SCHEMA}; a new table gets inferred types"
+    for path in sorted({*directory.iterdir()} - {*files, directory / SCHEMA}):
+        yield f"{path.name} is ignored"

@@ -7,6 +7,7 @@ from collections import Counter
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from dataclasses import dataclass, field, replace
+from functools import partial
 from pathlib import Path
 from typing import Final
 
@@ -15,8 +16,8 @@ from fauna.client.sql_lines import sql_lines
 from fauna.client.statements import Piece, Splitter
 from fauna.exporting.snapshot import is_faunadb, is_mariadb
 from fauna.exporting.sql_text import masked
-from fauna.importing import invalid_members
-from fauna.importing.definitions import NOT_SUPPORTED, UNKNOWN_COLLATION, default_collation_notes, from_mysql, make
+from fauna.importing import invalid_members, sequence_tables
+from fauna.importing.definitions import NOT_SUPPORTED, UNKNOWN_COLLATION, default_collation_notes, from_mysql, make, overdue_event
 from fauna.importing.empty_database import Databases
 from fauna.importing.encodings import SAMPLE_BYTES, recognised
 from fauna.importing.mysql_expressions import (
@@ -53,8 +54,17 @@ _INSERT: Final = re.compile(
 _ABOUT_TABLES: Final = re.compile(
     _BEFORE + rb"(?:CREATE|ALTER|DROP|TRUNCATE|RENAME|LOCK|INSERT|REPLACE|UPDATE|DELETE|LOAD)\s", re.IGNORECASE
 )
-_TABLE: Final = re.compile(_BEFORE + rb"(?P<verb>CREATE|ALTER)\s+TABLE\s+(?:IF\s+NOT\s+EXISTS\s+)?" + _NAME, re.IGNORECASE)
+_TABLE: Final = re.compile(
+    _BEFORE + rb"(?P<verb>CREATE|ALTER)\s+(?:IGNORE\s+)?TABLE\s+(?:IF\s+NOT\s+EXISTS\s+)?" + _NAME, re.IGNORECASE
+)
 _SEQUENCE: Final = re.compile(_BEFORE + rb"CREATE\s+SEQUENCE\s+(?:IF\s+NOT\s+EXISTS\s+)?" + _NAME, re.IGNORECASE)
+_WRITES: Final = re.compile(_BEFORE + rb"(?:UPDATE|CALL|EXECUTE|SET\s+STATEMENT|INSERT|REPLACE|BEGIN\s+NOT)\s", re.IGNORECASE)
+# MariaDB 10.11 and FaunaDB skip the comments for MySQL 5.7 and later, and those for later releases of MariaDB.
+_SKIPPED_WRITE: Final = re.compile(
+    rb"\s*/\*(?:!(?:50[7-9]\d\d|[6-9]\d{4})|M?!1[1-9]\d{4})\s*(?:INSERT|REPLACE|UPDATE|DELETE|CREATE|ALTER)\s", re.IGNORECASE
+)
+_EMPTIES: Final = re.compile(_BEFORE + rb"(?:DROP\s+TABLE|TRUNCATE(?:\s+TABLE)?)\s+(?:IF\s+EXISTS\s+)?" + _NAME, re.IGNORECASE)
+_TIMESTAMP: Final = re.compile(r"\btimestamp\b", re.IGNORECASE)
 _SET: Final = re.compile(_BEFORE + rb"SET\s", re.IGNORECASE)
 # Replication statements: they concern the old server's log, not the data, and need replication privileges.
 _REPLICATION: Final = re.compile(_BEFORE + rb"SET\s+@@GLOBAL\.GTID_PURGED|" + _BEFORE + rb"CHANGE\s+MASTER\s", re.IGNORECASE)
@@ -75,8 +85,8 @@ _SOURCE: Final = re.compile(rb"-- (?:Host: \S* +Database: ([^\r\n]+)|Database: `
 _SOURCE_COLLATION: Final = re.compile(rb"-- Database collation: (\w+)")
 _MYSQL_8: Final = re.compile(rb"-- Server version:?\s+(?:[89]|\d\d)\.(?![^\n]*MariaDB)")
 _SERVER: Final = re.compile(rb"-- Server version:?\s+([\w.-]+)")
-_FIRST_COMMENT: Final = re.compile(rb"-- (?:MySQL|MariaDB) dump [\d.-]+.*, for ")
-_LAST_COMMENT: Final = b"-- Dump completed"
+_FIRST_COMMENT: Final = re.compile(rb"-- (?:MySQL|MariaDB) dump [\d.-]+.*, for |-- .+, by faunadb export\s*\Z")
+_LAST_COMMENTS: Final = (b"-- Dump completed", b"-- complete")  # of mysqldump, and of `faunadb export`
 _VERSIONED: Final = re.compile(r"\bWITH\s+SYSTEM\s+VERSIONING\b", re.IGNORECASE)
 _FOREIGN: Final = {
     b"PostgreSQL database dump": "from PostgreSQL, and only MySQL's SQL dialect is supported",
@@ -116,6 +126,7 @@ class _Run:
     size: int = 0
     not_created: dict[str, str] = field(default_factory=dict)  # by table: the reason
     sequences: set[str] = field(default_factory=set)
+    sequence_tables: list[tuple[str, str]] = field(default_factory=list)  # by database and name
     versioned: list[str] = field(default_factory=list)
     has_history: bool = False
     from_mysql_8: bool = False
@@ -137,8 +148,8 @@ class _Run:
                 self._set_defaults(b"COLLATE " + collation[1])
             if server := _SERVER.match(line):
                 self.version, self.from_mysql_8 = server[1].decode(), bool(_MYSQL_8.match(line))
-            elif _FIRST_COMMENT.match(line) or line.startswith(_LAST_COMMENT):
-                self.lacks_end = not line.startswith(_LAST_COMMENT)
+            elif _FIRST_COMMENT.match(line) or line.startswith(_LAST_COMMENTS):
+                self.lacks_end = not line.startswith(_LAST_COMMENTS)
             yield line
 
     def statement(self, piece: Piece, splitter: Splitter) -> None:
@@ -150,11 +161,16 @@ class _Run:
         if _REPLICATION.match(piece.sql):
             self.report.left_out.append(f"line {piece.line}: {_shown(piece)}, a replication statement")
             return
+        if _SKIPPED_WRITE.match(piece.sql) and is_faunadb(self.link):
+            self.report.left_out.append(f"line {piece.line}: {_shown(piece)}, which is in a comment for another server version")
+            return
         chosen = _DATABASE.match(piece.sql)
         if chosen is not None and not self._choose(chosen, piece):
             return
         if not self.database and not chosen and _ABOUT_TABLES.match(piece.sql):
             self._enter_current(piece)
+        if self.options.add and (emptied := _EMPTIES.match(piece.sql)):
+            self._report_lost_rows(piece, _name(emptied))
         insert = _INSERT.match(piece.sql)
         if insert is not None and not self.link.in_transaction:
             self.link.run("START TRANSACTION")  # avoids one commit per row
@@ -175,6 +191,12 @@ class _Run:
         if _SET.match(piece.sql):
             self.has_history |= b"system_versioning_insert_history" in piece.sql
             splitter.charset, splitter.backslash_escapes = self.link.text_rules()
+
+    def _report_lost_rows(self, piece: Piece, table: str) -> None:
+        """Report the rows that a table had before the dump dropped or emptied it."""
+        with suppress(Error):  # it does not exist
+            if table not in self.rows and (count := int(value_of(self.link, f"SELECT COUNT(*) FROM {quote_name(table)}") or 0)):
+                self.report.notes.append(f"line {piece.line}: {_shown(piece)} has removed {count:,} rows of the target")
 
     def _for_later_server(self, piece: Piece, *, is_table: bool) -> Piece:
         """Keep the meaning that a statement has on MySQL 8 or MariaDB 11."""
@@ -247,7 +269,7 @@ class _Run:
         if self.options.into is not None:
             text = with_local_sequences(text, self.sequences)
         try:
-            lost += make(self._run_text, text) + lost_encryption(text)
+            lost += make(partial(self._run_definition, table), text) + lost_encryption(text)
         except Error as problem:
             if creates:
                 problem = Error(problem.errno, f"the table {table} cannot be created: {problem.message}")
@@ -255,7 +277,10 @@ class _Run:
             self._failed(problem, piece)
             return
         self.report.left_out += [f"line {piece.line}: {table}: {what}" for what in lost]
-        self.generated += [f"{table}.{column}" for column in generated_columns(text)]
+        if "FaunaDB" not in self.version or _TIMESTAMP.search(masked(text)):  # its value depends on the creator's time zone
+            self.generated += [f"{table}.{column}" for column in generated_columns(text)]
+        if creates and sequence_tables.is_sequence(text):
+            self.sequence_tables.append((self.database, table))
         self.computing += [table] if has_expressions(text) else []
         if creates and _VERSIONED.search(masked(text)):
             self.versioned.append(table)
@@ -269,14 +294,24 @@ class _Run:
         self.sequences.add(name)
         self.report.left_out += [f"line {piece.line}: {what}" for what in lost]
 
-    def _run_text(self, sql: str) -> None:
-        self.link.run_bytes(sql.encode("utf-8", "surrogateescape")).raise_pending_error()
+    def _run_text(self, sql: str) -> Answer:
+        return self.link.run_bytes(sql.encode("utf-8", "surrogateescape")).raise_pending_error()
+
+    def _run_definition(self, table: str, sql: str) -> None:
+        """Run CREATE TABLE or ALTER TABLE, either of which may convert rows."""
+        answer = self._run_text(sql)
+        if answer.warnings and answer.affected_rows:
+            self._look_at_warnings(sql.encode("utf-8", "surrogateescape"), answer.warnings)
+        if (duplicates := re.search(r"Duplicates: (\d+)", answer.info)) and int(duplicates[1]):
+            self.skipped[table, "IGNORE has removed because they break a key"] += int(duplicates[1])
 
     def _run(self, piece: Piece, insert: re.Match[bytes] | None) -> None:
         try:
             answer = self.link.run_bytes(piece.sql).raise_pending_error()
-            if answer.warnings and insert is not None:
-                self._look_at_warnings(piece, answer.warnings)
+            if answer.warnings and (insert is not None or _WRITES.match(piece.sql)):
+                self._look_at_warnings(piece.sql, answer.warnings)
+            elif answer.warnings and _fires(piece):
+                self.report.left_out += [f"line {piece.line}: {_shown(piece)}: {why}" for why in overdue_event(self.link, answer)]
         except Error as problem:
             if problem.errno not in (NOT_SUPPORTED, UNKNOWN_COLLATION) or not self._made_without(piece):
                 self._failed(problem, piece)
@@ -310,12 +345,12 @@ class _Run:
         self.report.left_out += [f"line {piece.line}: {what}" for what in left_out]
         return True
 
-    def _look_at_warnings(self, piece: Piece, count: int) -> None:
+    def _look_at_warnings(self, sql: bytes, count: int) -> None:
         """Raise an error if the server changed a value to fit, as it does outside strict mode, which most dumps turn off."""
         warnings = [(int(number), str(message)) for _, number, message in self.link.run("SHOW WARNINGS").rows]
         changed = [each for each in warnings if each[0] in _CHANGED_VALUES]
         if len(warnings) == count:  # otherwise a warning that is not listed may be of a changed value
-            changed = invalid_members.other_warnings(self.link, piece.sql, changed)
+            changed = invalid_members.other_warnings(self.link, sql, changed)
         if changed:
             raise Error(*changed[0])
 
@@ -360,6 +395,9 @@ def import_dump(link: Link, path: Path, name: str, options: Options, progress: C
                 progress(min(file.tell() / size, 1.0), f"{sum(run.rows.values()):,} rows")
         if link.in_transaction:
             link.run("COMMIT")
+        for database, table in run.sequence_tables if is_faunadb(link) else ():
+            if not sequence_tables.convert(link, database, table):
+                run.report.left_out.append(f"the sequence {table}: the dump lacks its row, so it is an empty table")
     except BaseException:
         if link.open and not options.add:
             databases.take_back()
@@ -373,7 +411,7 @@ def import_dump(link: Link, path: Path, name: str, options: Options, progress: C
 
 def _closing_notes(run: _Run) -> Iterator[str]:
     if run.lacks_end:
-        yield f"the dump lacks its last line, '{_LAST_COMMENT.decode()}': it may be truncated, and tables or rows may be missing"
+        yield "the dump lacks its closing comment: it may be truncated, and tables or rows may be missing"
     if run.version and run.has_programs and not run.has_collation:
         collation = value_of(run.link, "SELECT @@collation_database")
         yield (
@@ -383,7 +421,7 @@ def _closing_notes(run: _Run) -> Iterator[str]:
     for table in run.versioned:
         if run.rows.get(table) and not run.has_history:
             yield f"{table}: the dump has no history of its rows; the history begins with this import"
-    if run.generated and "FaunaDB" not in run.version and run.version:
+    if run.generated and run.version:
         yield (
             f"the generated columns {listed(run.generated)} were computed again and may differ from the source's; "
             "an import from the running server compares them"

@@ -70,7 +70,7 @@ def for_numbers(sql_type: str, mark: str) -> Literal:
         if scale is not None:
             return partial(_number, mark, partial(_scaled_float, scale, "f" if word == "float" else "d"))
         return partial(_number, mark, _float if word == "float" and size <= _FLOAT_BITS else _double)
-    return partial(_number, mark, _year if word == "year" else partial(_fixed, scale or 0))
+    return partial(_number, mark, {"year": _year, "bit": _bits}.get(word) or partial(_fixed, scale or 0))
 
 
 def for_dates(sql_type: str, order: str, first_year: int, day_zero: datetime) -> Literal:
@@ -128,7 +128,7 @@ def _number(mark: str, fit: Literal, value: str) -> str:
         return fit(value)
     if (mark == "." or isinstance(value, Number) or value.isdigit()) and _SERVERS_NUMBER.fullmatch(value):
         return fit(f"{Decimal(value):f}")
-    return "NULL" if _is_missing(value) else TRUTH.get(value.lower()) or fit(numbers.number(value.strip(), mark))
+    return "NULL" if _is_missing(value) else fit(TRUTH.get(value.lower()) or numbers.number(value.strip(), mark))
 
 
 def _fixed(scale: int, literal: str) -> str:
@@ -147,6 +147,12 @@ def _scaled_float(scale: int, form: str, literal: str) -> str:
     if Decimal(literal) not in (Decimal(f"{stored:.{scale}f}"), Decimal(repr(stored))):
         raise Inexact(literal)
     return literal
+
+
+def _bits(literal: str) -> str:
+    if float(literal) < 0:  # BIT(64) would take its two's complement
+        raise ValueError(literal)
+    return _fixed(0, literal)
 
 
 def _year(literal: str) -> str:

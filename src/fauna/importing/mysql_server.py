@@ -8,15 +8,20 @@ from dataclasses import replace
 from typing import Any, Final
 
 from fauna.catalog.literals import quote_name, quote_plain
-from fauna.exporting.exact import STRING
 from fauna.exporting.portable import set_sql_mode
 from fauna.exporting.programs import Program, programs
 from fauna.exporting.snapshot import Column, Snapshot, is_faunadb, is_generated, is_mariadb
-from fauna.exporting.sql_text import masked
 from fauna.exporting.visibility import hidden_objects
 from fauna.importing import invalid_members
 from fauna.importing.checksums import Checksums
-from fauna.importing.definitions import FLAT_GEOMETRY, default_collation_notes, from_mysql, make, run_in_dependency_order
+from fauna.importing.definitions import (
+    FLAT_GEOMETRY,
+    default_collation_notes,
+    from_mysql,
+    make,
+    overdue_event,
+    run_in_dependency_order,
+)
 from fauna.importing.empty_database import Databases
 from fauna.importing.mysql_expressions import (
     dialect_notes,
@@ -86,7 +91,7 @@ def _bring(link: Link, old: Snapshot, report: Report, progress: Callable[[float,
     computing = []
     for name in sequences:
         report.left_out += make(link.run, old.shown("SEQUENCE", name))
-        link.run(f"SELECT SETVAL({quote_name(name)}, {old.next_number(name)}, 0)")
+        link.run(old.position(name))
     for name in tables:
         if sizes[name][1] not in _TRANSACTIONAL:
             report.notes.append(
@@ -100,7 +105,8 @@ def _bring(link: Link, old: Snapshot, report: Report, progress: Callable[[float,
 
         if has_expressions(_create_table(link, old, name, sequences, report)):
             computing.append(name)
-        report.left_out += old.unconvertible(name)
+        report.left_out += old.unreadable(name) + old.unconvertible(name)
+        report.notes += old.empty_members(name)
         report.tables.append(copy_rows(link, old, name, report, told, stable=sizes[name][1] in _TRANSACTIONAL))
         done += sizes[name][0]
     collation = value_of(link, "SELECT @@collation_connection") or ""
@@ -160,7 +166,6 @@ def _create_table(link: Link, old: Snapshot, name: str, sequences: list[str], re
     """Create the table, and return its definition."""
     definition, lost = with_local_sequences(old.table_definition(name, report.notes), sequences), list[str]()
     definition = _with_collations(link, old, definition)
-    report.notes += empty_member_notes(old, name)
     if _changes_default_collation(link, old):
         report.notes += [f"{name}: {note}" for note in default_collation_notes(definition) + difference_notes(definition)]
     if not old.is_mariadb and is_mariadb(link):
@@ -175,24 +180,6 @@ def _create_table(link: Link, old: Snapshot, name: str, sequences: list[str], re
         ) from None
     report.left_out += [f"{name}: {what}" for what in lost]
     return definition
-
-
-def empty_member_notes(old: Snapshot, table: str) -> list[str]:
-    """Report the ENUM and SET values that change their number, because rows are copied as texts."""
-    notes = []
-    for column in old.columns(table):
-        members = STRING.findall(masked(column.column_type)) if column.data_type in ("enum", "set") else []
-        if "''" not in members:
-            continue
-        name = quote_name(column.name)
-        if column.data_type == "enum":
-            holds, change = f"{name} + 0 = 0", "the invalid ENUM value (index 0) becomes the member ''"
-        else:
-            empty = 1 << members.index("''")
-            holds, change = f"{name} & {empty}", "SET values may lose the member '', which changes their numeric value"
-        if old.strings(f"SELECT 1 FROM {quote_name(table)} WHERE {holds} LIMIT 1"):
-            notes.append(f"{table}.{column.name}: {change}")
-    return notes
 
 
 def _spatial_notes(old: Snapshot, table: str) -> list[str]:
@@ -311,16 +298,15 @@ def _create_program(link: Link, program: Program) -> list[str]:
     lost = _set_collation(link, program.collation)
     current = value_of(link, "SELECT default_collation_name FROM information_schema.schemata WHERE schema_name = DATABASE()")
     if current == program.database_collation:
-        link.run(program.text)
-        return lost
+        return lost + overdue_event(link, link.run(program.text))
     alter = f"ALTER DATABASE {quote_name(value_of(link, 'SELECT DATABASE()') or '')} COLLATE"
     try:
         lost += make(link.run, f"{alter} {quote_plain(program.database_collation)}")
     except Error as problem:
-        link.run(program.text)
+        lost += overdue_event(link, link.run(program.text))
         return [*lost, f"the collation {program.database_collation} of its variables: {problem.message}"]
     try:
-        link.run(program.text)
+        lost += overdue_event(link, link.run(program.text))
     finally:
         link.run(f"{alter} {quote_plain(current or '')}")
     return lost

@@ -20,6 +20,7 @@ _OF_QUANTITIES: Final = frozenset("%,Ee?@")  # percentages, grouping, exponents,
 _CURRENCY_SIGN: Final = re.compile(r"[$¢£¥\u20a0-\u20cf]")
 _CURRENCY: Final = re.compile(r"\[\$([^\]-]+)(?:-([^\]]*))?\]")
 _ONE_CURRENCY: Final = re.compile(r"€|[A-Z]{3}")
+_DIGITS: Final = re.compile(r"#|0\.0|\A[^A-Za-z]*0 *[A-Za-z]")
 _LOCALE_DIGITS: Final = 4  # the digits before these choose a calendar and numerals
 
 
@@ -52,7 +53,8 @@ def _sections(number_format: str) -> tuple[tuple[str, ...], ...]:
 def unit_of(number_format: str) -> Unit:
     """Return the unit that a format shows beside a positive number."""
     symbol = locale = ""
-    for token in _sections(number_format)[0]:
+    tokens = _sections(number_format)[0]
+    for token, following in zip(tokens, (*tokens[1:], ""), strict=False):
         if currency := _CURRENCY.fullmatch(token):
             symbol += currency[1]
             locale = "" if _ONE_CURRENCY.fullmatch(currency[1]) else currency[2] or ""
@@ -60,9 +62,17 @@ def unit_of(number_format: str) -> Unit:
             token[0] == '"' or token[0] == "\\" and token[-1].isalpha() or token[0] not in "[_*" and _CURRENCY_SIGN.search(token)
         ):
             symbol += _literal(token)
+        elif token.isalpha() and not (token in "Ee" and following in ("+", "-")):
+            symbol += token
     if re.fullmatch(r"[0-9A-Fa-f]+", locale):
         locale = locale[-_LOCALE_DIGITS:].lstrip("0").upper()
     return Unit(symbol.strip(), locale)
+
+
+def has_digits(number_format: str) -> bool:
+    """Tell whether a format shows a number, although an unquoted unit such as USD has the letters of a date."""
+    shown = "".join(token for token in _sections(number_format)[0] if len(token) == 1)
+    return _DIGITS.search(shown) is not None
 
 
 @lru_cache(maxsize=256)

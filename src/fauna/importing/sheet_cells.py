@@ -7,11 +7,33 @@ all without an error.  This module uses only its XML parser, and leaves dates un
 from __future__ import annotations
 
 from collections.abc import Iterator
-from typing import Any, Final
+from typing import Any, BinaryIO, Final
 
 UNCALCULATED: Final = "f"
 """The `data_type` of a formula without a saved result."""
 _COLUMNS_MAX: Final = 16_384
+
+
+def stored_book(file: BinaryIO) -> Any:
+    """Open a workbook read-only.  Its shared strings keep their escapes, of which openpyxl would remove a part."""
+    from openpyxl.cell.text import Text  # type: ignore[import-untyped]
+    from openpyxl.reader.excel import ExcelReader  # type: ignore[import-untyped]
+    from openpyxl.xml.constants import SHARED_STRINGS, SHEET_MAIN_NS  # type: ignore[import-untyped]
+    from openpyxl.xml.functions import iterparse  # type: ignore[import-untyped]
+
+    class Reader(ExcelReader):  # type: ignore[misc]
+        def read_strings(self) -> None:
+            if (part := self.package.find(SHARED_STRINGS)) is None:
+                return
+            with self.archive.open(part.PartName[1:]) as source:
+                for _, node in iterparse(source):
+                    if node.tag == f"{{{SHEET_MAIN_NS}}}si":
+                        self.shared_strings.append(Text.from_tree(node).content)
+                        node.clear()
+
+    reader = Reader(file, read_only=True, data_only=True)
+    reader.read()
+    return reader.wb
 
 
 def stored_rows(sheet: Any) -> Iterator[tuple[int, list[Any], dict[int, str]]]:
@@ -36,10 +58,12 @@ def stored_rows(sheet: Any) -> Iterator[tuple[int, list[Any], dict[int, str]]]:
 
 
 def _parser(source: Any, strings: Any) -> Any:
-    from openpyxl.worksheet._reader import FORMULA_TAG, VALUE_TAG, WorkSheetParser  # type: ignore[import-untyped]
+    from openpyxl.worksheet._reader import FORMULA_TAG, INLINE_STRING, VALUE_TAG, WorkSheetParser  # type: ignore[import-untyped]
 
     class Parser(WorkSheetParser):  # type: ignore[misc]
         def parse_cell(self, element: Any) -> Any:
+            if element.get("t") is None and element.find(INLINE_STRING) is not None:
+                element.set("t", "inlineStr")
             cell = super().parse_cell(element)
             if (formula := element.findtext(FORMULA_TAG)) is not None:
                 cell["formula"] = formula

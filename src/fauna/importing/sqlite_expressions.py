@@ -11,13 +11,15 @@ from fauna.exporting.sql_text import group_end, masked
 DIALECT: Final = "ANSI_QUOTES,PIPES_AS_CONCAT,NO_BACKSLASH_ESCAPES"
 """The sql_mode in which the respelled text is run."""
 _QUOTED: Final = re.compile(r"""'(?:[^']|'')*'|"(?:[^"]|"")*"|`[^`]*`|\[[^\]]*\]|--[^\n]*|/\*.*?\*/""", re.DOTALL)
-_TOKEN: Final = re.compile(rf"{_QUOTED.pattern}|\w+(?:\.[0-9]+)?|\|\||==|\S", re.DOTALL)
+_TOKEN: Final = re.compile(rf"{_QUOTED.pattern}|\w+(?:\.[0-9]+)?|\|\||==|<<|>>|\S", re.DOTALL)
 _DIFFERENT: Final = {
     "/": "/ does not truncate when it divides integers",
     "%": "% does not truncate its operands to integers",
-    **dict.fromkeys("~&|", "bit operators have unsigned results"),
+    **dict.fromkeys(("~", "&", "|", "<<", ">>"), "bit operators have unsigned results"),
     "like": "LIKE is case-sensitive unless the column is NOCASE",
 }
+_TERMS: Final = re.compile(r"\b(?:AND|OR|WHEN|THEN|ELSE)\b", re.IGNORECASE)
+_LENGTH: Final = re.compile(r"\blength\s*\([^()]*\)", re.IGNORECASE)
 _SCALAR: Final = {"max": "greatest", "min": "least"}
 # Functions that both have, with different results for some arguments.
 _DIFFERENT_FUNCTIONS: Final = frozenset(
@@ -70,18 +72,27 @@ def computes(sql: str) -> bool:
     """Check whether a query has operators or functions, which convert between types by other rules in MySQL."""
     words = [token[0].lower() for token, _ in _tokens(sql)]
     return any(
-        word in ("||", "==", "+", "-", "=", "<", ">", "(", "between", "case", "union")
+        word in ("||", "==", "<<", ">>", "+", "-", "=", "<", ">", "(", "between", "case", "union")
         or (word == "*" and before not in ("select", "distinct", "all", ".", ","))
         for before, word in zip(words, words[1:], strict=False)
     )
 
 
-def differences(sql: str) -> str:
-    """Name the operators and functions in it whose results may differ from SQLite's; "" if there are none."""
+def differences(sql: str, families: Mapping[str, str] | None = None) -> str:
+    """Name the operators and functions in it whose results may differ from SQLite's; "" if there are none.
+
+    families  of the columns of its one table: see `means_the_same`"""
     words = [(token[0].lower(), called) for token, called in _tokens(respelled(sql))]
     found = [_DIFFERENT[word] for word, _ in words if word in _DIFFERENT]
     found += [f"{word}() follows MySQL's rules" for word, called in words if called and word in _DIFFERENT_FUNCTIONS]
+    if families is not None and any({"text", "number"} <= _operand_families(term, families) for term in _TERMS.split(sql)):
+        found.append("a string beside a number is converted to a number")
     return "; ".join(dict.fromkeys(found))
+
+
+def _operand_families(term: str, families: Mapping[str, str]) -> set[str]:
+    words = [token[0].strip('"`[]').lower() for token, _ in _tokens(_LENGTH.sub("0", term))]
+    return {"text" if word[:1] == "'" else "number" if word[:1].isdigit() else families.get(word, "") for word in words}
 
 
 def checks(definition: str) -> Iterator[str]:

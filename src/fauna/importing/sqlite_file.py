@@ -62,7 +62,8 @@ def _bring(link: Link, file: SqliteFile, report: Report, progress: Callable[[flo
 
         rows = _write(link, file, table, told)
         report.tables.append(Table(table.name, rows, [(column.name, column.sql_type) for column in table.columns]))
-        _add_checks(link, file, table.name, report)
+        families = {column.name.lower(): family(column.sql_type) for column in table.columns}
+        _add_checks(link, file, table.name, families, report)
         done += count
     sqlite_views.create(link, file, report)
     report.left_out += [f"{name}: a trigger" for kind, name, _, _ in file.objects if kind == "trigger"]
@@ -70,12 +71,12 @@ def _bring(link: Link, file: SqliteFile, report: Report, progress: Callable[[flo
         report.left_out += [f"PRAGMA {pragma} = {value}" for (value,) in file.run(f"PRAGMA {pragma}") if value]
 
 
-def _add_checks(link: Link, file: SqliteFile, table: str, report: Report) -> None:
+def _add_checks(link: Link, file: SqliteFile, table: str, families: dict[str, str], report: Report) -> None:
     for condition in sqlite_expressions.checks(file.definition(table)):
         problem = run_in_dialect(link, f"ALTER TABLE {quoted(table)} ADD CHECK {condition}")
         if problem:
             report.left_out.append(f"{table}: CHECK {condition[:60]}: {problem}")
-        elif different := sqlite_expressions.differences(condition):
+        elif different := sqlite_expressions.differences(condition, families):
             report.notes.append(
                 f"{table}: CHECK {condition[:60]} may accept different rows than in SQLite, because in FaunaDB {different}"
             )

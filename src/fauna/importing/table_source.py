@@ -94,6 +94,8 @@ class TableSource:
                 if layout.filled(cells) > width or len(cells) < width:
                     bad(line, f"expected {width} cells, got {len(cells)}")
                     continue
+                if width == 1:
+                    notices.add("a delimiter after the only column is removed; --delimiter chooses another", line, "")
                 cells = cells[:width]
             yield line, cells
 

@@ -11,12 +11,14 @@ from contextlib import contextmanager
 from typing import Final
 
 from fauna.catalog.literals import quote_for_any_mode, quote_name
-from fauna.exporting.snapshot import is_faunadb
+from fauna.exporting.snapshot import ALL_ROWS, is_faunadb
 from fauna.link.exceptions import Error
 from fauna.link.interface import Link
+from fauna.link.server_link import ServerLink
 
 STATEMENT_CHARS: Final = 1 << 18
 STATEMENT_ROWS: Final = 5_000
+_PACKET_TOO_LARGE: Final = 1153
 ATTEMPTS: Final = 5
 # Numbers keep their value or are refused; zeros are ids; a backslash is a character.
 SQL_MODE: Final = "STRICT_ALL_TABLES,NO_AUTO_VALUE_ON_ZERO,NO_BACKSLASH_ESCAPES,ALLOW_INVALID_DATES,ERROR_FOR_DIVISION_BY_ZERO"
@@ -37,7 +39,7 @@ def set_modes(link: Link, *, backslash_escapes: bool = False, strict: bool = Tru
     """
     mode = SQL_MODE.replace(",NO_BACKSLASH_ESCAPES", "") if backslash_escapes else SQL_MODE
     mode = mode if strict else mode.replace("STRICT_ALL_TABLES,", "")
-    link.run(f"SET NAMES utf8mb4, sql_mode = '{mode}', time_zone = '+00:00'")
+    link.run(f"SET NAMES utf8mb4, sql_mode = '{mode}', time_zone = '+00:00', {ALL_ROWS}")
 
 
 def make_database(link: Link, database: str) -> bool:
@@ -92,6 +94,12 @@ def insert(
     batch: list[Row] = []
     size = count = 0
     for row in rows:
+        if len(row[1]) >= STATEMENT_CHARS:  # it gets a statement of its own
+            count += _write(link, head, batch, refused) if batch else 0
+            batch, size = [], 0
+            if problem := _too_large(link, f"{head} ({row[1]})"):
+                _refuse(RefusedRow(row[0], problem), refused)
+                continue
         batch.append(row)
         size += len(row[1])
         if size >= STATEMENT_CHARS or len(batch) >= STATEMENT_ROWS or not atomic:
@@ -101,6 +109,20 @@ def insert(
     if batch:
         count += _write(link, head, batch, refused)
     yield count
+
+
+def _too_large(link: Link, sql: str) -> Error | None:
+    """Return the error for a statement at which the server would close the connection."""
+    size, limit = len(sql.encode("utf-8", "surrogateescape")), int(value_of(link, "SELECT @@max_allowed_packet") or 0)
+    if size < limit or not isinstance(link, ServerLink):
+        return None
+    return Error(_PACKET_TOO_LARGE, f"the row takes {size:,} bytes as SQL; raise the server's max_allowed_packet of {limit:,}")
+
+
+def _refuse(row: RefusedRow, refused: Callable[[RefusedRow], None] | None) -> None:
+    if refused is None:
+        raise row
+    refused(row)
 
 
 def _write(link: Link, head: str, batch: list[Row], refused: Callable[[RefusedRow], None] | None) -> int:
@@ -113,10 +135,7 @@ def _write(link: Link, head: str, batch: list[Row], refused: Callable[[RefusedRo
             raise
         why = problem
     if len(batch) == 1:
-        bad = RefusedRow(batch[0][0], why)
-        if refused is None:
-            raise bad
-        refused(bad)
+        _refuse(RefusedRow(batch[0][0], why), refused)
         return 0
     half = len(batch) // 2  # a failed statement has inserted nothing
     return _write(link, head, batch[:half], refused) + _write(link, head, batch[half:], refused)

@@ -19,13 +19,14 @@ from fauna.importing import dates, number_formats
 from fauna.importing.cells import Cells, Code, Malformed, Notices, Number, Text
 from fauna.importing.delimited import EMPTY_ROWS
 from fauna.importing.number_formats import Unit
-from fauna.importing.sheet_cells import UNCALCULATED, stored_rows
+from fauna.importing.sheet_cells import UNCALCULATED, stored_book, stored_rows
 from fauna.link.exceptions import InterfaceError
 
 UNPACKED_BYTES_MAX: Final = 4 << 30
 _BOOK: Final = "xl/workbook.xml"
 _CONTENT_TYPES: Final = "[Content_Types].xml"
 _CONTENT_TYPES_BYTES: Final = 1 << 20
+_FIRST_CUSTOM_FORMAT: Final = 164
 _NOISE_DIGITS: Final = 12
 _RELATIONSHIPS_BYTES: Final = 1 << 26
 _ATTACHMENTS: Final = {
@@ -85,15 +86,13 @@ class Sheet:
 
     @contextmanager
     def _opened(self) -> Iterator[Any]:
-        from openpyxl import load_workbook  # type: ignore[import-untyped]
-
         warnings.filterwarnings("ignore", module="openpyxl")  # about styles and extensions, which are not imported
         try:
             with self._path.open("rb") as file:
-                book = load_workbook(file, read_only=True, data_only=True)
+                book = stored_book(file)
                 styles = enumerate(book._cell_styles)
                 local = {place for place, style in styles if style.numFmtId in number_formats.LOCAL_DATE_IDS}
-                book._date_formats = {*book._date_formats, *local}
+                book._date_formats = {place for place in book._date_formats if not _shows_number(book, place)} | local
                 for sheet in book.worksheets:
                     sheet.reset_dimensions()  # some programs declare a smaller range than they write
                 yield book
@@ -140,6 +139,11 @@ class Sheet:
                 else:
                     continue
                 last = number
+
+
+def _shows_number(book: Any, style: int) -> bool:
+    custom = book._cell_styles[style].numFmtId - _FIRST_CUSTOM_FORMAT
+    return bool(custom >= 0 and number_formats.has_digits(book._number_formats[custom]))
 
 
 def _attachments(path: Path, sheet: PurePosixPath) -> list[str]:

@@ -130,8 +130,8 @@ class Sequences:
             sequence = self.must_get(number)
             pool = self._pools[number]
             step = sequence.increment or 1
-            following = value + step if used else value
-            if not sequence.minimum <= value <= sequence.maximum or (following - pool.next) * step < 0:
+            following = self._after(number, value, int(used))  # beyond the last value, it ends or restarts the sequence
+            if (following - pool.next) * step < 0:
                 return None
             pool.next, pool.left, pool.uncached = following, 0, following
             return value

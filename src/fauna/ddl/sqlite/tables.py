@@ -21,8 +21,9 @@ from fauna.catalog.sqlite.encrypted_columns import json_check
 from fauna.ddl.planned import DdlContext
 from fauna.ddl.sqlite import fulltext_keys, spatial_keys
 from fauna.ddl.sqlite.stored_expressions import stored_expression
+from fauna.errors import unsupported
 from fauna.sql.runtime.declared import TEXTUAL
-from fauna.sqltypes import BLOBS, TEXTS, Stored
+from fauna.sqltypes import BLOBS, INT64_MAX, TEXTS, Stored
 
 _KEPT_BY_TRIGGERS: Final = ("FULLTEXT", "SPATIAL")
 
@@ -118,10 +119,16 @@ def drop_index(index: Index) -> list[ScriptLine]:
     return [(f"DROP INDEX {index.physical}", ()), (f"DROP INDEX IF EXISTS {index.physical_by_sort_key}", ())]
 
 
+def _counter_value(wanted: int) -> int:
+    if wanted > INT64_MAX:
+        raise unsupported(f"an AUTO_INCREMENT option above {INT64_MAX}; insert a row with the preceding number instead")
+    return max(wanted, 1)
+
+
 def start_auto_increment(table: Table, first: int) -> list[ScriptLine]:
     if table.auto_column is None:
         return []
-    return [("INSERT INTO auto_increment(table_id, next) VALUES (?, ?)", (table.id, max(first, 1)))]
+    return [("INSERT INTO auto_increment(table_id, next) VALUES (?, ?)", (table.id, _counter_value(first)))]
 
 
 def raise_auto_increment(table: Table, least: int, before: Table | None = None) -> list[ScriptLine]:
@@ -137,7 +144,7 @@ def raise_auto_increment(table: Table, least: int, before: Table | None = None) 
     return [
         (
             f"INSERT OR REPLACE INTO auto_increment(table_id, next) VALUES (?, max(?, ({largest}), ({kept})))",
-            (table.id, max(least, 1), before.id if before is not None else 0),
+            (table.id, _counter_value(least), before.id if before is not None else 0),
         )
     ]
 

@@ -118,7 +118,7 @@ class Move:
     def _copy_sequences(self) -> None:
         for name in self._source.named("SEQUENCE"):
             self._target.run(self._source.shown("SEQUENCE", name).replace("CREATE ", "CREATE OR REPLACE ", 1))
-            self._target.run(f"SELECT SETVAL({quote_name(name)}, {self._source.next_number(name)}, 0)")
+            self._target.run(self._source.position(name))
 
     def _key_of(self, name: Name, definition: str) -> list[Column]:
         """Return the columns of the primary key, or none if the change stream's values of them would not find a row."""
@@ -198,7 +198,7 @@ class Move:
         theirs, ours = [value_of(link, f"SELECT COUNT(*) FROM {table}") for link in links]
         if theirs != ours:
             raise InterfaceError(0, f"{self._source.database}.{name} has {theirs} rows, but the cluster has {ours}")
-        self.report.notes += mysql_server.empty_member_notes(self._source, name)
+        self.report.notes += self._source.empty_members(name)
         wanted, held = [_COUNTER.findall(next(iter(link.run(f"SHOW CREATE TABLE {table}").rows))[1]) for link in links]
         if wanted and wanted != held:
             self._target.run(f"ALTER TABLE {table} AUTO_INCREMENT = {wanted[0]}")

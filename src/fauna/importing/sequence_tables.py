@@ -1,0 +1,35 @@
+"""Sequences in a dump of MySQL's mysqldump, which knows none and writes each as a table with SEQUENCE=1 and one row."""
+
+from __future__ import annotations
+
+import re
+from typing import Final
+
+from fauna.catalog.literals import quote_name
+from fauna.exporting.snapshot import sequence_position
+from fauna.exporting.sql_text import masked
+from fauna.link.interface import Link
+
+_OPTION: Final = re.compile(r"\bSEQUENCE=1\s*\Z")
+
+
+def is_sequence(definition: str) -> bool:
+    return _OPTION.search(masked(definition)) is not None
+
+
+def convert(link: Link, database: str, table: str) -> bool:
+    """Replace the table by the sequence that its row describes; return False if it has no row."""
+    name = quote_name(database, table)
+    columns = "minimum_value, maximum_value, start_value, increment, cache_size, cycle_option"
+    rows = list(link.run(f"SELECT {columns} FROM {name}").rows)
+    if not rows:
+        return False
+    minimum, maximum, start, increment, cache, cycles = map(int, rows[0])
+    position = sequence_position(link, name)
+    link.run(f"DROP TABLE {name}")
+    link.run(
+        f"CREATE SEQUENCE {name} START WITH {start} MINVALUE {minimum} MAXVALUE {maximum} INCREMENT BY {increment} "
+        f"CACHE {cache} {'CYCLE' if cycles else 'NOCYCLE'}"
+    )
+    link.run(position)
+    return True

@@ -1,0 +1,98 @@
+"""Exports that were cut or edited, and scripts that lose data, are refused or reported."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from pathlib import Path
+
+import pytest
+
+from fauna import database
+from fauna.cli import main
+
+Command = Callable[..., tuple[int, str]]
+
+
+@pytest.fixture
+def run(tmp_path: Path, capfd: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch) -> Command:
+    monkeypatch.chdir(tmp_path)
+    with database.connect(path=tmp_path / "data") as db:
+        db.execute("CREATE DATABASE src")
+        db.execute("CREATE TABLE src.t (id INT PRIMARY KEY, v DECIMAL(9, 2), e SET('', 'a'))")
+        db.execute("INSERT INTO src.t VALUES (1, 1, 1), (2, 654321, 2)")
+
+    def run(*words: str) -> tuple[int, str]:
+        return main([*words, "--path", "data"]), "".join(capfd.readouterr())
+
+    return run
+
+
+@pytest.mark.parametrize(
+    ("change", "options", "told"),
+    [
+        (lambda path: path.unlink(), [], "t has no rows"),
+        (lambda path: path.write_bytes(path.read_bytes()[:-3]), [], "edited or truncated"),
+        (lambda path: path.write_text("id,v,e,more\n1,2,a,3\n"), [], "does not have them: more"),
+        (lambda path: path.write_text("id,v,e\n1,2.345,a\n"), ["--round"], "rounded or cut"),
+        (lambda path: path.write_text("id;v;e\n1;2;a\n"), [], "--delimiter"),
+        (lambda path: path.with_suffix(".tsv").write_text("id\n3\n"), [], "several files for the table t"),
+        (lambda path: path.with_stem("z").write_text("id\n3\n"), [], "z is not in schema.sql"),
+    ],
+)
+def test_a_changed_directory(run: Command, change: Callable[[Path], object], options: list[str], told: str) -> None:
+    run("export", "-D", "src", "-o", "out/")
+    change(Path("out/t.csv"))
+    assert told in run("import", "out/", "--into", "dst", *options)[1]
+
+
+def test_an_export_reports_ambiguous_values_and_earlier_files(run: Command) -> None:
+    assert "may lose the member" in run("export", "-D", "src", "t", "-o", "t.csv")[1]
+    run("export", "-D", "src", "-o", "out/")
+    assert "t.csv is not part of this export" in run("export", "-D", "src", "-o", "out/", "--replace", "--format", "tsv")[1]
+
+
+def test_a_truncated_export(run: Command) -> None:
+    run("export", "-D", "src", "-o", "a.sql")
+    text = Path("a.sql").read_text()
+    Path("a.sql").write_text(text[: text.index("INSERT")])
+    assert "may be truncated" in run("import", "a.sql", "--into", "first")[1]
+    Path("a.sql").write_text(text[: text.index(",\n(2,")])
+    assert run("import", "a.sql", "--into", "second")[0] == 1
+
+
+@pytest.mark.parametrize(
+    ("statement", "code", "told"),
+    [
+        ("ALTER TABLE s MODIFY a VARCHAR(2)", 1, "truncated"),
+        ("UPDATE s SET a = 'abcdefgh'", 1, "truncated"),
+        ("CREATE TABLE c (a CHAR(1)) SELECT a FROM s", 1, "truncated"),
+        ("ALTER IGNORE TABLE s ADD UNIQUE (a)", 0, "1 of the rows"),
+        ("/*!80000 INSERT INTO s VALUES ('b') */", 0, "another server version"),
+        ("DROP TABLE IF EXISTS t", 0, "has removed 2 rows"),
+    ],
+)
+def test_a_script_that_loses_data(run: Command, statement: str, code: int, told: str) -> None:
+    start = "SET sql_mode = '';\nCREATE TABLE s (a VARCHAR(5));\nINSERT INTO s VALUES ('abcde'), ('abcde');\n"
+    Path("a.sql").write_text(f"{start}{statement};\n")
+    found = run("import", "a.sql", "--into", "src", "--add")
+    assert found[0] == code and told in found[1]
+
+
+def test_a_sequence_that_was_dumped_as_a_table(run: Command) -> None:
+    with database.connect(path="data", database="src") as db:
+        db.execute("CREATE SEQUENCE s INCREMENT BY 5")
+        ((_, definition),) = db.query("SHOW CREATE TABLE s")
+    Path("a.sql").write_text(f"{definition};\nINSERT INTO s VALUES (11, 1, 99, 1, 5, 0, 0, 0);\n")
+    assert run("import", "a.sql", "--into", "dst")[0] == 0
+    with database.connect(path="data", database="dst") as db:
+        assert [tuple(row) for row in db.query("SELECT NEXTVAL(s), NEXTVAL(s)")] == [(11, 16)]
+
+
+def test_an_event_whose_time_has_passed(run: Command) -> None:
+    Path("a.sql").write_text("CREATE EVENT o ON SCHEDULE AT '2020-01-01' DO SET @a = 1;\n")
+    assert "CREATE EVENT o: Event execution time is in the past" in run("import", "a.sql", "--into", "dst")[1]
+
+
+def test_a_replaced_sqlite_file_loses_its_log(run: Command) -> None:
+    Path("a.sqlite-wal").write_bytes(b"old")
+    assert run("export", "-D", "src", "-o", "a.sqlite", "--replace")[0] == 0 and not Path("a.sqlite-wal").exists()
