@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.harness import Server
+from tests.harness import Server, faunadb
 
 PACKAGE = Path(__file__).resolve().parents[2] / "clients" / "node"
 
@@ -22,6 +22,16 @@ def _needs_node() -> None:
 
 @pytest.mark.parametrize("suite", ["client", "round_trip"])
 def test_on_a_server(server: Server, suite: str) -> None:
+    run_suite(server, suite)
+
+
+def test_secret_columns(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv("FAUNADB_MASTER_KEY", "a" * 64)
+    with faunadb.start() as server:
+        run_suite(server, "secrets")
+
+
+def run_suite(server: Server, suite: str) -> None:
     address = f"mysql://{server.user}:{server.password}@{server.host}:{server.port}"
     done = subprocess.run(
         ["node", "--test", f"test/{suite}.test.js"], cwd=PACKAGE, env=os.environ | {"FAUNA_DB_TEST": address},

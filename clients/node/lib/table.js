@@ -36,6 +36,7 @@ async function described(connection, name) {
     type: String(field.Type).toLowerCase(),
     generated: /\b(VIRTUAL|STORED|PERSISTENT)\b/i.test(field.Extra),
     invisible: /\bINVISIBLE\b/i.test(field.Extra),
+    secret: /\b(ENCRYPTED|HASHED)\b/i.test(field.Extra),
     autoIncrement: /\bauto_increment\b/i.test(field.Extra),
   }));
   await addFormats(connection, name, columns.filter((column) => MAY_BE_PARSED.test(column.type)));

@@ -1,5 +1,7 @@
 'use strict';
 
+const { isDeepStrictEqual } = require('node:util');
+
 const { batches } = require('./batches.js');
 const { readExact } = require('./read_rows.js');
 const { refuseAmbiguousKeys } = require('./repeated_hour.js');
@@ -9,6 +11,7 @@ const { describe, ifReadable } = require('./table.js');
 const { forColumn, hasMembers, isTimestamp, keyCondition, keyParams } = require('./values.js');
 
 const DEFAULT = Symbol('DEFAULT'); // the column's default value
+const KEPT = Symbol('KEPT'); // the value that the existing row has
 const DUPLICATE = 1062;
 const NOT_SUPPORTED = 1235;
 
@@ -18,6 +21,7 @@ async function prepareRows(connection, name, rows, { lock }) {
   const table = await describe(connection, name);
   const ordered = rows.map((row, at) => inOrder(table, row, at));
   await restoreStoredForms(connection, table, ordered, lock);
+  await keepSecrets(connection, table, ordered.map(({ values }) => values), lock);
   return { table, rows: ordered.map(({ values }) => values) };
 }
 
@@ -77,10 +81,25 @@ async function restoreStoredForms(connection, table, rows, lock) {
   }
 }
 
-const keyOf = (table, row) => table.primaryKey.map((column) => row[table.columns.indexOf(column)]);
-const isKept = (column, value) => column.invisible && value === DEFAULT;
+/** Marks the HASHED and ENCRYPTED values that equal what the existing row reads as, because that may be a hash or a mask. */
+async function keepSecrets(connection, table, rows, lock) {
+  const secrets = table.columns.filter((column) => column.secret && !table.primaryKey.includes(column));
+  if (!secrets.length || !table.primaryKey.length) return;
+  for (const batch of batches(rows.filter((row) => keyOf(table, row).every(isGiven)), table.primaryKey.length)) {
+    const found = await ifReadable(readExact(connection, table, batch.map((row) => keyOf(table, row)), { lock }));
+    found?.forEach((existing, number) => {
+      for (const column of existing ? secrets : []) {
+        const at = table.columns.indexOf(column);
+        if (isDeepStrictEqual(batch[number][at], existing[column.name])) batch[number][at] = KEPT;
+      }
+    });
+  }
+}
 
-/** Splits rows into runs that omit the same invisible columns, because a statement has one list of assignments. */
+const keyOf = (table, row) => table.primaryKey.map((column) => row[table.columns.indexOf(column)]);
+const isKept = (column, value) => value === KEPT || (column.invisible && value === DEFAULT);
+
+/** Splits rows into runs that keep the same columns, because a statement has one list of assignments. */
 function byKeptColumns(table, rows) {
   const groups = [];
   for (const row of rows) {
@@ -120,9 +139,9 @@ async function unchangedColumns(connection, table, columns, valueOf, where) {
   return given.filter((column) => Number(result?.rows[0]?.[column.name]) === 1);
 }
 
-/** Tells whether INSERT may change a value of an existing row: 0 in an AUTO_INCREMENT column, or an ambiguous ENUM or SET value. */
+/** Tells whether INSERT may change a value of an existing row: 0 in an AUTO_INCREMENT column, a kept secret, or an ambiguous ENUM or SET value. */
 function needsUpdate(table, row) {
-  return table.columns.some((column, at) => (column.autoIncrement && String(row[at]) === '0') || isAmbiguousMember(column, row[at]));
+  return table.columns.some((column, at) => (column.autoIncrement && String(row[at]) === '0') || row[at] === KEPT || isAmbiguousMember(column, row[at]));
 }
 
 async function writeBatch(connection, table, batch) {
@@ -151,8 +170,8 @@ async function insert(connection, table, rows, rest) {
   await run(connection, `INSERT INTO ${table.name} (${names}) VALUES ${groups}${rest}`, rows.flat().filter(isGiven));
 }
 
-const mark = (value) => (value === DEFAULT ? 'DEFAULT' : '?');
-const isGiven = (value) => value !== DEFAULT;
+const isGiven = (value) => value !== DEFAULT && value !== KEPT;
+const mark = (value) => (isGiven(value) ? '?' : 'DEFAULT');
 
 /** Writes a single row.  The server decides, by its own comparison rules, whether the key exists. */
 async function writeRow(connection, table, replaced, row) {
@@ -172,6 +191,7 @@ async function writeRow(connection, table, replaced, row) {
       if (header.affectedRows) return; // mysql2 counts the rows found, changed or not
     }
   }
+  if (row.includes(KEPT)) throw new RangeError(`a row of ${table.name} was deleted while it was being written; write it again`);
   await insert(connection, table, [row], '');
 }
 
