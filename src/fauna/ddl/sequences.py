@@ -76,7 +76,7 @@ def _pick(given: int | None, old: int | None, default: int) -> int:
 def drop_sequences(work: DdlWork, statement: ast.DropSequence) -> None:
     missing = []
     for name in statement.sequences:
-        relation = work.find(name)
+        relation = None if statement.temporary else work.find(name)  # there are no temporary sequences
         if isinstance(relation, Sequence):
             work.drop(relation)
         elif relation is not None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from dataclasses import replace
 from typing import Final
 
 from fauna.errors import error, unsupported
@@ -508,6 +509,8 @@ def _json_value(p: Stream) -> Expr:
     if len(args) == 2 and not p.at(")"):
         null = Literal(LiteralKind.NULL, None)
         to = cast_type(p) if p.accept("RETURNING") else TypeName("CHAR", 512)
+        if to.name == "CHAR" and not (to.charset or to.collation):  # explicit, so that a stored definition keeps it
+            to = replace(to, charset="utf8mb4", binary=True)
         responses: dict[str, tuple[Expr, Expr]] = {}
         while word := p.accept_any("NULL", "ERROR", "DEFAULT"):
             default = p.expression() if word == "DEFAULT" else null

@@ -264,7 +264,7 @@ def drop(p: Stream) -> Statement:
     if p.at("SEQUENCE"):
         p.advance()
         if_exists = p.if_exists()
-        return DropSequence(p.list_of(lambda: table_name(p)), if_exists)
+        return DropSequence(p.list_of(lambda: table_name(p)), if_exists, temporary)
     if temporary:
         p.fail()
     if p.accept("VIEW"):

@@ -99,6 +99,7 @@ def insert_plans(session: State, normalized: Normalized) -> list[tuple[InsertPla
     found: list[tuple[InsertPlan, list[tuple[Any, ...]]]] = []
     statement, plans, key = session.statement, session.instance.plans, session.scope.key
     statement.times = []
+    has_variables = any("@" in segment.digest for segment in segments)
     for segment in segments:
         rows = _rows(segment)
         kept = not (statement.wide or statement.constants_by_row)
@@ -118,6 +119,8 @@ def insert_plans(session: State, normalized: Normalized) -> list[tuple[InsertPla
             raise error("UNKNOWN_ERROR", "expected an INSERT statement")
         if statement.times or plan.locks:
             raise MustPlanRowsTogether  # times and row locks apply to the whole statement
+        if has_variables and (plan.requirements.calls or ":=" in segment.digest and len(segments) > 1):
+            raise MustPlanRowsTogether  # a row may change the type of a variable that a later row reads
         if not plans.serves(segment, key, plan, unchecked):
             raise MustPlanRowsTogether
         found.append((plan, rows))

@@ -41,6 +41,7 @@ from fauna.session.status.session_counters import change_of
 from fauna.session.triggers import Firing, atomic_with_triggers
 from fauna.shard.engine_errors import EngineError, NoSuchObject, Overflow, UniqueViolation
 from fauna.shard.shard import Isolation, Rows, Transaction
+from fauna.sql import user_variables
 from fauna.sql.bind.expression_text import with_arguments
 from fauna.sql.bind.row_policies import policies_for, updates_hidden_rows
 from fauna.sql.runtime.narrow import NarrowOverflow
@@ -307,7 +308,7 @@ def _into(session: State, plan: QueryPlan, rows: Rows) -> Result:
     durable = session.transactions.end_statement() if plan.locking or plan.requirements.calls else None
     if listed:
         for name, column, value in zip(plan.into, plan.columns, listed[0], strict=False):
-            session.variables.user_defined[name.lower()] = kept(column.sql_type, value)
+            user_variables.store(session.variables.user_defined, name, kept(column.sql_type, value))
         session.scope_changed()
     else:
         session.diagnostics.context.warn("SP_FETCH_NO_DATA")

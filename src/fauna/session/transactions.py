@@ -197,6 +197,13 @@ class Transactions:
             raise error("CANT_CHANGE_TX_CHARACTERISTICS")
         self.next.set(isolation, read_only)
 
+    def session_default_changed(self, name: str) -> None:
+        """Let the session's new `transaction_isolation` or `transaction_read_only` replace that of SET TRANSACTION."""
+        if not self.explicit and name == "transaction_isolation":
+            self.next.isolation = None
+        elif not self.explicit and name == "transaction_read_only":
+            self.next.read_only = None
+
     def begin(self, *, read_only: bool | None = None, consistent_snapshot: bool = False) -> None:
         """Run START TRANSACTION; the caller has committed the open transaction."""
         self.explicit = True

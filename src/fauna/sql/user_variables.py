@@ -49,3 +49,9 @@ def kept(sql_type: SqlType, value: Stored) -> tuple[SqlType, Stored]:
         function = conversion(sql_type, target, Mode.IMPLICIT)
         return target, function(value) if function is not None else value
     return target, value
+
+
+def store(variables: dict[str, tuple[SqlType, Stored]], name: str, new: tuple[SqlType, Stored]) -> None:
+    """Assign a result of `kept`.  As in MariaDB, a variable keeps its type when it becomes a NULL without one."""
+    key = name.lower()
+    variables[key] = (variables[key][0], None) if new[1] is None and new[0] is UNDEFINED and key in variables else new

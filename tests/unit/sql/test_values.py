@@ -6,6 +6,7 @@ from collections.abc import Iterator
 
 import pytest
 
+from fauna import database
 from fauna.errors import SqlError
 from fauna.session.instance.instance import Instance
 from tests.unit.sql.bound import Bench
@@ -47,6 +48,7 @@ def bench(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Bench]:
         ("JSON_VALUE('{\"a\": true}', '$.a' RETURNING CHAR)", "true"),
         ("JSON_VALUE('{\"a\": \"s\"}', '$.a' RETURNING JSON)", '"s"'),
         ("JSON_VALUE('{\"a\": \"2024-01-02\"}', '$.a' RETURNING DATE)", "2024-01-02"),
+        ("COLLATION(JSON_VALUE('{}', '$.a' RETURNING CHAR(2)))", "utf8mb4_bin"),
         ("JSON_VALUE('{}', '$.a' DEFAULT 'z' ON EMPTY)", "z"),
         ("JSON_VALUE('{\"a\": null}', '$.a' DEFAULT 1 ON EMPTY DEFAULT 2 ON ERROR)", None),
         ("JSON_ARRAY(CAST('[1]' AS JSON), CAST(TRUE AS JSON), CAST(DATE'2024-01-01' AS JSON))", '[[1], true, "2024-01-01"]'),
@@ -255,3 +257,13 @@ def test_a_json_scalar_is_stored_as_its_value(bench: Bench) -> None:
 def test_regular_expressions_with_options_follow_mysql(bench: Bench) -> None:
     query = "SELECT REGEXP_SUBSTR('a', 'b'), REGEXP_SUBSTR('a', 'a', 1, 2) IS NULL, REGEXP_REPLACE('ab', 'b', '$0$0', 1)"
     assert bench.run(query) == [("", 1, "abb")]
+
+
+def test_json_value_keeps_its_collation_in_a_definition(tmp_path):
+    with database.connect(path=tmp_path / "data") as db:
+        db.execute("CREATE DATABASE d")
+        db.execute("USE d")
+        db.execute("CREATE TABLE t (j JSON, UNIQUE KEY ((JSON_VALUE(j, '$.a' RETURNING CHAR(5)))))")
+        db.execute("""INSERT INTO t VALUES ('{"a": "a"}'), ('{"a": "A"}')""")
+        db.execute("CREATE VIEW v AS SELECT JSON_VALUE(j, '$.a' RETURNING CHAR(5)) AS x FROM t")
+        assert [tuple(row) for row in db.query("SELECT x FROM v WHERE x = 'a'")] == [("a",)]

@@ -996,6 +996,7 @@ class CreateSequence(Statement):
 class DropSequence(Statement):
     sequences: tuple[TableName, ...]
     if_exists: bool = False
+    temporary: bool = False
 
 
 @dataclass(frozen=True, slots=True)

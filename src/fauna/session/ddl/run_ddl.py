@@ -59,15 +59,16 @@ def run(session: State, statement: ast.Statement) -> Result:
     if session.statement.inline:
         raise MustMove
     temporary = _temporary(session, statement)
-    # Of the statements on temporary tables, only those that say TEMPORARY leave the transaction open.
-    is_plain_drop = isinstance(statement, ast.DropTable) and not statement.temporary and not session.transactions.within
-    ends_transaction = not temporary or is_plain_drop or isinstance(statement, (ast.AlterTable, ast.TruncateTable))
+    ends_transaction = commits_first(session, statement)
     if ends_transaction:
         _commit_open_transaction(session, temporary=temporary)
     if not temporary and session.instance.cluster is not None:
         on_cluster = session.instance.cluster.define(session, statement, partial(_plan_on_cluster, session))
         if on_cluster.commits:
             return _finish_on_cluster(session, statement, on_cluster)
+    if temporary and _changes_nothing(session, statement):  # so it needs no lock, and leaves the transaction as it is
+        _plan(session, statement, session.storage.catalog, session.new_context(storing=True), lambda table: False)
+        return session.done()
     if temporary:
         session.transactions.must_repeat()
     attempt = partial(_run_locked, session, statement, temporary=temporary, ends_transaction=ends_transaction)
@@ -76,6 +77,12 @@ def run(session: State, statement: ast.Statement) -> Result:
 
         return OnlineAlter(session, statement).run(attempt)
     return attempt(None)
+
+
+def commits_first(session: State, statement: ast.Statement) -> bool:
+    """Return whether DDL commits the open transaction.  On temporary tables, only CREATE and DROP TEMPORARY do not."""
+    is_plain_drop = isinstance(statement, ast.DropTable) and not statement.temporary and not session.transactions.within
+    return not _temporary(session, statement) or is_plain_drop or isinstance(statement, (ast.AlterTable, ast.TruncateTable))
 
 
 def _run_locked(
@@ -319,12 +326,21 @@ def _drop_unfilled(session: State, name: ast.TableName) -> None:
 
 def _temporary(session: State, statement: ast.Statement) -> bool:
     """Return whether the statement affects only temporary tables, and so commits nothing."""
-    if isinstance(statement, ast.CreateTable):
+    if isinstance(statement, (ast.CreateTable, ast.DropSequence)):
         return statement.temporary
     if isinstance(statement, ast.DropTable):
         return statement.temporary or bool(statement.tables) and all(_is_temporary(session, t) for t in statement.tables)
     named = getattr(statement, "table", None)
     return isinstance(named, ast.TableName) and _is_temporary(session, named)
+
+
+def _changes_nothing(session: State, statement: ast.Statement) -> bool:
+    """Return whether a statement that says TEMPORARY can only give a note or an error."""
+    if isinstance(statement, ast.CreateTable):
+        return statement.if_not_exists and _is_temporary(session, statement.table)
+    if isinstance(statement, ast.DropTable):
+        return not any(_is_temporary(session, table) for table in statement.tables)
+    return isinstance(statement, ast.DropSequence)
 
 
 def _is_temporary(session: State, name: ast.TableName) -> bool:

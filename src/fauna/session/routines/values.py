@@ -16,6 +16,7 @@ from fauna.session.routines.fast_expressions import OutOfRange, quick
 from fauna.session.routines.frame import Frame, Value
 from fauna.session.routines.linked import types_of
 from fauna.session.statement import Statement
+from fauna.sql import user_variables
 from fauna.sql.bind.expression_text import with_names
 from fauna.sql.convert.timestamp import as_local_time
 from fauna.sql.routines.code import Expression, Target
@@ -166,7 +167,7 @@ def give_back(session: State, caller: Frame | None, values: Iterable[tuple[Targe
     for target, name, value in values:
         if isinstance(target, str):
             must_hold_no_mask(session)
-            session.variables.user_defined[target[1:].lower()] = kept(*as_local_time(*value, session.zone()))
+            user_variables.store(session.variables.user_defined, target[1:], kept(*as_local_time(*value, session.zone())))
         else:
             assert caller is not None
             assign(session, caller, target, name, value)
@@ -177,7 +178,7 @@ def assign(session: State, frame: Frame, target: Target, name: str, given: Value
     sql_type, value = given
     if isinstance(target, str):
         must_hold_no_mask(session)
-        session.variables.user_defined[target[1:].lower()] = kept(*as_local_time(sql_type, value, session.zone()))
+        user_variables.store(session.variables.user_defined, target[1:], kept(*as_local_time(sql_type, value, session.zone())))
         return
     own = frame.values[target][0]
     if own is NULL_TYPE:

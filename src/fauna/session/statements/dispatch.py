@@ -101,10 +101,15 @@ def run(session: State, statement: ast.Statement) -> Result | LocalInfile:
         session.must_be_writable(local=kind.local or _sets_only_retention(statement))
     if kind.again:
         session.new_context(storing=False, keeps_warnings=isinstance(statement, _WITHOUT_TABLES))
-    if session.security.granted_privileges is not None:
-        must_hold(session, tuple(kind.requirements(session, statement)))
-    if kind.writes and table_access.is_restricted(session) and not session.client.applies_binlog:
-        table_access.check_statement(session, statement, kind.requirements(session, statement))
+    try:
+        if session.security.granted_privileges is not None:
+            must_hold(session, tuple(kind.requirements(session, statement)))
+        if kind.writes and table_access.is_restricted(session) and not session.client.applies_binlog:
+            table_access.check_statement(session, statement, kind.requirements(session, statement))
+    except SqlError:
+        if kind.writes and kind.ends:
+            _commit_before_refused(session, statement)
+        raise
     if isinstance(statement, _COMMITS) or kind.ends and not kind.writes:
         table_access.check_commit(session)
     result = kind.run(session, statement)
@@ -114,6 +119,17 @@ def run(session: State, statement: ast.Statement) -> Result | LocalInfile:
     if isinstance(result, Result) and result.columns:
         session.diagnostics.row_count = -1  # for any statement that returns rows
     return result
+
+
+def _commit_before_refused(session: State, statement: ast.Statement) -> None:
+    """Commit the open transaction: MariaDB does so before it checks the privileges and table locks of DDL."""
+    from fauna.session.ddl.run_ddl import commits_first
+
+    transactions = session.transactions
+    if not transactions.explicit or transactions.within or transactions.is_xa or session.is_held_read_only():
+        return
+    if commits_first(session, statement) and (ended := transactions.commit()) is not None:
+        ended.wait()
 
 
 def _sets_only_retention(statement: ast.Statement) -> bool:

@@ -21,6 +21,7 @@ from fauna.session.routines.execution_context import OWN
 from fauna.session.state import State
 from fauna.session.statements import stop_words
 from fauna.session.variables import checked, must_variable
+from fauna.sql import user_variables
 from fauna.sql.user_variables import kept
 from fauna.sqltypes import Kind, MustMove
 
@@ -78,7 +79,7 @@ def _assign_all(session: State, items: Sequence[_Item]) -> bool:
         if isinstance(item, ast.SetNames):
             _set_names(session, item)
         elif isinstance(item, ast.SetUserVariable):
-            variables.user_defined[item.name.lower()] = value
+            user_variables.store(variables.user_defined, item.name, value)
         else:
             _set_variable(session, item, value)
         commits = commits or bool(variables.values["autocommit"] and not was_auto)
@@ -140,6 +141,7 @@ def _set_variable(session: State, item: ast.SetSystemVariable, value: Any) -> No
     if session.transactions.within and name not in OWN:
         session.bodies.overwritten.setdefault(name, variables.values.get(name))
     variables.set(given, value)
+    session.transactions.session_default_changed(name)
     if name == "last_insert_id":
         session.diagnostics.last_insert_id = int(variables.values[name])
 

@@ -99,10 +99,12 @@ def set_transaction(session: State, statement: ast.SetTransaction) -> Result:
         raise MustMove
     before = dict(session.instance.variables.values) if node is not None else {}
     target: Any = session.instance.variables if statement.scope == "GLOBAL" else session.variables
-    if statement.isolation is not None:
-        target.set("transaction_isolation", statement.isolation.replace(" ", "-"))
-    if statement.read_only is not None:
-        target.set("transaction_read_only", statement.read_only)
+    isolation = statement.isolation and statement.isolation.replace(" ", "-")
+    for name, value in (("transaction_isolation", isolation), ("transaction_read_only", statement.read_only)):
+        if value is not None:
+            target.set(name, value)
+            if statement.scope != "GLOBAL":
+                session.transactions.session_default_changed(name)
     if node is not None:
         node.share_globals(("transaction_isolation", "transaction_read_only"), before)
     return session.done()

@@ -131,6 +131,8 @@ def _library(context: BindContext, node: ast.AggregateCall, args: list[Typed], o
     result = entry.result([info_of(a) for a in args])
     if result.kind is Kind.DOUBLE and result.scale < NOT_FIXED:  # a variance, typed with the default increment
         result = result.with_(scale=min(result.scale - 4 + context.scope.div_precision_increment, NOT_FIXED))
+    if result.kind in CHARS and not result.collation:
+        result = result.with_(collation=collation if collation != "binary" else context.scope.collation)
     bound = [argument(context, a, form, collation, False) for a, form in zip(args, forms, strict=True)]
     constants: list[str | int] = []
     if entry.pass_scale:

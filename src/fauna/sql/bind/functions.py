@@ -219,7 +219,7 @@ def _json_value(binder: Binder, node: ast.Call) -> Typed:
     texts = [_json_text(each) if each.type.kind in BYTES else to_text(each, "utf8mb4_bin") for each in texts]
     long_text = Const(SqlType(Kind.LONGTEXT, 4294967295, collation="utf8mb4_bin"), True, None)
     target = cast_type(context, to, long_text)
-    if target.kind in CHARS and not (to.charset or to.collation):
+    if target.kind in CHARS and to.name != "CHAR":
         target = target.with_(collation="utf8mb4_bin")
     defaults = [cast(context, binder.scalar(each), to) for each in (if_empty, if_error)]
     kind = "JSON" if to.name == "JSON" else "NUMBER" if target.kind in NUMERIC else "TEXT"
@@ -379,11 +379,13 @@ def _strings_as_text(args: list[Typed], forms: list[Arg]) -> list[Typed]:
 
 def _result_collation(context: BindContext, entry: Function, args: list[Typed], collation: str) -> str:
     """Return the collation of a text result.  A value extracted from a document has the document's: binary for type JSON."""
-    if entry.name in ("JSON_QUOTE", "JSON_UNQUOTE"):
+    if entry.name in ("JSON_QUOTE", "JSON_UNQUOTE", "JSON_NORMALIZE"):
         return "utf8mb4_bin"
-    if entry.name in OWN_LETTERS:
+    if entry.name in OWN_LETTERS or entry.name in ("DATE_FORMAT", "TIME_FORMAT"):
         return context.scope.collation
-    if entry.args and entry.args[0] is Arg.JSON:
+    if entry.name.startswith("JSON_MERGE"):
+        collation = aggregate_collation(args, entry.name.lower(), context.scope.collation)
+    elif entry.args and entry.args[0] is Arg.JSON:
         if args[0].type.kind is Kind.JSON:
             return "utf8mb4_bin"
         collation = args[0].type.collation or "binary"

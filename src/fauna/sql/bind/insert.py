@@ -171,7 +171,8 @@ class InsertBinder:
     def _named_columns(self) -> list[Column]:
         if self.statement.columns is None:
             shown = [c for c in self.target.columns.values() if self.target.is_view or not c.invisible]
-            self.target.written.require("INSERT", *shown)
+            if self.statement.query is not None or any(self.statement.rows):  # VALUES () names no column
+                self.target.written.require("INSERT", *shown)
             return shown
         named: list[Column] = []
         for name in self.statement.columns:

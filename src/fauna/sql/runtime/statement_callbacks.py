@@ -42,6 +42,7 @@ from fauna.long_strings import by_pieces
 from fauna.parser.raw_text import raw
 from fauna.plan.context import IGNORING, LEFT, READ, SequenceValues, current
 from fauna.shard.supervisor import paced
+from fauna.sql import user_variables
 from fauna.sql.convert import Mode, StoreLabel, conversion, timestamp_from_utc
 from fauna.sql.convert.modes import report
 from fauna.sql.convert.numbers import double_prefix, text_of_bytes
@@ -93,7 +94,8 @@ def type_of_key(key: str) -> SqlType:
 
 
 def _uv_set(name: str, value: Any, key: str) -> Any:
-    variable = current().user_variables[name] = kept(type_of_key(key), value)
+    variable = kept(type_of_key(key), value)
+    user_variables.store(current().user_variables, name, variable)
     return variable[1]
 
 
