@@ -253,6 +253,15 @@ def test_a_global_limit_on_rows_does_not_apply(copy: Copy, way: str) -> None:
     assert copy.rows("SELECT SUM(b) FROM t") == [(45,)]
 
 
+def test_a_global_time_of_the_past_does_not_apply(copy: Copy) -> None:
+    copy.prepare("CREATE TABLE t WITH SYSTEM VERSIONING AS SELECT 1 AS a", "SET GLOBAL system_versioning_asof = '2020-01-01'")
+    try:
+        copy.run("live")
+    finally:
+        copy.server.query("SET GLOBAL system_versioning_asof = DEFAULT")
+    assert copy.rows("SELECT a FROM t") == [(1,)]
+
+
 def test_views_with_bytes_or_from_a_latin1_client(copy: Copy) -> None:
     copy.prepare("CREATE VIEW b AS SELECT HEX(_latin1 X'E9') AS x", "SET NAMES latin1", "CREATE VIEW l AS SELECT 'é' AS x")
     copy.run("live")

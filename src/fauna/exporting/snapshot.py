@@ -124,6 +124,8 @@ class Snapshot:
         self.is_mariadb = is_mariadb(link)
         self.is_faunadb = is_faunadb(link)
         link.run(f"SET sql_mode = '', time_zone = '+00:00', sql_quote_show_create = 1, {ALL_ROWS}")
+        with contextlib.suppress(Error):  # MySQL has no history
+            link.run("SET system_versioning_asof = DEFAULT")
         with contextlib.suppress(Error):
             link.run(f"SET net_write_timeout = {_WRITE_TIMEOUT_S}")  # the server must wait for a slow consumer
         link.run("SET TRANSACTION ISOLATION LEVEL REPEATABLE READ")

@@ -7,7 +7,7 @@ writers.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from typing import Final
 
 from fauna.catalog.literals import quote_for_any_mode, quote_name
@@ -40,6 +40,8 @@ def set_modes(link: Link, *, backslash_escapes: bool = False, strict: bool = Tru
     mode = SQL_MODE.replace(",NO_BACKSLASH_ESCAPES", "") if backslash_escapes else SQL_MODE
     mode = mode if strict else mode.replace("STRICT_ALL_TABLES,", "")
     link.run(f"SET NAMES utf8mb4, sql_mode = '{mode}', time_zone = '+00:00', {ALL_ROWS}")
+    with suppress(Error):  # before MariaDB 10.5 it is read-only
+        link.run("SET explicit_defaults_for_timestamp = ON")
 
 
 def make_database(link: Link, database: str) -> bool:

@@ -82,7 +82,8 @@ def run(session: State, statement: ast.Statement) -> Result:
 def commits_first(session: State, statement: ast.Statement) -> bool:
     """Return whether DDL commits the open transaction.  On temporary tables, only CREATE and DROP TEMPORARY do not."""
     is_plain_drop = isinstance(statement, ast.DropTable) and not statement.temporary and not session.transactions.within
-    return not _temporary(session, statement) or is_plain_drop or isinstance(statement, (ast.AlterTable, ast.TruncateTable))
+    always = isinstance(statement, (ast.AlterTable, ast.TruncateTable, CreateTrigger))
+    return always or is_plain_drop or not _temporary(session, statement)
 
 
 def _run_locked(

@@ -121,7 +121,7 @@ def _set_variable(session: State, item: ast.SetSystemVariable, value: Any) -> No
     name, given, of_server = variable.name, item.name, item.scope == "GLOBAL"
     variables = session.variables
     if item.value is None:
-        value = variables.default(name, of_global=of_server)
+        value = variables.default(name, of_global=of_server or name == "system_versioning_asof")  # its DEFAULT is the present
     elif name == "system_versioning_asof":
         value = as_of.as_of_value(given, value, str(variables.values["time_zone"]))
     elif name in stop_words.TABLE_VARIABLES:
