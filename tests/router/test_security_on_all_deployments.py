@@ -81,6 +81,20 @@ SCRIPTS = {
         ann: DELETE FROM eq WHERE s = 7 AND o = 1
         DROP TABLE eq
     """,
+    "virtual columns of hidden rows": """
+        CREATE TABLE vm (o INT PRIMARY KEY)
+        INSERT INTO vm VALUES (1)
+        CREATE TABLE vh (id INT PRIMARY KEY, o INT, k INT, s VARCHAR(40), d DATE AS (DATE(s)) VIRTUAL, KEY (k))
+        INSERT IGNORE INTO vh (id, o, k, s) VALUES (1, 1, 1, '2020-01-01'), (2, 2, 2, 'HIDDEN')
+        CREATE POLICY p ON vh USING (o = 1)
+        ALTER TABLE vh ENABLE ROW LEVEL SECURITY
+        ann: SELECT id FROM vh WHERE k = 1 OR (id = 2 AND d > '2000-01-01') => [(1,)]
+        ann: SHOW WARNINGS => []
+        ALTER POLICY p ON vh USING (EXISTS (SELECT 1 FROM vm WHERE vm.o = vh.o))
+        ann: SELECT x.id, y.d IS NULL FROM vh x JOIN vh y ON x.s = y.s => [(1, 0)]
+        ann: SHOW WARNINGS
+        DROP TABLE vh, vm
+    """,
     "a password that would take too long to hash": f"""
         ALTER USER dp_nob IDENTIFIED WITH caching_sha2_password BY '{"a" * 100_000}' => 1819
     """,
@@ -507,7 +521,9 @@ class Deployment:
         try:
             with self._links[account].cursor() as cursor:
                 cursor.execute(text)
-                return list(cursor.fetchall())
+                rows = list(cursor.fetchall())
+                assert text != "SHOW WARNINGS" or "HIDDEN" not in str(rows)
+                return rows
         except pymysql.MySQLError as problem:
             assert "HIDDEN" not in str(problem) and "BOB" not in str(problem)
             return problem.args[0]

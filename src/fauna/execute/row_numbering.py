@@ -110,7 +110,7 @@ class RowNumbering:
 
     def seen(self) -> None:
         """Advance the counter past the current row's number."""
-        if self._state is not None:
+        if self._state is not None and self.own_id <= self._state.limit:  # a negative one is beyond it
             self._state.seen(self.own_id)
 
     def mark(self) -> Mark | None:

@@ -8,11 +8,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any, Final, Protocol
 
 from fauna.access.secrets.hashes import Hashes
 from fauna.errors import CONDITIONS, SqlError
+from fauna.plan.hidden_values import HIDING, without_value
 from fauna.shard import statement_thread
 
 
@@ -174,6 +175,8 @@ class StatementContext:
     def add(self, warning: Warning_) -> None:
         if warning.level != "Note" or self.notes:
             self.warnings_count += 1
+            if HIDING in self.scratch:
+                warning = replace(warning, message=without_value(warning.errno, warning.message))
             if len(self.warnings) < self.warnings_max:
                 self.warnings.append(warning)
 

@@ -33,6 +33,7 @@ class RequiredPrivileges:
     copies   for each hash that is copied, DECRYPT on the target and on the source: the first requires the second
     outputs  DECRYPT on the ENCRYPTED columns from which a query's result comes; without it the result has masks
     assigns  it sets user variables
+    hides    row policies restrict it on a table with VIRTUAL columns: see `hidden_values`.  Such a plan is always checked
     held_by  the granted privileges that last passed the check; None stands for all privileges.  A plan that reads views is
              always checked, because their definers may lose privileges
     """
@@ -48,6 +49,7 @@ class RequiredPrivileges:
         copies: tuple[tuple[RequiredPrivilege, RequiredPrivilege], ...] = (),
         outputs: tuple[RequiredPrivilege, ...] = (),
         assigns: bool = False,
+        hides: bool = False,
     ) -> None:
         self.tables = tables
         self.views = views
@@ -57,7 +59,8 @@ class RequiredPrivileges:
         self.copies = copies
         self.outputs = outputs
         self.assigns = assigns
-        self.held_by: object = self if views else None
+        self.hides = hides
+        self.held_by: object = self if views or hides else None
 
     def each(self) -> list[RequiredPrivilege]:
         """List all required privileges, including those of views."""

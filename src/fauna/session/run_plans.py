@@ -397,7 +397,8 @@ def insert(session: State, plans: Sequence[tuple[InsertPlan, Iterable[Args]]]) -
     elif context.insert_id is not None:
         session.diagnostics.last_insert_id = counts.insert_id = context.insert_id
     session.status_counters.inserted(plan, counts)
-    if counts.generated_id or counts.duplicates:  # a statement that brings its own ids leaves it to the next one
+    # A statement that brings its own ids leaves it to the next one.
+    if (counts.generated_id or counts.duplicates) and not session.transactions.within:
         session.variables.values["insert_id"] = 0
     info = ""
     if many or context.warnings_count and session.variables.values["sql_warnings"]:
@@ -497,7 +498,7 @@ def run_of(session: State, transaction: Transaction, context: StatementContext) 
         session.statement.inline,
         values["auto_increment_increment"],
         values["auto_increment_offset"],
-        values["insert_id"],
+        0 if session.transactions.within else values["insert_id"],  # it is for the client's statement, not its triggers
         session.transactions.opened.isolation is Isolation.REPEATABLE_READ,
         session.watch.stop_reason,
         check_found=partial(check_found_rows, session, transaction),

@@ -22,6 +22,7 @@ from fauna.execute.executor import Executor
 from fauna.parser import ast, parse_flags_of
 from fauna.parser.lexer import AS_SENT
 from fauna.plan.context import DateModes, SessionCalls, SizeLimits, StatementContext, this_thread
+from fauna.plan.hidden_values import HIDING
 from fauna.plan.plan import Plan
 from fauna.result import LocalInfile, Result
 from fauna.rowstore.store import RowStore
@@ -312,7 +313,7 @@ class State:
         """
         self.statement.has_context = True
         last, scope = self.diagnostics, self.scope
-        context = last.reusable
+        context = None if self.statement.hides_values else last.reusable
         if context is not None and context is last.context and not (context.warnings_count or context.scratch or context.earlier):
             # The last statement left nothing that SHOW WARNINGS or a function might still need.
             context.strict = scope.strict
@@ -351,6 +352,8 @@ class State:
         )
         if keeps_warnings and self.bodies.frame is None:  # a routine's interpreter applies this rule itself
             context.earlier = last.context.listed
+        if self.statement.hides_values:
+            context.scratch[HIDING] = None
         context.warnings_max = values["max_error_count"]
         context.notes = values["sql_notes"] and "basic" in values["note_verbosity"]
         context.in_one_thread = self.statement.calls or self.transactions.within > 0

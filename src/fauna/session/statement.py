@@ -51,6 +51,7 @@ class Statement:
     writes            it, or an enclosing statement, is a write that calls functions or fires triggers
     assigns           it, or an enclosing statement, stores what its functions return, as `SET @v` does
     takes             its rows go to a routine's variables
+    hides_values      its messages quote no values: see `plan.hidden_values`
     outermost         the client's statement, if this one is part of a routine
     mask              in a client's statement, the error for storing a mask that a routine has taken; see `masked_values`
     taken             the row ids that its SKIP LOCKED subqueries have locked, as JSON, by the name that requests them
@@ -65,7 +66,7 @@ class Statement:
     __slots__ = (
         "calls", "constants_by_row", "has_context", "inline", "note", "noted", "params", "past_states", "retried", "runs",
         "started_s", "taken", "text", "times", "used", "wide", "writes", "assigns", "takes", "outermost", "mask",
-        "received_s", "digest", "errno", "is_unsent", "batch",
+        "received_s", "digest", "errno", "is_unsent", "batch", "hides_values",
     )  # fmt: skip
 
     def __init__(self, text: str, params: Params, inline: bool, started_s: float) -> None:
@@ -81,7 +82,7 @@ class Statement:
         self.taken: dict[str, str] | None = None
         self.note: object | None = None
         self.used = _NO_TABLES
-        self.writes = self.assigns = self.takes = False
+        self.writes = self.assigns = self.takes = self.hides_values = False
         self.outermost: Statement | None = None
         self.mask: SqlError | None = None
         self.received_s = started_s

@@ -267,3 +267,11 @@ def test_json_value_keeps_its_collation_in_a_definition(tmp_path):
         db.execute("""INSERT INTO t VALUES ('{"a": "a"}'), ('{"a": "A"}')""")
         db.execute("CREATE VIEW v AS SELECT JSON_VALUE(j, '$.a' RETURNING CHAR(5)) AS x FROM t")
         assert [tuple(row) for row in db.query("SELECT x FROM v WHERE x = 'a'")] == [("a",)]
+
+
+def test_a_functional_index_does_not_change_the_collation_of_a_comparison(tmp_path):
+    with database.connect(path=tmp_path / "data") as db:
+        db.execute("CREATE DATABASE d")
+        db.execute("CREATE TABLE d.a (s VARCHAR(9), h VARCHAR(9) CHARSET ascii COLLATE ascii_bin, KEY ((HEX(s))))")
+        db.execute("INSERT INTO d.a VALUES ('é', 'c3a9'), ('è', 'C3A8')")
+        assert [tuple(row) for row in db.query("SELECT s FROM d.a WHERE HEX(s) = h")] == [("è",)]

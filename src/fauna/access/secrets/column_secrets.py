@@ -438,7 +438,7 @@ class ColumnSecrets:
             ("encrypt_same_", self.encrypt_same, True), ("find_", self.find, True),
             ("refer_", self.refer, True),
             ("decrypt_", self.decrypt, False), ("reveal_", reveal, False),
-            ("shown_", show, False), ("granted_", grant, False),
+            ("shown_", show, False), ("granted_", grant, False), ("may_decrypt_", may_decrypt, False),
         )  # fmt: skip
         for name, function, fixed in functions:
             connection.create_scalar_function(name, function, -1, deterministic=fixed)

@@ -74,6 +74,17 @@ def decrypted(table: Table, column: Column, source: str = "") -> str:
     return f"decrypt_({text}, {place(table, column, lambda part: source + part.physical)})"
 
 
+def differs(table: Table, column: Column, value: str, source: str = "") -> str:
+    """Return the SQL that tests whether storing `value` changes a column.
+
+    Without DECRYPT every value changes an encrypted column, because the count of changed rows would confirm a guess."""
+    test = f"{decrypted(table, column, source)} IS NOT {value}" + (" COLLATE BINARY" if column.sql_type.kind in CHARS else "")
+    if not column.is_encrypted or column.is_deterministic:
+        return test
+    names = ", ".join([str(sqlite_literal(name)) for name in (table.schema, table.name, column.name)])
+    return f"({test} OR NOT may_decrypt_({names}))"
+
+
 def revealed(table: Table, column: Column, source: str) -> str:
     """Return the SQL for a column's plaintext or mask, in the column's collation.  `source` is the row's alias with its dot."""
     bound = place(table, column, lambda part: source + part.physical)

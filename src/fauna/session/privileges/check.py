@@ -13,6 +13,7 @@ from fauna.access.privileges import ANY_OF_ROWS, RequiredPrivilege
 from fauna.errors import SqlError, error
 from fauna.parser import ast
 from fauna.parser.trees import walk
+from fauna.plan.hidden_values import HIDING
 from fauna.plan.required_privileges import RequiredPrivileges
 from fauna.session.accounts.names import could_hold, lacks
 from fauna.session.privileges.definers import must_exist
@@ -25,6 +26,10 @@ if TYPE_CHECKING:
 def must_hold_all(session: State, requirements: RequiredPrivileges) -> None:
     """Raise error 1142, 1143 or 1356 unless the session has the privileges that a plan requires."""
     granted_privileges = session.security.granted_privileges
+    if requirements.hides:
+        session.statement.hides_values = True
+        if session.statement.has_context:
+            session.diagnostics.context.scratch[HIDING] = None
     if granted_privileges is not None and granted_privileges.allowed.get(requirements):
         requirements.held_by = granted_privileges
         return
@@ -49,7 +54,7 @@ def must_hold_all(session: State, requirements: RequiredPrivileges) -> None:
     if granted_privileges is not None:
         must_hold(session, requirements.columns)
         must_keep_masks(session, requirements.copies)
-    if not requirements.views:
+    if not (requirements.views or requirements.hides):
         requirements.held_by = granted_privileges
         if granted_privileges is not None:
             granted_privileges.allowed.put(requirements, True)

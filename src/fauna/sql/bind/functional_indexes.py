@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from dataclasses import replace
 from typing import Final
 
 from fauna.catalog.expressions import names_in, rename_columns, with_bare_columns
@@ -14,9 +15,9 @@ from fauna.parser.trees import walk
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.bound_trees import contains
 from fauna.sql.bind.context import SessionScope
-from fauna.sql.bind.merge import EXPLICIT, NOT_FIXED, coercibility
+from fauna.sql.bind.merge import EXPLICIT, LITERAL, NOT_FIXED, coercibility
 from fauna.sql.bind.scope import ScopeSource
-from fauna.sqltypes import CHARS, TEMPORAL, Kind
+from fauna.sqltypes import CHARS, STRINGS, TEMPORAL, Kind
 
 SEARCHING_CLAUSES: Final = frozenset({"WHERE", "ON", "ORDER"})
 _LEAVES: Final = (ast.Name, ast.Literal, ast.Marker)
@@ -39,9 +40,17 @@ def indexed_expression(binder: Binder, node: ast.Expr, bound: Typed) -> Typed:
             if not isinstance(column, ColumnRef) or column.column is None or not column.column.is_functional:
                 break
             if _is_expression_of(binder, node, source, column) and _has_same_value(binder, bound, source, column):
-                is_explicit = coercibility(bound) == EXPLICIT
-                return Op(column.type, True, "COLLATE", (column,), Collated(column.type.collation)) if is_explicit else column
+                return _as_coercible_as(bound, column)
     return bound
+
+
+def _as_coercible_as(bound: Typed, column: ColumnRef) -> Typed:
+    """Return the column with the coercibility of the expression, which decides the collation of a comparison."""
+    if coercibility(bound) == EXPLICIT:
+        return Op(column.type, True, "COLLATE", (column,), Collated(column.type.collation))
+    if column.type.kind not in STRINGS or coercibility(bound, lenient=True) < LITERAL:
+        return column
+    return replace(column, coercible=True, implicit=coercibility(bound) < LITERAL)
 
 
 def _is_expression_of(binder: Binder, node: ast.Expr, source: ScopeSource, column: ColumnRef) -> bool:

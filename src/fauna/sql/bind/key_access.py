@@ -157,7 +157,7 @@ class _Condition:
     def restricts(self, node: ast.Expr) -> bool:
         if isinstance(node, ast.Binary) and node.op in ("AND", "OR"):
             return (any if node.op == "AND" else all)(self.restricts(side) for side in (node.left, node.right))
-        if isinstance(node, ast.Match):
+        if isinstance(node, ast.Match) or _is_false(node):
             return True
         return any(self._compares(operand, values) for operand, values in self._comparisons(node))
 
@@ -191,3 +191,11 @@ class _Condition:
             if other is not None and other[0] not in self.known or isinstance(node, ast.Call) and node.name in _RANDOM:
                 return False
         return True
+
+
+def _is_false(node: ast.Expr) -> bool:
+    """Tell whether a condition is `1 = 0` or the like, which query builders write for an empty list."""
+    if isinstance(node, ast.Binary) and node.op == "=":
+        values = [side.value for side in (node.left, node.right) if isinstance(side, ast.Literal) and type(side.value) is int]
+        return len(set(values)) == 2
+    return isinstance(node, ast.Literal) and node.kind is ast.LiteralKind.FALSE

@@ -47,6 +47,7 @@ class PrivilegeCollector:
     secrets  the HASHED and ENCRYPTED columns of its tables, as database, table and name
     outputs, assigns  see `RequiredPrivileges`
     hashes, sequences, functions  shared by the whole statement: hash use, ids of the sequences used, stored functions called
+    computing  also shared: the ids of the tables with VIRTUAL columns whose rows policies may hide
     """
 
     view: tuple[str, str, str] | None = None
@@ -59,6 +60,7 @@ class PrivilegeCollector:
     hashes: HashUse = field(default_factory=HashUse)
     sequences: list[int] = field(default_factory=list)
     functions: list[tuple[str, str]] = field(default_factory=list)
+    computing: set[int] = field(default_factory=set)
     outputs: tuple[RequiredPrivilege, ...] = ()
     assigns: bool = False
 
@@ -125,7 +127,7 @@ class PrivilegeCollector:
         """
         schema, name, reader = self.view or (view.schema, view.name, "")
         whose = (schema, name, reader if view.security == "INVOKER" else view.definer)
-        inner = PrivilegeCollector(whose, hashes=self.hashes, sequences=self.sequences, functions=self.functions)
+        inner = self._sharing(whose)
         self.views.append(inner)
         return inner
 
@@ -137,15 +139,21 @@ class PrivilegeCollector:
 
     def apart(self) -> PrivilegeCollector:
         """Return a separate collector, for a part of the statement whose requirements do not all apply to the current user."""
-        return PrivilegeCollector(self.view, hashes=self.hashes, sequences=self.sequences, functions=self.functions)
+        return self._sharing(self.view)
+
+    def _sharing(self, view: tuple[str, str, str] | None) -> PrivilegeCollector:
+        return PrivilegeCollector(
+            view, hashes=self.hashes, sequences=self.sequences, functions=self.functions, computing=self.computing
+        )
 
     def found(self) -> RequiredPrivileges:
         calls = bool(self.functions)
         asked = tuple(self.tables), tuple(self._of_views()), tuple(self.columns)
         copies = tuple(self.hashes.copies)
         return RequiredPrivileges(
-            *asked, hashes=self.hashes.any, calls=calls, copies=copies, outputs=self.outputs, assigns=self.assigns
-        )
+            *asked, hashes=self.hashes.any, calls=calls, copies=copies, outputs=self.outputs, assigns=self.assigns,
+            hides=bool(self.computing),
+        )  # fmt: skip
 
     def has_secrets(self) -> bool:
         """Tell whether a table of this text, or of a view in it, has a secret column."""

@@ -49,6 +49,8 @@ _OWN: Final = frozenset({"CURRENT_USER", "CURRENT_ROLE"})
 def allowed(context: BindContext, table: Table, columns: Columns, command: Command, bind_in: BindIn) -> Typed | None:
     """Return the USING condition for existing rows; None if all are allowed.  columns: by their current names."""
     policies = _that_hold(context, table, command)
+    if policies is not None and any(column.generated and not column.stored for column in table.columns):
+        context.needed.computing.add(table.id)
     return None if policies is None else _met(context, table, columns, [(each, each.using) for each in policies], bind_in)
 
 

@@ -33,6 +33,7 @@ from fauna.ir.expressions import (
 from fauna.ir.operations import (
     Among,
     Between,
+    CallbackFunction,
     Case,
     Collated,
     Comparison,
@@ -63,13 +64,25 @@ def behind(allowed: Sequence[Typed], condition: Typed) -> Typed:
     if not allowed:
         return condition
     first = all_of(list(allowed))
-    is_late = has_query(first)  # the engine tests such a policy last, and any other one first
-    terms = [(term, is_leakproof(term) and not (is_late and _reads_virtual(term))) for term in conjuncts(condition)]
+    is_late = has_query(first) or any(map(_calls_routine, _nodes(first)))  # any other policy is tested first
+    terms = [
+        (term, is_leakproof(term) and not ((is_late or _has_alternatives(term)) and _reads_virtual(term)))
+        for term in conjuncts(condition)
+    ]
     if all(is_safe for _, is_safe in terms):
         return condition
     return all_of([
         term if is_safe else Op(BOOL_TYPE, True, "CASE", (first, term), Case(is_barrier=True)) for term, is_safe in terms
     ])  # fmt: skip
+
+
+def _calls_routine(node: object) -> bool:
+    return isinstance(node, Op) and isinstance(node.operation, CallbackFunction) and node.operation.name == "routine_"
+
+
+def _has_alternatives(term: Typed) -> bool:
+    """Tell whether a term has an OR, whose sides the engine may look up separately, before it tests the policy."""
+    return any(isinstance(node, Op) and node.name == "OR" for node in _nodes(term))
 
 
 def _reads_virtual(tree: Typed) -> bool:

@@ -71,3 +71,32 @@ def test_masks_are_not_stored_through_variables(story: Story) -> None:
 @pytest.mark.parametrize("story", [1], indirect=True)
 def test_strict_write_refuses_a_cut_json_aggregate(story: Story) -> None:
     story.tell(CUT)
+
+
+def test_the_affected_rows_do_not_confirm_a_guess(story: Story) -> None:
+    story.tell("""
+        REVOKE DECRYPT ON d.* FROM ann
+        CREATE TABLE e (id INT PRIMARY KEY, s VARCHAR(9) ENCRYPTED)
+        INSERT INTO e VALUES (1, 'apple')
+        ann: UPDATE e SET s = 'apple'
+        ann: SELECT ROW_COUNT() => [(1,)]
+        ann: INSERT INTO e VALUES (1, 'apple') ON DUPLICATE KEY UPDATE s = VALUES(s)
+        ann: SELECT ROW_COUNT() => [(2,)]
+        ann: REPLACE INTO e VALUES (1, 'apple')
+        ann: SELECT ROW_COUNT() => [(2,)]
+        UPDATE e SET s = 'apple'
+        SELECT ROW_COUNT(), s FROM e => [(0, 'apple')]
+    """)
+
+
+def test_a_message_does_not_quote_a_virtual_column_of_a_hidden_row(story: Story) -> None:
+    story.tell("""
+        CREATE TABLE m (o INT PRIMARY KEY)
+        CREATE TABLE v (id INT PRIMARY KEY, o INT, s VARCHAR(9), n INT AS (s) VIRTUAL)
+        INSERT INTO m VALUES (1)
+        INSERT IGNORE INTO v (id, o, s) VALUES (1, 1, 'word')
+        CREATE POLICY p ON v USING (o IN (SELECT o FROM m))
+        ALTER TABLE v ENABLE ROW LEVEL SECURITY
+        ann: SELECT s + 0 FROM v => [(0.0,)]
+        ann: SHOW WARNINGS => [('Warning', 1292, "Truncated incorrect DOUBLE value: '<hidden>'")]
+    """)

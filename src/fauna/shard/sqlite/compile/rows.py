@@ -6,7 +6,7 @@ from collections.abc import Sequence
 
 from fauna.catalog.schema import Column, Table
 from fauna.catalog.sqlite.columns import column_collation, key_part_text
-from fauna.catalog.sqlite.encrypted_columns import assignments, decrypted, held, looked_for, referred
+from fauna.catalog.sqlite.encrypted_columns import assignments, differs, held, looked_for, referred
 from fauna.ir import row_statements as r
 from fauna.ir.expressions import Typed
 from fauna.sqltypes import CHARS
@@ -22,10 +22,7 @@ def deciding(sets: Sequence[tuple[Column, Typed]]) -> list[tuple[int, Column, Ty
 
 def update_row(statement: r.UpdateRow) -> str:
     table, sets = statement.table, statement.sets
-    tests = " OR ".join(
-        f"{decrypted(table, column)} IS NOT ?{i + 2}" + (" COLLATE BINARY" if column.sql_type.kind in CHARS else "")
-        for i, column, _ in deciding(sets)
-    )
+    tests = " OR ".join(differs(table, column, f"?{i + 2}") for i, column, _ in deciding(sets))
     settings = assignments(table, {column.physical: f"?{i + 2}" for i, (column, _) in enumerate(sets)})
     return f"UPDATE {table.physical} SET {settings} WHERE _rowid_ = ?1 AND um({tests or '0'})"
 
@@ -120,7 +117,7 @@ def read_identical(statement: r.ReadIdentical) -> str:
 
 def _identical(statement: r.DeleteDuplicates) -> str:
     table = statement.table
-    return " AND ".join([f"{decrypted(table, column)} IS ?{i + 1} COLLATE BINARY" for i, column in enumerate(statement.given)])
+    return " AND ".join([f"NOT {differs(table, column, f'?{i + 1}')}" for i, column in enumerate(statement.given)])
 
 
 def _same_key(statement: r.DeleteDuplicates) -> str:

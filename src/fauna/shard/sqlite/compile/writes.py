@@ -6,14 +6,13 @@ from collections.abc import Sequence
 
 from fauna.catalog.schema import Table
 from fauna.catalog.sqlite.columns import ROWID as HIDDEN_ROWID
-from fauna.catalog.sqlite.encrypted_columns import assignments, decrypted, encrypted
+from fauna.catalog.sqlite.encrypted_columns import assignments, differs, encrypted
 from fauna.errors import unsupported
 from fauna.ir import statements as s
 from fauna.ir.expressions import Op, Typed
 from fauna.ir.row_statements import Insert, ReadReturned
 from fauna.shard.sqlite.compile.queries import Emitter
 from fauna.shard.sqlite.compile.rows import deciding, if_long
-from fauna.sqltypes import CHARS
 
 
 def computed(emitter: Emitter, statement: s.Computed) -> str:
@@ -72,10 +71,7 @@ def changed_row(emitter: Emitter, statement: s.ChangedRow) -> str:
 
 def _changes(emitter: Emitter, table: Table, alias: str, sets: s.Sets) -> str:
     """Write a condition that is true if an assignment would change the row."""
-    tests = []
-    for _, column, value in deciding(sets):
-        collate = " COLLATE BINARY" if column.sql_type.kind in CHARS else ""
-        tests.append(f"{decrypted(table, column, f'{alias}.')} IS NOT {emitter.value(value)}{collate}")
+    tests = [differs(table, column, emitter.value(value), f"{alias}.") for _, column, value in deciding(sets)]
     return " OR ".join(tests) or "0"
 
 
