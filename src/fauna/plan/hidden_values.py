@@ -1,7 +1,8 @@
 """Messages without the values that they would quote.
 
-The engine computes a VIRTUAL column whenever its plan needs it, also for rows that a policy hides, and a value that does not
-convert ends up in a warning or an error.  A statement that may do so reports such conditions without the value.
+A value that does not convert ends up in a warning or an error.  Some statements compute with values that their account must
+not see: generated columns of rows that a policy hides, and ENCRYPTED columns in the condition of a view or a policy.  They
+report such conditions without the value.
 """
 
 from __future__ import annotations

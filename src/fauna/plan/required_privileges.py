@@ -33,7 +33,7 @@ class RequiredPrivileges:
     copies   for each hash that is copied, DECRYPT on the target and on the source: the first requires the second
     outputs  DECRYPT on the ENCRYPTED columns from which a query's result comes; without it the result has masks
     assigns  it sets user variables
-    hides    row policies restrict it on a table with VIRTUAL columns: see `hidden_values`.  Such a plan is always checked
+    hides    it may compute with values that the reader must not see: see `hidden_values`.  Such a plan is always checked
     held_by  the granted privileges that last passed the check; None stands for all privileges.  A plan that reads views is
              always checked, because their definers may lose privileges
     """

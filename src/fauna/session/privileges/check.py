@@ -26,7 +26,7 @@ if TYPE_CHECKING:
 def must_hold_all(session: State, requirements: RequiredPrivileges) -> None:
     """Raise error 1142, 1143 or 1356 unless the session has the privileges that a plan requires."""
     granted_privileges = session.security.granted_privileges
-    if requirements.hides:
+    if requirements.hides and granted_privileges is not None:
         session.statement.hides_values = True
         if session.statement.has_context:
             session.diagnostics.context.scratch[HIDING] = None

@@ -81,6 +81,6 @@ def beside(left: Typed, right: Typed, *, both_json: bool) -> tuple[Typed, Typed]
     out = []
     for node, other in ((left, right), (right, left)):
         if is_extracted(node) and other.type.kind in CHARS and not is_extracted(other):
-            node = unquoted(node)
+            node = Op(node.type, node.nullable, "JSON SCALAR", (node,), CallbackFunction("f_json_unquote"))  # as coercible as it
         out.append(node)
     return out[0], out[1]

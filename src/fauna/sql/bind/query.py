@@ -44,7 +44,7 @@ from fauna.sql.bind.declared import as_declared, common_word
 from fauna.sql.bind.deferred_predicates import defer_hash_comparisons
 from fauna.sql.bind.expressions import ExpressionBinder
 from fauna.sql.bind.extracted import merged_form
-from fauna.sql.bind.forms import JSON_TYPED, common_form, output_form
+from fauna.sql.bind.forms import JSON_TYPED, common_form, exact_form, output_form
 from fauna.sql.bind.fulltext import most_relevant_first
 from fauna.sql.bind.grouping import check_grouping, with_shared_literals
 from fauna.sql.bind.hashed import kept, must_not_have, origin_of
@@ -411,17 +411,19 @@ class QueryBinder:
         if len({len(r) for r in rows}) != 1:
             raise error("WRONG_NUMBER_OF_VALUES_IN_TVC")
         must_not_have("VALUES", [value for row in rows for value in row])
+        names = [_value_name(query, place, binder) for place in range(len(rows[0]))]
+        if any(value.type.kind is Kind.TIMESTAMP or exact_form(value) in TEXTUAL for row in rows for value in row):
+            return self.bind(_as_union(query, names), parent)  # it keeps instants, and converts to UUID and the INET types
         columns = [unified(self.context, [row[i] for row in rows], "VALUES") for i in range(len(rows[0]))]
         typed_rows = tuple(tuple(columns[c][0][r] for c in range(len(columns))) for r in range(len(rows)))
         outputs = []
         for i, (_, sql_type) in enumerate(columns):
-            first = query.rows[0][i]
-            name = f"column_{i}" if query.row_keyword else f"col{i + 1}"
-            if isinstance(first, ast.Literal) and not query.row_keyword:
-                binder.pin(first)
-                name = str(first.value)
-            nullable = any(row[i].nullable for row in typed_rows)
-            outputs.append(OutputColumn(name, f"k{i + 1}", Op(sql_type, nullable, "VALUE", (), Named(f"k{i + 1}"))))
+            alias, given = f"k{i + 1}", [OutputColumn("", "", row[i]) for row in rows]
+            value = Op(sql_type, any(row[i].nullable for row in typed_rows), "VALUE", (), Named(alias))
+            outputs.append(OutputColumn(
+                names[i], alias, value, form=common_form(given), coercible=all(map(is_coercible, given)),
+                implicit=any(map(is_implicit, given)), explicit=any(map(is_explicit, given)),
+            ))  # fmt: skip
         order_by = tuple(self._output_order(item, outputs, binder) for item in query.order_by)
         limit, offset = self._limit(query.limit, scope)
         return BoundValues(typed_rows, tuple(outputs), order_by, limit, offset)
@@ -827,6 +829,25 @@ def _checked_row_count(value: Stored) -> Stored:
     if isinstance(value, int) and value < 0:
         raise error("WRONG_ARGUMENTS", "EXECUTE")
     return value if isinstance(value, int) else 0 if value is None else INT64_MAX
+
+
+def _value_name(query: ast.ValuesQuery, place: int, binder: ExpressionBinder) -> str:
+    first = query.rows[0][place]
+    if query.row_keyword or not isinstance(first, ast.Literal):
+        return f"column_{place}" if query.row_keyword else f"col{place + 1}"
+    binder.pin(first)
+    return str(first.value)
+
+
+def _as_union(query: ast.ValuesQuery, names: list[str]) -> ast.Query:
+    selects = [
+        ast.Select(tuple([ast.SelectItem(value, name, name) for value, name in zip(row, names, strict=True)]))
+        for row in query.rows
+    ]
+    union: ast.Select | ast.SetOperation = selects[0]
+    for select in selects[1:]:
+        union = ast.SetOperation("UNION", True, union, select)
+    return replace(union, order_by=query.order_by, limit=query.limit)
 
 
 def _chain(query: ast.Query) -> tuple[list[ast.Query], list[str]]:

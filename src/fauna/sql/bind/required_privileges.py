@@ -47,7 +47,7 @@ class PrivilegeCollector:
     secrets  the HASHED and ENCRYPTED columns of its tables, as database, table and name
     outputs, assigns  see `RequiredPrivileges`
     hashes, sequences, functions  shared by the whole statement: hash use, ids of the sequences used, stored functions called
-    computing  also shared: the ids of the tables with VIRTUAL columns whose rows policies may hide
+    concealed  also shared: the ids of the tables whose hidden values the statement may compute with
     """
 
     view: tuple[str, str, str] | None = None
@@ -60,7 +60,7 @@ class PrivilegeCollector:
     hashes: HashUse = field(default_factory=HashUse)
     sequences: list[int] = field(default_factory=list)
     functions: list[tuple[str, str]] = field(default_factory=list)
-    computing: set[int] = field(default_factory=set)
+    concealed: set[int] = field(default_factory=set)
     outputs: tuple[RequiredPrivilege, ...] = ()
     assigns: bool = False
 
@@ -143,7 +143,7 @@ class PrivilegeCollector:
 
     def _sharing(self, view: tuple[str, str, str] | None) -> PrivilegeCollector:
         return PrivilegeCollector(
-            view, hashes=self.hashes, sequences=self.sequences, functions=self.functions, computing=self.computing
+            view, hashes=self.hashes, sequences=self.sequences, functions=self.functions, concealed=self.concealed
         )
 
     def found(self) -> RequiredPrivileges:
@@ -152,7 +152,7 @@ class PrivilegeCollector:
         copies = tuple(self.hashes.copies)
         return RequiredPrivileges(
             *asked, hashes=self.hashes.any, calls=calls, copies=copies, outputs=self.outputs, assigns=self.assigns,
-            hides=bool(self.computing),
+            hides=bool(self.concealed),
         )  # fmt: skip
 
     def has_secrets(self) -> bool:

@@ -49,9 +49,23 @@ _OWN: Final = frozenset({"CURRENT_USER", "CURRENT_ROLE"})
 def allowed(context: BindContext, table: Table, columns: Columns, command: Command, bind_in: BindIn) -> Typed | None:
     """Return the USING condition for existing rows; None if all are allowed.  columns: by their current names."""
     policies = _that_hold(context, table, command)
-    if policies is not None and any(column.generated and not column.stored for column in table.columns):
-        context.needed.computing.add(table.id)
+    if policies is not None and _computes(table):
+        context.needed.concealed.add(table.id)
     return None if policies is None else _met(context, table, columns, [(each, each.using) for each in policies], bind_in)
+
+
+def _computes(table: Table) -> bool:
+    """Tell whether reading a row may compute a column.  The history computes even stored ones that were added later."""
+    return any(column.generated for column in table.columns)
+
+
+def note_hidden_children(context: BindContext, parent: Table) -> None:
+    """Hide the values in messages if a foreign key action may compute the columns of a hidden row."""
+    subject = context.policies.subject
+    if subject is not None and context.catalog.children_of(parent):
+        for table in context.catalog.secured_tables():
+            if table.foreign_keys and _computes(table) and policies_for(subject, table, "SELECT") is not None:
+                context.needed.concealed.add(table.id)
 
 
 def may_be_written(context: BindContext, table: Table, columns: Columns, command: Command, bind_in: BindIn) -> Typed | None:

@@ -89,6 +89,21 @@ def test_the_affected_rows_do_not_confirm_a_guess(story: Story) -> None:
     """)
 
 
+def test_a_message_does_not_quote_what_a_view_or_a_cascade_reads(story: Story) -> None:
+    story.tell("""
+        REVOKE DECRYPT ON d.* FROM ann
+        CREATE TABLE e (id INT PRIMARY KEY, n BIGINT ENCRYPTED)
+        INSERT INTO e VALUES (1, 4276545777)
+        CREATE VIEW v AS SELECT id FROM e WHERE ADDDATE(n, 1) IS NULL
+        ann: SELECT * FROM v => [(1,)]
+        ann: SHOW WARNINGS => [('Warning', 1292, "Incorrect datetime value: '<hidden>'")]
+        CREATE TABLE c (p INT, s TEXT, d DATE AS (IF(p > 50, DATE(s), NULL)) STORED, FOREIGN KEY (p) REFERENCES e (id))
+        ALTER TABLE c ENABLE ROW LEVEL SECURITY
+        ann: UPDATE e SET id = 'word' + 0 => 1292
+        ann: SHOW WARNINGS => [('Error', 1292, "Truncated incorrect DOUBLE value: '<hidden>'")]
+    """)
+
+
 def test_a_message_does_not_quote_a_virtual_column_of_a_hidden_row(story: Story) -> None:
     story.tell("""
         CREATE TABLE m (o INT PRIMARY KEY)

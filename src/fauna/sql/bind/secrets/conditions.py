@@ -78,6 +78,7 @@ class _Unmasking:
 
     def __init__(self, context: BindContext, tree: BoundQuery | Typed, authority: str) -> None:
         self._authority = authority
+        self._concealed = context.needed.concealed
         context.alias_count += 2
         self._numbers = {NOBODY: context.alias_count - 1, authority: context.alias_count}  # they tell copies apart
         parts = list(everything(tree))
@@ -149,6 +150,7 @@ class _Unmasking:
         source = self._sources[node.source]
         position = self._names(source).index(node.physical)
         if isinstance(source, TableSource):
+            self._concealed.add(source.table.id)
             if source.past is None:
                 return replace(node, authority=authority)
             copy = self._copy_of(source.table.columns[position], authority)
