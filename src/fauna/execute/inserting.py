@@ -560,7 +560,8 @@ class Inserter:
         self._check_unwritten(row, shards[0])
         run.context.matched, run.context.row_values = 1, given
         if isinstance(by_row.values, RowQuery):
-            (new,) = query_row(run, by_row.values, self.tail, [*given, rowid])
+            guarded = [TableAccess(plan.table.physical)] if by_row.reads_target and run.guards_reads else []
+            (new,) = query_row(run, by_row.values, self.tail, [*given, rowid], guarded)
         else:
             params = [*row, *([self.row_id] if plan.numbers_rows else []), rowid]
             params += assignments(by_row.values.params, self.tail, run.supply)

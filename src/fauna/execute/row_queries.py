@@ -8,7 +8,7 @@ from fauna.errors import SqlError, error
 from fauna.execute.run import Args, Run
 from fauna.plan.writing import RowQuery, ViewCheck
 from fauna.shard.engine_errors import EngineError
-from fauna.shard.shard import LATEST
+from fauna.shard.shard import LATEST, TableAccess
 from fauna.sqltypes import Row, Stored
 
 
@@ -23,10 +23,10 @@ class OutsideView(EngineError):
         return error("VIEW_CHECK_FAILED", self.check.schema, self.check.view)
 
 
-def query_row(run: Run, query: RowQuery, args: Args, values: Sequence[Stored]) -> list[Row]:
-    """Run `query` at the latest state.  The last of `values` is the rowid."""
+def query_row(run: Run, query: RowQuery, args: Args, values: Sequence[Stored], locked: Sequence[TableAccess] = ()) -> list[Row]:
+    """Run `query` at the latest state.  The last of `values` is the rowid.  locked: tables that others must not change."""
     run.context.row_values = values
-    return list(run.read(query.statement, query.distribution, args, (), LATEST))
+    return list(run.read(query.statement, query.distribution, args, locked, bool(locked) or LATEST))
 
 
 def must_be_in_view(run: Run, check: ViewCheck, rowid: Stored) -> None:

@@ -86,7 +86,7 @@ class Run:
     auto_increment_increment: int = 1
     auto_increment_offset: int = 1
     forced_id: int = 0  # SET insert_id
-    is_repeatable_read: bool = False
+    guards_reads: bool = False
     stop_reason: Callable[[], SqlError | None] | None = None
     fire: Fire = no_triggers
     reserve_ids: Callable[[Table, Sequence[Column], Sequence[Stored], int, int], int] | None = None

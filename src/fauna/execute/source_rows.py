@@ -17,7 +17,7 @@ def guards_target(run: Run, plan: InsertPlan, reads: Sequence[TableAccess]) -> b
     """Tell whether others must not add rows until the transaction ends, because the new row depends on the rows that are there.
 
     InnoDB's gap locks make `MAX(n) + 1` and `WHERE NOT EXISTS (…)` safe at REPEATABLE READ."""
-    return run.is_repeatable_read and any(each.table == plan.table.physical and not each.is_one_row for each in reads)
+    return run.guards_reads and any(each.table == plan.table.physical and not each.is_one_row for each in reads)
 
 
 def selected_rows(run: Run, plan: InsertPlan, selected: SelectedRows, args: Args, opened: list[Rows]) -> Iterable[Row]:

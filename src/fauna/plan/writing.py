@@ -100,6 +100,7 @@ class UpsertByRow:
               shards
     target    updates the existing row
     returned  selects RETURNING by rowid; "" if there is no RETURNING
+    reads_target  a subquery of `values` searches the table
     parents   for each of `finds`: the foreign keys that the new row must satisfy although it conflicts on that key
     """
 
@@ -107,6 +108,7 @@ class UpsertByRow:
     values: ShardStatement | RowQuery
     target: TargetUpdate
     returned: str
+    reads_target: bool
     parents: tuple[tuple[ParentCheck, ...], ...]
 
 

@@ -39,10 +39,14 @@ class NextTransaction:
         """Return whether the next transaction is read-only."""
         return self.read_only if self.read_only is not None else bool(self._variables.values["transaction_read_only"])
 
+    @property
+    def level(self) -> Isolation:
+        return self.isolation if self.isolation is not None else _LEVELS[self._variables.values["transaction_isolation"]]
+
     def take_isolation(self) -> Isolation:
         """Return the isolation level of the transaction that begins now, and clear the override."""
-        level, self.isolation = self.isolation, None
-        return level if level is not None else _LEVELS[self._variables.values["transaction_isolation"]]
+        level, self.isolation = self.level, None
+        return level
 
     def take_read_only(self) -> bool:
         chosen, self.read_only = self.is_read_only, None

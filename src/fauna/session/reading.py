@@ -51,7 +51,7 @@ def read_in_body(
 
     of_target  they read a table of that write, as `MAX(n) + 1` does: nobody else may add rows until the transaction ends"""
     in_write = session.statement.writes
-    if transaction is None or not in_write or session.transactions.opened.isolation is not Isolation.REPEATABLE_READ:
+    if transaction is None or not in_write or not session.transactions.guards_reads:
         return read(session, transaction, statement, distribution, args, reads)
     locks = of_target and not all(access.is_one_row for access in reads)
     return lock_and_read(session, transaction, statement, distribution, args, reads, LOCKED if locks else Locking(LATEST))

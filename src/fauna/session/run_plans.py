@@ -40,7 +40,7 @@ from fauna.session.read_ahead import buffered_rows
 from fauna.session.status.session_counters import change_of
 from fauna.session.triggers import Firing, atomic_with_triggers
 from fauna.shard.engine_errors import EngineError, NoSuchObject, Overflow, UniqueViolation
-from fauna.shard.shard import Isolation, Rows, Transaction
+from fauna.shard.shard import Rows, Transaction
 from fauna.sql import user_variables
 from fauna.sql.bind.expression_text import with_arguments
 from fauna.sql.bind.row_policies import policies_for, updates_hidden_rows
@@ -499,7 +499,7 @@ def run_of(session: State, transaction: Transaction, context: StatementContext) 
         values["auto_increment_increment"],
         values["auto_increment_offset"],
         0 if session.transactions.within else values["insert_id"],  # it is for the client's statement, not its triggers
-        session.transactions.opened.isolation is Isolation.REPEATABLE_READ,
+        session.transactions.guards_reads,
         session.watch.stop_reason,
         check_found=partial(check_found_rows, session, transaction),
     )

@@ -242,6 +242,15 @@ class Transactions:
                 transaction.keep_snapshot()
         return transaction
 
+    @property
+    def guards_reads(self) -> bool:
+        """Whether a write must lock a table that it both reads and writes, in place of InnoDB's gap locks.
+
+        An autocommit statement on one shard holds the write lock until it commits; on several shards it does not."""
+        if self.explicit or self.remote is not None or self._storage.gate is None:
+            return self.opened.isolation is Isolation.REPEATABLE_READ
+        return self.next.level >= Isolation.REPEATABLE_READ
+
     def overwrites(self) -> bool:
         """Tell whether writes and locking reads use the latest version of a row that has changed since the snapshot."""
         return not self._variables.values["innodb_snapshot_isolation"] and self.opened.isolation is Isolation.REPEATABLE_READ

@@ -58,7 +58,7 @@ def bind_delete(context: BindContext, statement: ast.Delete) -> Plan:
     if statement.returning:
         returning, returned = returned_columns(context, queries, scope.sources[0], statement.returning)
         returned = views.substituted(returned)
-    direct = not (statement.order_by or statement.limit or statement.targets or ctes or needs_query(context, returned))
+    direct = not (statement.order_by or statement.limit or statement.targets or ctes or needs_query(returned))
     if isinstance(source, TableSource) and direct and not (context.remote and returned):
         compiler = context.compiler
         written = compiler.statement(Delete(source, where, unqualified(returned)))

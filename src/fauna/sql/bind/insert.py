@@ -125,7 +125,7 @@ class InsertBinder:
             returning, returned = returned_columns(self.context, self.queries, self.target.row(source.alias), statement.returning)
             returned = tuple([self.target.of_row(value, source.alias) for value in returned])
             # A subquery may read other shards, and a function cannot write while the engine's INSERT is running.
-            if self.context.remote or needs_query(self.context, returned) or calls_have_effects(self.context):
+            if self.context.remote or needs_query(returned) or calls_have_effects(self.context):
                 returned_by_query, returned = row_query(self.context, source, returned), (rowid_of(""),)
             returned = unqualified(returned)
         row = Insert(table, tuple(written), numbers_rows, returned)
@@ -534,9 +534,11 @@ class InsertBinder:
             sql_if_assigned=update_if_assigned(context, table, sets),
         )  # fmt: skip
         returned = context.compiler.row_statement(ReadReturned(table, insert.returning)) if insert.returning else ""
+        inside = everything(BoundSelect(tuple([OutputColumn("", "", value) for _, value in sets])))
+        reads_target = any(isinstance(node, TableSource) and node.table.id == table.id for node in inside)
         keys = _unique_keys(table)
         parents = [parents_indexed_by(context.compiler, context.catalog, table, keys[:place]) for place in range(len(keys))]
-        return UpsertByRow(self._finds(), values, target, returned, tuple(parents))
+        return UpsertByRow(self._finds(), values, target, returned, reads_target, tuple(parents))
 
     def _assigned(self, scope: Scope, expr: ast.Expr, column: Column, inserted: Any, row: Given) -> Typed:
         if isinstance(expr, ast.DefaultValue) and expr.column is None:

@@ -6,9 +6,10 @@ from dataclasses import replace
 from typing import cast
 
 from fauna.catalog.schema import Column, Table
-from fauna.ir.expressions import ColumnRef, Typed, has_query
+from fauna.ir.expressions import ColumnRef, SessionValue, Slot, Typed, has_query
 from fauna.parser import ast
 from fauna.parser.trees import rebuilt
+from fauna.sql.bind.bound_trees import contains
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.expressions import ExpressionBinder
 from fauna.sql.bind.metadata import result_columns
@@ -17,9 +18,9 @@ from fauna.sql.bind.scope import Scope, ScopeSource
 from fauna.sqltypes import ResultColumn, SqlType
 
 
-def needs_query(context: BindContext, values: tuple[Typed, ...]) -> bool:
+def needs_query(values: tuple[Typed, ...]) -> bool:
     """Return whether the values are beyond the engine's own RETURNING, which takes neither subqueries nor parameters."""
-    return any(has_query(value) or context.compiler.expression(value) is None for value in values)
+    return any(has_query(value) or contains(value, lambda part: isinstance(part, (Slot, SessionValue))) for value in values)
 
 
 def unqualified(values: tuple[Typed, ...]) -> tuple[Typed, ...]:

@@ -58,10 +58,9 @@ def check_written(context: BindContext, values: BoundQuery, table: Table, target
     become plain.  Record the hashes that are copied."""
     check_conditions(context, values, table)
     for found, target in zip(secrets_of(values), targets, strict=False):
-        for (_, name, column), source in found.items():
-            context.needed.column(DECRYPT, source, column)
-            if not target.secret:
-                context.notes.append(("SECRET_IN_PLAIN", target.name, f"{name}.{column}"))
+        _require(context, found)
+        if not target.secret:
+            context.notes += [("SECRET_IN_PLAIN", target.name, f"{name}.{column}") for _, name, column in found]
     if any(target.is_hashed for target in targets):
         for found, target in zip(_origins(values, _Rows(None, lambda each: each.is_hashed)), targets, strict=False):
             for schema, name, column in found if target.is_hashed else ():
@@ -96,9 +95,7 @@ def check_result(context: BindContext, query: BoundQuery, *, into: bool) -> None
         return
     rows = _Rows(None, lambda each: each.is_encrypted)
     found = _all([*_origins(query, rows), _tested_in(query)])
-    context.needed.outputs = tuple(
-        [RequiredPrivilege(DECRYPT, *name[:2], name[2:]) for name, table in found.items() if not table.temporary]
-    )
+    context.needed.outputs = tuple([RequiredPrivilege(DECRYPT, *name[:2], name[2:]) for name in found])
     _require(context, found if into else _all(rows.assigned))
 
 
@@ -110,8 +107,8 @@ def check_assigned(context: BindContext, value: Typed) -> None:
 
 
 def _require(context: BindContext, found: Found) -> None:
-    for (_, _, column), source in found.items():
-        context.needed.column(DECRYPT, source, column)
+    for (_, _, column), source in found.items():  # also of a temporary table, whose values are masked like any others
+        context.needed.columns[RequiredPrivilege(DECRYPT, source.schema, source.name, (column,))] = None
 
 
 def secrets_of(query: BoundQuery) -> list[Found]:

@@ -115,3 +115,19 @@ def test_a_message_does_not_quote_a_virtual_column_of_a_hidden_row(story: Story)
         ann: SELECT s + 0 FROM v => [(0.0,)]
         ann: SHOW WARNINGS => [('Warning', 1292, "Truncated incorrect DOUBLE value: '<hidden>'")]
     """)
+
+
+def test_the_masks_of_a_temporary_table_are_not_stored(story: Story) -> None:
+    story.tell("""
+        REVOKE DECRYPT ON d.* FROM ann
+        CREATE TABLE e (id INT PRIMARY KEY, n INT ENCRYPTED)
+        INSERT INTO e VALUES (1, 42)
+        GRANT DECRYPT ON e TO ann
+        ann: CREATE TEMPORARY TABLE z SELECT * FROM e
+        ann: UPDATE e JOIN z USING (id) SET e.n = z.n => 1143
+        ann: DELETE FROM z WHERE n IS NULL => 1143
+        ann: SET @x = (SELECT n FROM z) => 1143
+        GRANT DECRYPT ON d.* TO ann
+        ann: UPDATE e JOIN z USING (id) SET e.n = z.n + 1
+        SELECT n FROM e => [(43,)]
+    """)
