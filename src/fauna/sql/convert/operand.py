@@ -449,7 +449,8 @@ def _to_datetime(source: SqlType, target: SqlType, mode: Mode) -> Converter | No
         read = _any_day(read)
 
     def convert(value: Any) -> str | None:
-        fields = read(value)
+        # For `k = 0.1 AND k = d`, SQLite passes the constant in place of the integer column, although no row has that value.
+        fields = read(int(value) if type(value) is float and source.kind in INTEGERS else value)
         if fields is None:
             report("TRUNCATED_WRONG_VALUE" if compared else "WRONG_VALUE", "datetime", _shown_bytes(message(value)))
             return zero if compared else None
