@@ -66,6 +66,10 @@ def test_a_truncated_export(run: Command) -> None:
         ("ALTER TABLE s MODIFY a VARCHAR(2)", 1, "truncated"),
         ("UPDATE s SET a = 'abcdefgh'", 1, "truncated"),
         ("CREATE TABLE c (a CHAR(1)) SELECT a FROM s", 1, "truncated"),
+        ("INSERT INTO t (id) VALUES (7), (NULL)", 1, "cannot be null"),
+        ("SET max_error_count = 0;\nINSERT INTO s VALUES ('abcdefgh')", 1, "truncated"),
+        ("DROP TABLE s", 0, "has removed 2 rows"),
+        ("CREATE TABLE y (a YEAR(2))", 0, "two digits"),
         ("ALTER IGNORE TABLE s ADD UNIQUE (a)", 0, "1 of the rows"),
         ("/*!80000 INSERT INTO s VALUES ('b') */", 0, "another server version"),
         ("DROP TABLE IF EXISTS t", 0, "has removed 2 rows"),
@@ -96,3 +100,25 @@ def test_an_event_whose_time_has_passed(run: Command) -> None:
 def test_a_replaced_sqlite_file_loses_its_log(run: Command) -> None:
     Path("a.sqlite-wal").write_bytes(b"old")
     assert run("export", "-D", "src", "-o", "a.sqlite", "--replace")[0] == 0 and not Path("a.sqlite-wal").exists()
+
+
+@pytest.mark.parametrize("output", ["out.sql", "out/"])
+def test_unusual_tables_come_back(run: Command, output: str) -> None:
+    with database.connect(path="data", database="src") as db:
+        db.execute("CREATE TABLE u (` x` FLOAT, x INT, `a  b` INT, `a b` INT)")
+        db.execute("INSERT INTO u VALUES (3.402823466e38, 1, 2, 3)")
+        db.execute("CREATE TABLE g (v INT AS (1) VIRTUAL)")
+        db.execute("INSERT INTO g VALUES ()" if output == "out.sql" else "DO 0")
+    assert run("export", "-D", "src", "-o", output)[0] == 0 and run("import", output, "--into", "dst")[0] == 0
+    with database.connect(path="data") as db:
+        for table in "ug":
+            source, copy = ([tuple(row) for row in db.query(f"SELECT * FROM {name}.{table}")] for name in ("src", "dst"))
+            assert source == copy
+
+
+def test_an_export_reports_further_results_and_renamed_sheets(run: Command) -> None:
+    with database.connect(path="data", database="src") as db:
+        db.execute("CREATE PROCEDURE p() BEGIN SELECT 1 AS a; SELECT 2 AS b; END")
+        db.execute("CREATE TABLE `x/y` (a INT)")
+    assert "other result sets" in run("export", "-D", "src", "--query", "CALL p()")[1]
+    assert "its sheet is x_y" in run("export", "-D", "src", "-o", "a.xlsx")[1]

@@ -170,3 +170,25 @@ def test_the_last_character_of_a_single_column_is_kept(values: list[str], import
     importer.clear()
     assert not importer.run(importer.file("t.csv", "\n".join(["line", *values]))).refused
     assert importer.texts() == [(value,) for value in values]
+
+
+@pytest.mark.parametrize(
+    ("content", "told"),
+    [
+        ("k,v\n1,Köln Müller Straße Größe\n2,Düsseldorf über Gießen\n".encode("cp1252") + "3,Köln\n".encode(), "may be UTF-8"),
+        (b"v\n1\n2\n\n\n", "empty rows"),
+        (b'k,v\n1, "x"\n', "spaces"),
+        (b"t.csv".ljust(257, b"\0") + b"ustar\0", "tar archive"),
+    ],
+)
+def test_doubtful_files(content: bytes, told: str, importer: Importer) -> None:
+    importer.clear()
+    assert told in importer.run(importer.file("t.csv", content)).told
+
+
+def test_microseconds_of_a_time_of_day_are_reported(importer: Importer) -> None:
+    assert "rounded to milliseconds" in import_sheet(importer, [((36_000 + 20e-6) / 86_400, "h:mm:ss")]).told
+
+
+def test_a_date_before_1900_is_reported(importer: Importer) -> None:
+    assert "before 1900" in import_sheet(importer, [(-3530, "yyyy-mm-dd")]).told

@@ -173,11 +173,21 @@ async function insert(connection, table, rows, rest) {
 const isGiven = (value) => value !== DEFAULT && value !== KEPT;
 const mark = (value) => (isGiven(value) ? '?' : 'DEFAULT');
 
+/** Throws if several rows read as this key, which an empty ENUM or SET member allows. */
+async function refuseAmbiguousMembers(connection, table, key) {
+  if (!table.primaryKey.some((column, at) => isAmbiguousMember(column, key[at]))) return;
+  const asText = table.primaryKey.map((column) => (hasMembers(column) ? { ...column, quoted: `CONCAT(${column.quoted})` } : column));
+  const where = keyCondition({ primaryKey: asText }, key);
+  const result = await ifReadable(run(connection, `SELECT 1 FROM ${table.name} WHERE ${where} LIMIT 2`, keyParams(table, key)));
+  if (result?.rows.length > 1) throw new RangeError(`several rows of ${table.name} read as the key ${JSON.stringify(key)}; use UPDATE`);
+}
+
 /** Writes a single row.  The server decides, by its own comparison rules, whether the key exists. */
 async function writeRow(connection, table, replaced, row) {
   const valueOf = (column) => row[table.columns.indexOf(column)];
   const key = keyParams(table, keyOf(table, row));
   if (key.every(isGiven)) {
+    await refuseAmbiguousMembers(connection, table, keyOf(table, row));
     const found = ` WHERE ${keyCondition(table, keyOf(table, row))}`;
     if (!replaced.length) {
       const { rows } = await run(connection, `SELECT 1 FROM ${table.name}${found} FOR UPDATE`, key);

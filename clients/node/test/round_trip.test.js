@@ -194,3 +194,10 @@ test('a scan throws when the driver refuses a column name', async () => {
     await pool.close();
   }
 });
+
+test('a key that reads like another one overwrites nothing', async () => {
+  await db.execute("CREATE OR REPLACE TABLE members (v SET('', 'a') PRIMARY KEY, n INT)");
+  await db.execute('INSERT INTO members VALUES (0, 0), (1, 1)');
+  await db.write.table('members', await scanned(db, 'members')).catch((problem) => assert.ok(problem instanceof RangeError));
+  assert.deepEqual((await db.query('SELECT n FROM members ORDER BY v + 0')).map((row) => row.n), [0, 1]);
+});

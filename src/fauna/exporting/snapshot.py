@@ -18,6 +18,7 @@ from fauna.link.exceptions import Error, InterfaceError
 from fauna.link.interface import Link
 
 _WRITE_TIMEOUT_S: Final = 3600
+_FLOAT_MAX: Final = 3.4028234663852886e38
 _BINARY: Final = frozenset("binary varbinary tinyblob blob mediumblob longblob vector".split())
 _SHAPES: Final = frozenset({"geometry", "point", "linestring", "polygon"})
 NUMBERS: Final = frozenset("tinyint smallint mediumint int bigint decimal double year float bit".split())
@@ -68,7 +69,7 @@ class Column:
         """Return the SELECT expression whose text result represents the value exactly."""
         name = quote_name(self.name)
         exact = {"float": f"CAST({name} AS DOUBLE)", "bit": f"{name} + 0", "vector": f"CAST({name} AS BINARY)"}
-        return exact.get(self.data_type, name)
+        return f"YEAR({name})" if self.column_type == "year(2)" else exact.get(self.data_type, name)
 
     def float_text(self, value: str) -> str:
         """Return a FLOAT with its declared decimals, or else with the fewest digits that give the same FLOAT."""
@@ -320,10 +321,10 @@ class Snapshot:
         transaction continues.
         """
         self.link.run("SAVEPOINT before_table")
-        selected = ", ".join(column.selected for column in columns)
+        selected = ", ".join(column.selected for column in columns) or "1"
         answer = self.link.run(f"SELECT {selected} FROM {quote_name(table)}", stream=True, as_text=True)
         try:
-            yield iter(answer.rows)
+            yield iter(answer.rows) if columns else (() for _ in answer.rows)
         except BaseException as problem:
             with contextlib.suppress(Error, UnicodeDecodeError):  # avoids reading the remaining rows
                 self.link.interrupt()
@@ -341,6 +342,6 @@ def short_float(text: str) -> str:
     value = float(text)
     for digits in range(6, 9):
         short = f"{value:.{digits}g}"
-        if struct.pack("f", float(short)) == struct.pack("f", value):
+        if abs(float(short)) <= _FLOAT_MAX and struct.pack("f", float(short)) == struct.pack("f", value):
             return short
-    return f"{value:.9g}"
+    return f"{value:.9g}" if abs(value) < _FLOAT_MAX else repr(value)  # servers refuse a literal that is rounded up

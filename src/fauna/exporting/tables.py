@@ -14,7 +14,7 @@ from fauna.exporting import delimited, json_lines, workbook
 from fauna.exporting.output import complete, text_output
 from fauna.exporting.snapshot import Column, Snapshot
 from fauna.exporting.statements import statements
-from fauna.link.exceptions import InterfaceError
+from fauna.link.exceptions import Error, InterfaceError
 from fauna.link.row import unique_names
 
 SCHEMA: Final = "schema.sql"
@@ -72,6 +72,10 @@ def write_query_result(source: Snapshot, sql: str, path: Path | None, form: Form
         left_out = rounded + renamed + _write(form, path, columns, rows, "query", told)
     finally:
         answer.close()
+    if isinstance(answer.following, Error):
+        raise answer.following
+    if answer.following is not None and answer.following.shape is not None:
+        left_out.append("the statement's other result sets")
     left_out += _warnings(source) + zone  # a streamed result from a server has no warning count
     doubt = (
         "the values of this BIT column may be wrong if it is an expression, because the server sends those as digits; "
@@ -158,7 +162,8 @@ def write_workbook(source: Snapshot, tables: Sequence[str], path: Path, form: Fo
             columns = source.columns(table, computed=True)
             left_out += source.inexact_values(table)
             with source.rows(table, columns) as rows:
-                book.add_sheet(table, columns, _counted(rows, table, told))
+                sheet = book.add_sheet(table, columns, _counted(rows, table, told))
+            left_out += [f"the name {table}, which no sheet can have; its sheet is {sheet}"] * (sheet != table)
     return left_out
 
 

@@ -52,7 +52,8 @@ class Workbook:
         self._archive = archive
         self._names: list[str] = []
 
-    def add_sheet(self, table: str, columns: Sequence[Column], rows: Iterable[Sequence[Any]]) -> None:
+    def add_sheet(self, table: str, columns: Sequence[Column], rows: Iterable[Sequence[Any]]) -> str:
+        """Write a table, and return the name of its sheet."""
         self._names.append(self._sheet_name(table))
         letters = [_letters(place) for place in range(len(columns))]
         part = self._archive.open(f"xl/worksheets/sheet{len(self._names)}.xml", "w")
@@ -69,6 +70,7 @@ class Workbook:
                 if number > ROWS_MAX or size > zipfile.ZIP64_LIMIT // 4:
                     raise InterfaceError(0, f"{table} is too large for a sheet ({ROWS_MAX:,} rows, 512 MiB); export it as CSV")
             out.write("</sheetData></worksheet>")
+        return self._names[-1]
 
     def _sheet_name(self, table: str) -> str:
         name = base = re.sub(r"[\[\]:*?/\\\x00-\x1f]|\A'|'\Z", "_", table[:_NAME_CHARS])

@@ -68,10 +68,12 @@ def rows(lines: Iterable[str], form: Format, name: str, notices: Notices) -> Ite
     if form.told:
         next(numbered, None)
     blank = 0  # the first of the blank lines before this one, which count only if a row follows
+    is_wide = False
     for number, line in numbered:
         if line.isspace() and form.delimiter not in line:
             blank = blank or number
             continue
+        is_wide = is_wide or form.delimiter in line
         if blank:
             for empty in range(blank, number):
                 notices.add(EMPTY_ROWS, empty, "")
@@ -84,6 +86,8 @@ def rows(lines: Iterable[str], form: Format, name: str, notices: Notices) -> Ite
                 yield number, cells
             else:
                 notices.add(EMPTY_ROWS, number, line.strip())
+    if blank and not is_wide:  # in a single column they may be NULLs
+        notices.add(EMPTY_ROWS, blank, "")
 
 
 def _simple(line: str, form: Format) -> Cells | None:
@@ -117,6 +121,7 @@ def _cell_by_cell(
         while line[start : start + 1] == " ":
             start += 1
         if form.quotes and line[start : start + 1] == '"':
+            is_indented = start > at
             cell, line, at = _quoted(line, start + 1, number, more, form, name)
             cell = _decoded(cell, number, form, name, notices)
             cells.append(cell)
@@ -126,6 +131,8 @@ def _cell_by_cell(
             between = line[at : end if end >= 0 else len(line)]
             if between.strip():
                 return Malformed(f"unexpected {between.strip()[:20]!r} after a closing quote (--no-quotes ignores quotes)")
+            if is_indented or between.rstrip("\r\n"):
+                notices.add(_TRIMMED, number, cell)
         elif form.backslashes == "escape" and not form.guessed:
             cell, line, end = _unquoted(line, at, number, more, form, name)
             cells.append(_unescaped(cell, number, notices))

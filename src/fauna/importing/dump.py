@@ -41,7 +41,7 @@ HEAD_BYTES: Final = 4096
 NO_SUCH_TABLE: Final = 1146
 COMMIT_BYTES: Final = 16 << 20
 # MySQL's warnings that mean that a value was changed.
-_CHANGED_VALUES: Final = frozenset({1264, 1265, 1292, 1300, 1366, 1406})
+_CHANGED_VALUES: Final = frozenset({1048, 1263, 1264, 1265, 1292, 1300, 1366, 1406})
 _BEFORE: Final = rb"(?:\s++|--[^\n]*+\n|#[^\n]*+\n|/\*(?!M?!)(?:[^*]++|\*(?!/)|(?!))*+\*/|/\*M?!\d*+\s*+|(?!))*+"
 _NAME: Final = rb"(?:`(?P<quoted>(?:[^`]|``)+)`|(?P<plain>[^\s`;(/]+))"
 _DATABASE: Final = re.compile(
@@ -64,6 +64,7 @@ _SKIPPED_WRITE: Final = re.compile(
     rb"\s*/\*(?:!(?:50[7-9]\d\d|[6-9]\d{4})|M?!1[1-9]\d{4})\s*(?:INSERT|REPLACE|UPDATE|DELETE|CREATE|ALTER)\s", re.IGNORECASE
 )
 _EMPTIES: Final = re.compile(_BEFORE + rb"(?:DROP\s+TABLE|TRUNCATE(?:\s+TABLE)?)\s+(?:IF\s+EXISTS\s+)?" + _NAME, re.IGNORECASE)
+_SHORT_YEAR: Final = re.compile(r"\byear\(2\)", re.IGNORECASE)
 _TIMESTAMP: Final = re.compile(r"\btimestamp\b", re.IGNORECASE)
 _SET: Final = re.compile(_BEFORE + rb"SET\s", re.IGNORECASE)
 # Replication statements: they concern the old server's log, not the data, and need replication privileges.
@@ -133,6 +134,7 @@ class _Run:
     version: str = ""  # of the source server, if a comment gives it
     has_collation: bool = False  # the dump records its database's
     has_programs: bool = False
+    is_export: bool = False  # `faunadb export` has written it
     skipped: Counter[tuple[str, str]] = field(default_factory=Counter)  # by table and reason
     lacks_end: bool = False  # the dump has its program's first comment, but not yet its last
     generated: list[str] = field(default_factory=list)
@@ -144,6 +146,7 @@ class _Run:
         for number, line in enumerate(lines, 1):
             if not self.source and (source := _SOURCE.match(line)):
                 self.source = b"".join(source.groups(b"")).decode("utf-8", "replace")
+                self.is_export = source[3] is not None
             elif number == 2 and (collation := _SOURCE_COLLATION.match(line)):
                 self._set_defaults(b"COLLATE " + collation[1])
             if server := _SERVER.match(line):
@@ -169,7 +172,7 @@ class _Run:
             return
         if not self.database and not chosen and _ABOUT_TABLES.match(piece.sql):
             self._enter_current(piece)
-        if self.options.add and (emptied := _EMPTIES.match(piece.sql)):
+        if (emptied := _EMPTIES.match(piece.sql)) and (self.options.add or _name(emptied) in self.rows):
             self._report_lost_rows(piece, _name(emptied))
         insert = _INSERT.match(piece.sql)
         if insert is not None and not self.link.in_transaction:
@@ -189,13 +192,17 @@ class _Run:
             notes = default_collation_notes(text) + difference_notes(text)
             self.report.notes += [f"line {piece.line}: {_name(defined)}: {note}" for note in notes]
         if _SET.match(piece.sql):
+            if b"max_error_count" in piece.sql.lower():
+                _list_all_warnings(self.link)
             self.has_history |= b"system_versioning_insert_history" in piece.sql
             splitter.charset, splitter.backslash_escapes = self.link.text_rules()
 
     def _report_lost_rows(self, piece: Piece, table: str) -> None:
-        """Report the rows that a table had before the dump dropped or emptied it."""
+        """Report the rows of a table that the dump drops or empties."""
         with suppress(Error):  # it does not exist
-            if table not in self.rows and (count := int(value_of(self.link, f"SELECT COUNT(*) FROM {quote_name(table)}") or 0)):
+            if count := int(value_of(self.link, f"SELECT COUNT(*) FROM {quote_name(table)}") or 0):
+                if table in self.rows:
+                    self.rows[table] = max(self.rows[table] - count, 0)
                 self.report.notes.append(f"line {piece.line}: {_shown(piece)} has removed {count:,} rows of the target")
 
     def _for_later_server(self, piece: Piece, *, is_table: bool) -> Piece:
@@ -279,6 +286,8 @@ class _Run:
         self.report.left_out += [f"line {piece.line}: {table}: {what}" for what in lost]
         if "FaunaDB" not in self.version or _TIMESTAMP.search(masked(text)):  # its value depends on the creator's time zone
             self.generated += [f"{table}.{column}" for column in generated_columns(text)]
+        if _SHORT_YEAR.search(masked(text)) and not self.is_export:
+            self.report.notes.append(f"{table}: the dump has two digits of each YEAR(2), so 00 becomes 0000, and 50 becomes 2050")
         if creates and sequence_tables.is_sequence(text):
             self.sequence_tables.append((self.database, table))
         self.computing += [table] if has_expressions(text) else []
@@ -300,7 +309,7 @@ class _Run:
     def _run_definition(self, table: str, sql: str) -> None:
         """Run CREATE TABLE or ALTER TABLE, either of which may convert rows."""
         answer = self._run_text(sql)
-        if answer.warnings and answer.affected_rows:
+        if answer.warnings and (answer.affected_rows or self.rows.get(table)):
             self._look_at_warnings(sql.encode("utf-8", "surrogateescape"), answer.warnings)
         if (duplicates := re.search(r"Duplicates: (\d+)", answer.info)) and int(duplicates[1]):
             self.skipped[table, "IGNORE has removed because they break a key"] += int(duplicates[1])
@@ -369,6 +378,11 @@ class _Run:
         raise InterfaceError(0, f"{self.name}, {message}{hint}") from None
 
 
+def _list_all_warnings(link: Link) -> None:
+    with suppress(Error):  # MySQL requires a privilege
+        link.run("SET max_error_count = 65535")
+
+
 def _fires(piece: Piece) -> bool:
     program = _PROGRAM.match(piece.sql)
     return program is not None and program["kind"].upper() in (b"TRIGGER", b"EVENT")
@@ -384,8 +398,7 @@ def import_dump(link: Link, path: Path, name: str, options: Options, progress: C
     run = _Run(link, name, options, databases, Report(name, "SQL statements"))
     try:
         _into(run)
-        with suppress(Error):  # MySQL requires a privilege
-            link.run("SET max_error_count = 65535")
+        _list_all_warnings(link)
         size = max(path.stat().st_size, 1)
         with path.open("rb") as file:
             splitter = Splitter()

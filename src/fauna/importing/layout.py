@@ -28,6 +28,7 @@ class Layout:
     above    the text above the table
     fenced   the table is inside a Markdown code fence
     renamed  the names that had to be changed, each as `old is new`
+    written  the names exactly as the file has them
     """
 
     names: tuple[str, ...]
@@ -36,6 +37,7 @@ class Layout:
     above: tuple[str, ...]
     fenced: bool = False
     renamed: tuple[str, ...] = ()
+    written: tuple[str, ...] = ()
 
     @property
     def width(self) -> int:
@@ -247,7 +249,7 @@ def named(cells: Cells, header: int = 0, first: int = 1, above: tuple[str, ...] 
         names.append(name)
         if name != given:
             renamed.append(f"{given[:80]!r} is {name}")
-    return Layout(tuple(names), header, first, above, fenced, tuple(renamed))
+    return Layout(tuple(names), header, first, above, fenced, tuple(renamed), tuple(str(cell or "") for cell in cells))
 
 
 def _why(cells: Cells | Malformed) -> str:

@@ -66,7 +66,7 @@ def _parser(source: Any, strings: Any) -> Any:
                 element.set("t", "inlineStr")
             cell = super().parse_cell(element)
             if (formula := element.findtext(FORMULA_TAG)) is not None:
-                cell["formula"] = formula
+                cell["formula"] = f"{{{formula}}}" if element.find(FORMULA_TAG).get("t") == "array" else formula
             if cell["data_type"] == "d" and (text := element.findtext(VALUE_TAG, ""))[:1].isdigit():
                 cell["value"] = text
             elif cell["value"] is None and cell["data_type"] == "n" and formula is not None:

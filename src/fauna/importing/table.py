@@ -115,6 +115,11 @@ def import_table(
     set_modes(link)
     database, table = into[0] or value_of(link, "SELECT DATABASE()") or MAIN, into[1]
     known = _columns_of(link, database, table)
+    written = source.layout.written
+    if written and len(set(written)) == len(written) and {each.name for each in known}.issuperset(written):
+        source = replace(source, layout=replace(source.layout, renamed=()))  # the table has these very names
+        for column, exact in zip(seen.columns, written, strict=True):
+            column.name = exact
     decisions, notes, key = _planned(source, seen.columns, known, options)
     _report_slips(decisions, bad)
     if bad.count and not options.skip_bad:

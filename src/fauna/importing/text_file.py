@@ -22,6 +22,7 @@ _NO_TEXT: Final = {
     b"\xd0\xcf\x11\xe0": "the file is a spreadsheet in an old Office format; save it as CSV",
     b"PAR1": "the file is in Parquet format; convert it to CSV first",
 }
+_TAR_MARK_AT: Final = 257
 _SHOWN_CHARS: Final = 40
 
 
@@ -76,6 +77,8 @@ def text_file(path: Path, name: str, encoding: str | None = None) -> TextFile:
         for mark, what in _NO_TEXT.items():
             if head.startswith(mark):
                 raise InterfaceError(0, f"{name}: not a text file: {what}")
+        if head[_TAR_MARK_AT:].startswith((b"ustar\0", b"ustar  \0")):
+            raise InterfaceError(0, f"{name}: not a text file: the file is a tar archive; unpack it first")
         for mark, marked in _MARKS:
             if head.startswith(mark):
                 return TextFile(path, name, marked, "" if marked == "utf-8-sig" else "from its byte-order mark")
@@ -89,14 +92,14 @@ def text_file(path: Path, name: str, encoding: str | None = None) -> TextFile:
 def _by_content(content: io.BufferedReader, name: str) -> tuple[str, str, tuple[str, ...]]:
     """Choose UTF-8 if all lines are valid in it; otherwise detect the encoding from the non-ASCII lines."""
     sample: list[bytes] = []
-    size = valid = number = first = 0
+    size = valid = number = first = first_valid = 0
     while line := content.readline(LINE_BYTES_MAX):
         number += 1
         if line.isascii():
             continue
         try:
             line.decode("utf-8")
-            valid += 1
+            valid, first_valid = valid + 1, first_valid or number
         except UnicodeDecodeError:
             first = first or number
             if size < SAMPLE_BYTES:
@@ -121,8 +124,12 @@ def _by_content(content: io.BufferedReader, name: str) -> tuple[str, str, tuple[
         )
     if not certain:
         raise InterfaceError(0, f"{name}, line {first}: the character set is ambiguous: {_options(sample, found)}")
-    doubts = (f"read as {found[0]}, but another character set is possible: {_options(sample, found)}",) if found[1:] else ()
-    return found[0], f"detected from line {first}: {_shown(sample[0], found[0])}", doubts
+    doubts = [f"read as {found[0]}, but another character set is possible: {_options(sample, found)}"] if found[1:] else []
+    if valid:
+        doubts.append(
+            f"read as {found[0]}, but {valid:,} of the lines, first line {first_valid}, may be UTF-8 and are garbled if so"
+        )
+    return found[0], f"detected from line {first}: {_shown(sample[0], found[0])}", tuple(doubts)
 
 
 def _options(sample: list[bytes], names: list[str]) -> str:

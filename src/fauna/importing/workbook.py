@@ -38,7 +38,8 @@ _RECALCULATES: Final = re.compile(rb'fullCalcOnLoad="(?:1|true)"')
 _DAY_MILLISECONDS: Final = 86_400_000
 _FALSE_LEAP_DAY: Final = 60  # 29 February 1900, which only the 1900 calendar of spreadsheets has
 _NOISE_MILLISECONDS: Final = 0.02  # a day's number of 15 digits is exact to about 0.01 ms
-_ESCAPE: Final = re.compile(r"_x([0-9A-Fa-f]{4})_")
+_TIME_NOISE: Final = 0.01  # a time of day has more digits for its fraction
+_ESCAPE: Final = re.compile(r"_x([Dd][89ABab][0-9A-Fa-f]{2})__x([Dd][C-Fc-f][0-9A-Fa-f]{2})_|_x([0-9A-Fa-f]{4})_")
 # openpyxl raises whatever its parsers do; xml.etree's ParseError and lxml's are SyntaxErrors.
 _DAMAGED: Final = (KeyError, IndexError, ValueError, TypeError, OSError, EOFError, SyntaxError, zipfile.BadZipFile, zlib.error)
 
@@ -113,6 +114,8 @@ class Sheet:
             return all(row[place].value == 0 for _, row, formulas in stored_rows(book[self.name]) for place in formulas)
 
     def _formula_note(self, formula: str, value: Any) -> str:
+        if formula.startswith("{") and self._asks_for_calculation:
+            return "the cells of an array formula may never have been calculated"
         if value == 0 and self._asks_for_calculation:
             return "formulas whose saved result is 0 may never have been calculated"
         if "HYPERLINK(" in formula.upper():
@@ -196,8 +199,10 @@ def _cell(cell: Any, book: Any, line: int, notices: Notices) -> str | None:
     if text is None:
         notices.add("numbers that are formatted as dates but lie outside the calendar are read as numbers", line, str(value))
         return _number(value, "", line, notices)
+    if value < 0 and text[:1] != "-":
+        notices.add("programs number the days before 1900 differently; those of XlsxWriter are read one day early", line, text)
     milliseconds = value % 1 * _DAY_MILLISECONDS
-    if abs(milliseconds - round(milliseconds)) > _NOISE_MILLISECONDS:
+    if abs(milliseconds - round(milliseconds)) > _NOISE_MILLISECONDS * (1 if abs(value) >= 1 else _TIME_NOISE):
         notices.add("times are rounded to milliseconds, as the spreadsheet does on display", line, text)
     return text
 
@@ -233,8 +238,10 @@ def _duration_text(value: timedelta) -> str:
 
 
 def _unescaped(found: re.Match[str]) -> str:
-    """Decode a control character written as _x000D_, which openpyxl leaves to its caller."""
-    code = int(found[1], 16)
+    """Decode a control character written as _x000D_, or a surrogate pair, which openpyxl leaves to its caller."""
+    if found[3] is None:
+        return bytes.fromhex(found[1] + found[2]).decode("utf-16-be")
+    code = int(found[3], 16)
     return chr(code) if code < 0x20 or code in (0x5F, 0xFFFE, 0xFFFF) else found[0]
 
 
