@@ -122,3 +122,13 @@ def test_an_export_reports_further_results_and_renamed_sheets(run: Command) -> N
         db.execute("CREATE TABLE `x/y` (a INT)")
     assert "other result sets" in run("export", "-D", "src", "--query", "CALL p()")[1]
     assert "its sheet is x_y" in run("export", "-D", "src", "-o", "a.xlsx")[1]
+
+
+def test_an_sqlite_export_reports_counters_and_foreign_keys(run: Command) -> None:
+    with database.connect(path="data", database="src") as db:
+        db.execute("CREATE TABLE p (k VARCHAR(5) PRIMARY KEY, n BIGINT UNSIGNED AUTO_INCREMENT, KEY (n))")
+        db.execute("CREATE TABLE c (k VARCHAR(5), FOREIGN KEY (k) REFERENCES p (k))")
+        db.execute(f"INSERT INTO p VALUES ('é', {2**63})")
+        db.execute("INSERT INTO c VALUES ('e')")
+    told = run("export", "-D", "src", "-o", "a.sqlite")[1]
+    assert "p.n: AUTO_INCREMENT" in told and "no parent in p" in told

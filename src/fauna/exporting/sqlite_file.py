@@ -38,6 +38,7 @@ def write_database(source: Snapshot, path: Path, progress: Callable[[str, int], 
                 left_out.append(f"{name}: a sequence")
             elif kind != "VIEW":
                 left_out += source.inexact_values(name) + _write_table(source, file, name, progress)
+        left_out += [note for name, kind in objects.items() if kind != "VIEW" for note in _broken_references(file, name)]
         readable = source.views([name for name, kind in objects.items() if kind == "VIEW"], left_out)
         views = {name: _view(source, name) for name in readable}
         for _ in range(len(views)):
@@ -46,10 +47,19 @@ def write_database(source: Snapshot, path: Path, progress: Callable[[str, int], 
         left_out += [f"{name}: MySQL's rules for this view's operators and collations" for name in readable if name not in views]
         left_out += _programs(source)
     except apsw.Error as problem:
-        raise InterfaceError(0, f"cannot write the SQLite file: {problem}") from None
+        raise InterfaceError(0, f"cannot write the SQLite file: {problem}; export to SQL instead") from None
     finally:
         file.close()
     return left_out
+
+
+def _broken_references(file: Any, table: str) -> list[str]:
+    """Report foreign keys that do not hold by SQLite's collations, or whose parent has no unique key."""
+    try:
+        orphan = next(file.execute(f"PRAGMA foreign_key_check({_id(table)})"), None)
+    except apsw.SQLError as problem:
+        return [f"{table}: a usable foreign key; SQLite says: {problem}"]
+    return [f"{table}: a valid foreign key; by SQLite's rules, some rows have no parent in {orphan[2]}"] if orphan else []
 
 
 def _check_names(tables: Sequence[str]) -> None:
@@ -121,7 +131,13 @@ def _write_table(source: Snapshot, file: Any, table: str, progress: Callable[[st
     counted = source.strings(
         f"SELECT column_name FROM information_schema.columns WHERE {_of(table)} AND extra LIKE '%auto_increment%'"
     )
-    counted = counted if keys.get("PRIMARY") == (True, counted) and not long.intersection(counted) else []
+    is_rowid = keys.get("PRIMARY") == (True, counted) and not long.intersection(counted)
+    uncounted = (
+        []
+        if is_rowid
+        else [f"{table}.{name}: AUTO_INCREMENT, which SQLite has only for an integer primary key" for name in counted]
+    )
+    counted = counted if is_rowid else []
     parts = _column_definitions(source, table, columns, counted, long)
     if "PRIMARY" in keys and not counted:
         parts.append(f"PRIMARY KEY ({_names(keys['PRIMARY'][1])})")
@@ -140,7 +156,7 @@ def _write_table(source: Snapshot, file: Any, table: str, progress: Callable[[st
         for column in columns
         if column.name in long
     ]
-    return texts + _lost_clauses(source, table, columns)
+    return texts + uncounted + _lost_clauses(source, table, columns)
 
 
 def _long_numbers(source: Snapshot, table: str, columns: Sequence[Column]) -> set[str]:

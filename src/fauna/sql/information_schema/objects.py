@@ -22,7 +22,7 @@ from fauna.sql.information_schema.info_context import ALL_ON_COLUMN, InfoContext
 from fauna.sql.information_schema.name_filters import users_databases
 from fauna.sql.runtime.declared import GEOMETRIES
 from fauna.sql.show.create import in_time_zone, on_update_text, view_text
-from fauna.sqltypes import BLOBS, BYTES, CHARS, FLOATS, INTEGERS, TEXTS, Kind, ResultColumn, Row, SqlType
+from fauna.sqltypes import BLOBS, BYTES, CHARS, FLOATS, INTEGERS, TEXTS, Kind, ResultColumn, Row, SqlType, to_unsigned
 
 CATALOG: Final = "def"
 _INTEGER_DIGITS: Final = {Kind.TINYINT: 3, Kind.SMALLINT: 5, Kind.MEDIUMINT: 7, Kind.INT: 10}
@@ -124,7 +124,7 @@ def _table_row(table: Table, context: InfoContext) -> Row:
         0,
         statistics.index_bytes,
         0,
-        next_value or None,
+        to_unsigned(next_value) or None,
         table.created or None,
         None,
         None,
