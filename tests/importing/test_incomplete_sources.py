@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Callable
+from contextlib import closing
 from pathlib import Path
 
+import apsw
 import pytest
 
 from fauna import database
@@ -132,3 +134,63 @@ def test_an_sqlite_export_reports_counters_and_foreign_keys(run: Command) -> Non
         db.execute("INSERT INTO c VALUES ('e')")
     told = run("export", "-D", "src", "-o", "a.sqlite")[1]
     assert "p.n: AUTO_INCREMENT" in told and "no parent in p" in told
+
+
+def rows(sql: str) -> list[tuple[object, ...]]:
+    with database.connect(path="data") as db:
+        return [tuple(row) for row in db.query(sql)]
+
+
+def test_qualified_names_do_not_reach_another_database(run: Command) -> None:
+    Path("a.sql").write_text(
+        "DROP TABLE IF EXISTS `src`.`t`;\nCREATE TABLE src.t (id INT PRIMARY KEY);\nINSERT INTO `src`.`t` VALUES (7);\n"
+        "CREATE TABLE src.c (id INT, FOREIGN KEY (id) REFERENCES src.t (id));\nINSERT INTO src.c VALUES (7);\n"
+    )
+    assert "dst.t: 1 row" in run("import", "a.sql", "--into", "dst")[1]
+    assert "already exists and contains" in run("import", "a.sql")[1]
+    assert rows("SELECT id FROM src.t ORDER BY id") == [(1,), (2,)] and rows("SELECT id FROM dst.c") == [(7,)]
+
+
+def test_a_statement_that_has_run_is_not_reported_as_left_out(run: Command) -> None:
+    Path("a.sql").write_text("SET sql_mode = '';\nCREATE TABLE a (v CHAR(2));\nINSERT INTO a VALUES ('a'), ('abc');\n")
+    told = run("import", "a.sql", "--into", "dst", "--skip-bad")[1]
+    assert "dst.a: 2 rows" in told and "changed to fit" in told and "left out" not in told
+
+
+def test_a_directory_whose_table_cannot_be_created(run: Command) -> None:
+    run("export", "-D", "src", "-o", "out/")
+    schema = Path("out/schema.sql")
+    schema.write_text(schema.read_text().replace("COLLATE=utf8mb4_general_ci", "COLLATE=utf8mb4_czech_ci"))
+    assert run("import", "out/", "--into", "dst")[0] == 1
+
+
+def test_restarted_sequences_and_checked_texts_come_back(run: Command) -> None:
+    with database.connect(path="data", database="src") as db:
+        db.execute("CREATE SEQUENCE s START 10 NOCACHE")
+        db.execute("ALTER SEQUENCE s RESTART 2")
+        db.execute("CREATE TABLE j (a VARCHAR(9) CHECK (JSON_VALID(a)), b LONGTEXT CHECK (JSON_VALID(b) OR b = ''), c JSON)")
+        db.execute("""INSERT INTO j VALUES ('"1"', '', '"1"')""")
+    run("export", "-D", "src", "-o", "out/", "--format", "jsonl")
+    assert run("import", "out/", "--into", "dst")[0] == 0
+    assert rows("SELECT NEXTVAL(dst.s), a, b, CONCAT(c) FROM dst.j") == [(2, '"1"', "", '"1"')]
+
+
+def test_the_external_content_of_a_full_text_table(run: Command) -> None:
+    with closing(apsw.Connection("a.sqlite")) as file:
+        file.execute("CREATE TABLE page_content (id INTEGER PRIMARY KEY, body TEXT); INSERT INTO page_content VALUES (1, 'a')")
+        file.execute("CREATE VIRTUAL TABLE page USING fts5(body, content='page_content', content_rowid='id')")
+    run("import", "a.sqlite", "--into", "dst")
+    assert rows("SHOW TABLES FROM dst") == [("page_content",)]
+
+
+def test_a_generated_column_that_rounds_comes_back(run: Command) -> None:
+    with database.connect(path="data", database="src") as db:
+        db.execute("CREATE TABLE g (p DECIMAL(9, 2), k DECIMAL(9, 2) AS (p * 1.19) STORED, t DATETIME, d DATE AS (t) STORED)")
+        db.execute("INSERT INTO g (p, t) VALUES (9.99, '2020-01-02 03:04:05')")
+    run("export", "-D", "src", "-o", "a.sql")
+    assert run("import", "a.sql", "--into", "dst")[0] == 0 and rows("SELECT * FROM dst.g") == rows("SELECT * FROM src.g")
+
+
+def test_binary_columns_of_a_converted_dump_are_reported(run: Command) -> None:
+    Path("a.sql").write_bytes(b"CREATE TABLE b (v BLOB);\nINSERT INTO b VALUES ('\xff');\n")
+    assert "--hex-blob" in run("import", "a.sql", "--into", "dst", "--encoding", "cp1252")[1]

@@ -43,10 +43,15 @@ def _json(value: Any, column: Column) -> str:
     if column.data_type == "float":
         return column.float_text(value)
     text = text_of(value, binary=column.is_binary)
-    if column.is_json:
-        try:
-            json.loads(text, parse_int=str, parse_float=str)
-            return re.sub(r"[\r\n][ \t\r\n]*", " ", text)  # as it is stored, so that no number passes through a float
-        except (ValueError, RecursionError):
-            pass
+    if column.is_json and is_standard(text):
+        return re.sub(r"[\r\n][ \t\r\n]*", " ", text)  # as it is stored, so that no number passes through a float
     return json.dumps(text, ensure_ascii=False)
+
+
+def is_standard(document: str | bytes) -> bool:
+    """Tell whether a JSON value can be embedded.  MariaDB also accepts some that other parsers refuse, such as `1.`."""
+    try:
+        json.loads(document, parse_int=str, parse_float=str)
+    except (ValueError, RecursionError):
+        return False
+    return True

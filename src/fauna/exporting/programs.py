@@ -49,6 +49,10 @@ def programs(source: Snapshot, left_out: list[str]) -> Iterator[Program]:
                 yield Program(f"the {kind.lower()}", name, text, mode, source.shown(kind, name, 4), source.shown(kind, name, 5))
             except HiddenDefinition as hidden:
                 left_out.append(hidden.message)
+    packages = (
+        f"SELECT routine_name FROM information_schema.routines WHERE routine_schema = {schema} AND routine_type = 'PACKAGE'"
+    )
+    left_out += [f"the package {name}: packages are not supported" for name in source.strings(packages)]
     yield from _triggers(source, schema, left_out)
     for name in source.strings(f"SELECT event_name FROM information_schema.events WHERE event_schema = {schema}"):
         mode, zone = source.shown("EVENT", name, 1), source.shown("EVENT", name, 2)

@@ -26,8 +26,6 @@ _GENERATED: Final = re.compile(r"\b(?:GENERATED|VIRTUAL|PERSISTENT)\b", re.IGNOR
 _SCALE: Final = re.compile(r",(\d+)\)")
 ALL_ROWS: Final = "sql_select_limit = 18446744073709551615"
 """The assignment that overrides a server's global limit on the rows of a query."""
-OWN_SYNTAX: Final = "/*!999999"
-"""The start of a comment that only FaunaDB executes."""
 READ_ROUTINES: Final = "SHOW_ROUTINE ON *.* (MySQL) or SELECT ON mysql.proc (MariaDB)"
 _GRANTS: Final = {"VIEW": "SELECT and SHOW VIEW", "TRIGGER": "TRIGGER"}
 _DENIED: Final = frozenset({1142, 1143, 1227, 1370})
@@ -107,13 +105,19 @@ def is_faunadb(link: Link) -> bool:
 
 def sequence_position(link: Link, name: str) -> str:
     """Return the statement that moves a copy of the sequence past the values that this one may have given.  name is quoted."""
-    ((following, minimum, maximum),) = link.run(f"SELECT next_not_cached_value, minimum_value, maximum_value FROM {name}").rows
-    value = min(max(int(following), int(minimum)), int(maximum))  # MariaDB 11 ignores a value beyond the bounds
-    return f"SELECT SETVAL({name}, {value}, {int(value != int(following))})"
+    (row,) = link.run(f"SELECT next_not_cached_value, minimum_value, maximum_value, start_value, increment FROM {name}").rows
+    following, minimum, maximum, start, increment = map(int, row)
+    if (following - start) * (increment or 1) < 0:  # SETVAL only moves forward
+        return f"ALTER SEQUENCE {name} RESTART WITH {following}"
+    value = min(max(following, minimum), maximum)  # MariaDB 11 ignores a value beyond the bounds
+    return f"SELECT SETVAL({name}, {value}, {int(value != following)})"
 
 
-def _is_json(data_type: str, checked: bool) -> bool:
-    return checked or data_type.lower() == "json"
+def is_json_column(name: str, data_type: str, definition: str) -> bool:
+    """Tell whether a column has the type JSON, which MariaDB and FaunaDB define as LONGTEXT with a check."""
+    quoted = re.escape(quote_name(name))
+    check = re.compile(rf"^ +{quoted} longtext .* CHECK \(json_valid\({quoted}\)\)(?:,?$| /\*| INVISIBLE)", re.MULTILINE)
+    return data_type.lower() == "json" or check.search(definition) is not None
 
 
 class Snapshot:
@@ -237,7 +241,7 @@ class Snapshot:
                 str(name),
                 str(data_type).lower(),
                 str(column_type),
-                _is_json(str(data_type), f"json_valid({quote_name(str(name))})" in checks),
+                is_json_column(str(name), str(data_type), checks),
                 is_generated(str(extra)),
             )
             for name, data_type, column_type, extra, expression in rows
@@ -254,7 +258,7 @@ class Snapshot:
     def unreadable(self, table: str) -> list[str]:
         """Report the columns and rows of a table that the account may not read."""
         try:
-            definition = masked(self.shown("TABLE", table).replace(OWN_SYNTAX, ""))
+            definition = masked(self.shown("TABLE", table))
         except Error as problem:
             if problem.errno not in _DENIED:
                 raise

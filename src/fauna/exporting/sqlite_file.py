@@ -13,11 +13,12 @@ from typing import Any, Final
 import apsw
 
 from fauna.catalog.literals import quote_for_any_mode, quote_name
-from fauna.exporting.snapshot import OWN_SYNTAX, Column, Snapshot
+from fauna.exporting.snapshot import Column, Snapshot
 from fauna.exporting.sql_text import group_end, masked
 from fauna.link.exceptions import InterfaceError
 
 _DEFAULT: Final = re.compile(r"-?[0-9.]+|'(?:[^']|'')*'|current_timestamp\(?\)?", re.IGNORECASE)
+_OWN_SYNTAX: Final = "/*!999999"
 _INTEGER_MAX: Final = 2**63 - 1
 _REAL_DIGITS: Final = 15
 _PLAIN_TYPES: Final = frozenset(
@@ -108,7 +109,7 @@ def _lost_clauses(source: Snapshot, table: str, columns: Sequence[Column]) -> li
 
 def _lost_protections(table: str, definition: str) -> list[str]:
     """List the secret columns and the row policies, which a definition has in executable comments."""
-    mask, lost = masked(definition.replace(OWN_SYNTAX, " " * len(OWN_SYNTAX))), []
+    mask, lost = masked(definition.replace(_OWN_SYNTAX, " " * len(_OWN_SYNTAX))), []
     for found in re.finditer(r"^ *`(_*)` .*\b(HASHED|ENCRYPTED)\b", mask, re.M):
         held = "hashes, as ordinary text" if found[2] == "HASHED" else "values, unencrypted"
         lost.append(f"{table}.{definition[found.start(1) : found.end(1)]}: {found[2]}; the file has its {held}")

@@ -183,26 +183,31 @@ def _write(
         with complete(path, replace=form.replace) as partial, workbook.written(partial) as book:
             book.add_sheet(name, columns, _counted(rows, name, told))
         return []
-    nulls: Counter[str] = Counter()
+    changed: Counter[tuple[str, str]] = Counter()
     if form.name in ("json", "jsonl"):
-        rows = _counting_json_nulls(columns, rows, nulls)
+        rows = _counting_inexact_json(columns, rows, changed)
     with text_output(path, replace=form.replace, encoding=form.encoding) as out:
         for line in form.lines(columns, _counted(rows, name, told)):
             out.write(line)
     return [
-        f"{name}.{column}: the difference between JSON null ({count:,} of its values) and SQL NULL; CSV and SQL keep it"
-        for column, count in nulls.items()
+        f"{name}.{column}: {what.format(f'{count:,} of its values')}; CSV and SQL keep it"
+        for (column, what), count in changed.items()
     ]
 
 
-def _counting_json_nulls(
-    columns: Sequence[Column], rows: Iterable[Sequence[Any]], nulls: Counter[str]
+def _counting_inexact_json(
+    columns: Sequence[Column], rows: Iterable[Sequence[Any]], changed: Counter[tuple[str, str]]
 ) -> Iterator[Sequence[Any]]:
+    """Count the values that a JSON file cannot keep, by column and by the message for them."""
     places = [place for place, column in enumerate(columns) if column.is_json]
     for row in rows:
         for place in places:
-            if row[place] is not None and row[place].strip() in ("null", b"null"):
-                nulls[columns[place].name] += 1
+            if (value := row[place]) is None:
+                continue
+            if value.strip() in ("null", b"null"):
+                changed[columns[place].name, "the difference between JSON null ({}) and SQL NULL"] += 1
+            elif not json_lines.is_standard(value):
+                changed[columns[place].name, "the structure of nonstandard JSON ({}), which is written as a string"] += 1
         yield row
 
 

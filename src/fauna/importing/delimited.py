@@ -73,6 +73,8 @@ def rows(lines: Iterable[str], form: Format, name: str, notices: Notices) -> Ite
         if line.isspace() and form.delimiter not in line:
             blank = blank or number
             continue
+        if form.backslashes == "escape" and not form.guessed and line.endswith(("\r", "\r\n")):
+            notices.add("a carriage return is read as the end of a line, even if a value had it", number, "")
         is_wide = is_wide or form.delimiter in line
         if blank:
             for empty in range(blank, number):

@@ -50,6 +50,8 @@ def import_directory(
     def define(*, triggers: bool) -> None:
         chosen = dump.Options(into, add=True, triggers=triggers)
         schema = dump.import_dump(link, directory / SCHEMA, f"{name}/{SCHEMA}", chosen, lambda done, what: None)
+        if missing := next((what for what in schema.left_out if "cannot be created" in what), None):
+            raise InterfaceError(0, f"{name}/{SCHEMA}, {missing}; change its definition")
         report.left_out += schema.left_out
         report.notes += schema.notes
 

@@ -30,6 +30,7 @@ from fauna.importing.mysql_expressions import (
     with_default_collation,
     with_json_types,
 )
+from fauna.importing.qualified_names import qualifiers_of_targets
 from fauna.importing.renaming import with_database_renamed
 from fauna.importing.report import Report, Table
 from fauna.importing.substitutes import lost_encryption, with_local_sequences
@@ -48,14 +49,16 @@ _DATABASE: Final = re.compile(
     _BEFORE + rb"(?P<verb>USE|(?:CREATE(?:\s+OR\s+REPLACE)?|DROP)\s+(?:DATABASE|SCHEMA))\s+(?:/\*M?!\d*\s*)?"
     rb"(?:IF\s+(?:NOT\s+)?EXISTS\s*)?(?:\*/\s*)?" + _NAME, re.IGNORECASE,
 )  # fmt: skip
+_DROPS_DATABASE: Final = re.compile(rb"DROP|CREATE\s+OR", re.IGNORECASE)
+_TABLE_NAME: Final = rb"(?:(?:`(?:[^`]|``)+`|[\w$]+)\.)?" + _NAME
 _INSERT: Final = re.compile(
-    _BEFORE + rb"(?P<verb>INSERT|REPLACE)\s+(?:DELAYED\s+)?(?P<ignore>IGNORE\s+)?(?:INTO\s+)?" + _NAME, re.IGNORECASE
+    _BEFORE + rb"(?P<verb>INSERT|REPLACE)\s+(?:DELAYED\s+)?(?P<ignore>IGNORE\s+)?(?:INTO\s+)?" + _TABLE_NAME, re.IGNORECASE
 )
 _ABOUT_TABLES: Final = re.compile(
     _BEFORE + rb"(?:CREATE|ALTER|DROP|TRUNCATE|RENAME|LOCK|INSERT|REPLACE|UPDATE|DELETE|LOAD)\s", re.IGNORECASE
 )
 _TABLE: Final = re.compile(
-    _BEFORE + rb"(?P<verb>CREATE|ALTER)\s+(?:IGNORE\s+)?TABLE\s+(?:IF\s+NOT\s+EXISTS\s+)?" + _NAME, re.IGNORECASE
+    _BEFORE + rb"(?P<verb>CREATE|ALTER)\s+(?:IGNORE\s+)?TABLE\s+(?:IF\s+NOT\s+EXISTS\s+)?" + _TABLE_NAME, re.IGNORECASE
 )
 _SEQUENCE: Final = re.compile(_BEFORE + rb"CREATE\s+SEQUENCE\s+(?:IF\s+NOT\s+EXISTS\s+)?" + _NAME, re.IGNORECASE)
 _WRITES: Final = re.compile(_BEFORE + rb"(?:UPDATE|CALL|EXECUTE|SET\s+STATEMENT|INSERT|REPLACE|BEGIN\s+NOT)\s", re.IGNORECASE)
@@ -63,8 +66,13 @@ _WRITES: Final = re.compile(_BEFORE + rb"(?:UPDATE|CALL|EXECUTE|SET\s+STATEMENT|
 _SKIPPED_WRITE: Final = re.compile(
     rb"\s*/\*(?:!(?:50[7-9]\d\d|[6-9]\d{4})|M?!1[1-9]\d{4})\s*(?:INSERT|REPLACE|UPDATE|DELETE|CREATE|ALTER)\s", re.IGNORECASE
 )
-_EMPTIES: Final = re.compile(_BEFORE + rb"(?:DROP\s+TABLE|TRUNCATE(?:\s+TABLE)?)\s+(?:IF\s+EXISTS\s+)?" + _NAME, re.IGNORECASE)
+_EMPTIES: Final = re.compile(
+    _BEFORE + rb"(?:(?:DROP|CREATE\s+OR\s+REPLACE)\s+TABLE|TRUNCATE(?:\s+TABLE)?)\s+(?:IF\s+EXISTS\s+)?" + _TABLE_NAME,
+    re.IGNORECASE,
+)
 _SHORT_YEAR: Final = re.compile(r"\byear\(2\)", re.IGNORECASE)
+_DELETE: Final = re.compile(_BEFORE + rb"DELETE\s", re.IGNORECASE)
+_BINARY_TYPE: Final = re.compile(r"\s(?:\w*blob|(?:var)?binary\(|bit\b|geometry|point|linestring|polygon)", re.IGNORECASE)
 _TIMESTAMP: Final = re.compile(r"\btimestamp\b", re.IGNORECASE)
 _SET: Final = re.compile(_BEFORE + rb"SET\s", re.IGNORECASE)
 # Replication statements: they concern the old server's log, not the data, and need replication privileges.
@@ -170,6 +178,8 @@ class _Run:
         chosen = _DATABASE.match(piece.sql)
         if chosen is not None and not self._choose(chosen, piece):
             return
+        if not chosen:
+            piece = self._with_known_databases(piece)
         if not self.database and not chosen and _ABOUT_TABLES.match(piece.sql):
             self._enter_current(piece)
         if (emptied := _EMPTIES.match(piece.sql)) and (self.options.add or _name(emptied) in self.rows):
@@ -196,6 +206,29 @@ class _Run:
                 _list_all_warnings(self.link)
             self.has_history |= b"system_versioning_insert_history" in piece.sql
             splitter.charset, splitter.backslash_escapes = self.link.text_rules()
+
+    def _with_known_databases(self, piece: Piece) -> Piece:
+        """Treat a database that qualifies a written table as one that USE names: it must be empty, and `--into` replaces it."""
+        into = self.options.into
+        text = piece.sql.decode("utf-8", "surrogateescape")
+        qualifiers = qualifiers_of_targets(text)
+        for each in reversed(qualifiers):
+            if into is None or each.database == into:
+                self.databases.enter(each.database)
+                self.database = self.database or each.database
+                continue
+            self._must_be_only_database(each.database, piece)
+            text = text[: each.start] + quote_name(into) + text[each.end :]
+        return replace(piece, sql=text.encode("utf-8", "surrogateescape")) if qualifiers else piece
+
+    def _must_be_only_database(self, name: str, piece: Piece) -> None:
+        """Record the database that `--into` replaces."""
+        if self.renamed not in (None, name):
+            raise InterfaceError(
+                0, f"{self.name}, line {piece.line}: this dump contains several databases ({self.renamed}, {name}); "
+                "import it without --into"
+            )  # fmt: skip
+        self.renamed = name
 
     def _report_lost_rows(self, piece: Piece, table: str) -> None:
         """Report the rows of a table that the dump drops or empties."""
@@ -254,15 +287,12 @@ class _Run:
         """Return whether to run a statement that names a database."""
         name = _name(chosen)
         if self.options.into is not None:
-            if self.renamed not in (None, name):
-                raise InterfaceError(
-                    0, f"{self.name}, line {piece.line}: this dump contains several databases ({self.renamed}, {name}); "
-                    "import it without --into"
-                )  # fmt: skip
-            self.renamed = name
+            self._must_be_only_database(name, piece)
             self._set_defaults(b" ".join(_TEXT_DEFAULTS.findall(piece.sql, chosen.end())))
             return False
         self.databases.enter(name)
+        if self.options.add and _DROPS_DATABASE.match(chosen["verb"]):
+            self.report.notes.append(f"line {piece.line}: {_shown(piece)} has removed any tables that {name} had")
         self.has_collation |= chosen["verb"].upper().startswith(b"CREATE")
         if chosen["verb"].upper().startswith((b"USE", b"CREATE")):
             self.database = self.source = name
@@ -275,6 +305,8 @@ class _Run:
             text, lost = from_mysql(text) if is_mariadb(self.link) else (text, [])
         if self.options.into is not None:
             text = with_local_sequences(text, self.sequences)
+            text, notes = with_database_renamed(text, self.renamed or self.source, self.options.into)
+            self.report.notes += [f"line {piece.line}: {table}: {note}" for note in notes]
         try:
             lost += make(partial(self._run_definition, table), text) + lost_encryption(text)
         except Error as problem:
@@ -286,6 +318,8 @@ class _Run:
         self.report.left_out += [f"line {piece.line}: {table}: {what}" for what in lost]
         if "FaunaDB" not in self.version or _TIMESTAMP.search(masked(text)):  # its value depends on the creator's time zone
             self.generated += [f"{table}.{column}" for column in generated_columns(text)]
+        if self.options.encoding not in (None, "utf-8", "utf8") and _BINARY_TYPE.search(masked(text)):
+            self.report.notes.append(f"{table}: --encoding also converts, and so damages, binary values; dump with --hex-blob")
         if _SHORT_YEAR.search(masked(text)) and not self.is_export:
             self.report.notes.append(f"{table}: the dump has two digits of each YEAR(2), so 00 becomes 0000, and 50 becomes 2050")
         if creates and sequence_tables.is_sequence(text):
@@ -325,6 +359,10 @@ class _Run:
             if problem.errno not in (NOT_SUPPORTED, UNKNOWN_COLLATION) or not self._made_without(piece):
                 self._failed(problem, piece)
             return
+        if answer.affected_rows and _DELETE.match(piece.sql):
+            self.report.notes.append(
+                f"line {piece.line}: {_shown(piece)} has removed {answer.affected_rows:,} rows of the target"
+            )
         if insert is not None:
             table = _name(insert)
             self.rows[table] = self.rows.get(table, 0) + self._added_rows(insert, answer)
@@ -360,7 +398,9 @@ class _Run:
         changed = [each for each in warnings if each[0] in _CHANGED_VALUES]
         if len(warnings) == count:  # otherwise a warning that is not listed may be of a changed value
             changed = invalid_members.other_warnings(self.link, sql, changed)
-        if changed:
+        if changed and self.options.skip_bad:  # the statement has run, and cannot be left out any more
+            self.report.notes.append(f"values were changed to fit their columns: {changed[0][1]} ({_head(sql)})")
+        elif changed:
             raise Error(*changed[0])
 
     def _failed(self, problem: Error, piece: Piece) -> None:
@@ -374,7 +414,7 @@ class _Run:
             message = cause
         if message in self.not_created.values():
             hint = _other_encoding(piece) or "change its definition; --skip-bad leaves out the table with all its rows"
-        hint = f" ({hint})" if self.options.add else f"; nothing is imported ({hint})"
+        hint = f"; the earlier statements are not undone ({hint})" if self.options.add else f"; nothing is imported ({hint})"
         raise InterfaceError(0, f"{self.name}, {message}{hint}") from None
 
 
@@ -480,4 +520,9 @@ def _other_encoding(piece: Piece) -> str:
 def _shown(piece: Piece) -> str:
     if program := _PROGRAM.match(piece.sql):
         return f"CREATE {program['kind'].decode().upper()} {_name(program)}"
-    return " ".join(re.sub(r"/\*M?!\d*|/\*.*?\*/|\*/|--.*?\n", " ", piece.text[:400], flags=re.DOTALL).split())[:50]
+    return _head(piece.sql)
+
+
+def _head(sql: bytes) -> str:
+    text = sql[:1600].decode("utf-8", "replace")
+    return " ".join(re.sub(r"/\*M?!\d*|/\*.*?\*/|\*/|--.*?\n", " ", text, flags=re.DOTALL).split())[:50]

@@ -11,11 +11,11 @@ from typing import Final
 
 from fauna.catalog.literals import quote_name
 from fauna.errors import SqlError
-from fauna.exporting.snapshot import Column, Snapshot
+from fauna.exporting.snapshot import Column, Snapshot, is_generated
 from fauna.link.interface import Link
 from fauna.parser import ast, parse
 
-_TRUNCATED: Final = re.compile(r"Data truncated for column '(.+)' at row (\d+)")
+_OF_COLUMN: Final = re.compile(r"for column (?:`[^`]*`\.)*['`](.+)['`] at row (\d+)\Z")
 
 
 def are_in_table(source: Snapshot, table: str, columns: Iterable[Column]) -> bool:
@@ -24,8 +24,8 @@ def are_in_table(source: Snapshot, table: str, columns: Iterable[Column]) -> boo
 
 
 def other_warnings(link: Link, sql: bytes, warnings: list[tuple[int, str]]) -> list[tuple[int, str]]:
-    """Return the warnings of an INSERT, except those that a '' for an ENUM column caused."""
-    if not any(_TRUNCATED.fullmatch(message) for _, message in warnings):
+    """Return the warnings of an INSERT, except those of a '' for an ENUM column, and those of generated columns."""
+    if not any(_OF_COLUMN.search(message) for _, message in warnings):
         return warnings
     try:
         statement = parse(sql.decode("utf-8", "surrogateescape"))
@@ -43,8 +43,10 @@ def other_warnings(link: Link, sql: bytes, warnings: list[tuple[int, str]]) -> l
         for name, value in zip(written, row, strict=False)
         if name.lower() in enums and isinstance(value, ast.Literal) and value.value == ""
     }
-    return [
-        (number, message)
-        for number, message in warnings
-        if not ((found := _TRUNCATED.fullmatch(message)) and (found[1].lower(), found[2]) in empty)
-    ]
+    generated = {str(row[0]).lower() for row in columns if is_generated(str(row[5]))}
+
+    def is_expected(message: str) -> bool:
+        found = _OF_COLUMN.search(message)
+        return found is not None and (found[1].lower() in generated or (found[1].lower(), found[2]) in empty)
+
+    return [(number, message) for number, message in warnings if not is_expected(message)]

@@ -20,7 +20,7 @@ _OF_QUANTITIES: Final = frozenset("%,Ee?@")  # percentages, grouping, exponents,
 _CURRENCY_SIGN: Final = re.compile(r"[$¢£¥\u20a0-\u20cf]")
 _CURRENCY: Final = re.compile(r"\[\$([^\]-]+)(?:-([^\]]*))?\]")
 _ONE_CURRENCY: Final = re.compile(r"€|[A-Z]{3}")
-_DIGITS: Final = re.compile(r"#|0\.0|\A[^A-Za-z]*0 *[A-Za-z]")
+_DIGITS: Final = re.compile(r"#|0\.0|\A[^A-Za-z]*0(?: *[A-Za-z]|\Z)|\AStandard\Z")
 _LOCALE_DIGITS: Final = 4  # the digits before these choose a calendar and numerals
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any, Final
@@ -20,6 +21,8 @@ from fauna.link.exceptions import InterfaceError
 from fauna.link.interface import Link
 
 _DUPLICATE: Final = 1062
+
+_MADE_BY_MODULE: Final = re.compile(r"""CREATE TABLE (?:'(?:[^']|'')+'|"(?:[^"]|"")+")\(""")
 
 
 def import_sqlite(link: Link, path: Path, name: str, into: str, *, add: bool, progress: Callable[[float, str], None]) -> Report:
@@ -50,7 +53,9 @@ def _bring(link: Link, file: SqliteFile, report: Report, progress: Callable[[flo
     names = [name for kind, name, _, _ in file.objects if kind == "table" and not name.startswith("sqlite_")]
     report.left_out += [f"{name}: a virtual table" for name in names if kinds.get(name) == "virtual"]
     schema = Schema(link, file, report)
-    tables = [schema.create(name) for name in names if kinds.get(name) == "table"]
+    # SQLite takes a table for a part of a virtual one by its name alone, although the application may have created it.
+    own = [name for name in names if kinds.get(name) == "shadow" and not _MADE_BY_MODULE.match(file.definition(name))]
+    tables = [schema.create(name) for name in names if kinds.get(name) == "table" or name in own]
     for table in tables:
         schema.add_foreign_keys(table, tables)
     counts = [table.columns[0].facts.count + table.columns[0].facts.nulls for table in tables]

@@ -11,7 +11,7 @@ from typing import Final
 
 from fauna.catalog.literals import quote_name
 from fauna.client.database import MAIN
-from fauna.exporting.snapshot import is_generated
+from fauna.exporting.snapshot import is_generated, is_json_column
 from fauna.importing import column_plans, keys
 from fauna.importing.cells import Cells, Notices
 from fauna.importing.column_plans import ColumnPlan
@@ -324,7 +324,7 @@ def _columns_of(link: Link, database: str, table: str) -> list[column_plans.Exis
             checks = str(next(iter(link.run(f"SHOW CREATE TABLE {quote_name(database, table)}").rows))[1])
     return [
         column_plans.ExistingColumn(
-            name, "json" if f"json_valid({quote_name(name)})" in checks else sql_type, nullable == "NO", is_generated(extra),
+            name, "json" if is_json_column(name, sql_type, checks) else sql_type, nullable == "NO", is_generated(extra),
             "auto_increment" in extra.lower(), default != "NULL",
         )
         for name, sql_type, nullable, extra, default in rows

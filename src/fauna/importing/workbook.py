@@ -73,6 +73,10 @@ class Sheet:
                 )
         with self._opened() as book:
             names = [each.title for each in book.worksheets]
+            if not names:
+                raise InterfaceError(
+                    0, f"{name}: no sheet can be read; if it is Strict Open XML, save it as an ordinary workbook"
+                )
             if sheet is not None and sheet not in names:
                 raise InterfaceError(0, f"{name}: there is no sheet {sheet!r}; the sheets are {', '.join(names)}")
             used = [each for each in book.worksheets if _has_rows(each, 1, 1)]

@@ -15,7 +15,7 @@ def order_items(p: Stream) -> tuple[OrderItem, ...]:
 
 def order_item(p: Stream) -> OrderItem:
     expr = p.expression()
-    if isinstance(expr, Unary) and expr.op == "+" and isinstance(expr.operand, Literal):  # +1 is a position, as 1 is
+    if isinstance(expr, Unary) and expr.op == "+":  # +1 is a position, as 1 is, and +name may be an alias
         expr = expr.operand
     return OrderItem(expr, p.accept_any("ASC", "DESC") == "DESC")
 

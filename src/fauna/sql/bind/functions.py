@@ -183,7 +183,7 @@ def bind_call(binder: Binder, node: ast.Call) -> Typed:
     if node.name == "HEX":
         args = [in_bytes(a) for a in args]
     if node.name == "CHAR" or node.name == "FIELD" and any(a.type.kind in NUMERIC for a in args):
-        args = [exact_number(a) if is_hex(a) or has_json_number(a) else a for a in args]
+        args = [exact_number(a) if is_hex(a) or has_json_number(a) or a.type.kind in (Kind.ENUM, Kind.SET) else a for a in args]
     if node.name == "FORMAT" and (args[0].type.kind in (*TEMPORAL, Kind.ENUM, Kind.SET) or has_json_number(args[0])):
         args[0] = exact_number(args[0])
     result = call(binder.context, node.name, args, list(node.args), binder)
