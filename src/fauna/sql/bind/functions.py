@@ -183,8 +183,8 @@ def bind_call(binder: Binder, node: ast.Call) -> Typed:
     if node.name == "HEX":
         args = [in_bytes(a) for a in args]
     if node.name == "CHAR" or node.name == "FIELD" and any(a.type.kind in NUMERIC for a in args):
-        args = [exact_number(a) if is_hex(a) or has_json_number(a) or a.type.kind in (Kind.ENUM, Kind.SET) else a for a in args]
-    if node.name == "FORMAT" and (args[0].type.kind in (*TEMPORAL, Kind.ENUM, Kind.SET) or has_json_number(args[0])):
+        args = [exact_number(a) if is_hex(a) or has_json_number(a) or a.type.kind in _NUMBERED else a for a in args]
+    if node.name == "FORMAT" and (args[0].type.kind in _NUMBERED or has_json_number(args[0])):
         args[0] = exact_number(args[0])
     result = call(binder.context, node.name, args, list(node.args), binder)
     if node.name in ("DATE", "TIMESTAMP", "STR_TO_DATE"):
@@ -305,6 +305,8 @@ def _as_byte_string(call: Typed, entry: Function) -> Typed:
     return Op(call.type, call.nullable, "BYTES", (call,), operation)
 
 
+_NUMBERED: Final = frozenset({*TEMPORAL, Kind.ENUM, Kind.SET})
+"""Types whose number is not the one that their text starts with."""
 _STRING_FORMS = (Arg.STRING, Arg.ANY)
 _AS_GIVEN: Final = frozenset({"ANY_VALUE", "NAME_CONST"})
 _OF_TIMES: Final = frozenset(
@@ -661,7 +663,7 @@ def _ceil(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
 
 def _interval(binder: Binder, args: list[Typed], node: ast.Call) -> Typed:
     # A bound beside a YEAR is a number, not a two-digit year.
-    value, *bounds = [as_plain_number(a) for a in args]
+    value, *bounds = [numeric_operand(a) if a.type.kind in STRINGS else as_plain_number(a) for a in args]
 
     def position(number: Typed) -> Typed:
         tests = [compare(binder.context, "<", number, bound) for bound in bounds]

@@ -464,6 +464,7 @@ class InsertBinder:
             own.columns[:] = [(n, new if n == name else v) for n, v in own.columns]
         sets = shared.saved(sets) or with_new_values(source, ())[:1]
         changing = [pair for pair in sets if not _is_itself(*pair) and not self._is_same_key(*pair)]
+        changing += with_on_update(self.context, table, sets)[len(sets) :]
         keys = set_keys(self.context, table, changing)
         touched = {column.name.lower() for column, _ in changing}
         parents = tuple([each for each in self._parents if not touched.isdisjoint(each.columns)])

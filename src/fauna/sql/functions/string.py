@@ -809,7 +809,7 @@ def _natural_sort_key(text: str) -> str:
             return match.group()
         digits = match.group().lstrip("0") or "0"
         size = len(digits) - 1
-        return (str(size) if size < 9 else "9" + str(size)) + digits
+        return ("9" * (size // 9) + str(size % 9) if size < 27 else f"9990{len(str(size)) - 1}{size}") + digits
 
     return re.sub(r"\d+" if len(text) <= PIECE else r"\d+|(?P<pause>\D{1,65536})", key, text, flags=re.ASCII)
 
