@@ -298,3 +298,8 @@ def test_a_counter_beyond_bigint(copy: Copy) -> None:
     copy.prepare("CREATE TABLE t (id BIGINT UNSIGNED AUTO_INCREMENT PRIMARY KEY)", f"INSERT INTO t VALUES ({2**63})")
     assert "AUTO_INCREMENT" in copy.run("live")
     assert copy.rows("INSERT INTO t VALUES () RETURNING id") == [(2**63 + 1,)]
+
+
+def test_a_package_is_reported(copy: Copy) -> None:
+    copy.prepare("SET sql_mode = ORACLE", "CREATE PACKAGE billing AS PROCEDURE pay; END")
+    assert "the package billing" in copy.run("live")

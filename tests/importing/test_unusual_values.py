@@ -192,3 +192,24 @@ def test_microseconds_of_a_time_of_day_are_reported(importer: Importer) -> None:
 
 def test_a_date_before_1900_is_reported(importer: Importer) -> None:
     assert "before 1900" in import_sheet(importer, [(-3530, "yyyy-mm-dd")]).told
+
+
+@pytest.mark.parametrize(
+    ("edit", "told"),
+    [
+        ((r"schemas.openxmlformats.org/(spreadsheetml|officeDocument)/2006", r"purl.oclc.org/ooxml/\1"), "Strict"),
+        (("<v>7</v>", '<f t="array" ref="B2:B3">A2:A3</f><v>7</v>'), "array formula"),
+    ],
+)
+def test_doubtful_workbooks(edit: tuple[str, str], told: str, importer: Importer) -> None:
+    assert told in import_sheet(importer, [(7, "0"), (0, "0")], edit=edit).told
+
+
+def test_an_escaped_surrogate_pair_is_one_character(importer: Importer) -> None:
+    import_sheet(importer, [(7, "0")], edit=('t="n"><v>7</v>', 't="inlineStr"><is><t>_xD83D__xDE00_</t></is>'))
+    assert importer.texts() == [("2", "😀")]
+
+
+def test_a_carriage_return_in_an_escaped_file_is_reported(importer: Importer) -> None:
+    importer.clear()
+    assert "carriage return" in importer.run(importer.file("t.tsv", b"k\tv\n1\ta\r\n"), "--backslashes", "escape").told

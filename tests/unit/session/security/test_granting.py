@@ -21,3 +21,15 @@ def test_an_owner_of_databases(story: Story) -> None:
         w: ALTER TABLE shop_b.t ADD s TEXT ENCRYPTED DEFAULT 'x'
         w: SELECT s FROM shop_b.t => [('<secret>',)]
     """)
+
+
+def test_a_row_of_defaults_needs_insert_on_any_one_column(story: Story) -> None:
+    story.tell("""
+        CREATE DATABASE other
+        CREATE TABLE other.t (a INT DEFAULT 1, b INT DEFAULT 2)
+        ann: INSERT INTO other.t VALUES () => 1142
+        GRANT INSERT (a) ON other.t TO ann
+        ann: INSERT INTO other.t VALUES ()
+        ann: INSERT INTO other.t VALUES (3, 4) => 1142
+        SELECT * FROM other.t => [(1, 2)]
+    """)
