@@ -16,8 +16,10 @@ from fauna.client.sql_lines import sql_lines
 from fauna.client.statements import Piece, Splitter
 from fauna.exporting.snapshot import is_faunadb, is_mariadb
 from fauna.exporting.sql_text import masked
+from fauna.importing import dump_syntax as syntax
 from fauna.importing import invalid_members, sequence_tables
 from fauna.importing.definitions import NOT_SUPPORTED, UNKNOWN_COLLATION, default_collation_notes, from_mysql, make, overdue_event
+from fauna.importing.dump_syntax import first_words, is_trigger_or_event, name_in, summary
 from fauna.importing.empty_database import Databases
 from fauna.importing.encodings import SAMPLE_BYTES, recognised
 from fauna.importing.mysql_expressions import (
@@ -43,60 +45,6 @@ NO_SUCH_TABLE: Final = 1146
 COMMIT_BYTES: Final = 16 << 20
 # MySQL's warnings that mean that a value was changed.
 _CHANGED_VALUES: Final = frozenset({1048, 1263, 1264, 1265, 1292, 1300, 1366, 1406})
-_BEFORE: Final = rb"(?:\s++|--[^\n]*+\n|#[^\n]*+\n|/\*(?!M?!)(?:[^*]++|\*(?!/)|(?!))*+\*/|/\*M?!\d*+\s*+|(?!))*+"
-_NAME: Final = rb"(?:`(?P<quoted>(?:[^`]|``)+)`|(?P<plain>[^\s`;(/]+))"
-_DATABASE: Final = re.compile(
-    _BEFORE + rb"(?P<verb>USE|(?:CREATE(?:\s+OR\s+REPLACE)?|DROP)\s+(?:DATABASE|SCHEMA))\s+(?:/\*M?!\d*\s*)?"
-    rb"(?:IF\s+(?:NOT\s+)?EXISTS\s*)?(?:\*/\s*)?" + _NAME, re.IGNORECASE,
-)  # fmt: skip
-_DROPS_DATABASE: Final = re.compile(rb"DROP|CREATE\s+OR", re.IGNORECASE)
-_TABLE_NAME: Final = rb"(?:(?:`(?:[^`]|``)+`|[\w$]+)\.)?" + _NAME
-_INSERT: Final = re.compile(
-    _BEFORE + rb"(?P<verb>INSERT|REPLACE)\s+(?:DELAYED\s+)?(?P<ignore>IGNORE\s+)?(?:INTO\s+)?" + _TABLE_NAME, re.IGNORECASE
-)
-_ABOUT_TABLES: Final = re.compile(
-    _BEFORE + rb"(?:CREATE|ALTER|DROP|TRUNCATE|RENAME|LOCK|INSERT|REPLACE|UPDATE|DELETE|LOAD)\s", re.IGNORECASE
-)
-_TABLE: Final = re.compile(
-    _BEFORE + rb"(?P<verb>CREATE|ALTER)\s+(?:IGNORE\s+)?TABLE\s+(?:IF\s+NOT\s+EXISTS\s+)?" + _TABLE_NAME, re.IGNORECASE
-)
-_SEQUENCE: Final = re.compile(_BEFORE + rb"CREATE\s+SEQUENCE\s+(?:IF\s+NOT\s+EXISTS\s+)?" + _NAME, re.IGNORECASE)
-_WRITES: Final = re.compile(_BEFORE + rb"(?:UPDATE|CALL|EXECUTE|SET\s+STATEMENT|INSERT|REPLACE|BEGIN\s+NOT)\s", re.IGNORECASE)
-# MariaDB 10.11 and FaunaDB skip the comments for MySQL 5.7 and later, and those for later releases of MariaDB.
-_SKIPPED_WRITE: Final = re.compile(
-    rb"\s*/\*(?:!(?:50[7-9]\d\d|[6-9]\d{4})|M?!1[1-9]\d{4})\s*(?:INSERT|REPLACE|UPDATE|DELETE|CREATE|ALTER)\s", re.IGNORECASE
-)
-_EMPTIES: Final = re.compile(
-    _BEFORE + rb"(?:(?:DROP|CREATE\s+OR\s+REPLACE)\s+TABLE|TRUNCATE(?:\s+TABLE)?)\s+(?:IF\s+EXISTS\s+)?" + _TABLE_NAME,
-    re.IGNORECASE,
-)
-_SHORT_YEAR: Final = re.compile(r"\byear\(2\)", re.IGNORECASE)
-_DELETE: Final = re.compile(_BEFORE + rb"DELETE\s", re.IGNORECASE)
-_BINARY_TYPE: Final = re.compile(r"\s(?:\w*blob|(?:var)?binary\(|bit\b|geometry|point|linestring|polygon)", re.IGNORECASE)
-_TIMESTAMP: Final = re.compile(r"\btimestamp\b", re.IGNORECASE)
-_SET: Final = re.compile(_BEFORE + rb"SET\s", re.IGNORECASE)
-# Replication statements: they concern the old server's log, not the data, and need replication privileges.
-_REPLICATION: Final = re.compile(_BEFORE + rb"SET\s+@@GLOBAL\.GTID_PURGED|" + _BEFORE + rb"CHANGE\s+MASTER\s", re.IGNORECASE)
-_PROGRAM: Final = re.compile(
-    _BEFORE + rb"CREATE(?:[\s*/!\d]|OR\s+REPLACE|AGGREGATE|(?:ALGORITHM|DEFINER)\s*=\s*(?:`[^`]*`|\S|(?!))++"
-    rb"|SQL\s+SECURITY\s+\w+|(?!))++"
-    rb"(?P<kind>VIEW|TRIGGER|FUNCTION|PROCEDURE|EVENT)\s+(?:IF\s+NOT\s+EXISTS\s+)?(?:(?:`[^`]+`|\w+)\.)?" + _NAME, re.IGNORECASE,
-)  # fmt: skip
-_ALTER_DATABASE: Final = re.compile(
-    _BEFORE + rb"ALTER\s+(?:DATABASE|SCHEMA)\s++(?!(?:DEFAULT|CHARACTER|CHARSET|COLLATE|COMMENT)\b)(?P<name>" + _NAME + rb")",
-    re.IGNORECASE,
-)
-_TEXT_DEFAULTS: Final = re.compile(
-    rb"COMMENT[\s=]*'(?:[^'\\]|\\.|'')*'|\b((?:CHARACTER\s+SET|CHARSET|COLLATE)[\s=]+[\w'`]+)", re.I
-)
-# The comments of mysqldump, phpMyAdmin and `faunadb export` that describe the source database.
-_SOURCE: Final = re.compile(rb"-- (?:Host: \S* +Database: ([^\r\n]+)|Database: `(.+)`|(.+), by faunadb export)")
-_SOURCE_COLLATION: Final = re.compile(rb"-- Database collation: (\w+)")
-_MYSQL_8: Final = re.compile(rb"-- Server version:?\s+(?:[89]|\d\d)\.(?![^\n]*MariaDB)")
-_SERVER: Final = re.compile(rb"-- Server version:?\s+([\w.-]+)")
-_FIRST_COMMENT: Final = re.compile(rb"-- (?:MySQL|MariaDB) dump [\d.-]+.*, for |-- .+, by faunadb export\s*\Z")
-_LAST_COMMENTS: Final = (b"-- Dump completed", b"-- complete")  # of mysqldump, and of `faunadb export`
-_VERSIONED: Final = re.compile(r"\bWITH\s+SYSTEM\s+VERSIONING\b", re.IGNORECASE)
 _FOREIGN: Final = {
     b"PostgreSQL database dump": "from PostgreSQL, and only MySQL's SQL dialect is supported",
     b"PRAGMA foreign_keys": "from SQLite; import the database file itself instead",
@@ -152,56 +100,65 @@ class _Run:
     def watched(self, lines: Iterator[bytes]) -> Iterator[bytes]:
         """Yield the lines, and recognise the comments that describe the source."""
         for number, line in enumerate(lines, 1):
-            if not self.source and (source := _SOURCE.match(line)):
+            if not self.source and (source := syntax.SOURCE.match(line)):
                 self.source = b"".join(source.groups(b"")).decode("utf-8", "replace")
                 self.is_export = source[3] is not None
-            elif number == 2 and (collation := _SOURCE_COLLATION.match(line)):
+            elif number == 2 and (collation := syntax.SOURCE_COLLATION.match(line)):
                 self._set_defaults(b"COLLATE " + collation[1])
-            if server := _SERVER.match(line):
-                self.version, self.from_mysql_8 = server[1].decode(), bool(_MYSQL_8.match(line))
-            elif _FIRST_COMMENT.match(line) or line.startswith(_LAST_COMMENTS):
-                self.lacks_end = not line.startswith(_LAST_COMMENTS)
+            if server := syntax.SERVER.match(line):
+                self.version, self.from_mysql_8 = server[1].decode(), bool(syntax.MYSQL_8.match(line))
+            elif syntax.FIRST_COMMENT.match(line) or line.startswith(syntax.LAST_COMMENTS):
+                self.lacks_end = not line.startswith(syntax.LAST_COMMENTS)
             yield line
 
     def statement(self, piece: Piece, splitter: Splitter) -> None:
         if piece.unended and self.lacks_end:
             self._failed(Error(0, "the dump ends in the middle of a statement, so the file is truncated"), piece)
             return
-        if self.options.triggers is not None and not _SET.match(piece.sql) and _fires(piece) != self.options.triggers:
+        if (
+            self.options.triggers is not None
+            and not syntax.SET.match(piece.sql)
+            and is_trigger_or_event(piece) != self.options.triggers
+        ):
             return
-        if _REPLICATION.match(piece.sql):
-            self.report.left_out.append(f"line {piece.line}: {_shown(piece)}, a replication statement")
+        if syntax.REPLICATION.match(piece.sql):
+            self.report.left_out.append(f"line {piece.line}: {summary(piece)}, a replication statement")
             return
-        if _SKIPPED_WRITE.match(piece.sql) and is_faunadb(self.link):
-            self.report.left_out.append(f"line {piece.line}: {_shown(piece)}, which is in a comment for another server version")
+        if syntax.SKIPPED_WRITE.match(piece.sql) and is_faunadb(self.link):
+            self.report.left_out.append(f"line {piece.line}: {summary(piece)}, which is in a comment for another server version")
             return
-        chosen = _DATABASE.match(piece.sql)
+        chosen = syntax.DATABASE.match(piece.sql)
         if chosen is not None and not self._choose(chosen, piece):
             return
         if not chosen:
             piece = self._with_known_databases(piece)
-        if not self.database and not chosen and _ABOUT_TABLES.match(piece.sql):
+        if not self.database and not chosen and syntax.ABOUT_TABLES.match(piece.sql):
             self._enter_current(piece)
-        if (emptied := _EMPTIES.match(piece.sql)) and (self.options.add or _name(emptied) in self.rows):
-            self._report_lost_rows(piece, _name(emptied))
-        insert = _INSERT.match(piece.sql)
+        if (emptied := syntax.EMPTIES.match(piece.sql)) and (self.options.add or name_in(emptied) in self.rows):
+            self._report_lost_rows(piece, name_in(emptied))
+        insert = syntax.INSERT.match(piece.sql)
         if insert is not None and not self.link.in_transaction:
             self.link.run("START TRANSACTION")  # avoids one commit per row
-        table = _TABLE.match(piece.sql)
+        table = syntax.TABLE.match(piece.sql)
         if insert is None and default_collation(self.version) and is_faunadb(self.link):
             piece = self._for_later_server(piece, is_table=table is not None)
         if table is not None:
-            self._define(piece, _name(table), creates=table["verb"].upper() == b"CREATE")
-        elif sequence := _SEQUENCE.match(piece.sql):
-            self._define_sequence(piece, _name(sequence))
+            self._define(piece, name_in(table), creates=table["verb"].upper() == b"CREATE")
+        elif sequence := syntax.SEQUENCE.match(piece.sql):
+            self._define_sequence(piece, name_in(sequence))
         else:
             piece = piece if insert else self._adapted(piece, splitter)
             self._run(piece, insert)
-        if self.from_mysql_8 and insert is None and (defined := table or _PROGRAM.match(piece.sql)) and is_mariadb(self.link):
+        if (
+            self.from_mysql_8
+            and insert is None
+            and (defined := table or syntax.PROGRAM.match(piece.sql))
+            and is_mariadb(self.link)
+        ):
             text = piece.sql.decode("utf-8", "replace")
             notes = default_collation_notes(text) + difference_notes(text)
-            self.report.notes += [f"line {piece.line}: {_name(defined)}: {note}" for note in notes]
-        if _SET.match(piece.sql):
+            self.report.notes += [f"line {piece.line}: {name_in(defined)}: {note}" for note in notes]
+        if syntax.SET.match(piece.sql):
             if b"max_error_count" in piece.sql.lower():
                 _list_all_warnings(self.link)
             self.has_history |= b"system_versioning_insert_history" in piece.sql
@@ -236,29 +193,29 @@ class _Run:
             if count := int(value_of(self.link, f"SELECT COUNT(*) FROM {quote_name(table)}") or 0):
                 if table in self.rows:
                     self.rows[table] = max(self.rows[table] - count, 0)
-                self.report.notes.append(f"line {piece.line}: {_shown(piece)} has removed {count:,} rows of the target")
+                self.report.notes.append(f"line {piece.line}: {summary(piece)} has removed {count:,} rows of the target")
 
     def _for_later_server(self, piece: Piece, *, is_table: bool) -> Piece:
         """Keep the meaning that a statement has on MySQL 8 or MariaDB 11."""
         text, collation = piece.sql.decode("utf-8", "surrogateescape"), default_collation(self.version)
         if is_table and not self.has_collation and f"COLLATE={collation}" in text:
             self._set_defaults(f"COLLATE {collation}".encode(), is_guess=True)
-        if _SET.match(piece.sql):  # fractional seconds are truncated here by default
+        if syntax.SET.match(piece.sql):  # fractional seconds are truncated here by default
             text = re.sub(r",?\bTIME_TRUNCATE_FRACTIONAL\b", "", text)
         return replace(piece, sql=with_default_collation(text, self.version).encode("utf-8", "surrogateescape"))
 
     def _adapted(self, piece: Piece, splitter: Splitter) -> Piece:
         """Return the statement with the target database in place of the dump's, and with MySQL's JSON types in a view."""
         into, source, sql = self.options.into, self.renamed or self.source, piece.sql
-        if into and (altered := _ALTER_DATABASE.match(sql)) and source in ("", _name(altered)):
+        if into and (altered := syntax.ALTER_DATABASE.match(sql)) and source in ("", name_in(altered)):
             sql = sql[: altered.start("name")] + quote_name(into).encode() + sql[altered.end("name") :]
-        elif program := _PROGRAM.match(sql):
+        elif program := syntax.PROGRAM.match(sql):
             text = sql.decode("utf-8", "surrogateescape")
-            self.computing.append(_name(program))
+            self.computing.append(name_in(program))
             self.has_programs |= program["kind"].upper() != b"VIEW"
             if self.database:
                 text, notes = with_database_renamed(text, source, self.database, backslash_escapes=splitter.backslash_escapes)
-                self.report.notes += [f"line {piece.line}: {_name(program)}: {note}" for note in notes]
+                self.report.notes += [f"line {piece.line}: {name_in(program)}: {note}" for note in notes]
             if self.from_mysql_8 and program["kind"].upper() == b"VIEW" and is_faunadb(self.link):
                 text = with_json_types(text)
             sql = text.encode("utf-8", "surrogateescape")
@@ -285,14 +242,14 @@ class _Run:
 
     def _choose(self, chosen: re.Match[bytes], piece: Piece) -> bool:
         """Return whether to run a statement that names a database."""
-        name = _name(chosen)
+        name = name_in(chosen)
         if self.options.into is not None:
             self._must_be_only_database(name, piece)
-            self._set_defaults(b" ".join(_TEXT_DEFAULTS.findall(piece.sql, chosen.end())))
+            self._set_defaults(b" ".join(syntax.TEXT_DEFAULTS.findall(piece.sql, chosen.end())))
             return False
         self.databases.enter(name)
-        if self.options.add and _DROPS_DATABASE.match(chosen["verb"]):
-            self.report.notes.append(f"line {piece.line}: {_shown(piece)} has removed any tables that {name} had")
+        if self.options.add and syntax.DROPS_DATABASE.match(chosen["verb"]):
+            self.report.notes.append(f"line {piece.line}: {summary(piece)} has removed any tables that {name} had")
         self.has_collation |= chosen["verb"].upper().startswith(b"CREATE")
         if chosen["verb"].upper().startswith((b"USE", b"CREATE")):
             self.database = self.source = name
@@ -316,16 +273,16 @@ class _Run:
             self._failed(problem, piece)
             return
         self.report.left_out += [f"line {piece.line}: {table}: {what}" for what in lost]
-        if "FaunaDB" not in self.version or _TIMESTAMP.search(masked(text)):  # its value depends on the creator's time zone
+        if "FaunaDB" not in self.version or syntax.TIMESTAMP.search(masked(text)):  # its value depends on the creator's time zone
             self.generated += [f"{table}.{column}" for column in generated_columns(text)]
-        if self.options.encoding not in (None, "utf-8", "utf8") and _BINARY_TYPE.search(masked(text)):
+        if self.options.encoding not in (None, "utf-8", "utf8") and syntax.BINARY_TYPE.search(masked(text)):
             self.report.notes.append(f"{table}: --encoding also converts, and so damages, binary values; dump with --hex-blob")
-        if _SHORT_YEAR.search(masked(text)) and not self.is_export:
+        if syntax.SHORT_YEAR.search(masked(text)) and not self.is_export:
             self.report.notes.append(f"{table}: the dump has two digits of each YEAR(2), so 00 becomes 0000, and 50 becomes 2050")
         if creates and sequence_tables.is_sequence(text):
             self.sequence_tables.append((self.database, table))
         self.computing += [table] if has_expressions(text) else []
-        if creates and _VERSIONED.search(masked(text)):
+        if creates and syntax.VERSIONED.search(masked(text)):
             self.versioned.append(table)
 
     def _define_sequence(self, piece: Piece, name: str) -> None:
@@ -351,20 +308,22 @@ class _Run:
     def _run(self, piece: Piece, insert: re.Match[bytes] | None) -> None:
         try:
             answer = self.link.run_bytes(piece.sql).raise_pending_error()
-            if answer.warnings and (insert is not None or _WRITES.match(piece.sql)):
+            if answer.warnings and (insert is not None or syntax.WRITES.match(piece.sql)):
                 self._look_at_warnings(piece.sql, answer.warnings)
-            elif answer.warnings and _fires(piece):
-                self.report.left_out += [f"line {piece.line}: {_shown(piece)}: {why}" for why in overdue_event(self.link, answer)]
+            elif answer.warnings and is_trigger_or_event(piece):
+                self.report.left_out += [
+                    f"line {piece.line}: {summary(piece)}: {why}" for why in overdue_event(self.link, answer)
+                ]
         except Error as problem:
             if problem.errno not in (NOT_SUPPORTED, UNKNOWN_COLLATION) or not self._made_without(piece):
                 self._failed(problem, piece)
             return
-        if answer.affected_rows and _DELETE.match(piece.sql):
+        if answer.affected_rows and syntax.DELETE.match(piece.sql):
             self.report.notes.append(
-                f"line {piece.line}: {_shown(piece)} has removed {answer.affected_rows:,} rows of the target"
+                f"line {piece.line}: {summary(piece)} has removed {answer.affected_rows:,} rows of the target"
             )
         if insert is not None:
-            table = _name(insert)
+            table = name_in(insert)
             self.rows[table] = self.rows.get(table, 0) + self._added_rows(insert, answer)
             self.size += len(piece.sql)
             if self.size > COMMIT_BYTES and self.link.in_transaction:
@@ -376,10 +335,10 @@ class _Run:
         records = re.match(r"Records: (\d+)", answer.info)
         given, affected = int(records[1]) if records else 1, answer.affected_rows
         if insert["verb"].upper() == b"REPLACE" and affected > given:
-            self.skipped[_name(insert), "REPLACE has overwritten because their keys are equal here"] += affected - given
+            self.skipped[name_in(insert), "REPLACE has overwritten because their keys are equal here"] += affected - given
             return max(2 * given - affected, 0)
         if insert["ignore"] and affected < given:
-            self.skipped[_name(insert), "INSERT IGNORE has skipped because they break a key or check here"] += given - affected
+            self.skipped[name_in(insert), "INSERT IGNORE has skipped because they break a key or check here"] += given - affected
         return affected
 
     def _made_without(self, piece: Piece) -> bool:
@@ -399,14 +358,14 @@ class _Run:
         if len(warnings) == count:  # otherwise a warning that is not listed may be of a changed value
             changed = invalid_members.other_warnings(self.link, sql, changed)
         if changed and self.options.skip_bad:  # the statement has run, and cannot be left out any more
-            self.report.notes.append(f"values were changed to fit their columns: {changed[0][1]} ({_head(sql)})")
+            self.report.notes.append(f"values were changed to fit their columns: {changed[0][1]} ({first_words(sql)})")
         elif changed:
             raise Error(*changed[0])
 
     def _failed(self, problem: Error, piece: Piece) -> None:
         message = f"line {piece.line}: {problem.message}"
-        if problem.errno == NOT_SUPPORTED and not _INSERT.match(piece.sql) or self.options.skip_bad and self.link.open:
-            self.report.left_out.append(f"{message} ({_shown(piece)})")
+        if problem.errno == NOT_SUPPORTED and not syntax.INSERT.match(piece.sql) or self.options.skip_bad and self.link.open:
+            self.report.left_out.append(f"{message} ({summary(piece)})")
             return
         hint = _other_encoding(piece) or "--skip-bad skips statements that fail"
         cause = next((why for table, why in self.not_created.items() if f".{table}'" in problem.message), None)
@@ -421,15 +380,6 @@ class _Run:
 def _list_all_warnings(link: Link) -> None:
     with suppress(Error):  # MySQL requires a privilege
         link.run("SET max_error_count = 65535")
-
-
-def _fires(piece: Piece) -> bool:
-    program = _PROGRAM.match(piece.sql)
-    return program is not None and program["kind"].upper() in (b"TRIGGER", b"EVENT")
-
-
-def _name(found: re.Match[bytes]) -> str:
-    return (found["quoted"] or found["plain"]).replace(b"``", b"`").decode("utf-8", "replace")
 
 
 def import_dump(link: Link, path: Path, name: str, options: Options, progress: Callable[[float, str], None]) -> Report:
@@ -515,14 +465,3 @@ def _other_encoding(piece: Piece) -> str:
     found = recognised(b"\n".join(lines)[:SAMPLE_BYTES])
     shown = lines[0].decode(found or "ascii", "replace").strip()
     return f"the text is not UTF-8; --encoding {found} reads it as {shown[:40]!r}" if found else "the text is not UTF-8"
-
-
-def _shown(piece: Piece) -> str:
-    if program := _PROGRAM.match(piece.sql):
-        return f"CREATE {program['kind'].decode().upper()} {_name(program)}"
-    return _head(piece.sql)
-
-
-def _head(sql: bytes) -> str:
-    text = sql[:1600].decode("utf-8", "replace")
-    return " ".join(re.sub(r"/\*M?!\d*|/\*.*?\*/|\*/|--.*?\n", " ", text, flags=re.DOTALL).split())[:50]

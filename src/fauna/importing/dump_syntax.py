@@ -1,0 +1,83 @@
+"""Recognition of the statements and comments of an SQL dump, without parsing them.  Pure."""
+
+from __future__ import annotations
+
+import re
+from typing import Final
+
+from fauna.client.statements import Piece
+
+_BEFORE: Final = rb"(?:\s++|--[^\n]*+\n|#[^\n]*+\n|/\*(?!M?!)(?:[^*]++|\*(?!/)|(?!))*+\*/|/\*M?!\d*+\s*+|(?!))*+"
+_NAME: Final = rb"(?:`(?P<quoted>(?:[^`]|``)+)`|(?P<plain>[^\s`;(/]+))"
+DATABASE: Final = re.compile(
+    _BEFORE + rb"(?P<verb>USE|(?:CREATE(?:\s+OR\s+REPLACE)?|DROP)\s+(?:DATABASE|SCHEMA))\s+(?:/\*M?!\d*\s*)?"
+    rb"(?:IF\s+(?:NOT\s+)?EXISTS\s*)?(?:\*/\s*)?" + _NAME, re.IGNORECASE,
+)  # fmt: skip
+DROPS_DATABASE: Final = re.compile(rb"DROP|CREATE\s+OR", re.IGNORECASE)
+_TABLE_NAME: Final = rb"(?:(?:`(?:[^`]|``)+`|[\w$]+)\.)?" + _NAME
+INSERT: Final = re.compile(
+    _BEFORE + rb"(?P<verb>INSERT|REPLACE)\s+(?:DELAYED\s+)?(?P<ignore>IGNORE\s+)?(?:INTO\s+)?" + _TABLE_NAME, re.IGNORECASE
+)
+ABOUT_TABLES: Final = re.compile(
+    _BEFORE + rb"(?:CREATE|ALTER|DROP|TRUNCATE|RENAME|LOCK|INSERT|REPLACE|UPDATE|DELETE|LOAD)\s", re.IGNORECASE
+)
+TABLE: Final = re.compile(
+    _BEFORE + rb"(?P<verb>CREATE|ALTER)\s+(?:IGNORE\s+)?TABLE\s+(?:IF\s+NOT\s+EXISTS\s+)?" + _TABLE_NAME, re.IGNORECASE
+)
+SEQUENCE: Final = re.compile(_BEFORE + rb"CREATE\s+SEQUENCE\s+(?:IF\s+NOT\s+EXISTS\s+)?" + _NAME, re.IGNORECASE)
+WRITES: Final = re.compile(_BEFORE + rb"(?:UPDATE|CALL|EXECUTE|SET\s+STATEMENT|INSERT|REPLACE|BEGIN\s+NOT)\s", re.IGNORECASE)
+# MariaDB 10.11 and FaunaDB skip the comments for MySQL 5.7 and later, and those for later releases of MariaDB.
+SKIPPED_WRITE: Final = re.compile(
+    rb"\s*/\*(?:!(?:50[7-9]\d\d|[6-9]\d{4})|M?!1[1-9]\d{4})\s*(?:INSERT|REPLACE|UPDATE|DELETE|CREATE|ALTER)\s", re.IGNORECASE
+)
+EMPTIES: Final = re.compile(
+    _BEFORE + rb"(?:(?:DROP|CREATE\s+OR\s+REPLACE)\s+TABLE|TRUNCATE(?:\s+TABLE)?)\s+(?:IF\s+EXISTS\s+)?" + _TABLE_NAME,
+    re.IGNORECASE,
+)
+SHORT_YEAR: Final = re.compile(r"\byear\(2\)", re.IGNORECASE)
+DELETE: Final = re.compile(_BEFORE + rb"DELETE\s", re.IGNORECASE)
+BINARY_TYPE: Final = re.compile(r"\s(?:\w*blob|(?:var)?binary\(|bit\b|geometry|point|linestring|polygon)", re.IGNORECASE)
+TIMESTAMP: Final = re.compile(r"\btimestamp\b", re.IGNORECASE)
+SET: Final = re.compile(_BEFORE + rb"SET\s", re.IGNORECASE)
+# Replication statements: they concern the old server's log, not the data, and need replication privileges.
+REPLICATION: Final = re.compile(_BEFORE + rb"SET\s+@@GLOBAL\.GTID_PURGED|" + _BEFORE + rb"CHANGE\s+MASTER\s", re.IGNORECASE)
+PROGRAM: Final = re.compile(
+    _BEFORE + rb"CREATE(?:[\s*/!\d]|OR\s+REPLACE|AGGREGATE|(?:ALGORITHM|DEFINER)\s*=\s*(?:`[^`]*`|\S|(?!))++"
+    rb"|SQL\s+SECURITY\s+\w+|(?!))++"
+    rb"(?P<kind>VIEW|TRIGGER|FUNCTION|PROCEDURE|EVENT)\s+(?:IF\s+NOT\s+EXISTS\s+)?(?:(?:`[^`]+`|\w+)\.)?" + _NAME, re.IGNORECASE,
+)  # fmt: skip
+ALTER_DATABASE: Final = re.compile(
+    _BEFORE + rb"ALTER\s+(?:DATABASE|SCHEMA)\s++(?!(?:DEFAULT|CHARACTER|CHARSET|COLLATE|COMMENT)\b)(?P<name>" + _NAME + rb")",
+    re.IGNORECASE,
+)
+TEXT_DEFAULTS: Final = re.compile(
+    rb"COMMENT[\s=]*'(?:[^'\\]|\\.|'')*'|\b((?:CHARACTER\s+SET|CHARSET|COLLATE)[\s=]+[\w'`]+)", re.I
+)
+# The comments of mysqldump, phpMyAdmin and `faunadb export` that describe the source database.
+SOURCE: Final = re.compile(rb"-- (?:Host: \S* +Database: ([^\r\n]+)|Database: `(.+)`|(.+), by faunadb export)")
+SOURCE_COLLATION: Final = re.compile(rb"-- Database collation: (\w+)")
+MYSQL_8: Final = re.compile(rb"-- Server version:?\s+(?:[89]|\d\d)\.(?![^\n]*MariaDB)")
+SERVER: Final = re.compile(rb"-- Server version:?\s+([\w.-]+)")
+FIRST_COMMENT: Final = re.compile(rb"-- (?:MySQL|MariaDB) dump [\d.-]+.*, for |-- .+, by faunadb export\s*\Z")
+LAST_COMMENTS: Final = (b"-- Dump completed", b"-- complete")  # of mysqldump, and of `faunadb export`
+VERSIONED: Final = re.compile(r"\bWITH\s+SYSTEM\s+VERSIONING\b", re.IGNORECASE)
+
+
+def is_trigger_or_event(piece: Piece) -> bool:
+    program = PROGRAM.match(piece.sql)
+    return program is not None and program["kind"].upper() in (b"TRIGGER", b"EVENT")
+
+
+def name_in(found: re.Match[bytes]) -> str:
+    return (found["quoted"] or found["plain"]).replace(b"``", b"`").decode("utf-8", "replace")
+
+
+def summary(piece: Piece) -> str:
+    if program := PROGRAM.match(piece.sql):
+        return f"CREATE {program['kind'].decode().upper()} {name_in(program)}"
+    return first_words(piece.sql)
+
+
+def first_words(sql: bytes) -> str:
+    text = sql[:1600].decode("utf-8", "replace")
+    return " ".join(re.sub(r"/\*M?!\d*|/\*.*?\*/|\*/|--.*?\n", " ", text, flags=re.DOTALL).split())[:50]
