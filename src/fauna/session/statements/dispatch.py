@@ -123,12 +123,10 @@ def run(session: State, statement: ast.Statement) -> Result | LocalInfile:
 
 def _commit_before_refused(session: State, statement: ast.Statement) -> None:
     """Commit the open transaction: MariaDB does so before it checks the privileges and table locks of DDL."""
-    from fauna.session.ddl.run_ddl import commits_first
-
     transactions = session.transactions
     if not transactions.explicit or transactions.within or transactions.is_xa or session.is_held_read_only():
         return
-    if commits_first(session, statement) and (ended := transactions.commit()) is not None:
+    if run_ddl.commits_first(session, statement) and (ended := transactions.commit()) is not None:
         ended.wait()
 
 
