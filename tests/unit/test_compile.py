@@ -158,6 +158,19 @@ def test_errors_of_two_compiled_classes_have_names_of_their_own() -> None:
     assert found == []
 
 
+def test_no_function_imports_from_a_module_that_its_file_has_imported_by_name() -> None:
+    """The compiled name then refers to a variable that is None until that function has run."""
+    found = []
+    for path in compiling.MODULES:
+        tree = ast.parse((ROOT / "src" / path).read_text("utf-8"))
+        at_top = [node for node in tree.body if isinstance(node, ast.ImportFrom)]
+        by_name = {f"{node.module}.{each.name}" for node in at_top for each in node.names} - {node.module for node in at_top}
+        functions = [node for node in ast.walk(tree) if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef)]
+        inner = {node.module for function in functions for node in ast.walk(function) if isinstance(node, ast.ImportFrom)}
+        found += [(path, module) for module in by_name & inner]
+    assert found == []
+
+
 def test_no_private_attribute_becomes_a_word_of_c() -> None:
     """`self._inline` is `self->__inline` in C, which is none of its names."""
     words = "alignof asm attribute complex const extension imag inline label real restrict signed thread typeof volatile".split()
