@@ -200,9 +200,11 @@ def _add_column(alteration: Alteration, action: ast.AddColumn) -> None:
 
 
 def _alter_default(alteration: Alteration, action: ast.AlterColumnDefault) -> None:
-    if _is_skipped(alteration, action.column, action.if_exists):
+    # A column that the statement adds takes precedence over a renamed or dropped one of that name.
+    at = alteration.draft.find(action.column) if action.column.lower() in alteration.added_names else None
+    if at is None and _is_skipped(alteration, action.column, action.if_exists):
         return
-    at = alteration.must_get_position(action.column)
+    at = alteration.must_get_position(action.column) if at is None else at
     column = alteration.draft.columns[at]
     if column.generated:
         if action.default is None:

@@ -38,7 +38,7 @@ from fauna.sql.bind.partitions import in_partitions
 from fauna.sql.bind.query import subqueries
 from fauna.sql.bind.row_policies import Command, allowed, may_be_written, may_differ
 from fauna.sql.bind.scope import STORED_CLAUSE, Scope, ScopeSource
-from fauna.sql.bind.system_time import generated_value
+from fauna.sql.bind.system_time import generated_value, in_evaluation_order
 from fauna.sql.routines.triggers import assigned_columns
 from fauna.sqltypes import BIGINT_TYPE, BOOL_TYPE, SqlType
 
@@ -63,13 +63,14 @@ def columns_of(context: BindContext, table: Table, given: Given) -> list[tuple[s
     nodes: list[tuple[str, Typed]] = []
     scope = Scope(clause=STORED_CLAUSE)
     scope.add(ScopeSource(table.name, table.schema, "", nodes))
-    for column in table.columns:
+    for column in in_evaluation_order(table):
         if column.generated:
             node = in_session_zone(context, generated_value(context, table, column, scope))
         else:
             node = known.get(column.number) or Const(column.sql_type, True, None)
         nodes.append((column.name, node))
-    return nodes
+    by_name = dict(nodes)
+    return [(column.name, by_name[column.name]) for column in table.columns]
 
 
 def new_row_condition(context: BindContext, table: Table, given: Given, command: Command, *, seen: bool) -> Typed | None:

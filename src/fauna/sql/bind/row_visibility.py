@@ -12,7 +12,7 @@ from fauna.sql.bind.operators import is_test
 from fauna.sql.bind.query import subqueries
 from fauna.sql.bind.row_policies import Columns, allowed, as_now
 from fauna.sql.bind.scope import STORED_CLAUSE, Scope, ScopeSource
-from fauna.sql.bind.system_time import generated_value
+from fauna.sql.bind.system_time import generated_value, in_evaluation_order
 from fauna.sql.distribute.query import distribute
 from fauna.sqltypes import BOOL_TYPE
 
@@ -66,7 +66,8 @@ def _columns(context: BindContext, table: Table, alias: str) -> list[tuple[str, 
     columns: list[tuple[str, Typed]] = []
     scope = Scope(clause=STORED_CLAUSE)
     scope.add(ScopeSource(table.name, table.schema, "", columns))
-    for c in table.columns:
+    for c in in_evaluation_order(table):
         given = ColumnRef(c.sql_type, True, alias, c.physical, c.name, table.name, table, c, unmasked=True, unwritten=True)
         columns.append((c.name, generated_value(context, table, c, scope) if c.generated and not c.stored else given))
-    return columns
+    by_name = dict(columns)
+    return [(c.name, by_name[c.name]) for c in table.columns]

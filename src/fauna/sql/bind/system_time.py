@@ -241,13 +241,12 @@ def _values(context: BindContext, table: Table, known: Table, now: Table, layout
     """
     numbers = {column.number: column for column in known.columns}
     names = {column.number: column.name for column in now.columns}
-    values: list[tuple[Column, Typed]] = []
     nodes: list[tuple[str, Typed]] = []
     scope = Scope(clause=STORED_CLAUSE)
     scope.add(ScopeSource(table.name, table.schema, "", nodes))
     # `hashed.carried` knows a HASHED column only by the name that it had.
     secret = _masked_now(now) | {each.number for each in table.columns if each.is_hashed and names.get(each.number) != each.name}
-    for column in table.columns:
+    for column in in_evaluation_order(table):
         was, name = numbers.get(column.number), names.get(column.number, "")  # no grant names a dropped column
         if column.generated and not column.stored:
             node: Typed = generated_value(context, table, column, scope)
@@ -261,9 +260,14 @@ def _values(context: BindContext, table: Table, known: Table, now: Table, layout
             if column.number in secret and not was.is_encrypted:  # it was plain then
                 place = (int(column.sql_type.kind in CHARS), now.schema, now.name, name)
                 node = Op(column.sql_type, True, _SHOWN, (node,), CallbackFunction("shown_", place))
-        values.append((column, node))
         nodes.append((column.name, node))
-    return values
+    by_name = dict(nodes)
+    return [(column, by_name[column.name]) for column in table.columns]
+
+
+def in_evaluation_order(table: Table) -> list[Column]:
+    """Return the columns with the generated ones last, because these may name an ordinary column that follows them."""
+    return sorted(table.columns, key=lambda column: bool(column.generated))
 
 
 def _before_it_was(column: Column) -> Const:
