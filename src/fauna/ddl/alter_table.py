@@ -211,6 +211,8 @@ def _alter_default(alteration: Alteration, action: ast.AlterColumnDefault) -> No
             return
         raise error("INVALID_DEFAULT", column.name)
     alteration.draft.columns[at] = with_default(column, action.default, alteration.work.context)
+    if action.default is not None and all(alteration.draft.find(name) is not None for name in names_in(action.default)):
+        alteration.redefined.add(column.number)
 
 
 def _add_key(alteration: Alteration, action: ast.AddKey) -> None:
@@ -441,10 +443,10 @@ def _install(work: DdlWork, alteration: Alteration, new: Table, *, ignore: bool)
     if alteration.partitions or alteration.placement is not None:
         work.online = None
     new = _partitioned(work, alteration, new)
-    work.put(new)
     if alteration.renames and not old.temporary:
         here = (old.schema, old.name)
         work.catalog = foreign_keys.rename_in_references(work.catalog, here, here, alteration.renames)
+    work.put(new)  # last, because its own foreign keys already have the new names
     if alteration.new_name is not None and alteration.new_name != (old.schema, old.name):
         rename_table(work, ast.TableName(old.name, old.schema), ast.TableName(alteration.new_name[1], alteration.new_name[0]))
     rebuild.check_new_foreign_keys(work, old, new)

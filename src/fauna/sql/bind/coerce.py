@@ -36,7 +36,7 @@ from fauna.sql.bind.long_decimals import with_all_decimals
 from fauna.sql.bind.merge import LITERAL, coercibility, display_length, precision_of, value_type
 from fauna.sql.bind.varying_fraction import has_varying_fraction, without_zero_fraction
 from fauna.sql.convert import Mode, conversion, spec
-from fauna.sql.convert.operand import read_text
+from fauna.sql.convert.operand import read_text, text_bound
 from fauna.sql.runtime.narrow import NarrowOverflow, narrow
 from fauna.sqltypes import (
     BIGINT_TYPE,
@@ -423,6 +423,17 @@ MAYBE_TEXT = "MAYBE TEXT"  # an Op whose value is text, or bytes that are not va
 def may_be_bytes(node: Typed) -> bool:
     """Return whether the value may be invalid bytes although it has a text type."""
     return isinstance(node, Op) and node.name == MAYBE_TEXT or _has_unread_bytes(node)
+
+
+def ordered_as_text(node: Typed) -> Typed:
+    """Prepare an operand of <, > or BETWEEN that may be invalid bytes, which the engine would sort after all text."""
+    if node.type.kind in CHARS and is_utf8(node.type) and _has_invalid_part(node):
+        return mapped(node, node.type, text_bound, "BOUND", CallbackFunction("text_bound_"))
+    return node
+
+
+def _has_invalid_part(node: Typed) -> bool:
+    return may_be_bytes(node) or isinstance(node, Op) and node.type.kind in STRINGS and any(map(_has_invalid_part, node.args))
 
 
 def _has_unread_bytes(node: Typed) -> bool:

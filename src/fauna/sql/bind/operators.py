@@ -42,6 +42,7 @@ from fauna.sql.bind.coerce import (
     is_never_negative,
     mapped,
     numeric_operand,
+    ordered_as_text,
     rescaled,
     retyped,
     to_bits,
@@ -340,6 +341,8 @@ def _string_operands(b: BindContext, operands: list[Typed], operation: str) -> t
     if any(n.type.kind in BYTES for n in operands):
         return [n if n.type.kind is Kind.NULL else to_bytes(n) for n in operands], ""
     collation = aggregate_collation(operands, operation, b.scope.collation)
+    if operation in ("<", "<=", ">", ">=", "BETWEEN"):
+        operands = [ordered_as_text(n) for n in operands]
     return [n if n.type.kind is Kind.NULL else to_text(n, collation) for n in operands], collation
 
 

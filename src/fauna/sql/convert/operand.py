@@ -505,3 +505,14 @@ def _shown_bytes(value: str | bytes) -> str:
     if isinstance(value, str) and not value.isascii():
         value = raw(value, "utf-8")
     return shown(value)
+
+
+_AFTER_ALL_TEXT: Final = "\U0010ffff" * 64  # repeated, because some collations give all emoji this character's weight
+
+
+def text_bound(value: Any) -> Any:
+    """Return text that sorts like a byte string with invalid UTF-8: after all texts that begin with its valid part."""
+    try:
+        return value.decode() if isinstance(value, bytes) else value
+    except UnicodeDecodeError as problem:
+        return value[: problem.start].decode() + _AFTER_ALL_TEXT

@@ -46,7 +46,7 @@ from fauna.sql import user_variables
 from fauna.sql.convert import Mode, StoreLabel, conversion, timestamp_from_utc
 from fauna.sql.convert.modes import report
 from fauna.sql.convert.numbers import double_prefix, text_of_bytes
-from fauna.sql.convert.operand import decoded
+from fauna.sql.convert.operand import decoded, text_bound
 from fauna.sql.convert.timestamp import store_timestamp
 from fauna.sql.convert.timestamp import zone as session_zone
 from fauna.sql.convert.whole_numbers import leading_integer
@@ -409,6 +409,7 @@ _FUNCTIONS: tuple[tuple[str, Callable[..., Any], int, bool], ...] = (
     ("encode_", _encode, 2, True),
     ("ord_", _ord, 2, True),
     ("read_", _read, 2, True),
+    ("text_bound_", text_bound, 1, True),
     ("recode_", _recode, 2, True),
     ("recode_", _recode_from, 3, True),
     ("d_arg", _d_arg, 2, True),
