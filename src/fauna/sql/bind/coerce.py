@@ -427,8 +427,9 @@ def may_be_bytes(node: Typed) -> bool:
 
 def ordered_as_text(node: Typed) -> Typed:
     """Prepare an operand of <, > or BETWEEN that may be invalid bytes, which the engine would sort after all text."""
-    if node.type.kind in CHARS and is_utf8(node.type) and _has_invalid_part(node):
-        return mapped(node, node.type, text_bound, "BOUND", CallbackFunction("text_bound_"))
+    if node.type.kind in CHARS and _has_invalid_part(node):
+        codec = string_codec(node.type.collation)
+        return mapped(node, node.type, partial(text_bound, codec=codec), "BOUND", CallbackFunction("text_bound_", (codec,)))
     return node
 
 

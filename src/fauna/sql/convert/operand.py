@@ -510,9 +510,9 @@ def _shown_bytes(value: str | bytes) -> str:
 _AFTER_ALL_TEXT: Final = "\U0010ffff" * 64  # repeated, because some collations give all emoji this character's weight
 
 
-def text_bound(value: Any) -> Any:
-    """Return text that sorts like a byte string with invalid UTF-8: after all texts that begin with its valid part."""
+def text_bound(value: Any, codec: str) -> Any:
+    """Return text that sorts like a string with an invalid byte: after all texts that begin with its valid part."""
     try:
-        return value.decode() if isinstance(value, bytes) else value
+        return value.decode(codec) if isinstance(value, bytes) else value
     except UnicodeDecodeError as problem:
-        return value[: problem.start].decode() + _AFTER_ALL_TEXT
+        return value[: problem.start].decode(codec) + _AFTER_ALL_TEXT

@@ -409,7 +409,7 @@ _FUNCTIONS: tuple[tuple[str, Callable[..., Any], int, bool], ...] = (
     ("encode_", _encode, 2, True),
     ("ord_", _ord, 2, True),
     ("read_", _read, 2, True),
-    ("text_bound_", text_bound, 1, True),
+    ("text_bound_", text_bound, 2, True),
     ("recode_", _recode, 2, True),
     ("recode_", _recode_from, 3, True),
     ("d_arg", _d_arg, 2, True),
