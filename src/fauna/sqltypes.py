@@ -41,6 +41,7 @@ DECIMAL_SCALE_MAX: Final = 38
 INT64_MIN: Final = -(1 << 63)
 INT64_MAX: Final = (1 << 63) - 1
 UINT64_MAX: Final = (1 << 64) - 1
+FLOAT_MAX: Final = 3.4028234663852886e38
 
 
 class Kind(IntEnum):

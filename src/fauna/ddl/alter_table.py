@@ -202,9 +202,10 @@ def _add_column(alteration: Alteration, action: ast.AddColumn) -> None:
 def _alter_default(alteration: Alteration, action: ast.AlterColumnDefault) -> None:
     # A column that the statement adds takes precedence over a renamed or dropped one of that name.
     at = alteration.draft.find(action.column) if action.column.lower() in alteration.added_names else None
-    if at is None and _is_skipped(alteration, action.column, action.if_exists):
-        return
-    at = alteration.must_get_position(action.column) if at is None else at
+    if at is None:
+        if _is_skipped(alteration, action.column, action.if_exists):
+            return
+        at = alteration.must_get_position(action.column)
     column = alteration.draft.columns[at]
     if column.generated:
         if action.default is None:
@@ -212,7 +213,7 @@ def _alter_default(alteration: Alteration, action: ast.AlterColumnDefault) -> No
         raise error("INVALID_DEFAULT", column.name)
     alteration.draft.columns[at] = with_default(column, action.default, alteration.work.context)
     if action.default is not None and all(alteration.draft.find(name) is not None for name in names_in(action.default)):
-        alteration.redefined.add(column.number)
+        alteration.redefined.add(column.number)  # the expression uses the new names, so renames must not rewrite it
 
 
 def _add_key(alteration: Alteration, action: ast.AddKey) -> None:

@@ -16,9 +16,9 @@ from fauna.exporting.portable import portable_table
 from fauna.exporting.sql_text import masked
 from fauna.link.exceptions import Error, InterfaceError
 from fauna.link.interface import Link
+from fauna.sqltypes import FLOAT_MAX
 
 _WRITE_TIMEOUT_S: Final = 3600
-_FLOAT_MAX: Final = 3.4028234663852886e38
 _BINARY: Final = frozenset("binary varbinary tinyblob blob mediumblob longblob vector".split())
 _SHAPES: Final = frozenset({"geometry", "point", "linestring", "polygon"})
 NUMBERS: Final = frozenset("tinyint smallint mediumint int bigint decimal double year float bit".split())
@@ -346,6 +346,6 @@ def short_float(text: str) -> str:
     value = float(text)
     for digits in range(6, 9):
         short = f"{value:.{digits}g}"
-        if abs(float(short)) <= _FLOAT_MAX and struct.pack("f", float(short)) == struct.pack("f", value):
+        if abs(float(short)) <= FLOAT_MAX and struct.pack("f", float(short)) == struct.pack("f", value):
             return short
-    return f"{value:.9g}" if abs(value) < _FLOAT_MAX else repr(value)  # servers refuse a literal that is rounded up
+    return f"{value:.9g}" if abs(value) < FLOAT_MAX else repr(value)  # servers refuse a literal that is rounded up

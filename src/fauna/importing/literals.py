@@ -18,6 +18,7 @@ from fauna.catalog.literals import quote_plain
 from fauna.importing import dates, numbers
 from fauna.importing.cells import Code, JsonString, Number, Text
 from fauna.importing.columns import FORMULA_TEXT, MISSING, TRUTH, is_encoded
+from fauna.sqltypes import FLOAT_MAX
 
 Literal = Callable[[str], str]
 
@@ -39,7 +40,6 @@ _GEOMETRIES: Final = frozenset(
 )
 _WHITE_SPACE: Final = " \t\n\v\f\r"
 _FLOAT_BITS: Final = 24
-_FLOAT_MAX: Final = 3.4028234663852886e38
 _FLOAT_MAX_PRINTED: Final = 3.4028235e38  # the shortest spelling, which servers refuse as out of range
 _MEMBER: Final = re.compile(r"'((?:[^']|'')*)'")
 
@@ -141,7 +141,7 @@ def _fixed(scale: int, literal: str) -> str:
 def _scaled_float(scale: int, form: str, literal: str) -> str:
     """Convert for FLOAT(M,D) or DOUBLE(M,D), which show their binary value with D decimal places.  form: that of `struct`."""
     value = float(_fixed(scale, literal))
-    if form == "f" and abs(value) > _FLOAT_MAX:
+    if form == "f" and abs(value) > FLOAT_MAX:
         raise ValueError(literal)
     stored = struct.unpack(form, struct.pack(form, value))[0]
     if Decimal(literal) not in (Decimal(f"{stored:.{scale}f}"), Decimal(repr(stored))):
@@ -174,7 +174,7 @@ def _float(literal: str) -> str:
     stored = float(literal)
     if abs(stored) > _FLOAT_MAX_PRINTED:
         raise ValueError(literal)
-    stored = max(-_FLOAT_MAX, min(stored, _FLOAT_MAX))
+    stored = max(-FLOAT_MAX, min(stored, FLOAT_MAX))
     if not numbers.converts_back(literal, struct.unpack("f", struct.pack("f", stored))[0]):
         raise Inexact(numbers.double_literal(stored))
     return numbers.double_literal(stored)

@@ -47,6 +47,7 @@ from fauna.sqltypes import (
     BYTES,
     CHARS,
     DATETIMES,
+    FLOAT_MAX,
     FLOATS,
     INT64_MAX,
     INT64_MIN,
@@ -61,7 +62,6 @@ from fauna.sqltypes import (
 
 Converter = Callable[[Any], Any]
 SCALE_NOT_FIXED: Final = 31
-FLOAT_MAX: Final = 3.4028234663852886e38
 DECIMAL_OVERFLOW: Final = 10**81  # past the digits of MariaDB's decimal buffers
 CAST_TO_UNSIGNED: Final = "Cast to unsigned converted negative integer to it's positive complement"
 CAST_TO_SIGNED: Final = "Cast to signed converted positive out-of-range integer to it's negative complement"

@@ -32,6 +32,7 @@ from fauna.sql.convert.temporal import (
 )
 from fauna.sqltypes import (
     DATETIMES,
+    FLOAT_MAX,
     INT64_MAX,
     INT64_MIN,
     INTEGERS,
@@ -43,7 +44,6 @@ from fauna.sqltypes import (
     to_wide,
 )
 
-FLOAT_MAX: Final = 3.4028234663852886e38
 YEAR_MIN: Final = 1901
 YEAR_MAX: Final = 2155
 YEAR_DIGITS: Final = 4
