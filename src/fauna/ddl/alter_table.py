@@ -257,15 +257,15 @@ def _rename_key(alteration: Alteration, action: ast.RenameKey) -> None:
     for name in (action.old_name, action.new_name):
         if name.upper() == "PRIMARY":
             raise error("WRONG_NAME_FOR_INDEX", name)
-    found = next((key for key in alteration.draft.keys if key.name.lower() == action.old_name.lower()), None)
+    # A key is found by its name from before the statement, so that two keys can swap names.  `finish` detects duplicates.
+    unchanged = [key for key in alteration.draft.keys if key.previous is not None and key.name == key.previous.name]
+    found = next((key for key in unchanged if key.name.lower() == action.old_name.lower()), None)
     if found is None and action.if_exists:
         alteration.work.notes.add("KEY_DOES_NOT_EXIST", action.old_name, alteration.old.name)
         return
     if found is None:
         raise error("KEY_DOES_NOT_EXIST", action.old_name, alteration.old.name)
-    if any(key is not found and key.name.lower() == action.new_name.lower() for key in alteration.draft.keys):
-        raise error("DUP_KEYNAME", action.new_name)
-    alteration.draft.keys[alteration.draft.keys.index(found)] = replace(found, name=action.new_name)
+    alteration.draft.keys = [replace(key, name=action.new_name) if key is found else key for key in alteration.draft.keys]
 
 
 def _ignore_key(alteration: Alteration, action: ast.IgnoreKey) -> None:

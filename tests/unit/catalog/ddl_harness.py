@@ -18,7 +18,7 @@ from fauna.parser import ast, parse, parse_expression
 from fauna.parser.deparse import deparse
 from fauna.plan.context import StatementContext, using
 from fauna.sql.convert import Mode, StoreLabel, register_conversions, spec, store_conversion
-from fauna.sql.convert.whole_numbers import leading_integer
+from fauna.sql.convert.altered_text import leading_integer, shortened
 from fauna.sql.runtime.collation_callbacks import register_collations
 from fauna.sql.runtime.value_callbacks import register_value_callbacks
 from fauna.sqltypes import BIGINT_TYPE, Kind, SqlType, Stored, decimal_type, varbinary, varchar
@@ -82,6 +82,7 @@ class Server:
         self.connection.create_scalar_function("fauna_replaying", lambda: 0, 0)
         self.connection.create_scalar_function("fauna_hold", lambda table, rowid: 1, 2)
         self.connection.create_scalar_function("leading_integer", leading_integer, 1)
+        self.connection.create_scalar_function("shortened", shortened, 3)
         self.connection.create_scalar_function("null_for", lambda column, zero: zero, 2)
         register_collations(self.connection)
         register_conversions(self.connection)

@@ -14,6 +14,7 @@ from functools import partial
 from typing import Final
 
 from fauna.access.secrets.hashed_text import Cost, hash_of
+from fauna.catalog.charsets import charset_of
 from fauna.catalog.expressions import names_in, rename_columns
 from fauna.catalog.foreign_keys import is_enforced_by_query_node, is_self_reference
 from fauna.catalog.literals import quote_name, sqlite_literal
@@ -422,6 +423,9 @@ def _read_for(work: DdlWork, old: Table, previous: Column, target: SqlType) -> t
         return f"leading_integer({text})", source
     if source.kind in CHARS | BYTES and target.kind is Kind.BIT:
         return work.context.store_expression(source, UBIGINT_TYPE, f"leading_integer({text})", previous.name), UBIGINT_TYPE
+    is_shorter = source.kind is target.kind is Kind.VARCHAR and target.length < source.length
+    if is_shorter and charset_of(source.collation) is charset_of(target.collation):
+        return f"shortened({text}, {target.length}, {sqlite_literal(previous.name)})", source
     if previous.declared in TEXTUAL and target.kind in BYTES:
         return f"declared_bytes({text}, '{previous.declared}')", varbinary(BYTES_IN[previous.declared])
     return text, source

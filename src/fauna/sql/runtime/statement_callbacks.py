@@ -44,12 +44,12 @@ from fauna.plan.context import IGNORING, LEFT, READ, SequenceValues, current
 from fauna.shard.supervisor import paced
 from fauna.sql import user_variables
 from fauna.sql.convert import Mode, StoreLabel, conversion, timestamp_from_utc
+from fauna.sql.convert.altered_text import leading_integer, shortened
 from fauna.sql.convert.modes import report
 from fauna.sql.convert.numbers import double_prefix, text_of_bytes
 from fauna.sql.convert.operand import decoded, text_bound
 from fauna.sql.convert.timestamp import store_timestamp
 from fauna.sql.convert.timestamp import zone as session_zone
-from fauna.sql.convert.whole_numbers import leading_integer
 from fauna.sql.functions.geometry import bound
 from fauna.sql.functions.json_scalars import integer_of, number_text, real_of, stored_text
 from fauna.sql.functions.json_text import is_json
@@ -381,6 +381,7 @@ _FUNCTIONS: tuple[tuple[str, Callable[..., Any], int, bool], ...] = (
     ("tick", _tick, 0, False),
     ("onerow", _onerow, 2, True),
     ("leading_integer", leading_integer, 1, False),
+    ("shortened", shortened, 3, False),
     ("row_key", _row_key, -1, True),
     ("tsl", _tsl, 3, True),
     ("ts_utc", _ts_utc, 5, False),

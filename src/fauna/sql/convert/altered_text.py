@@ -1,4 +1,4 @@
-"""The conversion of text to an integer column by ALTER TABLE, which unlike an assignment does not round."""
+"""The conversions of text by ALTER TABLE that differ from an assignment."""
 
 from __future__ import annotations
 
@@ -8,6 +8,7 @@ from typing import Final
 
 from fauna.errors import error
 from fauna.plan.context import current
+from fauna.sql.convert.modes import Reporter, StoreLabel
 from fauna.sqltypes import Stored
 
 _INTEGER: Final = re.compile(r"\s*([-+]?\d+)?", re.ASCII)
@@ -27,3 +28,11 @@ def leading_integer(value: Stored) -> Stored:
         context.warn("TRUNCATED_WRONG_VALUE", "INTEGER", text)
     digits = found[1] or "0"
     return digits if isinstance(value, str) else digits.encode()
+
+
+def shortened(value: Stored, length: int, column: str) -> Stored:
+    """Cut a text to `length` characters.  Unlike in an assignment, losing white space is error 1265 too, or a warning."""
+    if not isinstance(value, str) or len(value) <= length:
+        return value
+    Reporter(StoreLabel("", "", column)).truncated()
+    return value[:length]
