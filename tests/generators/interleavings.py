@@ -47,14 +47,18 @@ SCHEMA = (
     "FOREIGN KEY (parent) REFERENCES parent (id) ON DELETE CASCADE ON UPDATE CASCADE)",
     "CREATE TABLE note (id INT PRIMARY KEY, parent INT, FOREIGN KEY (parent) REFERENCES parent (id))",
     "CREATE TABLE bulk (id INT PRIMARY KEY, code INT UNIQUE, n INT NOT NULL, padding TEXT)",
+    "CREATE TABLE label (id INT PRIMARY KEY, half INT AS (n DIV 2) VIRTUAL UNIQUE, name TEXT, n INT, size INT AS (LENGTH(name)), "
+    "parent INT, UNIQUE (name(2)), FOREIGN KEY (parent) REFERENCES parent (id) ON DELETE CASCADE ON UPDATE CASCADE)",
     f"INSERT INTO counter SELECT seq, 0 FROM seq_1_to_{KEYS}",
     f"INSERT INTO account SELECT seq, 0 FROM seq_1_to_{KEYS}",
     f"INSERT INTO parent SELECT seq, CONCAT('a', seq), 0 FROM seq_1_to_{KEYS}",
 )
-TABLES = ("counter", "account", "journal", "parent", "child", "note", "bulk")
+TABLES = ("counter", "account", "journal", "parent", "child", "note", "bulk", "label")
 VIOLATIONS = (
     "SELECT name FROM parent WHERE name IS NOT NULL GROUP BY name HAVING COUNT(*) > 1",
     "SELECT code FROM bulk GROUP BY code HAVING COUNT(*) > 1",
+    "SELECT 1 FROM label GROUP BY n DIV 2 HAVING COUNT(*) > 1",
+    "SELECT 1 FROM label GROUP BY LEFT(name, 2) HAVING COUNT(*) > 1",
     "SELECT id FROM child GROUP BY id, k HAVING COUNT(*) > 1",
     "SELECT id FROM child WHERE parent NOT IN (SELECT id FROM parent)",
     "SELECT id FROM note WHERE parent NOT IN (SELECT id FROM parent)",
@@ -90,6 +94,16 @@ def _statement(rng: random.Random) -> str:
             f"UPDATE parent SET n = (SELECT COUNT(*) FROM child) WHERE id = {key}",
             f"DELETE FROM note WHERE id IN (SELECT id FROM child WHERE parent = {key})",
             f"INSERT INTO parent VALUES ({key}, NULL, (SELECT SUM(n) FROM counter))",
+        ])  # fmt: skip
+    if rng.random() < 0.2:
+        row = f"label (id, name, n, parent) VALUES ({key % 9}, {name}, {first % 30}, {other})"
+        return rng.choice([
+            f"INSERT INTO {row}",
+            f"REPLACE INTO {row}",
+            f"INSERT INTO {row} ON DUPLICATE KEY UPDATE n = n + 2",
+            f"UPDATE label SET name = {name} WHERE id = {key % 9}",
+            f"UPDATE label SET n = n + 2, id = id + {other % 2} WHERE id >= {key % 9}",
+            f"DELETE FROM label WHERE half = {key % 15}",
         ])  # fmt: skip
     return rng.choice([
         f"INSERT INTO parent VALUES ({key}, {name}, 0)",

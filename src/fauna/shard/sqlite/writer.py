@@ -371,7 +371,6 @@ class Writer:
         if large:
             self.write_through()
         handle.guard.start(watch, inline=inline, mode=mode)
-        mark = len(change_capture.changes)
         sealed = self.sealer.captured.mark if self.sealer is not None else 0
         if self.relied_on.rows:
             self.relied_on.clear()
@@ -382,6 +381,7 @@ class Writer:
             text, is_padded = journaled(sql)
             if inline and is_padded:  # it has a subquery, which may never end, and once begun it cannot move
                 raise MustMove
+        mark = change_capture.begin_statement()
         try:
             if large:
                 rows = _rows_of(handle.cursor.execute(text, params, can_cache=False), is_padded)
@@ -407,11 +407,9 @@ class Writer:
                 raise translate(failed) from None
             raise
         handle.guard.timed = False
-        if change_capture.ran_untracked:
-            change_capture.changes.append((STATEMENT, change_capture.ran_untracked, 0, 0, sql, params))
-            change_capture.ran_untracked = ""
         if handle.guard.overran:
             self._remember_overrun(sql)
+        change_capture.end_statement(mark, sql, params)
         connection = self._connection
         return Written(connection.changes(), connection.last_insert_rowid(), rows)
 

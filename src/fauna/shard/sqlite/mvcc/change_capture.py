@@ -12,6 +12,7 @@ from typing import Any, Final
 
 import apsw
 
+from fauna.errors import FaunaError
 from fauna.shard.shard import Params
 from fauna.shard.sqlite.chain.captured import NOT_FETCHED, Captured
 from fauna.shard.sqlite.connection import Guard
@@ -59,6 +60,8 @@ class CapturedChanges:
         self.pretending = False
         self.repeating = False
         self.ran_untracked = ""
+        self._in_statement = False  # between `begin_statement` and its end
+        self._has_unread = False  # that statement has changed a row whose values the hook cannot show
 
     def begin(self, *, images: bool, every_row: bool) -> None:
         """Reset the capture for a new engine transaction."""
@@ -135,10 +138,27 @@ class CapturedChanges:
                 new = update.update if op == "UPDATE" else update.new  # None for a DELETE
             except apsw.RangeError:  # SQLite miscounts the columns of a table that has VIRTUAL ones
                 new = None
-                self._lose_images()
+                if self._in_statement:
+                    self._has_unread = True
+                else:
+                    self._lose_images()
         self.changes.append((table, op, update.rowid, update.rowid_new, None, new))
         if len(self.changes) > _UNMEASURED_ROWS:
             self._bytes += size_of(self.changes[-1:])
+
+    def _read_images(self, mark: int) -> None:
+        """Read the new values that the hook could not show.  They are lost if a later change has overwritten them."""
+        changes = self.changes
+        later: set[tuple[str, int]] = set()
+        for index in range(len(changes) - 1, mark - 1, -1):
+            table, op, rowid, rowid_new, sql, new = changes[index]
+            if self.complete and sql is None and new is None and op != "DELETE":
+                new = None if (table, rowid_new) in later else self._shapes.image(table, rowid_new)
+                changes[index] = (table, op, rowid, rowid_new, None, new)
+                self._bytes += size_of(changes[index : index + 1])
+                if new is None or self._bytes > self._bytes_max:
+                    self._lose_images()
+            later.add((table, rowid))
 
     def note_many(self, table: str, changes: list[Change], *, has_images: bool = False) -> None:
         """Record changes of many rows. `has_images`: they all have their new values."""
@@ -157,9 +177,33 @@ class CapturedChanges:
             for change in changes:
                 self._note_rowids(table, change[2], change[2])
 
+    # -- one statement of the engine
+
+    def begin_statement(self) -> int:
+        """Return the index of the statement's first change, for `end_statement` or `undo_statement`."""
+        if self._has_unread:  # a function of another statement writes
+            self._has_unread = False
+            self._lose_images()
+        self._in_statement = True
+        return len(self.changes)
+
+    def end_statement(self, mark: int, sql: str, params: Params) -> None:
+        """Complete the changes of a statement that has succeeded."""
+        self._in_statement = False
+        if self._has_unread:
+            self._has_unread = False
+            try:
+                self._read_images(mark)
+            except (apsw.Error, FaunaError):  # a VIRTUAL column of a unique key cannot be computed
+                self._lose_images()
+        if self.ran_untracked:
+            self.changes.append((STATEMENT, self.ran_untracked, 0, 0, sql, params))
+            self.ran_untracked = ""
+
     def undo_statement(self, mark: int) -> None:
-        """Discard the changes of a failed statement, from index `mark` on."""
+        """Discard the changes of a failed statement."""
         self.ran_untracked = ""
+        self._in_statement = self._has_unread = False
         del self.changes[mark:]
 
     # -- the whole transaction

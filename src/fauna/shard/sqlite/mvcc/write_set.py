@@ -8,14 +8,17 @@ cannot fail because its rows and unique keys are locked. Triggers do not fire ag
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import Callable, Iterable, Sequence
+from contextlib import nullcontext
 from dataclasses import dataclass
-from typing import Any, Final
+from typing import Any, Final, NamedTuple
 
 from apsw import no_change
 
 from fauna.shard.sqlite.columns import is_without_rowid, read_columns
 from fauna.shard.sqlite.connection import Handle
+from fauna.shard.statement_thread import leniently
 from fauna.sqltypes import Stored
 
 # A changed row: (table, op, rowid, rowid_new, None, new); an UPDATE may change the rowid. `new` has all columns, with
@@ -27,6 +30,9 @@ Change = tuple[str, str, int, int, Any, Any]
 # operation, and the statement is replayed verbatim.
 STATEMENT: Final = ""
 
+_EXPRESSION: Final = -2  # the column number that SQLite reports for an index part that is an expression
+_PREFIX: Final = re.compile(r"substr\((\w+), 1, (\d+)\)", re.ASCII)
+
 # (collation, text) -> a key that is equal exactly for texts that the collation treats as equal; None for an unknown collation.
 EqualKey = Callable[[str, str], "Stored"]
 
@@ -36,12 +42,18 @@ def binary_equal_key(collation: str, text: str) -> Stored:
     return text if collation == "BINARY" else None
 
 
+class KeyPart(NamedTuple):
+    """A column of a unique index.  length: of its prefix; 0 for the whole value."""
+
+    position: int
+    collation: str
+    length: int
+
+
 @dataclass(frozen=True, slots=True)
 class UniqueKey:
-    """A unique index: positions among the table's columns, with the collation of each."""
-
     name: str
-    parts: tuple[tuple[int, str], ...]
+    parts: tuple[KeyPart, ...]
 
 
 @dataclass(frozen=True, slots=True)
@@ -51,11 +63,12 @@ class TableMetadata:
     columns   the column names; stored generated columns are also in `computed`
     rowid     the position of the column that is the rowid, or -1
     hidden    the rowid is invisible to clients, so it may be renumbered
-    keys      the unique keys besides the rowid; None if one has expressions, whose values the row does not show
+    keys      the unique keys besides the rowid; None if the values of one cannot be computed from the row
     classes   the declared type of each column
     has_triggers   triggers may act on an insert. Foreign key and partition triggers only read, and those of full-text and
                    spatial indexes write uncaptured tables, so they do not count
     written   the select list that gives the parameters of `insert`
+    image     the select list of all columns, with NULL for the VIRTUAL ones that are in no unique key
     """
 
     columns: tuple[str, ...]
@@ -66,6 +79,7 @@ class TableMetadata:
     classes: tuple[str, ...] = ()
     has_triggers: bool = False
     written: str = ""
+    image: str = ""
 
     def insert(self, table: str) -> str:
         names = [f'"{name}"' for i, name in enumerate(self.columns) if i not in self.computed]
@@ -87,7 +101,7 @@ class TableMetadata:
         """
         stored = [i for i in range(len(self.columns)) if i not in self.computed]
         text = f'DELETE FROM "{table}" WHERE rowid = ?{len(stored) + 1}'
-        parts = {position for key in self.keys or () for position, _ in key.parts}
+        parts = {part.position for key in self.keys or () for part in key.parts}
         if self.keys is None or not parts.isdisjoint(self.computed):
             return text
         same = [f'"{self.columns[i]}" COLLATE BINARY IS ?{stored.index(i) + 1}' for i in sorted(parts)]
@@ -126,13 +140,12 @@ class TableMetadataCache:
         for key in shape.keys:
             row = new
             if no_change in new:
-                if all(new[position] is no_change for position, _ in key.parts):
+                if all(new[part.position] is no_change for part in key.parts):
                     continue
-                rows = self._rows(table, rowid, shape)
-                if not rows:
+                row = self.image(table, rowid)
+                if row is None:
                     return None  # a later change has deleted or renumbered the row
-                row = rows[0]
-            parts = [self._comparable(row[position], collation) for position, collation in key.parts]
+            parts = [self._comparable(row[part.position], part) for part in key.parts]
             if None not in parts:
                 values.append((table, key.name, *parts))
         return values
@@ -142,8 +155,8 @@ class TableMetadataCache:
         shape = self._shapes.get(table) or self.of(table)
         if not shape.keys:
             return []
-        rows = self._rows(table, rowid, shape)
-        return self._values(table, shape.keys, rows[0]) if rows else []
+        row = self.image(table, rowid)
+        return self._values(table, shape.keys, row) if row is not None else []
 
     def keys_among(self, table: str, values: dict[str, Stored]) -> list[tuple[Any, ...]]:
         """Return the values of the unique keys whose columns are all in `values`."""
@@ -153,18 +166,25 @@ class TableMetadataCache:
     def _values(self, table: str, keys: Sequence[UniqueKey], row: Sequence[Stored]) -> list[tuple[Any, ...]]:
         values = []
         for key in keys:
-            parts = [self._comparable(row[position], collation) for position, collation in key.parts]
+            parts = [self._comparable(row[part.position], part) for part in key.parts]
             if None not in parts:
                 values.append((table, key.name, *parts))
         return values
 
-    def _rows(self, table: str, rowid: int, shape: TableMetadata) -> list[tuple[Stored, ...]]:
+    def image(self, table: str, rowid: int) -> Sequence[Stored] | None:
+        """Return the row's current `TableMetadata.image`, or None if it does not exist."""
+        shape = self.of(table)
         self._handle.guard.start(None, inline=False)
-        names = ", ".join(f'"{name}"' for name in shape.columns)
-        return self._handle.connection.execute(f'SELECT {names} FROM "{table}" WHERE rowid = ?', (rowid,)).fetchall()
+        with leniently() if shape.computed else nullcontext():
+            rows = self._handle.connection.execute(f'SELECT {shape.image} FROM "{table}" WHERE rowid = ?', (rowid,)).fetchall()
+        return rows[0] if rows else None
 
-    def _comparable(self, value: Stored, collation: str) -> Stored:
-        return self._equal_key(collation, value) if isinstance(value, str) and collation != "BINARY" else value
+    def _comparable(self, value: Stored, part: KeyPart) -> Stored:
+        if not isinstance(value, str):
+            return value[: part.length] if part.length and isinstance(value, bytes) else value
+        if part.length:
+            value = value[: part.length].partition("\0")[0]  # as SQLite's substr
+        return value if part.collation == "BINARY" else self._equal_key(part.collation, value)
 
     def row(self, table: str, rowid: int) -> Sequence[Stored] | None:
         """Return the row's current non-generated columns, or None if it does not exist."""
@@ -224,15 +244,19 @@ class TableMetadataCache:
         hidden = found.rowid == self._hidden_rowid
         classes = tuple([column.declared for column in found.columns])
         written = ", ".join([f'"{name}"' for i, name in enumerate(columns) if i not in computed] + ["rowid"] * (rowid < 0))
-        keys = self._unique_keys(table)
-        return TableMetadata(columns, computed, rowid, hidden, keys, classes, self._has_triggers(table), written)
+        keys = self._unique_keys(table, columns)
+        keyed = {part.position for key in keys or () for part in key.parts}
+        image = ", ".join(
+            ["NULL" if each.virtual and i not in keyed else f'"{each.name}"' for i, each in enumerate(found.columns)]
+        )
+        return TableMetadata(columns, computed, rowid, hidden, keys, classes, self._has_triggers(table), written, image)
 
     def _has_triggers(self, table: str) -> bool:
         sql = "SELECT 1 FROM sqlite_schema WHERE type = 'trigger' AND tbl_name = ? AND name NOT GLOB 'fk*'"
         sql += " AND name NOT GLOB '[ip][0-9]*'"
         return bool(self._handle.connection.execute(sql, (table,)).fetchall())
 
-    def _unique_keys(self, table: str) -> tuple[UniqueKey, ...] | None:
+    def _unique_keys(self, table: str, columns: Sequence[str]) -> tuple[UniqueKey, ...] | None:
         self._handle.guard.start(None, inline=False)
         if is_without_rowid(self._handle.connection.execute, table):
             return ()  # WITHOUT ROWID: a catalog table, which has no row locks
@@ -240,12 +264,23 @@ class TableMetadataCache:
         for _, name, unique, _, partial in self._pragma("index_list", table):
             if not unique:
                 continue
-            columns = self._pragma("index_xinfo", name)
-            parts = [(int(cid), str(collation)) for _, cid, _, _, collation, is_key in columns if is_key]
-            if partial or any(cid < 0 or self._equal_key(collation, "") is None for cid, collation in parts):
+            parts = self._parts(name, columns)
+            if partial or any(part.position < 0 or self._equal_key(part.collation, "") is None for part in parts):
                 return None
             keys.append(UniqueKey(str(name), tuple(parts)))
         return tuple(keys)
+
+    def _parts(self, index: str, columns: Sequence[str]) -> list[KeyPart]:
+        """Return the parts of an index.  An expression other than a prefix has a negative position."""
+        listed = self._pragma("index_xinfo", index)
+        parts = [KeyPart(int(cid), str(collation), 0) for _, cid, _, _, collation, is_key in listed if is_key]
+        expressions = [at for at, part in enumerate(parts) if part.position == _EXPRESSION]
+        if expressions:
+            texts = self._handle.connection.execute("SELECT sql FROM sqlite_schema WHERE name = ?", (index,)).fetchall()
+            prefixes = _PREFIX.findall(str(texts[0][0])) if texts else []
+            for at, (name, length) in zip(expressions, prefixes, strict=True) if len(prefixes) == len(expressions) else ():
+                parts[at] = KeyPart(columns.index(name), parts[at].collation, int(length))
+        return parts
 
     def _pragma(self, name: str, subject: str) -> list[Any]:
         self._handle.guard.start(None, inline=False)
