@@ -248,6 +248,9 @@ def _on_several(
     one_by_one = False
     if transaction is not None and not transaction.reads_latest:
         transaction.open_snapshot()  # before several threads ask for it
+        for each in transaction.snapshots:
+            if each.provisional:
+                each.open_all(reads)
         statements = transaction.reader
         # Waiting for locks or advancing snapshots involves all branches.
         one_by_one = transaction.has_written or transaction.holds_lock

@@ -112,8 +112,9 @@ def queried(session: State, query: ast.Query, *, in_utc: bool = False, is_kept: 
         rows = list(reading.read_past(session, plan.statement, plan.distribution, args))
     else:
         transaction = session.transactions.for_reading() if plan.tables else None
-        reads = plan.reads(args, session.supply)
-        rows = list(reading.read(session, transaction, plan.statement, plan.distribution, args, reads, session.statement.inline))
+        reads, inline = plan.reads(args, session.supply), session.statement.inline
+        with reading.leaving_snapshot_provisional(session, transaction):
+            rows = list(reading.read(session, transaction, plan.statement, plan.distribution, args, reads, inline))
     if session.diagnostics.context.insert_id is not None:
         session.diagnostics.last_insert_id = session.diagnostics.context.insert_id
     session.sequences_moved()

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from typing import TYPE_CHECKING
 
 from fauna.execute.executor import LOCKED, Locking
@@ -26,6 +27,21 @@ def read(
     shards = session.scope.slots.shards
     step = to_read(distribution, args, session.supply, shards, in_transaction=transaction is not None)
     return session.executor.read(transaction, step, statement, args, reads, inline=inline)
+
+
+@contextmanager
+def leaving_snapshot_provisional(session: State, transaction: Transaction | None) -> Iterator[None]:
+    """Keep the reads of the block from fixing the snapshot.  InnoDB locks the latest rows for them, and opens no snapshot."""
+    transactions = session.transactions
+    applies = transactions.explicit and transactions.opened.isolation is Isolation.REPEATABLE_READ
+    if transaction is None or not applies or any(each.is_fixed for each in transaction.snapshots):
+        yield
+        return
+    try:
+        yield
+    finally:
+        for snapshot in transaction.snapshots:
+            snapshot.make_provisional()
 
 
 def read_past(session: State, statement: ShardStatement, distribution: Distribution | None, args: Args) -> Rows:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import nullcontext
 from dataclasses import replace
 from functools import partial
 from itertools import islice
@@ -52,6 +53,7 @@ if TYPE_CHECKING:
     from fauna.session.state import State
 
 BATCH_ROWS: Final = 512
+_NO_CONTEXT: Final = nullcontext()
 FIRST: Final = (SINGLE_SHARD,)
 Args = Sequence[Stored]
 
@@ -391,7 +393,8 @@ def insert(session: State, plans: Sequence[tuple[InsertPlan, Iterable[Args]]]) -
         run = run_of(session, transaction, context)
         if plan.locks:
             run = locking_reads.with_parts_locked(session, run, plan.locks, tail)
-        counts = written(session, plan, run, lambda run: session.executor.insert(run, plans, tail))
+        with reading.leaving_snapshot_provisional(session, transaction) if plan.selected is not None else _NO_CONTEXT:
+            counts = written(session, plan, run, lambda run: session.executor.insert(run, plans, tail))
     if counts.generated_id:
         session.diagnostics.last_insert_id = counts.generated_id
     elif context.insert_id is not None:

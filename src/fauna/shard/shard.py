@@ -415,8 +415,11 @@ class Siblings(Hashable, Protocol):
         """Open the snapshots that are not open yet."""
         ...
 
-    def moved(self) -> bool:
-        """Move the snapshots to the latest state if nothing that they read has changed. Return whether they moved."""
+    @property
+    def snapshots(self) -> Sequence[Snapshot]: ...
+
+    def moved(self, tables: Collection[str] = ()) -> bool:
+        """Move the snapshots to the latest state if all may move for a statement on `tables`. Return whether they moved."""
         ...
 
     def snapshots_find(self, match: MatchCheck) -> bool:
@@ -439,8 +442,8 @@ class Siblings(Hashable, Protocol):
 class Snapshot(Protocol):
     """The snapshot of a branch, at REPEATABLE READ and above.
 
-    conditions   those of the writes and locking reads before the first plain read
-    provisional  it was opened for these conditions, and nothing has been read from it
+    conditions   those of the first writes and locking reads
+    provisional  it is open, but no plain SELECT has fixed it yet
     """
 
     conditions: list[MatchCheck]
@@ -449,6 +452,15 @@ class Snapshot(Protocol):
     @property
     def is_binding(self) -> bool:
         """Return whether a plain read has fixed the snapshot, so that writes are checked against it."""
+        ...
+
+    @property
+    def is_fixed(self) -> bool:
+        """Return whether it is open and not provisional."""
+        ...
+
+    def make_provisional(self) -> None:
+        """Let an open snapshot move again, as if no plain SELECT had fixed it."""
         ...
 
     def is_outdated(self, tables: Iterable[str]) -> bool:
@@ -471,8 +483,12 @@ class Snapshot(Protocol):
         """Make a provisional snapshot final."""
         ...
 
-    def may_move(self) -> bool:
-        """Return whether nothing that was read from the snapshot has changed."""
+    def open_all(self, reads: Sequence[TableAccess]) -> object:
+        """Fix the snapshot for a plain read, with those of the siblings."""
+        ...
+
+    def may_move(self, tables: Collection[str] = ()) -> bool:
+        """Return whether nothing that was read has changed or, if it is provisional, whether `tables` have no phantoms."""
         ...
 
     def move(self) -> None:

@@ -12,7 +12,7 @@ the end.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import dataclass
 from typing import Final
@@ -65,7 +65,6 @@ class DistributedTransaction:
         self._savepoints: list[str] = []
         self._bracketed: list[list[int]] = []  # for each running statement, the shards on which it has begun
         self._has_snapshot = False
-        self._is_provisional = False  # see `engines.sqlite.snapshot`
         self.published: Callable[[], None] | None = None  # set if it has DDL for all shards; see `shard.atomic_ddl`
         self._shown: Shown | None = None
         self._ended = False
@@ -74,7 +73,7 @@ class DistributedTransaction:
 
     def reader(self, shard: int) -> Statements:
         """Return a shard's statements for reading. At REPEATABLE READ and above, open the snapshot of all shards first."""
-        if self._isolation >= Isolation.REPEATABLE_READ and (not self._has_snapshot or self._is_provisional):
+        if self._isolation >= Isolation.REPEATABLE_READ and not self._has_snapshot:
             self.open_snapshot()
         return self._branch(shard).statements
 
@@ -97,12 +96,7 @@ class DistributedTransaction:
         return branch
 
     def open_snapshot(self) -> None:
-        """Fix the state of all shards that is read from now on."""
-        if self._is_provisional:
-            self._is_provisional = False
-            self.moved()
-            for branch in self._branches.values():
-                branch.snapshot.confirm()
+        """Open the snapshots of all shards at one moment."""
         if self._has_snapshot:
             return
         branches = [self._branch(shard) for shard in range(len(self._shards()))]
@@ -116,13 +110,13 @@ class DistributedTransaction:
         for branch in self._branches.values():
             branch.keep_snapshot()
 
-    def moved(self) -> bool:
+    def moved(self, tables: Collection[str] = ()) -> bool:
         branches = self._branches.values()
         # Hold the gate: otherwise the snapshot could advance to a half-visible commit without checking it for conflicts.
         with self._gate.snapshot(inline=False):
             if self._is_left_behind:
                 return False  # the rows that it read may have moved to a shard where their changes go unchecked
-            if not all(branch.snapshot.may_move() for branch in branches):
+            if not all(branch.snapshot.may_move(tables) for branch in branches):
                 return False
             for branch in branches:
                 branch.snapshot.move()
@@ -210,9 +204,8 @@ class DistributedTransaction:
             return  # the statement is waiting for one more lock, and would never get all of them if it released the others
         if self._isolation is Isolation.REPEATABLE_READ and not self._has_snapshot and self._has_conditions:
             self.open_snapshot()
-            self._is_provisional = True
             for branch in self._branches.values():
-                branch.snapshot.provisional = True
+                branch.snapshot.make_provisional()
         for branch in self._branches.values():
             branch.pause()
 

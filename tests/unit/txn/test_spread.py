@@ -32,7 +32,7 @@ class OneBranch:
     def open_snapshot(self) -> None:
         self.has_snapshot = True
 
-    def may_move(self) -> bool:
+    def may_move(self, tables) -> bool:
         return not self.changed
 
     def move(self) -> None:

@@ -127,7 +127,10 @@ def _first(session: State, plan: QueryPlan, args: Sequence[Stored]) -> Value:
     elif plan.tables:
         transaction = session.transactions.for_reading()
         reads = plan.reads(args, session.supply)
-        found = reading.read_in_body(session, transaction, statement, plan.distribution, args, reads, of_target=of_target)
+        with reading.leaving_snapshot_provisional(session, transaction):
+            found = list(
+                reading.read_in_body(session, transaction, statement, plan.distribution, args, reads, of_target=of_target)
+            )
     else:
         params = statement.params.build(args, session.supply)
         found = session.instance.means.without_tables.query(statement.sql, params, inline=False, watch=session.watch)

@@ -387,7 +387,7 @@ class SqliteBranch:
             self.siblings.let_go(self)
         # A transaction of one statement reads everything again, so its reads need not stay valid.
         if (self.reads_lock or not self.pausable and not self.terms.alone) and snapshot.reads and snapshot.reader is None:
-            snapshot.open_all()  # no other commit is possible now, so the reads are still valid
+            snapshot.open_all(())  # no other commit is possible now, so the reads are still valid
         self.results.detach_from(work.writer.handle)
         work.undo_statement()
         work.unlock()

@@ -80,7 +80,7 @@ class SqliteStatements:
         if work.locked and not branch.pausable:
             snapshot.remember(reads)
             return branch.results.query(branch.work.writer.handle, sql, params, inline=inline)
-        reader = snapshot.open_all()
+        reader = snapshot.open_all(reads)
         mixed = snapshot.mix(reads) if work.locked else None
         snapshot.remember(reads)
         if mixed is not None:
@@ -93,7 +93,7 @@ class SqliteStatements:
             return None
         if branch.reads_latest:
             return self._shard.packets(sql, params, form, branch.terms.watch)
-        reader = branch.snapshot.open_all()
+        reader = branch.snapshot.open_all(reads)
         if reader.in_c is None:
             return None
         branch.snapshot.remember(reads)
@@ -109,7 +109,9 @@ class SqliteStatements:
             return None
         if branch.reads_latest:
             return self._shard.answer(query, packet, branch.terms.watch)
-        reader = branch.snapshot.open_all()
+        if branch.snapshot.provisional:
+            return None  # fixing it needs the tables that are read
+        reader = branch.snapshot.open_all(())
         if reader.in_c is None:
             return None
         if branch.snapshot.is_latest():  # as in `packets`
@@ -129,7 +131,7 @@ class SqliteStatements:
             return None
         if branch.reads_latest:
             return self._shard.packet_source(sql, params, form, branch.terms.watch)
-        reader = branch.snapshot.open_all()
+        reader = branch.snapshot.open_all(reads)
         branch.snapshot.remember(reads)
         return branch.results.stream(reader, sql, params, form)
 
@@ -304,7 +306,7 @@ class SqliteStatements:
             return () if done == "DELETE" else None
         snapshot = branch.snapshot
         if snapshot.checks_writes and is_changed(table, rowid, snapshot.changed_by_others()):
-            snapshot.must_move()
+            snapshot.must_move((table,))
         if snapshot.overwrites_across_shards:
             snapshot.check_arrived(table, rowid)
         return shard.read_latest(sql, params, inline=inline, watch=branch.terms.watch)
@@ -475,7 +477,7 @@ class SqliteStatements:
         snapshot = self.branch.snapshot
         if snapshot.is_outdated((match.table,)) and snapshot.finds(match):
             if not self._shard.read_latest(match.sql, match.params, inline=inline, watch=None):
-                snapshot.must_move()
+                snapshot.must_move((match.table,))
 
     # -- several writes as one statement
 

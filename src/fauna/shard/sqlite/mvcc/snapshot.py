@@ -3,8 +3,10 @@
 A snapshot *moves* to the latest state if nothing that the transaction has read differs there. A row that others have changed
 may be written only after such a move; otherwise the transaction fails with error 1213. The rules are in `shard.conflict`.
 
-As in InnoDB, the first plain read fixes the snapshot. There are no gap locks, so a write or locking read with a condition
-opens a *provisional* one, which stays behind only if another transaction has since committed a matching row (a phantom).
+As in InnoDB, the first plain SELECT fixes the snapshot. Until then it is *provisional*, and stands in for the gap locks and
+shared locks that InnoDB would hold. The rows that those locks would have protected from others are *contested*: phantoms of an
+earlier condition, and rows that INSERT … SELECT or a subquery has read. Writing or locking one is a conflict, even after a
+move. A provisional snapshot always moves, except for a statement on a table with phantoms.
 
 A transaction that *overwrites* (innodb_snapshot_isolation=OFF) checks nothing: it writes the latest rows, and reads its
 snapshot overlaid with its own rows. The exception is a row that the snapshot has on another shard, where no overlay hides it.
@@ -12,19 +14,21 @@ snapshot overlaid with its own rows. The exception is a row that the snapshot ha
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Sequence
+from collections.abc import Callable, Collection, Iterable, Sequence
 from contextlib import closing, suppress
+from functools import partial
 from typing import TYPE_CHECKING, Any, Final, NoReturn
 
 import apsw
 
 from fauna.errors import SqlError, error
 from fauna.result.packets import PacketQuery
-from fauna.shard.conflict import Place, ReadSet, SnapshotFate, decide, is_changed, place_of
+from fauna.shard.conflict import Changed, Place, ReadSet, SnapshotFate, decide, is_changed, merge, place_of
 from fauna.shard.engine_errors import EngineError, NoSuchObject
 from fauna.shard.shard import Isolation, MatchCheck, Siblings, TableAccess, TransactionOptions
 from fauna.shard.sqlite.connection import Handle
 from fauna.shard.sqlite.errors import translate
+from fauna.shard.sqlite.mvcc.index_entries import have_left_index
 from fauna.shard.sqlite.mvcc.mixed_mode import MixedMode, visible_key
 from fauna.shard.sqlite.mvcc.pending_writes import PendingWrites
 from fauna.shard.sqlite.mvcc.recent_commits import RecentCommits
@@ -40,6 +44,7 @@ _LATER_MAX: Final = 256
 _CONDITIONS_MAX: Final = 64
 _RESTORED_ROWS_MAX: Final = 1000
 _NO_TABLES: Final[frozenset[str]] = frozenset()
+_UNCHANGED: Final[Changed] = {}
 
 
 class Snapshot:
@@ -49,8 +54,8 @@ class Snapshot:
     reads       everything that the transaction has read; None if nothing
     mixed       set if the snapshot could not move while the write lock is held to the end
     found_rows  rows were found by a condition at the latest state, to write or lock them
-    conditions  those conditions that came before the first plain read
-    provisional  it was opened for these conditions, and nothing has been read from it
+    conditions  the first of those conditions
+    provisional  it is open, but no plain SELECT has fixed it yet
     queues      tables read with SKIP LOCKED, whose results depend on timing regardless of the snapshot
     retired     connections of snapshots that were closed in a function or trigger; they go back to the pool after the statement
     """
@@ -58,7 +63,7 @@ class Snapshot:
     __slots__ = (
         "_changed", "_changed_to", "_pinned", "_position", "_results", "_abort", "_shard", "_siblings", "found_rows", "mixed",
         "_overwrites", "conditions", "provisional", "queues", "reader", "_reads", "_read_later", "_starts", "_work", "retired",
-        "_deleted_from",
+        "_deleted_from", "_contested",
     )  # fmt: skip
 
     def __init__(
@@ -91,6 +96,7 @@ class Snapshot:
         self._changed_to = 0
         self._deleted_from: set[str] = set()  # the tables among them that have lost rows
         self._pinned = False  # it does not move any more
+        self._contested: Changed = _UNCHANGED  # they count as changed although the snapshot has moved past them
 
     def open(self) -> Handle:
         """Fix the state that is read, if it is not fixed yet."""
@@ -106,44 +112,55 @@ class Snapshot:
         self.reader = reader
         if self._starts is not None:
             self._starts.snapshot_opened()
-        self._changed = {}
+        self._changed = merge((self._contested,)) if self._contested else {}
         self._deleted_from.clear()
         self._changed_to = self._position
         return reader
 
-    def open_all(self) -> Handle:
+    def open_all(self, reads: Sequence[TableAccess]) -> Handle:
         """Fix the snapshot for a plain read, with those of the siblings."""
         if self.reader is not None and not self.provisional:
             return self.reader
-        if self._siblings is not None:
+        if self.provisional:
+            self._moved([access.table for access in reads])
+            for snapshot in self._siblings.snapshots if self._siblings is not None else (self,):
+                snapshot.confirm()
+        elif self._siblings is not None:
             self._siblings.open_snapshot()
-        elif self.provisional:
-            self._moved()
-            self.confirm()
         return self.reader or self.open()
 
     def note_condition(self, match: MatchCheck) -> None:
         """Record the condition of a write or locking read that has succeeded."""
-        if (self.reader is None or self.provisional) and len(self.conditions) < _CONDITIONS_MAX and not self.overwrites:
+        if len(self.conditions) < _CONDITIONS_MAX and not self.overwrites:
             self.conditions.append(match)
 
     def confirm(self) -> None:
         """Make a provisional snapshot final, for a plain read."""
         self.provisional = False
         self._pinned = self._pinned or bool(self.conditions)
-        self.conditions = []
 
-    def _has_phantoms(self) -> bool:
+    def make_provisional(self) -> None:
+        if self.reader is not None:
+            self.provisional, self._pinned = True, False
+
+    def _contested_now(self) -> Changed:
+        """Return the contested rows of a provisional snapshot, including those of the latest commits."""
+        if self.overwrites:
+            return _UNCHANGED
+        reads = self.reads or ReadSet()
         if not self._catch_up():
-            return False
-        for match in self.conditions:
-            changed = self._changed.get(match.table)
-            if changed:
-                with suppress(SqlError, EngineError):  # the table may have been altered since
-                    with closing(self._shard.autocommit_query(match.sql, match.params, inline=False)) as rows:
-                        if any(row[0] in changed for row in rows):
-                            return True
-        return False
+            return merge((self._contested, dict.fromkeys(reads.tables() or ())))
+        read = {table: rowids for table, rowids in self._changed.items() if reads.touched_by({table: rowids})}
+        return merge((self._contested, read, *[self._phantoms(match) for match in self.conditions]))
+
+    def _phantoms(self, match: MatchCheck) -> Changed:
+        changed = self._changed.get(match.table)
+        if changed:
+            with suppress(SqlError, EngineError):  # the table may have been altered since
+                with closing(self._shard.autocommit_query(match.sql, match.params, inline=False)) as rows:
+                    found = changed.intersection(row[0] for row in rows)
+                return {match.table: found} if found else _UNCHANGED
+        return _UNCHANGED
 
     def is_latest(self) -> bool:
         """Return whether no commit has started since the snapshot opened, so that every read so far is consistent with it."""
@@ -207,7 +224,11 @@ class Snapshot:
     @property
     def is_binding(self) -> bool:
         """Return whether a plain read has fixed the snapshot, so that writes are checked against it."""
-        return self.checks_writes and not self.provisional
+        return self.is_fixed and not self.overwrites
+
+    @property
+    def is_fixed(self) -> bool:
+        return self.reader is not None and not self.provisional
 
     @property
     def reads(self) -> ReadSet | None:
@@ -287,32 +308,35 @@ class Snapshot:
                 self._changed_to = commit.position
         return True
 
-    def may_move(self) -> bool:
-        """Return whether nothing that was read from the snapshot has changed."""
+    def may_move(self, tables: Collection[str] = ()) -> bool:
+        """Return whether nothing that was read has changed or, if it is provisional, whether `tables` have no phantoms."""
         if self.reader is None:
             return True  # its reads, if any, were made under the write lock that it still holds
         if self.provisional:
-            return not self._pinned and not self._has_phantoms()
+            conditions = [match for match in self.conditions if match.table in tables] if self._catch_up() else []
+            return not self._pinned and not any(map(self._phantoms, conditions))
         return not self._pinned and (self.reads is None or not self.reads.touched_by(self.changed_by_others()))
 
     def move(self) -> None:
         """Move the snapshot to the latest state, if it is open."""
         if self.reader is not None:
+            if self.provisional:
+                self._contested = self._contested_now()
             self.close()
             self.open()
 
-    def _moved(self) -> bool:
-        """Move to the latest state if nothing that was read differs there. Return whether the snapshot moved."""
+    def _moved(self, tables: Collection[str] = ()) -> bool:
+        """Move to the latest state if `may_move` allows it for a statement on `tables`. Return whether the snapshot moved."""
         if self._siblings is not None:
-            return self._siblings.moved()
-        if not self.may_move():
+            return self._siblings.moved(tables)
+        if not self.may_move(tables):
             return False
         self.move()
         return True
 
-    def must_move(self) -> None:
-        """Move the snapshot, or raise error 1213."""
-        if not self._moved():
+    def must_move(self, tables: Collection[str]) -> None:
+        """Move the snapshot past the changes of others to these tables, or raise error 1213."""
+        if not self._moved(tables) or any(table in self._contested for table in tables):
             self.conflict()
 
     def conflict(self) -> NoReturn:
@@ -361,17 +385,24 @@ class Snapshot:
             assert self.reader is not None
             mixed = MixedMode(self._shard, self._work, self.reader, changed, self._reused_rowids)
             try:
-                is_unchanged = mixed.may_write(self._results, match, inline=inline)
+                is_unchanged = mixed.may_write(self._results, match, inline=inline) or self._have_left_index(match)
             except NoSuchObject:  # the table or a column is newer than the snapshot
                 is_unchanged = False
             if not is_unchanged:
-                self.must_move()
+                self.must_move((match.table,))
+
+    def _have_left_index(self, match: MatchCheck) -> bool:
+        rowids = self._changed[match.table]
+        if rowids is None or self.reader is None or self.provisional:
+            return False
+        latest = partial(self._shard.read_latest, inline=False, watch=None)
+        return have_left_index(self.reader, self._results, match, rowids, latest)
 
     def check_rows(self, table: str, rowids: Iterable[Any]) -> None:
         """Check that others have not changed the rows that were just locked."""
         changed = self.changed_by_others()
         if table in changed and any(is_changed(table, int(rowid), changed) for rowid in rowids):
-            self.must_move()
+            self.must_move((table,))
 
     def check_arrived(self, table: str, rowid: int) -> None:
         """Check that a row which is being overwritten has not come from another shard since the snapshot."""
@@ -383,15 +414,15 @@ class Snapshot:
         for values in self._shard.read_latest(key_of, (rowid,), inline=False, watch=None):
             match = MatchCheck(same, values, table)
             if not self.finds(match) and siblings.snapshots_find(match):
-                self.must_move()
+                self.must_move((table,))
 
     def take_over(self, table: str, rowids: Iterable[Any]) -> None:
         """Accept the current versions of rows just taken with SKIP LOCKED, even if others wrote them after the snapshot."""
         changed = self.changed_by_others()
         late = [rowid for rowid in rowids if is_changed(table, int(rowid), changed)]
-        if not late or self._moved():
+        if not late or self._moved((table,)) and table not in self._contested:
             return
-        known = changed[table]
+        known = self._changed[table]
         if known is None:
             self._deadlock()
         known.difference_update(late)
@@ -403,16 +434,15 @@ class Snapshot:
         if not changed:
             return
         writer = self._work.writer
-        for change in writer.change_capture.changes[mark:]:
-            if is_changed(change[0], change[2], changed) or is_changed(change[0], change[3], changed):
-                self.must_move()
-                return
+        tables = {
+            change[0] for change in writer.change_capture.changes[mark:]
+            if is_changed(change[0], change[2], changed) or is_changed(change[0], change[3], changed)
+        }  # fmt: skip
         left = writer.left_alone
-        if any(is_changed(table, rowid, changed) for table, rowid in left.rows) or not left.tables.isdisjoint(changed):
-            self.must_move()
-            return
-        if not writer.change_capture.whole.isdisjoint(changed) or self._refills_deleted_key(mark):
-            self.must_move()
+        tables.update([table for table, rowid in left.rows if is_changed(table, rowid, changed)])
+        tables.update([table for table in changed if table in left.tables or table in writer.change_capture.whole])
+        if tables or self._refills_deleted_key(mark):
+            self.must_move(tables)
 
     def _refills_deleted_key(self, mark: int) -> bool:
         """Tell whether a row written from `mark` on has the primary key, but not the rowid, of one that others have deleted."""

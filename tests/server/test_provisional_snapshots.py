@@ -1,0 +1,106 @@
+"""What a transaction sees, and which conflicts it has, before and after its first plain SELECT."""
+
+from __future__ import annotations
+
+import pytest
+
+from tests.harness import faunadb
+from tests.router.shards.support import errno, run
+
+SCHEMA = (
+    "CREATE TABLE job (id INT PRIMARY KEY, state INT, n INT, KEY (state))",
+    "CREATE TABLE task (id INT PRIMARY KEY) SELECT 3 AS id",
+    "CREATE TABLE step (id INT PRIMARY KEY, task INT, FOREIGN KEY (task) REFERENCES task (id))",
+    "CREATE TABLE counter (id INT PRIMARY KEY, n INT)",
+    "CREATE TABLE log (id INT)",
+    "CREATE TABLE noted (id INT PRIMARY KEY)",
+    "CREATE TRIGGER note AFTER INSERT ON noted FOR EACH ROW INSERT INTO log SELECT id FROM job WHERE id = NEW.id",
+    "CREATE PROCEDURE look() IF EXISTS (SELECT 1 FROM job WHERE state = 0) THEN SET @found = 1; END IF",
+    "INSERT INTO job VALUES (1, 0, 0), (2, 0, 0), (3, 1, 0), (4, 2, 0), (5, 3, 0), (6, 4, 0)",
+    "INSERT INTO step VALUES (1, 3)",
+    "INSERT INTO counter VALUES (1, 0)",
+)
+READS_OF_JOBS = [
+    "INSERT INTO log SELECT id FROM job WHERE state = 0",
+    "SET @n = (SELECT COUNT(*) FROM job WHERE state = 0)",
+    "CALL look()",
+    "UPDATE job SET n = 1 WHERE state = 0",
+    "SELECT id FROM job WHERE state = 0 FOR UPDATE",
+]
+
+
+@pytest.fixture(scope="module", params=["1", "4"])
+def tested(request):
+    with faunadb.start("--shards", request.param) as server:
+        yield server
+
+
+@pytest.fixture
+def clients(tested):
+    settings = {"database": "d", "init_command": "SET innodb_lock_wait_timeout = 0"}
+    with tested.database("d"), tested.connect(**settings) as one, tested.connect(**settings) as other:
+        run(one, *SCHEMA, "BEGIN")
+        yield one, other
+
+
+@pytest.mark.parametrize("first", [*READS_OF_JOBS, "INSERT INTO noted VALUES (1)"])
+@pytest.mark.parametrize("next_", ["SELECT n FROM counter", "UPDATE counter SET n = n WHERE id = 1"])
+def test_only_a_plain_select_fixes_the_snapshot(clients, first, next_):
+    one, other = clients
+    run(one, first)
+    run(other, "INSERT INTO job VALUES (9, 0, 0)", "UPDATE counter SET n = 1")
+    assert run(one, next_, "SELECT n FROM counter") == [(1,)]
+    run(other, "INSERT INTO counter VALUES (2, 2)")
+    assert run(one, "SET @n = (SELECT COUNT(*) FROM counter)", "SELECT n FROM counter") == [(1,)]
+
+
+@pytest.mark.parametrize("first", READS_OF_JOBS)
+@pytest.mark.parametrize(
+    "between", ["DO 1", "SELECT n FROM counter", "UPDATE counter SET n = 2", "SET @n = (SELECT n FROM counter)"]
+)
+def test_a_row_that_innodb_would_have_kept_out_is_not_deleted(clients, first, between):
+    one, other = clients
+    run(one, first)
+    run(other, "INSERT INTO job VALUES (9, 0, 0)", "UPDATE counter SET n = 1")
+    run(one, between)
+    assert errno(one, "DELETE FROM job WHERE state = 0") == 1213
+
+
+def test_a_first_select_of_the_locked_range_shows_no_phantom(clients):
+    one, other = clients
+    run(one, "DELETE FROM job WHERE state = 0")
+    run(other, "INSERT INTO job VALUES (9, 0, 0)")
+    assert run(one, "SELECT id FROM job WHERE state = 0") == []
+
+
+@pytest.mark.parametrize(
+    ("change", "write", "conflicts"),
+    [
+        ("DELETE FROM job WHERE id = 1", "DELETE FROM job WHERE state = 0", False),
+        ("UPDATE job SET state = 9 WHERE id = 1", "UPDATE job SET n = 1 WHERE state = 0", False),
+        ("DELETE FROM step", "DELETE FROM task WHERE id = 3", False),
+        ("UPDATE job SET n = 5 WHERE id = 1", "UPDATE job SET n = 1 WHERE state = 0 AND n = 0", True),
+        ("DELETE FROM job WHERE id = 1", "DELETE FROM job WHERE id = 1", True),
+        ("DELETE FROM job WHERE id = 1", "DELETE FROM job WHERE n = 0", True),
+    ],
+)
+def test_a_row_that_has_left_the_searched_index_is_no_conflict(clients, change, write, conflicts):
+    one, other = clients
+    run(one, "SELECT * FROM job", "SELECT * FROM step")
+    run(other, change)
+    if conflicts:
+        assert errno(one, write) == 1213
+    else:
+        assert one.query(write) == 1
+
+
+@pytest.mark.parametrize(
+    "columns", ["size INT AS (LENGTH(name)) VIRTUAL UNIQUE", "UNIQUE (name(2))", "UNIQUE ((LOWER(LEFT(name, 2))))"]
+)
+def test_computed_keys_lock_their_values_and_not_the_shard(clients, columns):
+    one, other = clients
+    run(one, f"CREATE TABLE label (id INT PRIMARY KEY, name VARCHAR(9), {columns})")
+    run(one, "BEGIN", "INSERT INTO label (id, name) VALUES (1, 'x')", "UPDATE label SET name = 'abc'")
+    run(other, "INSERT INTO log SELECT seq FROM seq_1_to_20", "INSERT INTO label (id, name) VALUES (2, 'other')")
+    assert errno(other, "INSERT INTO label (id, name) VALUES (3, 'ABd')") == 1205
+    assert run(one, "COMMIT", "SELECT id, name FROM label ORDER BY id") == [(1, "abc"), (2, "other")]
