@@ -44,6 +44,25 @@ SETUP = """
     ann: USE dp
 """
 SCRIPTS = {
+    "names that MariaDB resolves differently in a view": """
+        GRANT CREATE, CREATE VIEW, SELECT, DROP ON dp_far.v TO dp_ann
+        ann: USE dp_far
+        ann: CREATE VIEW v AS WITH hid AS (SELECT 1 s) SELECT * FROM (WITH w AS (SELECT s FROM hid) SELECT s FROM w) d
+        ann: SELECT * FROM v => [(1,)]
+        GRANT SELECT (code) ON dp_far.hid TO dp_ann
+        ann: CREATE OR REPLACE VIEW v AS SELECT code AS s FROM hid HAVING (SELECT s) = 'HIDDEN'
+        ann: SELECT * FROM v => []
+        ann: USE dp
+        DROP VIEW dp_far.v
+        REVOKE SELECT (code) ON dp_far.hid FROM dp_ann
+        REVOKE ALL ON dp_far.v FROM dp_ann
+    """,
+    "creating a routine that exists": """
+        GRANT CREATE ROUTINE ON dp_far.* TO dp_ann
+        ann: CREATE FUNCTION IF NOT EXISTS dp_far.fn() RETURNS INT RETURN 1
+        ann: SELECT dp_far.fn() => 1370
+        REVOKE CREATE ROUTINE ON dp_far.* FROM dp_ann
+    """,
     "plans of views": """
         CREATE VIEW shown AS SELECT code, RIGHT(s, 1) AS last FROM dp_far.hid
         ann: SELECT * FROM shown => [(1, 'N')]

@@ -25,7 +25,6 @@ class Route:
     written        those of them that it may write
     functions      the functions that are not built in, and `procedure` the one that it calls
     insert_columns the lower-case columns of an INSERT's column list, or None without one
-    nests_with     it has several WITH clauses, whose scopes MariaDB may read differently
     translated     its text is rewritten before it is sent; see `dialect`
     controls       it begins or ends a transaction
     is_repeatable  it is a read that changes nothing, so it may run again, or on a replica
@@ -48,7 +47,6 @@ class Route:
     functions: tuple[Name, ...] = ()
     procedure: Name | None = None
     insert_columns: frozenset[str] | None = None
-    nests_with: bool = False
     translated: bool = False
     controls: bool = False
     is_repeatable: bool = False
@@ -101,7 +99,6 @@ def route_of(statement: ast.Statement, database: str) -> Route:
         relations=tuple(used.relations),
         with_names=frozenset(used.with_names),
         functions=tuple(used.functions),
-        nests_with=used.with_clauses > 1,
         confirms=bool(used.relations or used.functions) or not isinstance(statement, (ast.QueryStatement, ast.Do, ast.Kill)),
         asks=frozenset(used.asks),
         reads_local_time=used.reads_local_time,

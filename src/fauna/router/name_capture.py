@@ -8,27 +8,48 @@ its names reaches an object that the binder has not checked.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
+from functools import partial
 
+from fauna.access.acl import AclSnapshot
 from fauna.access.privileges import RequiredPrivilege
 from fauna.catalog.schema import Catalog, Table, View
-from fauna.parser import ast
+from fauna.parser import ast, parse
 from fauna.parser.trees import walk
 from fauna.router.references import StatementReferences
 
 Lacks = Callable[[RequiredPrivilege], bool]
 
 
-def may_capture(statement: ast.Statement, catalog: Catalog, database: str, lacks: Lacks) -> bool:
-    """Tell whether a WITH query shares its name with a relation, or a name could mean a column that the account may not read."""
-    used = StatementReferences(statement)
-    unreadable: set[str] = set()
-    for schema, name in used.relations:
-        relation = catalog.relation(schema or database, name)
-        if isinstance(relation, (Table, View)):
+def may_capture(statement: ast.Statement, catalog: Catalog, database: str, lacks: Lacks, acl: AclSnapshot) -> bool:
+    """Tell whether a name in the statement, or in a view that it reads, could mean an object that the binder has not checked.
+
+    A WITH query may share its name with a relation, or a name with a column that the account or the definer may not read."""
+    texts: list[tuple[object, str, str]] = [(statement, database, "")]
+    seen: set[tuple[str, str, str]] = set()
+    for tree, schema_of_text, definer in texts:  # the list grows
+        used, unreadable = StatementReferences(tree), set[str]()
+        if used.with_clauses > 1:  # MariaDB may read their scopes differently
+            return True
+        for schema, name in used.relations:
+            relation = catalog.relation(schema or schema_of_text, name)
+            if not isinstance(relation, (Table, View)):
+                continue
             if schema is None and name.lower() in used.with_names:
                 return True
-            unreadable.update(_unreadable_columns(relation, lacks))
-    return bool(unreadable) and any(_may_name(node, unreadable) for node in walk(statement))
+            unreadable.update(_unreadable_columns(relation, partial(_definer_lacks, acl, definer) if definer else lacks))
+            if isinstance(relation, View) and not relation.native:
+                whose = definer if relation.security == "INVOKER" else relation.definer
+                if (relation.schema, relation.name, whose) not in seen:
+                    seen.add((relation.schema, relation.name, whose))
+                    texts.append((parse(relation.text), relation.schema, whose))
+        if unreadable and any(_may_name(node, unreadable) for node in walk(tree)):
+            return True
+    return False
+
+
+def _definer_lacks(acl: AclSnapshot, definer: str, requirement: RequiredPrivilege) -> bool:
+    held = acl.definer_privileges(definer)
+    return held is not None and held.lacks(requirement)
 
 
 def _unreadable_columns(relation: Table | View, lacks: Lacks) -> Iterable[str]:

@@ -89,6 +89,8 @@ class PassThrough:
             return _Verdict(not has_guards, not has_guards, below=own)
         used = StatementReferences(parse(view.text))
         keys = [(schema or view.schema, name) for schema, name in used.relations]
+        if used.with_clauses > 1 and any(key[1].lower() in used.with_names and catalog.relation(*key) for key in keys):
+            return _Verdict()  # MariaDB may read the table where the binder reads the WITH query
         keys = [key for key in keys if key[1].lower() not in used.with_names or catalog.relation(*key) is not None]
         verdicts = [self._verdict(catalog, key) for key in keys]
         reads = not (used.uses_session or used.functions) and all(each.reads and each.secured is None for each in verdicts)

@@ -71,7 +71,7 @@ class PrivilegeChecker:
         try:
             statement = parse_full(text, flags).statement
             return self._is_held(statement) and not may_capture(
-                statement, session.storage.catalog, session.database or "", partial(lacks, session)
+                statement, session.storage.catalog, session.database or "", partial(lacks, session), session.instance.accounts.acl
             )
         except (SqlError, MustMove):
             return False

@@ -200,7 +200,7 @@ class RouterSession:
         """Check a statement of an account without all privileges, which MariaDB must read exactly as the binder does."""
         session = self.session
         charset, flags = session.variables.values["character_set_client"], session.scope.flags
-        if route.nests_with or charset == "swe7" and not text.isascii():
+        if charset == "swe7" and not text.isascii():
             return False
         if charset not in _UTF8 and not text.isascii():
             try:

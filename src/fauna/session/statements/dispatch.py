@@ -212,8 +212,11 @@ def _alter_database(session: State, statement: ast.AlterDatabase) -> Result:
 
 
 def _create_routine(session: State, statement: ast.CreateProcedure) -> Result:
+    name = statement.procedure.schema or session.database or "", statement.procedure.name
+    before = session.storage.catalog.routine(statement.kind, *name)
     result = _define(session, statement)
-    routine_grants.routine_made(session, statement)
+    if before is None or not statement.if_not_exists:  # otherwise the routine may be another account's
+        routine_grants.routine_made(session, statement)
     return result
 
 
