@@ -33,6 +33,7 @@ ENDLESS = {
     "a value of SET": "SET @n = (SELECT SUM(a.i + b.i + c.i + d.i) FROM n a, n b, n c, n d)",
     "a time of the past": "SELECT * FROM n FOR SYSTEM_TIME AS OF NOW() - INTERVAL (REPEAT('a', 1000000) REGEXP 'a*a*[bc]') SECOND",
     "full-text indexing": "INSERT INTO words VALUES (REPEAT('cät dog ', 1000000))",
+    "a CHECK": "INSERT INTO checked (v) VALUES ('a')",
     "a full-text search": "SELECT MATCH (v) AGAINST (REPEAT('a* b* (+cat) ', 100000) IN BOOLEAN MODE) FROM words",
     "partitions": "CREATE TABLE parts (a INT) PARTITION BY LIST (a) ("
     + ", ".join(f"PARTITION p{n} VALUES IN ({n})" for n in range(8000))
@@ -49,6 +50,7 @@ def server() -> Iterator[Server]:
         found.query("INSERT INTO d.n VALUES " + ", ".join(f"({number})" for number in range(300)))
         found.query("CREATE TABLE d.words (v LONGTEXT, FULLTEXT (v))")
         found.query("INSERT INTO d.words VALUES ('cat')")
+        found.query("CREATE TABLE d.checked (id SERIAL, v TEXT, CHECK (REPEAT(v, 1000000) REGEXP 'a*a*[bc]'))")
         yield found
 
 
@@ -75,7 +77,8 @@ def test_the_time_limit_ends_it(cursor: Any, kind: str) -> None:
 
 
 @pytest.mark.parametrize(
-    "kind", ["regular expression", "one long call", "binding", "a value of an INSERT", "a value of SET", "a time of the past"]
+    "kind",
+    ["regular expression", "one long call", "binding", "a value of an INSERT", "a value of SET", "a time of the past", "a CHECK"],
 )
 def test_a_neighbour_can_kill_it(server: Server, cursor: Any, kind: str) -> None:
     found: list[Any] = []

@@ -10,6 +10,7 @@ from typing import Final
 
 from fauna.access.secrets.hashes import Hashes
 from fauna.catalog.placement import SINGLE_SHARD
+from fauna.catalog.schema import Table
 from fauna.errors import SqlError
 from fauna.execute.auto_increment import CounterExhausted
 from fauna.execute.bulk_insert import BulkRows
@@ -210,7 +211,10 @@ class Inserter:
             if taken is not None:
                 self._check_unwritten(row, taken.shard)
                 raise taken.problem(plan.table)
-            written = self._write(plan.insert, row, shards)
+            written = self._write(plan.insert, row, shards, inline=run.inline)
+        except MustMove:
+            numbering.take_back()
+            raise
         except EngineError as problem:
             numbering.refused(problem)
             raise run.explain(problem, plan.table, row, plan.columns) from None
@@ -648,6 +652,8 @@ def insert(run: Run, plans: Sequence[tuple[InsertPlan, Iterable[Args]]], tail: A
         rows = _rows(run, plans)
         inserter.insert_one(next(rows if hashes is None else inserter.hashed(rows, hashes)))
         return counts
+    if run.inline and _computes(plan.table):
+        raise MustMove  # the writes below cannot leave the event loop once they have begun
     if plan.ignore and (plan.selected is not None or any(row.evaluate for each, _ in plans for row in each.rows)):
         run.context.scratch[IGNORING] = None
     if plan.place is not None:
@@ -673,6 +679,12 @@ def insert(run: Run, plans: Sequence[tuple[InsertPlan, Iterable[Args]]], tail: A
             source.close()
         run.transaction.end_statement(keep=kept)
     return counts
+
+
+def _computes(table: Table) -> bool:
+    """Tell whether writing a row calls functions whose cost the statement's size does not bound."""
+    has_words = any(index.kind == "FULLTEXT" for index in table.indexes)
+    return has_words or bool(table.checks) or any(column.generated for column in table.columns)
 
 
 def _count(plans: Sequence[tuple[InsertPlan, Iterable[Args]]]) -> int:
