@@ -130,7 +130,7 @@ def _duplicate(run: Run, writer: Statements, plan: UpdatePlan, args: Args, probl
         key = tuple(given[name] for name in parts)
         if None in key:
             continue
-        if key in taken or list(writer.query(others, (rowid, *key), (), inline=False)):
+        if len(rows) == 1 or key in taken or list(writer.query(others, (rowid, *key), (), inline=False)):
             return run.explain(problem, plan.table, values, names)
         taken.add(key)
     return run.explain(problem, plan.table, None, ())

@@ -17,7 +17,7 @@ from fauna.errors import error
 from fauna.plan.context import current
 from fauna.session.as_of import as_of_shown
 from fauna.session.audit import rules as audit_rules
-from fauna.sql.convert.timestamp import system_zone_name, zone
+from fauna.sql.convert.timestamp import canonical_zone_name, system_zone_name
 from fauna.sql.functions.locales import locale_name
 from fauna.sql.functions.regex import regex_flags
 from fauna.sql.runtime.collation import is_supported
@@ -219,10 +219,7 @@ def _collation(name: str, value: Value) -> Value:
 
 def _time_zone(name: str, value: Value) -> Value:
     text = str(value)
-    if text.upper() == "SYSTEM":
-        return "SYSTEM"
-    zone(text)
-    return text
+    return "SYSTEM" if text.upper() == "SYSTEM" else canonical_zone_name(text)
 
 
 _TRACKED: Final = "autocommit,character_set_client,character_set_connection,character_set_results,time_zone"

@@ -83,6 +83,8 @@ def admin_tables(session: State, statement: ast.AdminTables) -> Result:
         verb = statement.action.lower()
         try:
             relation = find_relation(session.catalog, schema, name.name)
+            if isinstance(relation, View) and statement.action != "CHECK":
+                raise error("WRONG_OBJECT", schema, name.name, "BASE TABLE")
         except SqlError as problem:
             rows.append((label, verb, "Error", problem.message))
             rows.append((label, verb, "status", "Operation failed"))

@@ -139,7 +139,8 @@ def _rejects_nulls(node: ast.Expr, names: Names, places: range) -> bool:
 def _has_key(join: _Join, place: int, known: set[int]) -> bool:
     if any(place in nullable and _has_key(own, place, known) for nullable, own in join.outer_joins):
         return True
-    leading = {index.parts[0].column.lower() for index in join.tables[place].indexes if not index.ignored}
+    ordered = [index for index in join.tables[place].indexes if not index.ignored and index.kind not in ("FULLTEXT", "SPATIAL")]
+    leading = {index.parts[0].column.lower() for index in ordered}
     if any(own[0] == place and own[1].name.lower() in leading and other[0] in known for own, other in join.pairs):
         return True
     return any(_Condition(names, place, leading, known).restricts(node) for node, names in join.conditions)

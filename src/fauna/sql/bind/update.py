@@ -42,7 +42,7 @@ from fauna.sql.bind.expressions import ExpressionBinder
 from fauna.sql.bind.hashed import as_hash
 from fauna.sql.bind.inner_locks import is_pure, locks_found_alone, reads_others
 from fauna.sql.bind.instants import in_session_zone
-from fauna.sql.bind.new_rows import Given, assigns_twice, checked_sets, staying_in, with_new_values
+from fauna.sql.bind.new_rows import Given, assigns_twice, checked_sets, columns_of, staying_in, with_new_values
 from fauna.sql.bind.point import point_update
 from fauna.sql.bind.query import QueryBinder
 from fauna.sql.bind.row_defaults import default_in_row, is_strict, must_be_default
@@ -302,9 +302,14 @@ def _preview(
     table = source.table
     names = dict.fromkeys(part.column.lower() for index in table.indexes if index.unique for part in index.parts)
     assigned = {column.name.lower(): value for column, value in sets}
-    if not any(name in assigned for name in names):
+    computed = [name for name in names if table.by_name[name].generated]
+    if not computed and not any(name in assigned for name in names):
         return None, ()
-    values = tuple([assigned[name] if name in assigned else _as_it_is(source, table.by_name[name]) for name in names])
+    row = {name: assigned.get(name) or _as_it_is(source, column) for name, column in table.by_name.items()}
+    if computed:
+        given = [(table.by_name[name], value) for name, value in row.items()]
+        row |= {name.lower(): value for name, value in columns_of(context, table, given) if name.lower() in computed}
+    values = tuple([row[name] for name in names])
     return context.compiler.statement(NewValues(source, values, where, PREVIEW_ROWS_MAX)), tuple(names)
 
 

@@ -63,6 +63,15 @@ def zone(name: str) -> datetime.tzinfo:
         raise error("UNKNOWN_TIME_ZONE", name) from None
 
 
+def canonical_zone_name(name: str) -> str:
+    """Return a zone's name as MariaDB shows it: '+05:30' for '+5:30', 'Europe/Berlin' in any letter case.  Raises 1298."""
+    found, offset = zone(name), _OFFSET.fullmatch(name)
+    if offset is None:
+        return found.key if isinstance(found, ZoneInfo) and (found.key or "").lower() == name.lower() else name
+    hours, minutes = int(offset[2]), int(offset[3])
+    return f"{offset[1] if hours or minutes else '+'}{hours:02}:{minutes:02}"
+
+
 def _system_zone() -> datetime.tzinfo:
     """Return the zone that TZ names or describes, else that of /etc/localtime.  What cannot be read is UTC, as in C."""
     name = os.environ.get("TZ", "").lstrip(":")
