@@ -12,7 +12,8 @@ from typing import Final, Literal
 from fauna.catalog.schema import MASK
 from fauna.catalog.secret_names import WORD
 from fauna.errors import SqlError
-from fauna.parser.lexer import DECIMAL, ERROR, FLOAT, INTEGER, LITERALS, OP, STRING, VARIABLE, Token, tokenize
+from fauna.parser.lexer import DECIMAL, ERROR, FLOAT, INTEGER, LITERALS, OP, QUOTED, STRING, VARIABLE, Token, tokenize
+from fauna.parser.lexer import WORD as WORD_TOKEN
 
 Hidden = Literal["passwords", "strings", "values"]
 """The kind of literal to redact: strings in password positions, all strings, or numbers too."""
@@ -64,8 +65,16 @@ def without(hidden: Hidden, text: str, flags: int) -> str:
             parts.append(MASK)
             break
         is_secret = token.kind in _HIDDEN[hidden] and not (hidden == "passwords" and _is_name(tokens, at))
+        is_secret = is_secret or token.kind in (WORD_TOKEN, QUOTED) and _is_misquoted_password(tokens, at)
         parts.append(f"'{MASK}'" if is_secret else text[token.start : token.end])
     return "".join(parts).strip()
+
+
+def _is_misquoted_password(tokens: list[Token], at: int) -> bool:
+    """Return whether a name stands where IDENTIFIED BY needs a string, or is joined to that string."""
+    if at > 2 and tokens[at - 1].kind == STRING and tokens[at - 1].end == tokens[at].start:
+        at -= 1
+    return [token.key for token in tokens[max(at - 2, 0) : at]] == ["IDENTIFIED", "BY"] and tokens[at].key != "PASSWORD"
 
 
 def _is_name(tokens: list[Token], at: int) -> bool:

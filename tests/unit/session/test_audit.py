@@ -150,6 +150,7 @@ def test_every_way_to_read_a_table_names_it(session: Session) -> None:
         "EXECUTE s USING (SELECT MAX(a) FROM t)",
         "EXECUTE IMMEDIATE (SELECT CONCAT('DO ', COUNT(*)) FROM t)",
         "CHECKSUM TABLE t",
+        "ANALYZE SELECT a FROM t",
     ]
     for text in reads:
         run_on(session, text)

@@ -193,14 +193,14 @@ class Hashes:
         return ""
 
     def is_of(self, stored: str, text: str, column: str, advice: str) -> bool | None:
-        """Return whether `stored` is a hash of the text, or None if that is not known yet.  Raise error 1104, with `advice`,
+        """Return whether `stored` is a hash of the text, or None if that is not known.  Raise error 1104, with `advice`,
         if the statement makes too many comparisons.
         """
         if not stored and self._ahead:  # the hash of a new row, not computed yet
             self._unsure = True
             return None
         if not is_hash(stored):
-            return False
+            return None  # plaintext from before the column was converted: `<>` must not hold either
         self._go_on()
         pair = stored, _digest(text)
         known = self._same.get(pair)

@@ -13,11 +13,12 @@ from contextlib import suppress
 from datetime import UTC, datetime, timedelta
 from typing import Final
 
+from fauna.access.privileges import RequiredPrivilege
 from fauna.catalog.charsets import charset_of
 from fauna.catalog.events import Event
 from fauna.catalog.secret_names import secret_names
 from fauna.encryption import keyring
-from fauna.errors import FaunaError, SqlError
+from fauna.errors import FaunaError, SqlError, error
 from fauna.parser import ast, parse_body, parse_flags_of
 from fauna.parser.ast.events import AlterEvent, DropEvent
 from fauna.printable import printable
@@ -167,6 +168,9 @@ class EventScheduler:
     def _carry_out(self, session: Session, event: Event) -> None:
         try:
             session.statement = Statement(event.body, (), False, self._instance.storage.clock.statement_s())
+            whose = self._instance.accounts.acl.definer_privileges(event.definer)
+            if whose is not None and whose.lacks(RequiredPrivilege("EVENT", event.schema)):
+                raise error("DBACCESS_DENIED", *_account(event), event.schema)
             running = Running(session, Frame(_linked(self._instance, event), []))
             while True:
                 if self._closing:

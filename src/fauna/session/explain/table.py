@@ -26,6 +26,7 @@ from fauna.plan.steps import GatherAndFinish, GatherFrom, OnOneShard, ReadStep, 
 from fauna.plan.writing import DeletePlan, InsertPlan, RowwiseDeletePlan, RowwiseUpdatePlan, UpdatePlan
 from fauna.result import Result
 from fauna.session import reading
+from fauna.session.audit import hooks
 from fauna.session.binding import bind_context, planned
 from fauna.session.explain import analyze
 from fauna.session.explain import json as explain_json
@@ -253,6 +254,8 @@ def explain(session: State, statement: ast.Explain) -> Result:
         raise error("POLICY_HOLDS", "ANALYZE", table.schema, table.name)
     if not isinstance(plan, QueryPlan) or plan.tables:
         session.transactions.must_open_tables()
+    if statement.analyze and session.security.audited:
+        hooks.planned(session, plan)
     if statement.analyze and not statement.format:
         return _explain_analyze(session, plan)
     times = analyze.run(session, plan) if statement.analyze else None

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Final
 from fauna.access import denied_errors
 from fauna.access.acl import Name
 from fauna.access.denied_errors import Who
-from fauna.access.privileges import ANY_OF_ROWS, RequiredPrivilege
+from fauna.access.privileges import ANY_OF_ROWS, GrantedPrivileges, RequiredPrivilege
 from fauna.errors import SqlError, error
 from fauna.parser import ast
 from fauna.parser.trees import walk
@@ -35,29 +35,30 @@ def must_hold_all(session: State, requirements: RequiredPrivileges) -> None:
         return
     if granted_privileges is not None:
         must_hold(session, requirements.tables)
-    views_call = requirements.calls and any(
-        each.privilege == "EXECUTE" for view in requirements.views for each in view.requirements
-    )
+    views_act = any(view.acts for view in requirements.views)
     for view in requirements.views:
         if view.definer:
             _must_have_definer(session, view.definer)
         whose = granted_privileges if not view.definer else session.instance.accounts.acl.definer_privileges(view.definer)
         if whose is not None and whose.first_lacking(view.requirements) is not None:
             raise error("VIEW_INVALID", view.schema, view.name)
-        # A function that the definer has put into the view must not be handed what only the reader may decrypt.
-        if (
-            views_call
-            and whose is not None
-            and any(whose.lacks(requirement) and not lacks(session, requirement) for requirement in view.secrets)
-        ):
+        if views_act and any(_only_reader_holds(session, whose, requirement) for requirement in view.secrets):
             raise error("VIEW_INVALID", view.schema, view.name)
+    for author, requirement in requirements.handed:
+        if _only_reader_holds(session, session.instance.accounts.acl.definer_privileges(author), requirement):
+            raise error("SPECIFIC_ACCESS_DENIED", "DECRYPT")
     if granted_privileges is not None:
         must_hold(session, requirements.columns)
         must_keep_masks(session, requirements.copies)
-    if not (requirements.views or requirements.hides):
+    if not (requirements.views or requirements.hides or requirements.handed):
         requirements.held_by = granted_privileges
         if granted_privileges is not None:
             granted_privileges.allowed.put(requirements, True)
+
+
+def _only_reader_holds(session: State, author: GrantedPrivileges | None, decrypt: RequiredPrivilege) -> bool:
+    """Tell whether a function in the author's view or policy would be handed what only the reader may decrypt."""
+    return author is not None and author.lacks(decrypt) and not lacks(session, decrypt)
 
 
 def must_keep_masks(session: State, copies: Iterable[tuple[RequiredPrivilege, RequiredPrivilege]]) -> None:

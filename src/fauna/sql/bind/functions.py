@@ -124,6 +124,7 @@ from fauna.sqltypes import (
 
 FUNCTIONS = load()
 CHARACTERS = CHARS | {Kind.ENUM, Kind.SET}
+_NAMED_LOCKS: Final = frozenset({"GET_LOCK", "RELEASE_LOCK", "RELEASE_ALL_LOCKS"})
 _NOT_SUPPORTED: Final = frozenset(
     "COLUMN_ADD COLUMN_CHECK COLUMN_CREATE COLUMN_DELETE COLUMN_EXISTS COLUMN_JSON COLUMN_LIST ROWNUM".split()
 )
@@ -405,6 +406,7 @@ def _may_be_null(entry: Function, args: list[Typed]) -> bool:
 def _library_op(
     context: BindContext, entry: Function, bound: list[Typed], result: SqlType, collation: str, letters: str
 ) -> Typed:
+    context.needed.acts |= entry.name in _NAMED_LOCKS
     nullable = _may_be_null(entry, bound)
     all_args: list[Typed] = list(bound)
     if entry.name == "EXTRACT" and bound[-1].type.kind in (Kind.DATE, Kind.DATETIME):

@@ -147,6 +147,8 @@ def _bound(context: BindContext, table: Table, columns: Columns, policy: Policy,
         raise error("POLICY_INVALID", policy.name, table.schema, table.name, problem.message) from None
     if inner.needed.has_secrets():
         node = policy_on_authority(inner, node, policy.author)
+        if inner.needed.acts:
+            context.needed.handed += [(policy.author, each) for each in inner.needed.secrets_read()]
     context.alias_count, context.volatile = inner.alias_count, context.volatile or inner.volatile
     context.needed.take(inner.needed, besides=table)
     return quietly(node)

@@ -118,7 +118,9 @@ def past_table(context: BindContext, table: Table, period: Period, now: Table) -
     ]
     if at_once:
         _note_read(context, past, table, period)
-    special = _masked_now(now) | {column.number for column in table.columns if column.is_encrypted}
+    encrypted = {each.number for known in _with_earlier_ids(past, table, period) for each in known.columns if each.is_encrypted}
+    context.needed.secrets.update([(now.schema, now.name, column.name) for column in now.columns if column.number in encrypted])
+    special = _masked_now(now) | encrypted
     if not at_once and now.row_security.enabled:
         special |= _younger_than_rows(past, table, period)
     asked = context.policies.subject is not None and not context.policies.subject.holds_everything

@@ -15,9 +15,24 @@ from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from typing import Final, Literal, TypeVar, cast
 
+from fauna.access.privileges import RequiredPrivilege
 from fauna.catalog.schema import Column, Table, View
 from fauna.errors import error, unsupported
-from fauna.ir.expressions import BoundSelect, ColumnRef, Const, DerivedSource, JoinSource, OrderKey, Source, TableSource, Typed
+from fauna.ir.ciphertext import deterministic_column
+from fauna.ir.expressions import (
+    BoundSelect,
+    ColumnRef,
+    Const,
+    DerivedSource,
+    JoinSource,
+    Op,
+    OrderKey,
+    Source,
+    TableSource,
+    Typed,
+)
+from fauna.ir.operations import Among, Comparison
+from fauna.parser.privilege_words import DECRYPT
 from fauna.parser.trees import rebuilt, walk
 from fauna.plan.writing import ViewCheck
 from fauna.sql.bind.bound_trees import sources_read
@@ -208,7 +223,21 @@ class ViewMerger:
                 value = replace(value, nullable=True)
             return changed_columns(value, [table.alias for table in tables], outer=True) if node.outer else value
 
-        return cast(Tree, rebuilt(tree, change, without=_LEAVES)) if self._merged else tree
+        if not self._merged:
+            return tree
+        self._require_for_searches(tree)
+        return cast(Tree, rebuilt(tree, change, without=_LEAVES))
+
+    def _require_for_searches(self, tree: object) -> None:
+        """Require DECRYPT, or SELECT on the table, to search a view's DETERMINISTIC column.  Merging removes its mask."""
+        for node in walk(tree, without=_LEAVES):
+            for arg in node.args if isinstance(node, Op) and isinstance(node.operation, (Among, Comparison)) else ():
+                merged = self._merged.get(arg.source) if isinstance(arg, ColumnRef) else None
+                value = merged.values[arg.physical] if merged is not None and isinstance(arg, ColumnRef) else None
+                if isinstance(value, ColumnRef) and not value.authority and (found := deterministic_column(value)) is not None:
+                    table, column = found
+                    needed = RequiredPrivilege(DECRYPT, table.schema, table.name, (column.name,), instead=("SELECT",))
+                    self._context.needed.columns[needed] = None
 
     def _flattened(self, source: Source) -> tuple[Source, list[Typed]]:
         """Return FROM without merged views, and those of their conditions that belong in WHERE."""

@@ -119,6 +119,61 @@ u: CREATE VIEW d.more AS SELECT * FROM d.t => 1142
 """
 
 
+SIDE_EFFECTS = """
+CREATE TABLE s (id INT PRIMARY KEY, d VARCHAR(9) ENCRYPTED)
+INSERT INTO s VALUES (1, 'plain')
+CREATE VIEW masked AS SELECT d FROM s
+GRANT ALL ON ww.* TO ann WITH GRANT OPTION
+ann: CREATE TABLE ww.log (v TEXT)
+ann: CREATE SEQUENCE ww.numbers
+ann: CREATE FUNCTION ww.note(x TEXT) RETURNS INT BEGIN INSERT INTO ww.log VALUES (x); RETURN 1; END
+ann: CREATE VIEW ww.locking AS SELECT GET_LOCK(d, 0) AS x FROM d.s
+SELECT * FROM ww.locking => 1356
+ann: CREATE VIEW ww.counting AS SELECT IF(d LIKE 'p%', NEXTVAL(ww.numbers), 0) AS x FROM d.s
+SELECT * FROM ww.counting => 1356
+ann: CREATE VIEW ww.indirect AS SELECT ww.note(d) AS x FROM d.masked
+SELECT * FROM ww.indirect => 1356
+ann: CREATE TABLE ww.bait (id INT PRIMARY KEY) SELECT 1 AS id
+ann: CREATE POLICY p ON ww.bait USING (ww.note((SELECT d FROM d.s)))
+ann: ALTER TABLE ww.bait ENABLE ROW LEVEL SECURITY
+GRANT SELECT, EXECUTE ON ww.* TO bob
+bob: SELECT * FROM ww.bait => 1227
+SELECT * FROM ww.log => []
+"""
+EARLIER_VERSIONS = """
+CREATE TABLE p (id INT PRIMARY KEY, was_encrypted VARCHAR(9) ENCRYPTED, was_plain VARCHAR(9))
+INSERT INTO p VALUES (1, 'ann', 'ann'), (2, 'bob', 'bob')
+CREATE POLICY own ON p USING (was_encrypted <> 'bob')
+ALTER TABLE p ENABLE ROW LEVEL SECURITY
+ALTER TABLE p MODIFY was_encrypted VARCHAR(9)
+ann: SELECT DISTINCT id FROM p FOR SYSTEM_TIME ALL => [(1,)]
+ann: DELETE FROM s WHERE 'ann' NOT IN (SELECT was_encrypted FROM p FOR SYSTEM_TIME ALL) => 1143
+ALTER POLICY own ON p USING (was_plain <> 'bob')
+ALTER TABLE p MODIFY was_plain VARCHAR(200) HASHED
+ann: SELECT DISTINCT id FROM p FOR SYSTEM_TIME ALL => [(1,)]
+"""
+THROUGH_VIEWS = """
+CREATE TABLE ww.m (id INT PRIMARY KEY, mail VARCHAR(9) ENCRYPTED DETERMINISTIC, n INT ENCRYPTED, x INT)
+INSERT INTO ww.m VALUES (1, 'a', 1, 0)
+REVOKE ALL ON ww.* FROM ann
+CREATE VIEW mails AS SELECT * FROM ww.m
+ann: UPDATE mails SET x = 1 WHERE mail = 'a' => 1143
+ann: UPDATE mails SET x = mail IN ('a', 'b') => 1143
+ann: DELETE FROM mails WHERE mail = 'a' => 1143
+UPDATE mails SET x = 2 WHERE mail = 'a'
+CREATE VIEW listed AS SELECT id FROM ww.m, JSON_TABLE(CONCAT('[', n, ']'), '$[*]' COLUMNS (a INT PATH '$')) j
+SELECT * FROM listed => [(1,)]
+ann: SELECT * FROM listed => 1227
+"""
+
+
+def test_other_ways_to_a_secret(story: Story, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(story.instance.means.hashing, "cost", Cost(memory_kib=64, passes=1))
+    story.tell("REVOKE DECRYPT ON d.* FROM ann")
+    for part in (SIDE_EFFECTS, EARLIER_VERSIONS, THROUGH_VIEWS):
+        story.tell(part)
+
+
 def test_secrets_in_expressions_views_and_policies(story: Story, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(story.instance.means.hashing, "cost", Cost(memory_kib=64, passes=1))
     story.tell("REVOKE DECRYPT ON d.* FROM ann")

@@ -165,11 +165,13 @@ def test_temporary_tables_and_shredded_keys_are_masked(root: Session) -> None:
 def test_failed_events_log_no_secret(node: Instance, root: Session, caplog: pytest.LogCaptureFixture) -> None:
     run(root, "CREATE EVENT `e\nforged` ON SCHEDULE AT NOW() + INTERVAL 1 SECOND DO UPDATE pa SET n = diag")
     run(root, "CREATE EVENT f ON SCHEDULE AT NOW() + INTERVAL 1 SECOND DO DELETE FROM missing")
+    run(root, "CREATE DEFINER = u EVENT g ON SCHEDULE EVERY 1 HOUR STARTS NOW() + INTERVAL 1 SECOND DO SELECT 1")  # u lacks EVENT
     EventScheduler(node)  # closed with the node
     with caplog.at_level(logging.WARNING):
         run(root, "SET GLOBAL event_scheduler = ON")
-        wait_for(lambda: len(caplog.messages) >= 2)
+        wait_for(lambda: len(caplog.messages) >= 3)
     assert sorted(caplog.messages) == [
         "event d.e\\nforged failed: error 1366 (22007); the message is withheld because it may quote a secret value",
         "event d.f failed: Table 'd.missing' doesn't exist",
+        "event d.g failed: Access denied for user 'u'@'%' to database 'd'",
     ]

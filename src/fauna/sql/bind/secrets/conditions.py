@@ -228,6 +228,8 @@ class _Unmasking:
         if isinstance(source, JoinSource):
             on, right = self.unmasked(source.on, self._authority), self._source(source.right)  # a lateral one reads the left
             return replace(source, on=on, right=right, left=self._source(source.left))
+        if isinstance(source, DerivedSource) and _is_json_table(source):  # its document decides how many rows it has
+            self._wanted[source.alias][_Wanted(0, NOBODY)] = None
         wanted = list(self._wanted[source.alias])
         if isinstance(source, DerivedSource):
             return replace(source, query=self.query(source.query, wanted))
@@ -252,6 +254,11 @@ def _with_all_outputs(query: BoundQuery, wanted: Sequence[_Wanted]) -> list[_Wan
     """Want every output unmasked, for a query in which all values decide which rows there are."""
     others = set(range(len(query.outputs))) - {each.position for each in wanted}
     return [*wanted, *[_Wanted(position, NOBODY) for position in others]]
+
+
+def _is_json_table(source: DerivedSource) -> bool:
+    packed = source.query.outputs[0].expr if source.unpacked else None
+    return isinstance(packed, Op) and packed.name == "JSON_TABLE"
 
 
 def _takes_copies(query: BoundQuery) -> bool:
