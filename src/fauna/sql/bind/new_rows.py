@@ -31,14 +31,14 @@ from fauna.ir.operations import CallbackFunction, Case, Exists
 from fauna.ir.row_statements import is_on_update
 from fauna.parser.trees import walk
 from fauna.sql.bind.context import BindContext, DeferredCheck
+from fauna.sql.bind.generated_columns import bind_row, generated_value
 from fauna.sql.bind.hashed import as_hash
 from fauna.sql.bind.instants import in_session_zone
 from fauna.sql.bind.operators import all_of, any_of, compare, is_test
 from fauna.sql.bind.partitions import in_partitions
 from fauna.sql.bind.query import subqueries
 from fauna.sql.bind.row_policies import Command, allowed, may_be_written, may_differ
-from fauna.sql.bind.scope import STORED_CLAUSE, Scope, ScopeSource
-from fauna.sql.bind.system_time import generated_value, in_evaluation_order
+from fauna.sql.bind.scope import Scope
 from fauna.sql.routines.triggers import assigned_columns
 from fauna.sqltypes import BIGINT_TYPE, BOOL_TYPE, SqlType
 
@@ -60,17 +60,13 @@ def refusing(asked: Typed, value: Typed, table: Table, what: str = ROW) -> Typed
 def columns_of(context: BindContext, table: Table, given: Given) -> list[tuple[str, Typed]]:
     """Return the columns of a new row; those that are not given are NULL or computed."""
     known = {column.number: node for column, node in given}
-    nodes: list[tuple[str, Typed]] = []
-    scope = Scope(clause=STORED_CLAUSE)
-    scope.add(ScopeSource(table.name, table.schema, "", nodes))
-    for column in in_evaluation_order(table):
+
+    def value(column: Column, scope: Scope) -> Typed:
         if column.generated:
-            node = in_session_zone(context, generated_value(context, table, column, scope))
-        else:
-            node = known.get(column.number) or Const(column.sql_type, True, None)
-        nodes.append((column.name, node))
-    by_name = dict(nodes)
-    return [(column.name, by_name[column.name]) for column in table.columns]
+            return in_session_zone(context, generated_value(context, table, column, scope))
+        return known.get(column.number) or Const(column.sql_type, True, None)
+
+    return bind_row(table, value)
 
 
 def new_row_condition(context: BindContext, table: Table, given: Given, command: Command, *, seen: bool) -> Typed | None:

@@ -2,17 +2,17 @@
 
 from __future__ import annotations
 
-from fauna.catalog.schema import Table
+from fauna.catalog.schema import Column, Table
 from fauna.ir.expressions import BoundSelect, ColumnRef, DerivedSource, OutputColumn, Slot, Typed
 from fauna.plan.query import QueryPlan, accesses
 from fauna.sql.bind.access import access_rules
 from fauna.sql.bind.context import BindContext
+from fauna.sql.bind.generated_columns import bind_row, generated_value
 from fauna.sql.bind.metadata import result_columns
 from fauna.sql.bind.operators import is_test
 from fauna.sql.bind.query import subqueries
 from fauna.sql.bind.row_policies import Columns, allowed, as_now
 from fauna.sql.bind.scope import STORED_CLAUSE, Scope, ScopeSource
-from fauna.sql.bind.system_time import generated_value, in_evaluation_order
 from fauna.sql.distribute.query import distribute
 from fauna.sqltypes import BOOL_TYPE
 
@@ -63,11 +63,10 @@ def _with_later_virtual_columns(context: BindContext, table: Table, now: Table, 
 
 def _columns(context: BindContext, table: Table, alias: str) -> list[tuple[str, Typed]]:
     """Return the columns of a row that is given as arguments: these have no collation, and no values of VIRTUAL columns."""
-    columns: list[tuple[str, Typed]] = []
-    scope = Scope(clause=STORED_CLAUSE)
-    scope.add(ScopeSource(table.name, table.schema, "", columns))
-    for c in in_evaluation_order(table):
-        given = ColumnRef(c.sql_type, True, alias, c.physical, c.name, table.name, table, c, unmasked=True, unwritten=True)
-        columns.append((c.name, generated_value(context, table, c, scope) if c.generated and not c.stored else given))
-    by_name = dict(columns)
-    return [(c.name, by_name[c.name]) for c in table.columns]
+
+    def value(c: Column, scope: Scope) -> Typed:
+        if c.generated and not c.stored:
+            return generated_value(context, table, c, scope)
+        return ColumnRef(c.sql_type, True, alias, c.physical, c.name, table.name, table, c, unmasked=True, unwritten=True)
+
+    return bind_row(table, value)

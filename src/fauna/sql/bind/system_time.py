@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
-from typing import Final, NoReturn
+from typing import Final
 
 from fauna.catalog.lineage import continues
 from fauna.catalog.placement import placement_of
@@ -12,7 +12,7 @@ from fauna.catalog.schema import Catalog, Column, Table
 from fauna.catalog.sqlite.columns import ROWID
 from fauna.catalog.sqlite.row_versions import ROW_END, ROW_START, Layout
 from fauna.catalog.values import implicit_default, keeps_values
-from fauna.errors import SqlError, error, unsupported
+from fauna.errors import SqlError, unsupported
 from fauna.ir.expressions import ColumnRef, Const, Op, PastRows, PastVersions, SessionValue, Slot, Typed, has_query
 from fauna.ir.operations import CallbackFunction, Generated, TimeOf
 from fauna.ir.statements import Computed
@@ -20,15 +20,15 @@ from fauna.parser import ast
 from fauna.plan.parameters import value_of
 from fauna.plan.plan import Moment, MomentKind
 from fauna.sql.bind.binder import BindQuery
-from fauna.sql.bind.coerce import converted, unrounded
+from fauna.sql.bind.coerce import converted
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.expressions import ExpressionBinder
-from fauna.sql.bind.instants import instant_or_datetime
-from fauna.sql.bind.required_privileges import PSEUDO_NUMBER, PrivilegeCollector
-from fauna.sql.bind.scope import STORED_CLAUSE, Scope, ScopeSource
+from fauna.sql.bind.generated_columns import bind_row, generated_value
+from fauna.sql.bind.required_privileges import PSEUDO_NUMBER
+from fauna.sql.bind.scope import Scope
 from fauna.sql.bind.security_barrier import without_warnings
 from fauna.sql.bind.times import PastReader, Period
-from fauna.sql.convert import Mode, StoreLabel, spec, store_conversion
+from fauna.sql.convert import Mode, StoreLabel, spec
 from fauna.sqltypes import BIGINT_TYPE, CHARS, Kind, SqlType, datetime_type
 
 IDS_MAX: Final = 64
@@ -243,33 +243,25 @@ def _values(context: BindContext, table: Table, known: Table, now: Table, layout
     """
     numbers = {column.number: column for column in known.columns}
     names = {column.number: column.name for column in now.columns}
-    nodes: list[tuple[str, Typed]] = []
-    scope = Scope(clause=STORED_CLAUSE)
-    scope.add(ScopeSource(table.name, table.schema, "", nodes))
     # `hashed.carried` knows a HASHED column only by the name that it had.
     secret = _masked_now(now) | {each.number for each in table.columns if each.is_hashed and names.get(each.number) != each.name}
-    for column in in_evaluation_order(table):
+
+    def value(column: Column, scope: Scope) -> Typed:
         was, name = numbers.get(column.number), names.get(column.number, "")  # no grant names a dropped column
         if column.generated and not column.stored:
-            node: Typed = generated_value(context, table, column, scope)
-        elif was is None or was.physical not in layout.columns:
-            node = _before_it_was(column)
-        else:
-            ref = ColumnRef(was.sql_type, True, "", was.physical, name, table.name, known, replace(was, name=name))
-            node = in_later_type(ref, column)
-            if isinstance(node, Op) and (now.row_security.enabled or column.number in secret):  # a warning would quote the value
-                node = without_warnings(node)
-            if column.number in secret and not was.is_encrypted:  # it was plain then
-                place = (int(column.sql_type.kind in CHARS), now.schema, now.name, name)
-                node = Op(column.sql_type, True, _SHOWN, (node,), CallbackFunction("shown_", place))
-        nodes.append((column.name, node))
-    by_name = dict(nodes)
-    return [(column, by_name[column.name]) for column in table.columns]
+            return generated_value(context, table, column, scope)
+        if was is None or was.physical not in layout.columns:
+            return _before_it_was(column)
+        ref = ColumnRef(was.sql_type, True, "", was.physical, name, table.name, known, replace(was, name=name))
+        node = in_later_type(ref, column)
+        if isinstance(node, Op) and (now.row_security.enabled or column.number in secret):  # a warning would quote the value
+            node = without_warnings(node)
+        if column.number in secret and not was.is_encrypted:  # it was plain then
+            place = (int(column.sql_type.kind in CHARS), now.schema, now.name, name)
+            node = Op(column.sql_type, True, _SHOWN, (node,), CallbackFunction("shown_", place))
+        return node
 
-
-def in_evaluation_order(table: Table) -> list[Column]:
-    """Return the columns with the generated ones last, because these may name an ordinary column that follows them."""
-    return sorted(table.columns, key=lambda column: bool(column.generated))
+    return [(column, node) for column, (_, node) in zip(table.columns, bind_row(table, value), strict=True)]
 
 
 def _before_it_was(column: Column) -> Const:
@@ -287,26 +279,3 @@ def in_later_type(node: Typed, column: Column) -> Typed:
         return converted(node, target)
     rule = spec(node.type, target, Mode.STORE, StoreLabel("", "", column.name))
     return Op(target, True, "GENERATED", (node,), Generated(rule))
-
-
-def generated_value(context: BindContext, table: Table, column: Column, scope: Scope) -> Typed:
-    """Bind the expression of a VIRTUAL column, which is computed on reading in history too."""
-    query = context.parse_view(f"SELECT {column.generated}")
-    assert isinstance(query, ast.Select)
-    own = replace(context, slots=type(context.slots)(), needed=PrivilegeCollector())
-    node = unrounded(ExpressionBinder(own, scope, _no_query).scalar(query.items[0].expr))
-    is_timestamp = column.sql_type.kind is Kind.TIMESTAMP
-    node = instant_or_datetime(own, node) if is_timestamp else node
-    label = StoreLabel("", "", column.name)
-    fits = store_conversion(node.type, column.sql_type, label) is None
-    rule = "" if fits else spec(node.type, column.sql_type, Mode.STORE, label)
-    value = Op(column.sql_type, True, "GENERATED", (node,), Generated(rule))
-    if is_timestamp and node.type.kind is not Kind.TIMESTAMP:
-        return Op(
-            column.sql_type, True, "UTC", (value,), CallbackFunction("instant_", (context.scope.time_zone, "", "", column.name))
-        )
-    return value
-
-
-def _no_query(query: ast.Query, scope: Scope | None) -> NoReturn:
-    raise error("UNKNOWN_ERROR", "a generated column cannot have a subquery")

@@ -1,0 +1,55 @@
+"""Generated columns of rows that the engine does not compute: new rows, rows of the history and rows given as arguments."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from typing import NoReturn
+
+from fauna.catalog.schema import Column, Table
+from fauna.errors import error
+from fauna.ir.expressions import Op, Typed
+from fauna.ir.operations import CallbackFunction, Generated
+from fauna.parser import ast
+from fauna.sql.bind.coerce import unrounded
+from fauna.sql.bind.context import BindContext
+from fauna.sql.bind.expressions import ExpressionBinder
+from fauna.sql.bind.instants import instant_or_datetime
+from fauna.sql.bind.required_privileges import PrivilegeCollector
+from fauna.sql.bind.scope import STORED_CLAUSE, Scope, ScopeSource
+from fauna.sql.convert import Mode, StoreLabel, spec, store_conversion
+from fauna.sqltypes import Kind
+
+
+def bind_row(table: Table, value: Callable[[Column, Scope], Typed]) -> list[tuple[str, Typed]]:
+    """Return each column's name and `value`, whose scope has the columns that a generated one may name."""
+    nodes: list[tuple[str, Typed]] = []
+    scope = Scope(clause=STORED_CLAUSE)
+    scope.add(ScopeSource(table.name, table.schema, "", nodes))
+    for column in sorted(table.columns, key=lambda each: bool(each.generated)):  # these may name a later ordinary column
+        nodes.append((column.name, value(column, scope)))
+    by_name = dict(nodes)
+    return [(column.name, by_name[column.name]) for column in table.columns]
+
+
+def generated_value(context: BindContext, table: Table, column: Column, scope: Scope) -> Typed:
+    """Bind the expression of a generated column, converted to the column's type."""
+    query = context.parse_view(f"SELECT {column.generated}")
+    assert isinstance(query, ast.Select)
+    own = replace(context, slots=type(context.slots)(), needed=PrivilegeCollector())
+    node = unrounded(ExpressionBinder(own, scope, _no_query).scalar(query.items[0].expr))
+    is_timestamp = column.sql_type.kind is Kind.TIMESTAMP
+    node = instant_or_datetime(own, node) if is_timestamp else node
+    label = StoreLabel("", "", column.name)
+    fits = store_conversion(node.type, column.sql_type, label) is None
+    rule = "" if fits else spec(node.type, column.sql_type, Mode.STORE, label)
+    value = Op(column.sql_type, True, "GENERATED", (node,), Generated(rule))
+    if is_timestamp and node.type.kind is not Kind.TIMESTAMP:
+        return Op(
+            column.sql_type, True, "UTC", (value,), CallbackFunction("instant_", (context.scope.time_zone, "", "", column.name))
+        )
+    return value
+
+
+def _no_query(query: ast.Query, scope: Scope | None) -> NoReturn:
+    raise error("UNKNOWN_ERROR", "a generated column cannot have a subquery")
