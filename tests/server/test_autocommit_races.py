@@ -1,6 +1,7 @@
 """Concurrent autocommit writes that number their rows by MAX(n) + 1 store no number twice, wherever the rows are placed."""
 
 from concurrent.futures import ThreadPoolExecutor
+from threading import Barrier
 
 import pymysql
 import pytest
@@ -66,3 +67,20 @@ def test_no_number_is_stored_twice(server, kind, placement):
         list(threads.map(write, range(4)))
     count = 6 if kind == "not exists" else 24
     assert list(server.query("SELECT COUNT(*), COUNT(DISTINCT n) FROM d.t")) == [(count, count)]
+
+
+@pytest.mark.parametrize("begin", ["DO 0", "BEGIN"])
+def test_upserts_of_one_unique_value_queue_without_a_deadlock(server, begin):
+    with server.connect() as connection:
+        run(connection, "CREATE OR REPLACE DATABASE d", "USE d", "CREATE TABLE t (id SERIAL PRIMARY KEY, u INT UNIQUE, n INT)")
+    together = Barrier(4)
+
+    def write(client):
+        with server.connect(database="d") as connection:
+            for value in range(30):
+                together.wait(60)
+                run(connection, begin, f"INSERT INTO t (u, n) VALUES ({value}, 1) ON DUPLICATE KEY UPDATE n = n + 1", "COMMIT")
+
+    with ThreadPoolExecutor(4) as pool:
+        list(pool.map(write, range(4)))
+    assert server.query("SELECT COUNT(*), MIN(n), MAX(n) FROM d.t")[0] == (30, 4, 4)

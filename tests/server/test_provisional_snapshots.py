@@ -102,5 +102,6 @@ def test_computed_keys_lock_their_values_and_not_the_shard(clients, columns):
     run(one, f"CREATE TABLE label (id INT PRIMARY KEY, name VARCHAR(9), {columns})")
     run(one, "BEGIN", "INSERT INTO label (id, name) VALUES (1, 'x')", "UPDATE label SET name = 'abc'")
     run(other, "INSERT INTO log SELECT seq FROM seq_1_to_20", "INSERT INTO label (id, name) VALUES (2, 'other')")
-    assert errno(other, "INSERT INTO label (id, name) VALUES (3, 'ABd')") == 1205
+    for number in range(3, 12):  # on every shard
+        assert errno(other, f"INSERT INTO label (id, name) VALUES ({number}, 'ABd')") == 1205
     assert run(one, "COMMIT", "SELECT id, name FROM label ORDER BY id") == [(1, "abc"), (2, "other")]

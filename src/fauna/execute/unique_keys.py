@@ -1,5 +1,6 @@
-"""Unique keys across shards.  Before a row is written, its keys are locked on its own shard and then looked up on the
-others, so of two transactions that write one key on two shards, at least one finds the other's lock or row.
+"""Unique keys across shards.  Before a row is written, its keys are locked on all shards and looked up on the others.
+
+The first shard's lock is taken first, so transactions that write the same key queue there instead of deadlocking.
 """
 
 from __future__ import annotations
@@ -12,8 +13,12 @@ from fauna.execute.engine import equal_key
 from fauna.execute.run import Run
 from fauna.plan.placement import CrossShardKey
 from fauna.shard.engine_errors import UniqueViolation
+from fauna.shard.row_locks import key_prefix
 from fauna.shard.shard import MatchCheck
 from fauna.sqltypes import Stored
+
+_Wanted = tuple[CrossShardKey, list[Stored], tuple[Stored, ...]]
+"""A key, its values and its row lock key."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,21 +51,23 @@ def claim(
     wanted = _values(run, table, keys, row)
     if not wanted:
         return None
-    transaction = run.transaction
-    transaction.writer(shard).claim([lock for _, _, lock in wanted if lock is not None])
-    for other in range(run.shards):
-        if other == shard:
-            continue
-        writer = transaction.writer(other)
-        for key, values, lock in wanted:
-            if lock is None:
-                writer.branch.lock()  # row locks do not cover this key, so take the write lock
-            match = MatchCheck(key.find, values, table.physical)
-            if writer.finds([lock] if lock is not None else [], key.find, values, inline=inline):
-                writer.hold_duplicate(match, inline=inline)  # the client will learn of that row
-                return Taken(other, key)
-            if key.identifies:
-                writer.check_vacated(match, inline=inline)
+    taken = _taken_on(run, table, wanted, 0, inline=inline) if shard else None
+    run.transaction.writer(shard).claim([lock for _, _, lock in wanted])
+    for other in range(1, run.shards):
+        if taken is None and other != shard:
+            taken = _taken_on(run, table, wanted, other, inline=inline)
+    return taken
+
+
+def _taken_on(run: Run, table: Table, wanted: Sequence[_Wanted], shard: int, *, inline: bool) -> Taken | None:
+    writer = run.transaction.writer(shard)
+    for key, values, lock in wanted:
+        match = MatchCheck(key.find, values, table.physical)
+        if writer.finds([lock], key.find, values, inline=inline):
+            writer.hold_duplicate(match, inline=inline)  # the client will learn of that row
+            return Taken(shard, key)
+        if key.identifies:
+            writer.check_vacated(match, inline=inline)
     return None
 
 
@@ -70,15 +77,13 @@ def first_conflicting_shard(
     """Return the shard of the row that conflicts on the first violated key.  May raise MustWait."""
     for key, values, lock in _values(run, table, [key for key in keys if row.keys() >= {*key.columns}], row):
         for shard in range(run.shards):
-            if run.transaction.writer(shard).finds([lock] if lock is not None else [], key.find, values, inline=inline):
+            if run.transaction.writer(shard).finds([lock], key.find, values, inline=inline):
                 return shard
     return None
 
 
-def _values(
-    run: Run, table: Table, keys: Sequence[CrossShardKey], row: Mapping[str, Stored]
-) -> list[tuple[CrossShardKey, list[Stored], tuple[Stored, ...] | None]]:
-    """Return each key whose values are not NULL, with those values and its row lock key."""
+def _values(run: Run, table: Table, keys: Sequence[CrossShardKey], row: Mapping[str, Stored]) -> list[_Wanted]:
+    """Return each key whose values are not NULL."""
     found = [(key, [as_stored(run, table, name, row[name]) for name in key.columns]) for key in keys]
     return [(key, values, lock_key(table, key, values)) for key, values in found if None not in values]
 
@@ -89,14 +94,12 @@ def as_stored(run: Run, table: Table, name: str, value: Stored) -> Stored:
     return run.encrypted(value, table.secret_name(column)) if column.is_deterministic else value
 
 
-def lock_key(table: Table, key: CrossShardKey, values: Sequence[Stored]) -> tuple[Stored, ...] | None:
-    """Return the row lock key for these key values, or None if row locks do not cover the key."""
-    if not key.locks:
-        return None
+def lock_key(table: Table, key: CrossShardKey, values: Sequence[Stored]) -> tuple[Stored, ...]:
+    """Return the row lock key for these key values."""
     if not key.index:
         return (table.physical, values[0])
     parts = [
         equal_key(collation, value) if isinstance(value, str) and collation else value
-        for value, collation in zip(values, key.collations, strict=True)
+        for value, collation in zip(map(key_prefix, values, key.lengths), key.collations, strict=True)
     ]
     return (table.physical, key.index, *parts)

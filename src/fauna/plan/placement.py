@@ -33,7 +33,7 @@ class CrossShardKey:
     index       its SQLite name; "" for the rowid
     columns     lower-case names, in the order of the parameters of `find`, which selects a row with the same value
     collations  one per column; "" for non-text columns
-    locks       whether row locks cover its values; false for a key on prefixes
+    lengths     of each column's prefix; 0 for the whole value
     identifies  it is the primary key, or the unique key that InnoDB would use in its place
     """
 
@@ -41,7 +41,7 @@ class CrossShardKey:
     columns: tuple[str, ...]
     collations: tuple[str, ...]
     find: str
-    locks: bool
+    lengths: tuple[int, ...]
     identifies: bool
 
 

@@ -357,8 +357,7 @@ def _move_rows(
         columns = tuple([table.by_name[name].physical for name in key.columns])
         selected = here.query(COMPILER.row_statement(ReadRows(table, columns)), (asked,), (), inline=False)
         values = [each for each in selected if None not in each]
-        locks = [lock_key(table, key, each) for each in values]
-        there.claim([lock for lock in locks if lock is not None])
+        there.claim([lock_key(table, key, each) for each in values])
     there.write_many(move.insert, [row[move.width :] for row in rows])
     here.write(move.delete, (asked,))
     return len(rows)

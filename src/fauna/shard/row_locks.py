@@ -26,9 +26,19 @@ from fauna.errors import FaunaError, error
 from fauna.shard.deadlines import Deadlines
 from fauna.shard.deadlocks import Owner, WaitGraph
 from fauna.shard.lock_report import LockWait
+from fauna.sqltypes import Stored
 from fauna.ticket import OneShot
 
 Key = tuple[Hashable, ...]
+
+
+def key_prefix(value: Stored, length: int) -> Stored:
+    """Return the part of a value that a key on a prefix of that length holds; all of it for length 0."""
+    if not length:
+        return value
+    if isinstance(value, str):
+        return value[:length].partition("\0")[0]  # as SQLite's substr
+    return value[:length] if isinstance(value, bytes) else value
 
 
 class _State(Enum):

@@ -386,7 +386,7 @@ class Statements(Protocol):
         ...
 
     def finds(self, keys: Sequence[tuple[Hashable, ...]], sql: str, params: Params, *, inline: bool) -> bool:
-        """Wait until no other transaction holds `keys`, then return whether the query finds a row.
+        """Lock `keys`, then return whether the query finds a row.
 
         The query runs at the latest state, including this transaction's own changes.
         """
@@ -420,6 +420,10 @@ class Siblings(Hashable, Protocol):
 
     def moved(self, tables: Collection[str] = ()) -> bool:
         """Move the snapshots to the latest state if all may move for a statement on `tables`. Return whether they moved."""
+        ...
+
+    def release_if_alone(self) -> bool:
+        """Release all row locks and return True, if the transaction is one statement and has no changes and no write lock."""
         ...
 
     def snapshots_find(self, match: MatchCheck) -> bool:
@@ -536,6 +540,10 @@ class Branch(Transaction, Protocol):
     @property
     def reads_lock(self) -> bool:
         """Return whether the branch takes the write lock to read."""
+        ...
+
+    def release_rows(self) -> None:
+        """Release all row locks. The branch must have no changes."""
         ...
 
     def keep_lock(self) -> None:

@@ -58,6 +58,7 @@ class DistributedTransaction:
         # Any branch may have to be prepared. None is `alone`: even a single statement may wait for a row on one shard while
         # others wait for its locks on another, and must then give way.
         self._terms: Final = terms._replace(two_phase=True, alone=False)
+        self._is_alone: Final = terms.alone
         self._isolation: Final = terms.isolation
         self.reads_latest: Final = terms.isolation <= Isolation.READ_COMMITTED
         self._lock_wait_timeout_s = terms.lock_wait_timeout_s
@@ -126,6 +127,13 @@ class DistributedTransaction:
     def _is_left_behind(self) -> bool:
         """Return whether rows have moved to other shards since the snapshot."""
         return self.slots is not None and self.slots is not self._parts.slots()
+
+    def release_if_alone(self) -> bool:
+        if not self._is_alone or self.has_written or self.holds_lock:
+            return False
+        for branch in self._branches.values():
+            branch.release_rows()
+        return True
 
     def snapshots_find(self, match: MatchCheck) -> bool:
         return any(branch.snapshot.finds(match) for branch in self._branches.values())

@@ -396,12 +396,35 @@ class SqliteBranch:
         # Release the lock first, so that others do not queue behind a transaction that is itself waiting.
         self._shard.queue.release()
         try:
-            ticket = rows.locks.wait_for(rows.owner, key, self.lock_wait_timeout_s, shared=shared, takes=self.takes_awaited)
+            ticket = self.queue_for(key, shared=shared)
         except SqlError:
             self.rollback()
             raise
         self.go_on(ticket)
         raise MustWait(ticket)
+
+    def queue_for(self, key: Key, *, shared: bool = False) -> RowTicket:
+        """Queue for a key after the statement has been undone. Raise error 1213 for a deadlock.
+
+        A transaction of one statement starts again anyway, so it ends a deadlock by giving up the keys that it has waited for.
+        """
+        rows, siblings = self.rows, self.siblings
+        wait = partial(rows.locks.wait_for, rows.owner, key, self.lock_wait_timeout_s, shared=shared, takes=self.takes_awaited)
+        try:
+            return wait()
+        except SqlError as failed:
+            if failed.errno != _DEADLOCK or not (siblings or self).release_if_alone():
+                raise
+        return wait()
+
+    def release_if_alone(self) -> bool:
+        if not self.terms.alone or self.has_written or self.holds_lock:
+            return False
+        self.release_rows()
+        return True
+
+    def release_rows(self) -> None:
+        self.rows.locks.release_all(self.rows.owner)
 
     def deadlock(self) -> NoReturn:
         self.abort("LOCK_DEADLOCK")

@@ -321,7 +321,7 @@ class SqliteStatements:
         try:
             if siblings is not None:
                 siblings.let_go(branch)
-            ticket = locks.wait_for(owner, blocked, branch.lock_wait_timeout_s)
+            ticket = branch.queue_for(blocked)
         except SqlError:
             branch.rollback()
             raise
@@ -450,11 +450,11 @@ class SqliteStatements:
             raise has_ended()
         if isinstance(ticket, RowTicket):
             branch.go_on(ticket)
-        blocked = rows.locks.take(rows.owner, keys, shared=True)
+        blocked = rows.locks.take(rows.owner, keys)
         while blocked is not None:
             self._wait_for_row(blocked)
             branch.lock()  # the holder of the write lock has barred the table
-            blocked = rows.locks.blocked(rows.owner, keys, shared=True)
+            blocked = rows.locks.blocked(rows.owner, keys)
         if branch.used_tables is not None:
             branch.use_tables_of(sql)
         if branch.work.locked or branch.has_written:
@@ -523,8 +523,7 @@ class SqliteStatements:
         return Written(changes, last_rowid)
 
     def release_rows(self) -> None:
-        rows = self.branch.rows
-        rows.locks.release_all(rows.owner)
+        self.branch.release_rows()
         self.branch.takes_awaited = False
 
     def await_rows(self, script: Sequence[tuple[str, Params]], tables: Collection[str]) -> None:

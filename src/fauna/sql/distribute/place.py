@@ -67,7 +67,7 @@ def _spread_key(compiler: Compiler, table: Table, index: Index) -> CrossShardKey
         tuple([column.name.lower() for column in columns]),
         tuple([column_collation(column).removeprefix(" COLLATE ") for column in columns]),
         compiler.row_statement(ReadKey(table, index)),
-        all(part.length is None for part in index.parts),
+        tuple([part.length or 0 for part in index.parts]),
         index is (table.primary_key or next((each for each in table.indexes if _is_unique_without_nulls(table, each)), None)),
     )
 

@@ -16,6 +16,7 @@ from typing import Any, Final, NamedTuple
 
 from apsw import no_change
 
+from fauna.shard.row_locks import key_prefix
 from fauna.shard.sqlite.columns import is_without_rowid, read_columns
 from fauna.shard.sqlite.connection import Handle
 from fauna.shard.statement_thread import leniently
@@ -180,11 +181,8 @@ class TableMetadataCache:
         return rows[0] if rows else None
 
     def _comparable(self, value: Stored, part: KeyPart) -> Stored:
-        if not isinstance(value, str):
-            return value[: part.length] if part.length and isinstance(value, bytes) else value
-        if part.length:
-            value = value[: part.length].partition("\0")[0]  # as SQLite's substr
-        return value if part.collation == "BINARY" else self._equal_key(part.collation, value)
+        value = key_prefix(value, part.length)
+        return self._equal_key(part.collation, value) if isinstance(value, str) and part.collation != "BINARY" else value
 
     def row(self, table: str, rowid: int) -> Sequence[Stored] | None:
         """Return the row's current non-generated columns, or None if it does not exist."""
