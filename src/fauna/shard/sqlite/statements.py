@@ -452,6 +452,9 @@ class SqliteStatements:
             branch.go_on(ticket)
         blocked = rows.locks.take(rows.owner, keys)
         while blocked is not None:
+            if branch.work.locked and not branch.keeps_lock:  # the key's holder needs the write lock to commit
+                branch.work.begin_statement()
+                branch.give_way(blocked)
             self._wait_for_row(blocked)
             branch.lock()  # the holder of the write lock has barred the table
             blocked = rows.locks.blocked(rows.owner, keys)
