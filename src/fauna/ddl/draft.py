@@ -228,6 +228,8 @@ def _check_default(expr: ast.Expr, column: Column, columns: Mapping[str, Column]
         raise error("GENERATED_FUNCTION_NOT_ALLOWED", "select ...", "DEFAULT", f"`{column.name}`")
     for name in names_in(expr):
         other = columns[name.lower()]
+        if other.auto_increment:  # its number is generated after the defaults
+            raise error("GENERATED_FUNCTION_NOT_ALLOWED", "AUTO_INCREMENT", "DEFAULT", f"`{other.name}`")
         if other is column or ((other.default_expr or other.generated) and name.lower() not in before):
             raise error("UNINITIALIZED_FIELD", column.name, other.name)
 

@@ -29,7 +29,7 @@ TIMESTAMP_MAX: Final = "2038-01-19 03:14:07"
 OFFSET_HOURS_MAX: Final = 14
 OWN_SYSTEM_ZONE: Final = "SYSTEM OF THE QUERY NODE"
 """The name of the system's zone where the data nodes have another. MariaDB rejects it, like any named zone."""
-_OFFSET: Final = re.compile(r"([+-])(\d{1,2}):(\d{2})", re.ASCII)
+_OFFSET: Final = re.compile(r"([+-])(\d{1,2}):(\d{1,2})", re.ASCII)
 _UTC_FILES: Final = frozenset(
     {"UTC", "Etc/UTC", "UCT", "Etc/UCT", "Universal", "Etc/Universal", "Zulu", "Etc/Zulu", "GMT", "Etc/GMT"}
 )
