@@ -266,6 +266,12 @@ class TestWhatAClientMayDo:
             yield client.offloaded(BY_KEY.format(1), client.prepared)
         group.node.query("DROP USER ann")
 
+    def test_kill_after_its_privileges_were_checked_again(self, group, ann):
+        group.node.query("GRANT UPDATE ON relay.t TO ann")
+        with held_up(group, ann):
+            group.node.query(f"KILL QUERY {ann.connection_id}")
+            assert refusal(ann.told) == 1317
+
     @pytest.mark.parametrize("asks", ["text", "prepared"])
     def test_a_right_that_is_taken(self, group, ann, asks):
         group.node.query("REVOKE SELECT ON relay.t FROM ann")

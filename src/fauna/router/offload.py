@@ -84,6 +84,7 @@ class CommandOffloader:
         offloaded = [each for each in found if each is not None]
         texts = [self._prepared.text_by_number(each[0].number) for each in offloaded if each[0].number]
         texts += [text for text, each in zip(self._texts.values(), found[len(self._numbers) :], strict=True) if each]
+        statements.let_kill_reach()  # checking the privileges above may have reset it
         relayed = [statement for statement, _ in offloaded]
         offload = server.offload_socket(socket, generations, relayed, self._connection.offloader.recall) if offloaded else None
         return _Offload(offload, statements, offloaded, texts, self._adopt) if offload is not None else None

@@ -254,10 +254,14 @@ class RouterSession:
             must_go_on(session, text, again=False)
         if session.routed is not None:
             session.routed.digest = route.digest
-        session.watch.stop_waiting = self._on_shards.stopper(route.shard) if route.shard > 0 else self._stop
+        self.let_kill_reach(route.shard)
         if session.watch.interrupted and not route.controls:
             raise error("QUERY_INTERRUPTED")
         self.count(route, 1, server)
+
+    def let_kill_reach(self, shard: int = 0) -> None:
+        """Direct KILL to the statements that are sent to a shard's primary from now on."""
+        self.session.watch.stop_waiting = self._on_shards.stopper(shard) if shard > 0 else self._stop
 
     def _stop(self) -> None:
         """Stop the running statement on the primary or on a replica.  Any thread may call this."""
