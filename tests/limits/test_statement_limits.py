@@ -28,6 +28,7 @@ ENDLESS = {
     "one long call": "SELECT FIND_IN_SET(REPEAT('a', 1000000), REPEAT('b,', 1000000))",
     "JSON_TABLE": "SELECT COUNT(*) FROM JSON_TABLE(CONCAT('[', REPEAT('\"\\\\n\",', 3000000), '1]'), '$[*]' COLUMNS (a JSON PATH '$')) t",
     "LIKE": "SELECT REPEAT('a', 2000000) LIKE CONCAT('%', REPEAT('a_', 5000), 'b%')",
+    "XPath": "SELECT ExtractValue(CONCAT(REPEAT('<a>', 90), REPEAT('</a>', 90)), 'count(//a[//a[//a[//a]]])')",
     "binding": DOUBLING,
     "a value of an INSERT": "INSERT INTO n VALUES (REPEAT('a', 1000000) REGEXP 'a*a*[bc]')",
     "a value of SET": "SET @n = (SELECT SUM(a.i + b.i + c.i + d.i) FROM n a, n b, n c, n d)",

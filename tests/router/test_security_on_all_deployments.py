@@ -44,6 +44,17 @@ SETUP = """
     ann: USE dp
 """
 SCRIPTS = {
+    "grants on system tables": """
+        GRANT SELECT (User, Host) ON mysql.user TO dp_nob
+        nob: SELECT User FROM mysql.user WHERE User = 'dp_nob' => [('dp_nob',)]
+        nob: SELECT authentication_string FROM mysql.user => 1143
+        nob: SELECT User FROM mysql.user WHERE authentication_string > '' => 1143
+        nob: SELECT * FROM mysql.user => 1142
+        GRANT SELECT ON mysql.proc TO dp_nob
+        GRANT SELECT ON dp_far.hid TO dp_nob
+        nob: SELECT name FROM mysql.proc WHERE db = 'dp_far' => [('fn',)]
+        REVOKE ALL PRIVILEGES, GRANT OPTION FROM dp_nob
+    """,
     "names that MariaDB resolves differently in a view": """
         GRANT CREATE, CREATE VIEW, SELECT, DROP ON dp_far.v TO dp_ann
         ann: USE dp_far

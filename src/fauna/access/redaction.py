@@ -20,6 +20,7 @@ Hidden = Literal["passwords", "strings", "values"]
 READ_MAX: Final = 65_536
 """The maximum number of characters that are examined, and shown if anything is redacted."""
 _TELLS_PASSWORD: Final = re.compile(r"\b(?:IDENTIFIED|PASSWORD)\b", re.I)
+_HAS_ARGUMENTS: Final = re.compile(r"\A\W*EXECUTE\b", re.I)  # the prepared statement may name a secret column
 _BEFORE_NAMES: Final = frozenset({"USER", "ROLE", "FOR", "TO", "FROM", "EXISTS"})
 _HIDDEN: Final = {"passwords": LITERALS, "strings": LITERALS - {INTEGER, DECIMAL, FLOAT}, "values": LITERALS}
 
@@ -28,7 +29,7 @@ def secrets_in(text: str, names: Set[str] = frozenset()) -> Hidden | None:
     """Return what to redact in a statement: values for a secret column, passwords, or nothing.  names: in lower case, see
     `catalog.secret_names`.
     """
-    if names and (len(text) > READ_MAX or any(word.lower() in names for word in WORD.findall(text))):
+    if names and (len(text) > READ_MAX or _HAS_ARGUMENTS.search(text) or any(w.lower() in names for w in WORD.findall(text))):
         return "values"
     return "passwords" if _TELLS_PASSWORD.search(text) else None
 

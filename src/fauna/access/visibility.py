@@ -7,11 +7,11 @@ from dataclasses import replace
 from typing import Final
 
 from fauna.access.privilege_names import ON_DATABASE, ON_ROUTINE, ON_TABLE
-from fauna.access.privileges import GRANT_OPTION, NONE, GrantedPrivileges, Privileges
+from fauna.access.privileges import GRANT_OPTION, NONE, GrantedPrivileges, Privileges, RequiredPrivilege
 from fauna.catalog.schema import Catalog, Database, Procedure, Relation
 
 COLUMN_PRIVILEGES: Final = ("SELECT", "INSERT", "UPDATE", "REFERENCES")
-_READS: Final = frozenset({"SELECT"})  # on `mysql`, which holds all objects of this kind
+_READS: Final = frozenset({"SELECT"})
 _SHOWS_ROUTINES: Final = ON_ROUTINE | {"CREATE ROUTINE"}
 
 
@@ -71,9 +71,13 @@ def may_list(granted_privileges: GrantedPrivileges, database: str) -> bool:
     )
 
 
+def sees_all_routines(granted_privileges: GrantedPrivileges) -> bool:
+    return not granted_privileges.lacks(RequiredPrivilege("SELECT", "mysql", "proc"))
+
+
 def sees_routine(granted_privileges: GrantedPrivileges, database: str, kind: str, name: str) -> bool:
     """Return whether a routine is visible.  kind: PROCEDURE or FUNCTION."""
-    held = _on(granted_privileges, database, _SHOWS_ROUTINES) or _on(granted_privileges, "mysql", _READS)
+    held = _on(granted_privileges, database, _SHOWS_ROUTINES) or sees_all_routines(granted_privileges)
     return bool(held) or any((database, kind, name.lower()) in each.routines for each in granted_privileges.of)
 
 

@@ -7,7 +7,7 @@ from dataclasses import replace
 from functools import partial
 from typing import Final, TypeVar
 
-from fauna.catalog.expressions import with_bare_columns
+from fauna.catalog.expressions import has_subquery, with_bare_columns
 from fauna.catalog.literals import NAME_MAX
 from fauna.catalog.policies import Policy, RowSecurity
 from fauna.catalog.schema import Catalog, Column, Table, View
@@ -60,11 +60,22 @@ def alter_policy(work: DdlWork, statement: AlterPolicy) -> None:
             to=before.to if statement.to is None else _grantees(work, statement.to),
             using=_text(table, statement.using, work.context) or before.using,
             check=_text(table, statement.check, work.context) or before.check,
-            author=before.author if statement.using is None and statement.check is None else "@".join(work.context.user),
+            author=_author_after(before, statement, work.context),
         )
         _must_be_usable(work, table, changed)
         (changed,) = _with_qualified_names(work, table, [changed])
     work.put(with_policies(table, tuple([changed if each is before else each for each in table.row_security.policies])))
+
+
+def _author_after(before: Policy, statement: AlterPolicy, context: DdlContext) -> str:
+    """Return the account whose DECRYPT serves the policy's subqueries; "" if two accounts have written them."""
+    user, given = "@".join(context.user), (statement.using, statement.check)
+    kept = [text for text, new in zip((before.using, before.check), given, strict=True) if text and new is None]
+    if given == (None, None):
+        return before.author
+    if before.author == user or not any(has_subquery(context.parse_expression(text)) for text in kept):
+        return user
+    return "" if any(has_subquery(each) for each in given if each is not None) else before.author
 
 
 def drop_policy(work: DdlWork, statement: DropPolicy) -> None:
@@ -303,6 +314,8 @@ def _with_own_names(
     found: list[Policy] = []
     for policy in table.row_security.policies:
         found += _rewritten([policy], partial(with_changed_names, catalog, table, change=partial(change, policy)), context)
+        if fits_comment(policy) and not fits_comment(found[-1]):
+            raise unsupported("a row policy with comment delimiters in a name")
     return tuple(found)
 
 

@@ -82,6 +82,7 @@ def test_what_a_text_tells_and_how_it_is_shown() -> None:
     assert without_secrets("UPDATE t SET balance = 12.5 /* don't */ WHERE id = 'x'", 0, names) == (
         "UPDATE t SET balance = '<secret>' WHERE id = '<secret>'"
     )
+    assert "geheim" not in without_secrets("EXECUTE change USING 'geheim'", 0, names)
     for password in ("`geheim`", "geheim", "'x'geheim"):
         assert "geheim" not in without_secrets(f"ALTER USER a IDENTIFIED BY {password}", 0)
     assert "geheim" not in without_secrets(r"INSERT INTO users VALUES ('a\', 'geheim')", NO_BACKSLASH_ESCAPES, names)

@@ -61,7 +61,7 @@ def commits(
         if database is None:
             raise error("NO_DB")
         must_hold(session, (RequiredPrivilege("SELECT", database, table),))
-        current = session.catalog.relation(database, table)
+        current = session.storage.catalog.relation(database, table)
         must_see_all(session, [current] if isinstance(current, Table) else [], "fauna.commits")
     chain = session.instance.chain
     if chain is None:

@@ -131,7 +131,7 @@ def _verify(session: State, table: str | None) -> Result:
         table = f"{session.database}.{table}"
     if table:
         must_hold(session, required_for_stream((table,)))
-        found = session.catalog.relation(*table.split(".", 1))
+        found = session.storage.catalog.relation(*table.split(".", 1))
         must_see_all(session, [found] if isinstance(found, Table) else [], "fauna.verify")
     else:
         _must_hold(session, "verify", "SELECT")

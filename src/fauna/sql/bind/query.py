@@ -64,6 +64,7 @@ from fauna.sql.bind.outer_references import selected_column, with_anchor
 from fauna.sql.bind.partitions import in_partitions
 from fauna.sql.bind.quotients import as_stored_item, before_rounding, item_quotient, keeps_digits, read_column, with_hidden_digits
 from fauna.sql.bind.recursion import bind_recursive, in_binding_order, is_recursive
+from fauna.sql.bind.required_privileges import INFORMATION_SCHEMA
 from fauna.sql.bind.row_policies import CHANGES, LOCKING_READ, allowed, as_now, has_hidden_rows, reject_if_policies_apply
 from fauna.sql.bind.scope import Allowed, Scope, ScopeSource, SelectState
 from fauna.sql.bind.secrets.conditions import view_on_authority
@@ -555,9 +556,13 @@ class QueryBinder:
                 OutputColumn(c.name, f'"{c.name}"', Op(c.sql_type, c.nullable, "INFO", (), Named(c.name))) for c in info
             )
             columns, definer = tuple(o.alias for o in outputs), self.context.needed.definer
-            return self._add_columns(
-                scope, ref.alias or name, schema, outputs, lambda alias: info_source(name.lower(), alias, columns, definer)
-            )
+
+            def read(alias: str) -> Source:
+                if schema.lower() != INFORMATION_SCHEMA:
+                    self.context.needed.system[alias] = schema, name
+                return info_source(name.lower(), alias, columns, definer)
+
+            return self._add_columns(scope, ref.alias or name, schema, outputs, read)
         if temporary and ref.system_time is not None:
             raise error("VERS_NOT_VERSIONED", name)
         period = self._period(ref.system_time) if not temporary else None

@@ -43,6 +43,7 @@ class PrivilegeCollector:
 
     view     the outermost view, and the account whose privileges count in it: see `ViewPrivileges`
     sources  the views that are read, by row source alias
+    system   the database and name of each system table that needs privileges, by row source alias
     past     for each history table's alias: the latest name of each column that still exists, by column number
     secrets  the HASHED and ENCRYPTED columns of its tables, as database, table and name
     outputs, assigns  see `RequiredPrivileges`
@@ -57,6 +58,7 @@ class PrivilegeCollector:
     columns: dict[RequiredPrivilege, None] = field(default_factory=dict)
     views: list[PrivilegeCollector] = field(default_factory=list)
     sources: dict[str, View] = field(default_factory=dict)
+    system: dict[str, tuple[str, str]] = field(default_factory=dict)
     past: dict[str, dict[int, str]] = field(default_factory=dict)
     secrets: set[tuple[str, str, str]] = field(default_factory=set)
     hashes: HashUse = field(default_factory=HashUse)
@@ -101,9 +103,7 @@ class PrivilegeCollector:
     def read(self, node: Typed) -> None:
         """Require SELECT on the column that a name has resolved to."""
         if isinstance(node, ColumnRef):
-            relation = node.table or self.sources.get(node.source)
-            if relation is not None:
-                self._reads(relation, [node])
+            self.read_all((node,))
 
     def read_all(self, nodes: Iterable[Typed]) -> None:
         """Require SELECT on the columns that `*` has expanded to."""
@@ -115,6 +115,8 @@ class PrivilegeCollector:
             relation = columns[0].table or self.sources.get(source)
             if relation is not None:
                 self._reads(relation, columns)
+            elif source in self.system:
+                self.columns[RequiredPrivilege("SELECT", *self.system[source], tuple([each.name for each in columns]))] = None
 
     def _reads(self, relation: Table | View, columns: list[ColumnRef]) -> None:
         today = self.past.get(columns[0].source)

@@ -16,10 +16,11 @@ from fauna.catalog.lineage import present_table
 from fauna.catalog.policies import Policy
 from fauna.catalog.schema import Column, Table
 from fauna.errors import CONDITIONS, SqlError, error
-from fauna.ir.expressions import ColumnRef, Const, Typed
+from fauna.ir.expressions import ColumnRef, Const, QueryOp, Typed
 from fauna.parser import ast
 from fauna.parser.trees import replaced, walk
 from fauna.sql.bind.binder import BindQuery
+from fauna.sql.bind.bound_trees import everything
 from fauna.sql.bind.coerce import to_boolean
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.expressions import ExpressionBinder
@@ -145,6 +146,10 @@ def _bound(context: BindContext, table: Table, columns: Columns, policy: Policy,
         if problem.errno in (_RECURSION, _UNSUPPORTED):
             raise
         raise error("POLICY_INVALID", policy.name, table.schema, table.name, problem.message) from None
+    if _may_be_captured(table, columns, expr, node):
+        raise error("POLICY_INVALID", policy.name, table.schema, table.name, f"a subquery reuses the name '{table.name}'")
+    if inner.needed.acts:  # the conversion of a function's argument can quote a hidden row's value
+        context.needed.concealed.add(table.id)
     if inner.needed.has_secrets():
         node = policy_on_authority(inner, node, policy.author)
         if inner.needed.acts:
@@ -152,6 +157,20 @@ def _bound(context: BindContext, table: Table, columns: Columns, policy: Policy,
     context.alias_count, context.volatile = inner.alias_count, context.volatile or inner.volatile
     context.needed.take(inner.needed, besides=table)
     return quietly(node)
+
+
+def _may_be_captured(table: Table, columns: Columns, expr: ast.Expr, bound: Typed) -> bool:
+    """Tell whether a secret column of the table may stand in for a column that a subquery's table of the same name has lost.
+
+    The author's DECRYPT was checked only for the names that meant the table's columns when the policy was defined."""
+    named = [each for each in walk(expr) if isinstance(each, (ast.NamedTable, ast.DerivedTable, ast.JsonTable))]
+    aliases = {each.alias or isinstance(each, ast.NamedTable) and each.table.name for each in named}
+    if table.name not in aliases:
+        return False
+    secrets = [node for name, node in columns if (column := table.column(name)) is not None and column.secret]
+    places = {(each.source, each.physical) for each in everything(tuple(secrets)) if isinstance(each, ColumnRef)}
+    inner = [part for each in everything(bound) if isinstance(each, QueryOp) for part in everything(each.query)]
+    return any(isinstance(each, ColumnRef) and (each.source, each.physical) in places for each in inner)
 
 
 def _unmasked(node: Typed) -> Typed:

@@ -17,7 +17,7 @@ from typing import Any, Final
 from fauna.errors import error, unsupported
 from fauna.plan.context import current
 from fauna.sql.functions.collate import compare_key
-from fauna.sql.functions.limits import bounded
+from fauna.sql.functions.limits import bounded, when_affordable
 from fauna.sql.functions.registry import Arg, Function, register
 from fauna.sql.functions.results import BLOB_WIDTH, text_of
 from fauna.sql.functions.string import to_float
@@ -35,6 +35,8 @@ _TESTS: Final[dict[str, Callable[[Any, Any], bool]]] = {
     "=": operator.eq, "!=": operator.ne, "<": operator.lt, "<=": operator.le, ">": operator.gt, ">=": operator.ge,
 }  # fmt: skip
 _NESTING_MAX: Final = 32
+_STEPS_PER_CHARACTER: Final = 16
+_WIDENING: Final = re.compile(r"//|\.\.|[\[|]\s*/")
 _PATH_MAX: Final = 65_535
 
 
@@ -204,12 +206,18 @@ def _compiled(path: str, collation: str) -> tuple[_Select, bool]:
     return _PathParser(path, collation).whole()
 
 
+def _steps(text: str, path: str) -> int:
+    """Estimate the work of a path: each step down the tree or back up can repeat the whole work."""
+    repeats = len(_WIDENING.findall(path))
+    return _STEPS_PER_CHARACTER * int(len(text) ** min(repeats + 1, _NESTING_MAX))
+
+
 def _extract_value(text: str, path: str, collation: str) -> str | None:
     select, counts = _compiled(path, collation)
     root = _document(text)
     if root is None:
         return None
-    return str(len(select(root))) if counts else _text(select(root))
+    return when_affordable(_steps(text, path), lambda: str(len(select(root))) if counts else _text(select(root)))
 
 
 def _update_xml(text: str, path: str, new: str, collation: str) -> str | None:
@@ -218,7 +226,7 @@ def _update_xml(text: str, path: str, new: str, collation: str) -> str | None:
     root = _document(text)
     if root is None or counts:
         return None
-    nodes = select(root)
+    nodes = when_affordable(_steps(text, path), lambda: select(root))
     return text[: max(nodes[0].start, 0)] + new + text[nodes[0].end :] if len(nodes) == 1 else text
 
 

@@ -8,7 +8,7 @@ from typing import Final
 
 from fauna.access.acl import NOBODY, AclSnapshot
 from fauna.access.privileges import GrantedPrivileges, RequiredPrivilege
-from fauna.access.visibility import on_column, sees_all_tables, sees_column, sees_constraints
+from fauna.access.visibility import on_column, sees_all_routines, sees_all_tables, sees_column, sees_constraints
 from fauna.catalog.events import Event
 from fauna.catalog.schema import Catalog, Column, Procedure, Table, View
 from fauna.sql.information_schema.name_filters import ALL, Names, Wanted
@@ -147,7 +147,7 @@ class InfoContext:
 
     def sees_body(self, procedure: Procedure) -> bool:
         """Return whether the session may see a routine's body: as its definer, or with the privilege to see all routines."""
-        if self.sees_accounts:
+        if self.granted_privileges is None or sees_all_routines(self.granted_privileges):
             return True
         definer = self.acl.definer(procedure.definer)
         return definer is not None and definer.name == self.user

@@ -38,10 +38,10 @@ def events(context: InfoContext) -> Iterator[Row]:
     return (_event(context, event) for event in _known(context))
 
 
-def _known(context: InfoContext) -> Iterator[Event]:
-    """Yield the events of the databases on which the session has the EVENT privilege."""
+def _known(context: InfoContext, *, all_visible: bool = False) -> Iterator[Event]:
+    """Yield the events of the visible databases, or only of those on which the session has the EVENT privilege."""
     for database in databases(context):
-        if database.events and may_know(context, "EVENT", database.name):
+        if database.events and (all_visible or may_know(context, "EVENT", database.name)):
             yield from [database.events[key] for key in sorted(database.events)]
 
 
@@ -57,7 +57,7 @@ def _event(context: InfoContext, event: Event) -> Row:
 
 def event_rows(context: InfoContext) -> Iterator[Row]:
     """`mysql.event`: its times are in UTC, and its ENUMs by their positions."""
-    for event in _known(context):
+    for event in _known(context, all_visible=True):  # SELECT on this table stands for the EVENT privilege
         body = event.body.encode()
         every = (interval_number(event), _UNITS.index(event.unit) + 1) if event.unit else (None, None)
         yield (

@@ -167,11 +167,36 @@ ann: SELECT * FROM listed => 1227
 """
 
 
+AUTHORS = """
+GRANT ALL ON ww.* TO ann WITH GRANT OPTION
+GRANT ALTER ON s TO ann WITH GRANT OPTION
+ann: CREATE TABLE ww.probe SELECT 1 AS id
+ann: CREATE POLICY p ON ww.probe USING (id IN (SELECT id FROM d.s WHERE d LIKE 'p%'))
+ann: ALTER TABLE ww.probe ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY
+ALTER POLICY p ON ww.probe WITH CHECK (1)
+ann: SELECT * FROM ww.probe => 1227
+ann: CREATE TABLE ww.inner (other TEXT)
+ann: CREATE POLICY p ON s USING (EXISTS (SELECT 1 FROM ww.inner s WHERE s.other LIKE 'p%'))
+ann: ALTER TABLE s ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY, RENAME COLUMN d TO other
+ann: CREATE OR REPLACE TABLE ww.inner SELECT 1 AS y
+ann: SELECT id FROM s => 1356
+CREATE TABLE counted (id INT PRIMARY KEY, v VARCHAR(9))
+INSERT INTO counted VALUES (1, 'HIDDEN')
+CREATE FUNCTION is_small(n INT) RETURNS INT RETURN n < 9
+CREATE POLICY p ON counted USING (is_small(v))
+ALTER TABLE counted ENABLE ROW LEVEL SECURITY
+ALTER TABLE counted RENAME COLUMN v TO `a*/b` => 1235
+ann2: CREATE TEMPORARY TABLE counted (x INT)
+ann2: CALL fauna.verify('counted') => 1142
+"""
+
+
 def test_other_ways_to_a_secret(story: Story, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(story.instance.means.hashing, "cost", Cost(memory_kib=64, passes=1))
     story.tell("REVOKE DECRYPT ON d.* FROM ann")
-    for part in (SIDE_EFFECTS, EARLIER_VERSIONS, THROUGH_VIEWS):
+    for part in (SIDE_EFFECTS, EARLIER_VERSIONS, THROUGH_VIEWS, AUTHORS):
         story.tell(part)
+    assert "HIDDEN" not in str(story.answer("ann", "SELECT * FROM counted"))
 
 
 def test_secrets_in_expressions_views_and_policies(story: Story, monkeypatch: pytest.MonkeyPatch) -> None:
