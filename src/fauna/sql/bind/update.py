@@ -107,6 +107,8 @@ def bind_update(context: BindContext, statement: ast.Update) -> Plan:
         sets = {alias: staying_in(context, tables[alias], statement.source.partitions, s) for alias, s in sets.items()}
     single = isinstance(source, TableSource) and not statement.order_by and statement.limit is None
     key_order = () if several else _key_order(source, sets)
+    if not (several or key_order or statement.ignore or statement.limit is not None):
+        key_order = _gap_closing_order(source, sets, where)
     single = single and not key_order and not any(each.is_checked for each in written.values()) and not context.deferred_checks
     single = single and not any(map(assigns_twice, sets.values()))
     # An assignment to a user variable is computed once per row, in row order.
@@ -148,6 +150,30 @@ def _key_order(source: Source, sets: dict[str, list[tuple[Column, Typed]]]) -> t
     if not shifts or any(column.is_encrypted for column, _ in parts):
         return ()
     return tuple([OrderKey(_as_it_is(source, column), descending) for column, descending in parts])
+
+
+def _gap_closing_order(source: Source, sets: dict[str, list[tuple[Column, Typed]]], where: Typed | None) -> tuple[OrderKey, ...]:
+    """Return the order of a unique key that the statement searches and lowers, as `pos = pos - 1 WHERE list = 1` does.
+
+    InnoDB follows that index, so that each row finds its new value free."""
+    if not isinstance(source, TableSource) or where is None:
+        return ()
+    table = source.table
+    lowered = {
+        column.physical for column, value in sets[source.alias] for node in everything(value)
+        if isinstance(node, Op) and node.name == "-" and column.physical in _columns_in(node.args[:1])
+    }  # fmt: skip
+    searched = _columns_in([where]) if lowered else set()
+    for index in table.indexes:
+        columns = [table.by_name[part.column.lower()] for part in index.parts]
+        is_plain = not any(column.is_encrypted or column.generated for column in columns)
+        if index.unique and is_plain and columns[0].physical in searched and any(each.physical in lowered for each in columns):
+            return tuple([OrderKey(_as_it_is(source, column), False) for column in columns])
+    return ()
+
+
+def _columns_in(nodes: Sequence[Typed]) -> set[str]:
+    return {part.physical for node in nodes for part in everything(node) if isinstance(part, ColumnRef)}
 
 
 def _assignments(
