@@ -11,10 +11,12 @@ from fauna.access.acl import Name
 from fauna.access.denied_errors import Who
 from fauna.access.privileges import RequiredPrivilege
 from fauna.catalog.charsets import charset_of
+from fauna.catalog.expressions import names_in
 from fauna.catalog.schema import Column, Table
 from fauna.catalog.triggers import Trigger, of
 from fauna.errors import SqlError
 from fauna.execute.triggers import RowValues
+from fauna.parser import parse_expression
 from fauna.parser.ast.triggers import RowEvent, Time
 from fauna.session.ddl.table_expressions import compile_generated
 from fauna.session.privileges.definers import must_exist
@@ -62,13 +64,16 @@ class Firing:
         values: list[Value] = [(NULL_TYPE, None)] * len(body.code.names)
         for row, name, slot in body.given:
             column, known = table.by_name[name], new if row == "NEW" else old
-            value = known[name] if name in known else self._computed(table, column, known)
+            value = known[name] if name in known else self._computed(table, column, dict(known))
             values[slot] = _type_in_body(table, column), value
         return values
 
     def _computed(self, table: Table, column: Column, row: RowValues) -> Stored:
-        """Compute a generated column of a row that is not written yet."""
+        """Compute a generated column of a row that is not written yet.  The generated columns that it names join `row`."""
         session = self._session
+        for name in map(str.lower, names_in(parse_expression(column.generated))):
+            if name not in row and table.by_name[name].generated:
+                row[name] = self._computed(table, table.by_name[name], row)
         text, held = compile_generated(session, table, column)
         known = [(each, row[each.name.lower()]) for each in table.columns if each.name.lower() in row]
         source = ", ".join([f"?{i + 1} AS {each.physical}" for i, (each, _) in enumerate(known)])

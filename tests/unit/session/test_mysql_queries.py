@@ -115,6 +115,7 @@ def test_rows(cursor: Cursor, sql: str, rows: str) -> None:
         ("SELECT * FROM shop s RIGHT JOIN LATERAL (SELECT s.id x) l ON TRUE", 1054),
         ("SELECT * FROM shop s LEFT JOIN (shop o JOIN LATERAL (SELECT s.id x) l) ON TRUE", 1235),
         ("SELECT GROUP_CONCAT(id ORDER BY id DESC) OVER () FROM shop", 1235),
+        ("SELECT COUNT(*) OVER (ORDER BY ~id RANGE 2 PRECEDING) FROM shop", 1235),
         ("SELECT GROUPING(id) FROM sale GROUP BY shop WITH ROLLUP", 3602),
         ("SELECT GROUPING(shop) FROM sale GROUP BY shop", 1111),
         ("SELECT * FROM (SELECT id INTO @id FROM shop) t", 1064),

@@ -58,6 +58,9 @@ def bind_frame(binder: Binder, frame: ast.Frame | None, order: tuple[OrderKey, .
             key, starts, ends = _intervals(binder, key, descending, start, end)
             order = (OrderKey(key, 0, descending),)
         else:
+            if key.type.is_big_unsigned:
+                key = Op(BIGINT_TYPE, key.nullable, "FRAME KEY", (key,), CallbackFunction("signed_frame_key_"))
+                order = (OrderKey(key, 0, descending),)
             starts, ends = _range(binder, key, descending, start), _range(binder, key, descending, end)
     if is_reversed:  # SQLite refuses these words, but takes a frame that is as empty
         is_current = starts[-1].text == "0 FOLLOWING" and ends[-1].text == "0 PRECEDING"

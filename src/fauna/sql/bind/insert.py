@@ -267,7 +267,7 @@ class InsertBinder:
 
     def _default(self, column: Column, asked: bool = False, row: Given | None = None) -> Typed:
         """Return the default of a column.  Without `row`, one that names other columns is left to `_checked`."""
-        if column.auto_increment and not asked:
+        if column.auto_increment:
             self._undefaulted.add(column.name.lower())
         if row is None and reads_row(self.context, column):
             self._pending.append(column)

@@ -57,7 +57,7 @@ def with_assigned(context: BindContext, source: TableSource, sets: list[tuple[Co
     table = source.table
     names = assigned_columns(context.catalog, table)
     given = {column.number for column, _ in sets}
-    more = [column for column in table.columns if column.name.lower() in names and column.number not in given]
+    more = [c for c in table.columns if c.name.lower() in names and c.number not in given and not c.generated]
     return sets + [
         (c, ColumnRef(c.sql_type, c.nullable, source.alias, c.physical, c.name, source.name, table, c)) for c in more
     ]  # fmt: skip

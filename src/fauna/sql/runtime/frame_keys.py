@@ -1,4 +1,4 @@
-"""Dates as numbers, for window frames with RANGE INTERVAL (see `bind.frames`)."""
+"""Dates and unsigned integers as numbers, for window frames with RANGE offsets (see `bind.frames`)."""
 
 from __future__ import annotations
 
@@ -7,6 +7,8 @@ from datetime import date
 from typing import Any, Final
 
 import apsw
+
+from fauna.errors import unsupported
 
 DAY: Final = 86_400_000_000
 MONTH: Final = 32 * DAY
@@ -35,7 +37,16 @@ def _days_cut(*arguments: Any) -> int:
     return max(int(text[8:10]) - monthrange(2000 + year % 400, month + 1)[1], 0)
 
 
+def _signed_frame_key(*arguments: Any) -> int | None:
+    """Return a stored BIGINT UNSIGNED if it is a number to SQLite, which ignores a frame's offsets for other values."""
+    (value,) = arguments
+    if isinstance(value, bytes):
+        raise unsupported("a RANGE frame with an offset on an integer of 2^63 or more")
+    return value  # type: ignore[no-any-return]
+
+
 def register_frame_keys(connection: apsw.Connection) -> None:
-    """Make `frame_key_` and `days_cut_` known to the connection."""
+    """Make the functions above known to the connection."""
+    connection.create_scalar_function("signed_frame_key_", _signed_frame_key, 1, deterministic=True)
     connection.create_scalar_function("frame_key_", _frame_key, 2, deterministic=True)
     connection.create_scalar_function("days_cut_", _days_cut, 2, deterministic=True)
