@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import pymysql
 import pytest
 
 from tests.harness import faunadb
@@ -20,13 +21,12 @@ SCHEMA = (
     "INSERT INTO step VALUES (1, 3)",
     "INSERT INTO counter VALUES (1, 0)",
 )
-READS_OF_JOBS = [
+SHARED_READS = [
     "INSERT INTO log SELECT id FROM job WHERE state = 0",
     "SET @n = (SELECT COUNT(*) FROM job WHERE state = 0)",
     "CALL look()",
-    "UPDATE job SET n = 1 WHERE state = 0",
-    "SELECT id FROM job WHERE state = 0 FOR UPDATE",
 ]
+READS_OF_JOBS = [*SHARED_READS, "UPDATE job SET n = 1 WHERE state = 0", "SELECT id FROM job WHERE state = 0 FOR UPDATE"]
 
 
 @pytest.fixture(scope="module", params=["1", "4"])
@@ -48,7 +48,7 @@ def clients(tested):
 def test_only_a_plain_select_fixes_the_snapshot(clients, first, next_):
     one, other = clients
     run(one, first)
-    run(other, "INSERT INTO job VALUES (9, 0, 0)", "UPDATE counter SET n = 1")
+    run(other, "UPDATE counter SET n = 1", "DO 0" if first in SHARED_READS else "INSERT INTO job VALUES (9, 0, 0)")
     assert run(one, next_, "SELECT n FROM counter") == [(1,)]
     run(other, "INSERT INTO counter VALUES (2, 2)")
     assert run(one, "SET @n = (SELECT COUNT(*) FROM counter)", "SELECT n FROM counter") == [(1,)]
@@ -62,8 +62,15 @@ def test_a_row_that_innodb_would_have_kept_out_is_not_deleted(clients, first, be
     one, other = clients
     run(one, first)
     run(other, "INSERT INTO job VALUES (9, 0, 0)", "UPDATE counter SET n = 1")
-    run(one, between)
-    assert errno(one, "DELETE FROM job WHERE state = 0") == 1213
+    with pytest.raises(pymysql.OperationalError, match="1213"):
+        run(one, between, "DELETE FROM job WHERE state = 0")
+
+
+def test_copies_of_two_tables_show_one_state(clients):
+    one, other = clients
+    run(one, "INSERT INTO log SELECT COUNT(*) FROM job")
+    run(other, "BEGIN", "INSERT INTO job VALUES (9, 0, 0)", "UPDATE counter SET n = 1", "COMMIT")
+    assert run(one, "INSERT INTO log SELECT n FROM counter", "SELECT id FROM log ORDER BY id") == [(0,), (6,)]
 
 
 def test_a_first_select_of_the_locked_range_shows_no_phantom(clients):

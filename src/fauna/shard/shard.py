@@ -492,7 +492,7 @@ class Snapshot(Protocol):
         ...
 
     def may_move(self, tables: Collection[str] = ()) -> bool:
-        """Return whether nothing that was read has changed or, if it is provisional, whether `tables` have no phantoms."""
+        """Return whether nothing that was read has changed and, if it is provisional, `tables` have no phantoms."""
         ...
 
     def move(self) -> None:

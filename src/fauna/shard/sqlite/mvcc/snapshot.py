@@ -4,9 +4,9 @@ A snapshot *moves* to the latest state if nothing that the transaction has read 
 may be written only after such a move; otherwise the transaction fails with error 1213. The rules are in `shard.conflict`.
 
 As in InnoDB, the first plain SELECT fixes the snapshot. Until then it is *provisional*, and stands in for the gap locks and
-shared locks that InnoDB would hold. The rows that those locks would have protected from others are *contested*: phantoms of an
-earlier condition, and rows that INSERT … SELECT or a subquery has read. Writing or locking one is a conflict, even after a
-move. A provisional snapshot always moves, except for a statement on a table with phantoms.
+shared locks that InnoDB would hold. It moves for each read, unless others have changed what INSERT … SELECT or a subquery has
+read from it, or the statement's table has *phantoms*: rows of others that match an earlier condition of a write or a locking
+read. Writing or locking a phantom is a conflict, even after a move.
 
 A transaction that *overwrites* (innodb_snapshot_isolation=OFF) checks nothing: it writes the latest rows, and reads its
 snapshot overlaid with its own rows. The exception is a row that the snapshot has on another shard, where no overlay hides it.
@@ -63,7 +63,7 @@ class Snapshot:
     __slots__ = (
         "_changed", "_changed_to", "_pinned", "_position", "_results", "_abort", "_shard", "_siblings", "found_rows", "mixed",
         "_overwrites", "conditions", "provisional", "queues", "reader", "_reads", "_read_later", "_starts", "_work", "retired",
-        "_deleted_from", "_contested",
+        "_deleted_from", "_passed",
     )  # fmt: skip
 
     def __init__(
@@ -96,7 +96,7 @@ class Snapshot:
         self._changed_to = 0
         self._deleted_from: set[str] = set()  # the tables among them that have lost rows
         self._pinned = False  # it does not move any more
-        self._contested: Changed = _UNCHANGED  # they count as changed although the snapshot has moved past them
+        self._passed: Changed = _UNCHANGED  # the phantoms that it has moved past, which still count as changed
 
     def open(self) -> Handle:
         """Fix the state that is read, if it is not fixed yet."""
@@ -112,7 +112,7 @@ class Snapshot:
         self.reader = reader
         if self._starts is not None:
             self._starts.snapshot_opened()
-        self._changed = merge((self._contested,)) if self._contested else {}
+        self._changed = merge((self._passed,)) if self._passed else {}
         self._deleted_from.clear()
         self._changed_to = self._position
         return reader
@@ -143,18 +143,8 @@ class Snapshot:
         if self.reader is not None:
             self.provisional, self._pinned = True, False
 
-    def _contested_now(self) -> Changed:
-        """Return the contested rows of a provisional snapshot, including those of the latest commits."""
-        if self.overwrites:
-            return _UNCHANGED
-        reads = self.reads or ReadSet()
-        if not self._catch_up():
-            return merge((self._contested, dict.fromkeys(reads.tables() or ())))
-        read = {table: rowids for table, rowids in self._changed.items() if reads.touched_by({table: rowids})}
-        return merge((self._contested, read, *[self._phantoms(match) for match in self.conditions]))
-
     def _phantoms(self, match: MatchCheck) -> Changed:
-        changed = self._changed.get(match.table)
+        changed = self._changed.get(match.table) if self._catch_up() else None
         if changed:
             with suppress(SqlError, EngineError):  # the table may have been altered since
                 with closing(self._shard.autocommit_query(match.sql, match.params, inline=False)) as rows:
@@ -309,19 +299,22 @@ class Snapshot:
         return True
 
     def may_move(self, tables: Collection[str] = ()) -> bool:
-        """Return whether nothing that was read has changed or, if it is provisional, whether `tables` have no phantoms."""
+        """Return whether nothing that was read has changed and, if it is provisional, `tables` have no phantoms."""
         if self.reader is None:
             return True  # its reads, if any, were made under the write lock that it still holds
-        if self.provisional:
-            conditions = [match for match in self.conditions if match.table in tables] if self._catch_up() else []
-            return not self._pinned and not any(map(self._phantoms, conditions))
+        if self.provisional and any(self._phantoms(match) for match in self.conditions if match.table in tables):
+            return False
+        if self.provisional and self.overwrites:
+            return True
+        if self.provisional and self.reads and not self._catch_up():
+            return False  # a plain read must not fail because the commits are no longer known
         return not self._pinned and (self.reads is None or not self.reads.touched_by(self.changed_by_others()))
 
     def move(self) -> None:
         """Move the snapshot to the latest state, if it is open."""
         if self.reader is not None:
             if self.provisional:
-                self._contested = self._contested_now()
+                self._passed = merge((self._passed, *[self._phantoms(match) for match in self.conditions]))
             self.close()
             self.open()
 
@@ -336,7 +329,7 @@ class Snapshot:
 
     def must_move(self, tables: Collection[str]) -> None:
         """Move the snapshot past the changes of others to these tables, or raise error 1213."""
-        if not self._moved(tables) or any(table in self._contested for table in tables):
+        if not self._moved(tables) or any(table in self._passed for table in tables):
             self.conflict()
 
     def conflict(self) -> NoReturn:
@@ -420,7 +413,7 @@ class Snapshot:
         """Accept the current versions of rows just taken with SKIP LOCKED, even if others wrote them after the snapshot."""
         changed = self.changed_by_others()
         late = [rowid for rowid in rowids if is_changed(table, int(rowid), changed)]
-        if not late or self._moved((table,)) and table not in self._contested:
+        if not late or self._moved((table,)) and table not in self._passed:
             return
         known = self._changed[table]
         if known is None:
