@@ -66,6 +66,13 @@ def test_a_row_that_innodb_would_have_kept_out_is_not_deleted(clients, first, be
         run(one, between, "DELETE FROM job WHERE state = 0")
 
 
+def test_a_function_in_a_select_fixes_the_snapshot(clients):
+    one, other = clients
+    run(one, "CREATE FUNCTION jobs() RETURNS INT RETURN (SELECT COUNT(*) FROM job)", "BEGIN", "SELECT jobs()")
+    run(other, "UPDATE counter SET n = 1")
+    assert run(one, "SELECT n FROM counter") == [(0,)]
+
+
 def test_copies_of_two_tables_show_one_state(clients):
     one, other = clients
     run(one, "INSERT INTO log SELECT COUNT(*) FROM job")

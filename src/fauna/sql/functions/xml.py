@@ -17,7 +17,7 @@ from typing import Any, Final
 from fauna.errors import error, unsupported
 from fauna.plan.context import current
 from fauna.sql.functions.collate import compare_key
-from fauna.sql.functions.limits import bounded, when_affordable
+from fauna.sql.functions.limits import bounded, fits, size_of, when_affordable
 from fauna.sql.functions.registry import Arg, Function, register
 from fauna.sql.functions.results import BLOB_WIDTH, text_of
 from fauna.sql.functions.string import to_float
@@ -226,8 +226,13 @@ def _update_xml(text: str, path: str, new: str, collation: str) -> str | None:
     root = _document(text)
     if root is None or counts:
         return None
-    nodes = when_affordable(_steps(text, path), lambda: select(root))
-    return text[: max(nodes[0].start, 0)] + new + text[nodes[0].end :] if len(nodes) == 1 else text
+
+    def updated() -> str | None:
+        nodes = select(root)
+        result = text[: max(nodes[0].start, 0)] + new + text[nodes[0].end :] if len(nodes) == 1 else text
+        return result if fits(size_of(result), "updatexml") else None  # a deferred result does not pass through `bounded`
+
+    return when_affordable(_steps(text, path), updated)
 
 
 _S: Final = (Arg.STRING,)
