@@ -12,6 +12,11 @@ GOVERNING: Final = ("ALTER", "GRANT OPTION")
 """The privileges that let an account change a table's policies, and therefore exempt it from them."""
 
 
+def current_role(principal: Name, active_role: str) -> str | None:
+    """Return the value of CURRENT_ROLE().  A role that acts as a definer has no host, and is its own current role."""
+    return (active_role if principal.host else principal.user) or None
+
+
 class Subject:
     """An account with its active role.  The object is reused until any account changes, and is part of the plan cache key."""
 

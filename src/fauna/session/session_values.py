@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
+from fauna.access.subjects import current_role
 from fauna.ir.expressions import OF_DEFINER
 from fauna.plan.context import ROW_VALUE
 from fauna.plan.distribution import SIZE
@@ -59,7 +60,7 @@ _SUPPLIES: dict[str, Callable[[State], Stored]] = {
     "connection_id": lambda s: s.variables.values["pseudo_thread_id"] or s.client.connection_id,
     "user": lambda s: f"{s.client.user}@{s.client.host}",
     "current_user": lambda s: s.security.definer or "@".join(s.security.account),
-    "current_role": lambda s: s.security.role or None,
+    "current_role": lambda s: current_role(s.security.effective, s.security.role),
     "database": lambda s: s.database if s.has_database(s.database) else None,
     "version": lambda s: SERVER_VERSION,
     "last_insert_id": lambda s: to_unsigned(s.diagnostics.last_insert_id),

@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import Final, Literal
 
-from fauna.access.subjects import Subject
+from fauna.access.subjects import Subject, current_role
 from fauna.catalog.lineage import present_table
 from fauna.catalog.policies import Policy
 from fauna.catalog.schema import Column, Table
@@ -24,6 +24,7 @@ from fauna.sql.bind.bound_trees import everything
 from fauna.sql.bind.coerce import to_boolean
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.expressions import ExpressionBinder
+from fauna.sql.bind.generated_columns import bind_row, generated_value
 from fauna.sql.bind.instants import in_session_zone
 from fauna.sql.bind.operators import all_of, any_of
 from fauna.sql.bind.scope import Scope, ScopeSource
@@ -181,7 +182,7 @@ def _of_reader(context: BindContext, expr: ast.Expr) -> ast.Expr:
     """Replace CURRENT_USER() and CURRENT_ROLE() with the subject's values, which in a view are the definer's."""
     subject = context.policies.subject
     assert subject is not None
-    names = {"CURRENT_USER": "@".join(subject.name), "CURRENT_ROLE": subject.role or None}
+    names = {"CURRENT_USER": "@".join(subject.name), "CURRENT_ROLE": current_role(subject.name, subject.role)}
 
     def own(node: object) -> object | None:
         if not isinstance(node, ast.Call) or node.name not in _OWN:
@@ -230,7 +231,14 @@ def as_now(
     numbers = {**computed, **{node.column.number: node for _, node in columns if isinstance(node, ColumnRef) and node.column}}
     names = {name.lower(): node for name, node in columns}
     found = [numbers.get(c.number) if is_same else names.get(c.name.lower()) for c in home.columns]
-    return home, [(c.name, _column_then(context, c, node, columns)) for c, node in zip(home.columns, found, strict=True)]
+    then = {c.name: _column_then(context, c, node, columns) for c, node in zip(home.columns, found, strict=True)}
+
+    def value(column: Column, scope: Scope) -> Typed:
+        if is_same and column.generated and not column.stored:  # adding or changing such a column writes no row version
+            return generated_value(context, home, column, scope)
+        return _unmasked(then[column.name])
+
+    return home, bind_row(home, value)
 
 
 def _with_lost_grantees(dropped: Table, subject: Subject) -> Table:

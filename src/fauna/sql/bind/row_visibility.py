@@ -11,8 +11,8 @@ from fauna.sql.bind.generated_columns import bind_row, generated_value
 from fauna.sql.bind.metadata import result_columns
 from fauna.sql.bind.operators import is_test
 from fauna.sql.bind.query import subqueries
-from fauna.sql.bind.row_policies import Columns, allowed, as_now
-from fauna.sql.bind.scope import STORED_CLAUSE, Scope, ScopeSource
+from fauna.sql.bind.row_policies import allowed, as_now
+from fauna.sql.bind.scope import Scope
 from fauna.sql.distribute.query import distribute
 from fauna.sqltypes import BOOL_TYPE
 
@@ -30,8 +30,6 @@ def visibility_plan(context: BindContext, table: Table, now: Table) -> QueryPlan
     columns = _columns(context, table, alias)
     computed = {column.number: node for column, (_, node) in zip(table.columns, columns, strict=True) if column.generated}
     home, known = as_now(context, now, columns, computed)
-    if home.id == now.id:
-        known = _with_later_virtual_columns(context, table, now, known)
     asked = allowed(context, home, known, "SELECT", subqueries)
     if asked is None:
         return None
@@ -44,21 +42,6 @@ def visibility_plan(context: BindContext, table: Table, now: Table) -> QueryPlan
         context.compiler.statement(query), result_columns(query.outputs), accesses(rules), tables,
         distribution=distribute(context, query), requirements=context.needed.found(),
     )  # fmt: skip
-
-
-def _with_later_virtual_columns(context: BindContext, table: Table, now: Table, known: Columns) -> Columns:
-    """Compute the VIRTUAL columns that were added after the row was written.  Adding one does not write a new version."""
-    if not now.row_security.enabled:
-        return known
-    numbers = {column.number for column in table.columns}
-    columns: list[tuple[str, Typed]] = []
-    scope = Scope(clause=STORED_CLAUSE)
-    scope.add(ScopeSource(now.name, now.schema, "", columns))
-    columns += known
-    for place, column in enumerate(now.columns):
-        if column.generated and not column.stored and column.number not in numbers:
-            columns[place] = (column.name, generated_value(context, now, column, scope))
-    return columns
 
 
 def _columns(context: BindContext, table: Table, alias: str) -> list[tuple[str, Typed]]:

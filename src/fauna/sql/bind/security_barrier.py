@@ -54,7 +54,7 @@ from fauna.sql.bind.forms import output_form
 from fauna.sql.bind.operators import all_of, any_of, is_test
 from fauna.sql.bind.scope import Allowed, Scope
 from fauna.sql.bind.terms import conjuncts
-from fauna.sqltypes import BIGINT_TYPE, BOOL_TYPE, SqlType
+from fauna.sqltypes import BIGINT_TYPE, BOOL_TYPE, TEMPORAL, SqlType
 
 _LEAKPROOF: Final = (Among, Between, Collated, Comparison, Is, Like, Logic, Named, NotZero, Same)
 
@@ -92,7 +92,7 @@ def _reads_virtual(tree: Typed) -> bool:
 
 
 def quietly(policy: Typed) -> Typed:
-    """Suppress the warnings of a policy's terms that compute with columns, because those terms also run on hidden rows."""
+    """Run a policy's computing terms without warnings, which could quote hidden rows, and without the reader's date modes."""
     terms = conjuncts(policy)
     if not any(map(_may_quote, terms)):
         return policy
@@ -106,7 +106,12 @@ def without_warnings(node: Typed) -> Typed:
 
 def _may_quote(term: Typed) -> bool:
     computed = [node for node in _nodes(term) if isinstance(node, Op) and not isinstance(node.operation, _LEAKPROOF)]
-    return any(isinstance(inner, ColumnRef) for node in computed for inner in _nodes(node))
+    return any(map(_reads_date, computed)) or any(isinstance(inner, ColumnRef) for node in computed for inner in _nodes(node))
+
+
+def _reads_date(node: Op) -> bool:
+    """Tell whether an operation converts a literal to a date at run time, which happens only if the `sql_mode` matters."""
+    return node.type.kind in TEMPORAL and any(isinstance(arg, Const) and arg.type.kind not in TEMPORAL for arg in node.args[:1])
 
 
 def _nodes(tree: Typed) -> Iterable[object]:

@@ -244,3 +244,41 @@ def test_converting_old_versions_quotes_no_hidden_value(story: Story) -> None:
         ann: SELECT DISTINCT s FROM e FOR SYSTEM_TIME ALL => [(None,)]
         ann: SHOW WARNINGS => []
     """)
+
+
+def test_the_readers_date_modes_do_not_change_a_policy(story: Story) -> None:
+    story.tell("""
+        CREATE TABLE t (id INT PRIMARY KEY)
+        INSERT INTO t VALUES (1)
+        CREATE POLICY p ON t USING (DATE('2021-02-30') IS NOT NULL OR DAY('2021-02-31') = 31)
+        ALTER TABLE t ENABLE ROW LEVEL SECURITY
+        ann: SET sql_mode = 'ALLOW_INVALID_DATES'
+        ann: SELECT * FROM t => []
+        ann: SHOW WARNINGS => []
+    """)
+
+
+def test_a_policy_computes_virtual_columns_of_the_past_by_their_present_expressions(story: Story) -> None:
+    story.tell("""
+        CREATE TABLE t (id INT PRIMARY KEY, shown INT AS (id > 0) VIRTUAL)
+        INSERT INTO t (id) VALUES (1), (2), (3)
+        ann: SET @then = NOW(6)
+        ALTER TABLE t MODIFY shown INT AS (id > 1) VIRTUAL, ADD small INT AS (id < 3) VIRTUAL
+        CREATE POLICY p ON t USING (shown AND small)
+        ALTER TABLE t ENABLE ROW LEVEL SECURITY
+        ann: SELECT id FROM t FOR SYSTEM_TIME AS OF @then => [(2,)]
+        ann: SELECT DISTINCT id FROM t FOR SYSTEM_TIME ALL => [(2,)]
+    """)
+
+
+def test_a_role_is_the_current_role_of_its_routines(story: Story) -> None:
+    story.tell("""
+        CREATE ROLE r
+        GRANT ALL ON d.* TO r
+        CREATE TABLE t (owner VARCHAR(9))
+        INSERT INTO t VALUES ('r'), ('other')
+        CREATE POLICY p ON t USING (owner = CURRENT_ROLE())
+        ALTER TABLE t ENABLE ROW LEVEL SECURITY
+        CREATE DEFINER = r PROCEDURE rows_of_role() SELECT owner, CURRENT_ROLE() FROM t
+        ann: CALL rows_of_role() => [('r', 'r')]
+    """)
