@@ -429,6 +429,11 @@ def keeps_values(old: SqlType, new: SqlType) -> bool:
 _DECLARED_ZEROS: Final = {"uuid": "00000000-0000-0000-0000-000000000000", "inet4": "0.0.0.0", "inet6": "::"}
 
 
+def has_implicit_member(column: Column) -> bool:
+    """Tell whether a column is an ENUM NOT NULL without DEFAULT, which may be omitted even in strict mode."""
+    return column.sql_type.kind is Kind.ENUM and not (column.nullable or column.has_default or column.default_expr)
+
+
 def implicit_default(column: Column) -> Stored:
     """Return the implicit default: the value of a NOT NULL column without DEFAULT when a statement may omit it."""
     sql_type = column.sql_type

@@ -37,11 +37,11 @@ class TriggeredInserter(Inserter):
         auto = names[plan.auto] if plan.auto >= 0 and names[plan.auto] in plan.undefaulted and row[plan.auto] is None else ""
         if auto:
             new[auto] = 0
-        run.fire(plan.table, "BEFORE", "INSERT", None, new)
+        assigned = run.fire(plan.table, "BEFORE", "INSERT", None, new)
         if auto and new[auto] == 0:
             new[auto] = None
         required = [name for position, name in enumerate(names) if position != plan.auto]
-        settle_nulls(run.context, run.supply, plan.table, new, required, plan.undefaulted)
+        settle_nulls(run.context, run.supply, plan.table, new, required, plan.undefaulted - assigned)
         return [*[new[name] for name in names], *row[width:]]
 
     def _after_insert(self, shard: int, rowid: int) -> None:

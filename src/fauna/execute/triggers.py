@@ -10,7 +10,7 @@ from collections.abc import Collection, MutableMapping
 from typing import Protocol
 
 from fauna.catalog.schema import Table
-from fauna.catalog.values import implicit_default
+from fauna.catalog.values import has_implicit_member, implicit_default
 from fauna.errors import error
 from fauna.parser.ast.triggers import RowEvent, Time
 from fauna.plan.context import StatementContext
@@ -57,7 +57,8 @@ def settle_nulls(
             row[name] = cut_to(column, supply("utc_now"))
             continue
         condition = "NO_DEFAULT_FOR_FIELD" if name in undefaulted else "BAD_NULL"
-        if context.strict if name in undefaulted else context.null_fails:
-            raise error(condition, column.name)
-        context.warn(condition, column.name)
+        if name not in undefaulted or not has_implicit_member(column):
+            if context.strict if name in undefaulted else context.null_fails:
+                raise error(condition, column.name)
+            context.warn(condition, column.name)
         row[name] = implicit_default(column)

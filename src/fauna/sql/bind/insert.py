@@ -8,7 +8,7 @@ from functools import partial
 from typing import Any
 
 from fauna.catalog.schema import Column, Index, Table
-from fauna.catalog.values import implicit_default
+from fauna.catalog.values import has_implicit_member, implicit_default
 from fauna.errors import SqlError, error
 from fauna.ir import statements
 from fauna.ir.expressions import (
@@ -273,11 +273,12 @@ class InsertBinder:
             self._pending.append(column)
             return Const(column.sql_type, True, None)
         value = default_in_row(self.context, self.table, column, row or ())
-        if value is not None:
-            return value
-        if not asked and as_given(self.table, column, "INSERT") is not column:
+        is_undeclared = value is None or has_implicit_member(column)
+        if is_undeclared and not asked and as_given(self.table, column, "INSERT") is not column:
             self._undefaulted.add(column.name.lower())
             return Const(column.sql_type, True, None)
+        if value is not None:
+            return value
         if asked or not self._is_updated(column):
             target = self.target
             condition: tuple[str, ...] = ("NO_DEFAULT_FOR_FIELD", column.name)
