@@ -10,7 +10,6 @@ from typing import Final
 
 from fauna.access.secrets.hashes import Hashes
 from fauna.catalog.placement import SINGLE_SHARD
-from fauna.catalog.schema import Table
 from fauna.errors import SqlError
 from fauna.execute.auto_increment import CounterExhausted
 from fauna.execute.bulk_insert import BulkRows
@@ -652,7 +651,7 @@ def insert(run: Run, plans: Sequence[tuple[InsertPlan, Iterable[Args]]], tail: A
         rows = _rows(run, plans)
         inserter.insert_one(next(rows if hashes is None else inserter.hashed(rows, hashes)))
         return counts
-    if run.inline and _computes(plan.table):
+    if run.inline and plan.has_unbounded_cost:
         raise MustMove  # the writes below cannot leave the event loop once they have begun
     if plan.ignore and (plan.selected is not None or any(row.evaluate for each, _ in plans for row in each.rows)):
         run.context.scratch[IGNORING] = None
@@ -679,12 +678,6 @@ def insert(run: Run, plans: Sequence[tuple[InsertPlan, Iterable[Args]]], tail: A
             source.close()
         run.transaction.end_statement(keep=kept)
     return counts
-
-
-def _computes(table: Table) -> bool:
-    """Tell whether writing a row calls functions whose cost the statement's size does not bound."""
-    has_words = any(index.kind == "FULLTEXT" for index in table.indexes)
-    return has_words or bool(table.checks) or any(column.generated for column in table.columns)
 
 
 def _count(plans: Sequence[tuple[InsertPlan, Iterable[Args]]]) -> int:

@@ -13,7 +13,7 @@ class ViewPrivileges(NamedTuple):
     schema, name  the view that the statement names, which may read others
     definer       the `user@host` whose privileges count; "" for the current user
     secrets       DECRYPT on the HASHED and ENCRYPTED columns that it reads
-    acts          it calls something that can pass a value to other sessions
+    has_side_effects  it calls something that can pass a value to other sessions
     """
 
     schema: str
@@ -21,7 +21,7 @@ class ViewPrivileges(NamedTuple):
     definer: str
     requirements: tuple[RequiredPrivilege, ...]
     secrets: tuple[RequiredPrivilege, ...] = ()
-    acts: bool = False
+    has_side_effects: bool = False
 
 
 class RequiredPrivileges:
@@ -36,7 +36,7 @@ class RequiredPrivileges:
     outputs  DECRYPT on the ENCRYPTED columns from which a query's result comes; without it the result has masks
     assigns  it sets user variables
     hides    it may compute with values that the reader must not see: see `hidden_values`.  Such a plan is always checked
-    handed   the authors of row policies that may pass secret columns to a function, each with DECRYPT on such a column
+    policy_secrets  DECRYPT on each secret column that a row policy may pass to a function, with the policy's author
     held_by  the granted privileges that last passed the check; None stands for all privileges.  A plan that reads views is
              always checked, because their definers may lose privileges
     """
@@ -53,7 +53,7 @@ class RequiredPrivileges:
         outputs: tuple[RequiredPrivilege, ...] = (),
         assigns: bool = False,
         hides: bool = False,
-        handed: tuple[tuple[str, RequiredPrivilege], ...] = (),
+        policy_secrets: tuple[tuple[str, RequiredPrivilege], ...] = (),
     ) -> None:
         self.tables = tables
         self.views = views
@@ -64,8 +64,8 @@ class RequiredPrivileges:
         self.outputs = outputs
         self.assigns = assigns
         self.hides = hides
-        self.handed = handed
-        self.held_by: object = self if views or hides or handed else None
+        self.policy_secrets = policy_secrets
+        self.held_by: object = self if views or hides or policy_secrets else None
 
     def each(self) -> list[RequiredPrivilege]:
         """List all required privileges, including those of views."""

@@ -194,6 +194,7 @@ class InsertPlan:
     view_check: ViewCheck | None = None
     generated: RowQuery | None = None  # the generated columns of a new row, where its keys are needed before it is written
     policy_check: RowQuery | None = None  # fails for a row that policies refuse as BEFORE triggers have left it
+    has_unbounded_cost: bool = False  # writing a row computes a CHECK, a generated column or full-text entries
 
     @property
     def into(self) -> Into | None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import TYPE_CHECKING, Final
 
@@ -41,6 +41,7 @@ class Firing:
     def __init__(self, session: State) -> None:
         self._session = session
         self._linked: dict[tuple[int, Time, RowEvent], list[tuple[Body, Linked]]] = {}
+        self._generated: dict[tuple[int, int], tuple[list[str], str, Callable[[Stored], Stored]]] = {}
 
     def __call__(self, table: Table, time: Time, event: RowEvent, old: RowValues | None, new: RowValues | None) -> set[str]:
         assigned = set()
@@ -71,10 +72,14 @@ class Firing:
     def _computed(self, table: Table, column: Column, row: RowValues) -> Stored:
         """Compute a generated column of a row that is not written yet.  The generated columns that it names join `row`."""
         session = self._session
-        for name in map(str.lower, names_in(parse_expression(column.generated))):
+        key = table.id, column.number
+        if key not in self._generated:
+            names = [name.lower() for name in names_in(parse_expression(column.generated))]
+            self._generated[key] = (names, *compile_generated(session, table, column))
+        names, text, held = self._generated[key]
+        for name in names:
             if name not in row and table.by_name[name].generated:
                 row[name] = self._computed(table, table.by_name[name], row)
-        text, held = compile_generated(session, table, column)
         known = [(each, row[each.name.lower()]) for each in table.columns if each.name.lower() in row]
         source = ", ".join([f"?{i + 1} AS {each.physical}" for i, (each, _) in enumerate(known)])
         values = [value for _, value in known]

@@ -35,22 +35,22 @@ def must_hold_all(session: State, requirements: RequiredPrivileges) -> None:
         return
     if granted_privileges is not None:
         must_hold(session, requirements.tables)
-    views_act = any(view.acts for view in requirements.views)
+    has_side_effects = any(view.has_side_effects for view in requirements.views)
     for view in requirements.views:
         if view.definer:
             _must_have_definer(session, view.definer)
         whose = granted_privileges if not view.definer else session.instance.accounts.acl.definer_privileges(view.definer)
         if whose is not None and whose.first_lacking(view.requirements) is not None:
             raise error("VIEW_INVALID", view.schema, view.name)
-        if views_act and any(_only_reader_holds(session, whose, requirement) for requirement in view.secrets):
+        if has_side_effects and any(_only_reader_holds(session, whose, requirement) for requirement in view.secrets):
             raise error("VIEW_INVALID", view.schema, view.name)
-    for author, requirement in requirements.handed:
+    for author, requirement in requirements.policy_secrets:
         if _only_reader_holds(session, session.instance.accounts.acl.definer_privileges(author), requirement):
             raise error("SPECIFIC_ACCESS_DENIED", "DECRYPT")
     if granted_privileges is not None:
         must_hold(session, requirements.columns)
         must_keep_masks(session, requirements.copies)
-    if not (requirements.views or requirements.hides or requirements.handed):
+    if not (requirements.views or requirements.hides or requirements.policy_secrets):
         requirements.held_by = granted_privileges
         if granted_privileges is not None:
             granted_privileges.allowed.put(requirements, True)

@@ -406,7 +406,7 @@ def _may_be_null(entry: Function, args: list[Typed]) -> bool:
 def _library_op(
     context: BindContext, entry: Function, bound: list[Typed], result: SqlType, collation: str, letters: str
 ) -> Typed:
-    context.needed.acts |= entry.name in _NAMED_LOCKS
+    context.needed.has_side_effects |= entry.name in _NAMED_LOCKS
     nullable = _may_be_null(entry, bound)
     all_args: list[Typed] = list(bound)
     if entry.name == "EXTRACT" and bound[-1].type.kind in (Kind.DATE, Kind.DATETIME):

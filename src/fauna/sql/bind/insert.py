@@ -166,6 +166,7 @@ class InsertBinder:
             returned=returned_by_query,
             view_check=self.target.written.check(),
             generated=generated_query(self.context, table, written) if looks else None,
+            has_unbounded_cost=_computes_on_write(table),
         )
 
     def _named_columns(self) -> list[Column]:
@@ -603,6 +604,11 @@ def _names_in(node: Any) -> list[ast.Name]:
 def _unique_keys(table: Table) -> list[Index]:
     """Return the unique keys in the order in which a new row meets them."""
     return sorted([index for index in table.indexes if index.unique], key=lambda index: index.kind != "PRIMARY")
+
+
+def _computes_on_write(table: Table) -> bool:
+    has_full_text = any(index.kind == "FULLTEXT" for index in table.indexes)
+    return has_full_text or bool(table.checks) or any(column.generated for column in table.columns)
 
 
 def _has_computed_key(table: Table) -> bool:

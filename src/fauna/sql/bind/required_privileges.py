@@ -47,8 +47,8 @@ class PrivilegeCollector:
     past     for each history table's alias: the latest name of each column that still exists, by column number
     secrets  the HASHED and ENCRYPTED columns of its tables, as database, table and name
     outputs, assigns  see `RequiredPrivileges`
-    acts     the text calls something that can pass a value to other sessions: a stored function, a named lock, a sequence
-    handed   see `RequiredPrivileges`; shared by the whole statement
+    has_side_effects  the text can pass a value to other sessions through a stored function, a named lock or a sequence
+    policy_secrets  see `RequiredPrivileges`; shared by the whole statement
     hashes, sequences, functions  shared by the whole statement: hash use, ids of the sequences used, stored functions called
     concealed  also shared: the ids of the tables whose hidden values the statement may compute with
     """
@@ -67,8 +67,8 @@ class PrivilegeCollector:
     concealed: set[int] = field(default_factory=set)
     outputs: tuple[RequiredPrivilege, ...] = ()
     assigns: bool = False
-    acts: bool = False
-    handed: list[tuple[str, RequiredPrivilege]] = field(default_factory=list)
+    has_side_effects: bool = False
+    policy_secrets: list[tuple[str, RequiredPrivilege]] = field(default_factory=list)
 
     @property
     def definer(self) -> str:
@@ -84,7 +84,7 @@ class PrivilegeCollector:
 
     def function(self, schema: str, name: str) -> None:
         self.functions.append((schema, name))
-        self.acts = True
+        self.has_side_effects = True
         self.tables[RequiredPrivilege("EXECUTE", schema, name.lower(), None, "FUNCTION")] = None
 
     def missing_function(self, schema: str, name: str) -> None:
@@ -151,7 +151,7 @@ class PrivilegeCollector:
     def _sharing(self, view: tuple[str, str, str] | None) -> PrivilegeCollector:
         return PrivilegeCollector(
             view, hashes=self.hashes, sequences=self.sequences, functions=self.functions, concealed=self.concealed,
-            handed=self.handed,
+            policy_secrets=self.policy_secrets,
         )  # fmt: skip
 
     def found(self) -> RequiredPrivileges:
@@ -160,7 +160,7 @@ class PrivilegeCollector:
         copies = tuple(self.hashes.copies)
         return RequiredPrivileges(
             *asked, hashes=self.hashes.any, calls=calls, copies=copies, outputs=self.outputs, assigns=self.assigns,
-            hides=bool(self.concealed), handed=tuple(self.handed),
+            hides=bool(self.concealed), policy_secrets=tuple(self.policy_secrets),
         )  # fmt: skip
 
     def has_secrets(self) -> bool:
@@ -170,13 +170,15 @@ class PrivilegeCollector:
     def _of_views(self) -> Iterator[ViewPrivileges]:
         for inner in self.views:
             assert inner.view is not None
-            yield ViewPrivileges(*inner.view, (*inner.tables, *inner.columns), tuple(inner.secrets_read()), inner.acts)
+            yield ViewPrivileges(
+                *inner.view, (*inner.tables, *inner.columns), tuple(inner.secrets_read()), inner.has_side_effects
+            )
             yield from inner._of_views()
 
     def secrets_read(self) -> Iterator[RequiredPrivilege]:
-        """Yield DECRYPT on the secret columns that the text reads and, if it acts, on those that its views read."""
+        """Yield DECRYPT on the secret columns that the text reads and, if it has side effects, on those that its views read."""
         yield from self._secrets_named()
-        below = list(self.views) if self.acts else []
+        below = list(self.views) if self.has_side_effects else []
         for inner in below:  # the list grows
             below += inner.views
             yield from inner._secrets_named()

@@ -149,12 +149,12 @@ def _bound(context: BindContext, table: Table, columns: Columns, policy: Policy,
         raise error("POLICY_INVALID", policy.name, table.schema, table.name, problem.message) from None
     if _may_be_captured(table, columns, expr, node):
         raise error("POLICY_INVALID", policy.name, table.schema, table.name, f"a subquery reuses the name '{table.name}'")
-    if inner.needed.acts:  # the conversion of a function's argument can quote a hidden row's value
+    if inner.needed.has_side_effects:  # the conversion of a function's argument can quote a hidden row's value
         context.needed.concealed.add(table.id)
     if inner.needed.has_secrets():
         node = policy_on_authority(inner, node, policy.author)
-        if inner.needed.acts:
-            context.needed.handed += [(policy.author, each) for each in inner.needed.secrets_read()]
+        if inner.needed.has_side_effects:
+            context.needed.policy_secrets += [(policy.author, each) for each in inner.needed.secrets_read()]
     context.alias_count, context.volatile = inner.alias_count, context.volatile or inner.volatile
     context.needed.take(inner.needed, besides=table)
     return quietly(node)

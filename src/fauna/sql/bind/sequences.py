@@ -39,7 +39,7 @@ def _sequence(binder: Binder, name: ast.TableName, *privileges: str) -> int:
         raise error("UNKNOWN_SEQUENCES", name.name)
     if not isinstance(relation, Sequence):
         raise error("WRONG_OBJECT", schema, name.name, "SEQUENCE")
-    binder.context.needed.acts |= "INSERT" in privileges
+    binder.context.needed.has_side_effects |= "INSERT" in privileges
     if "INSERT" in privileges and relation.id not in binder.context.needed.sequences:
         binder.context.needed.sequences.append(relation.id)
     return relation.id

@@ -331,7 +331,7 @@ def _preview(
     computed = [name for name in names if table.by_name[name].generated]
     if not computed and not any(name in assigned for name in names):
         return None, ()
-    row = {name: assigned.get(name) or _as_it_is(source, column) for name, column in table.by_name.items()}
+    row = {name: assigned.get(name) or _as_it_is(source, table.by_name[name]) for name in (table.by_name if computed else names)}
     if computed:
         given = [(table.by_name[name], value) for name, value in row.items()]
         row |= {name.lower(): value for name, value in columns_of(context, table, given) if name.lower() in computed}

@@ -63,7 +63,7 @@ class Snapshot:
     __slots__ = (
         "_changed", "_changed_to", "_pinned", "_position", "_results", "_abort", "_shard", "_siblings", "found_rows", "mixed",
         "_overwrites", "conditions", "provisional", "queues", "reader", "_reads", "_read_later", "_starts", "_work", "retired",
-        "_deleted_from", "_passed",
+        "_deleted_from", "_skipped_phantoms",
     )  # fmt: skip
 
     def __init__(
@@ -96,7 +96,7 @@ class Snapshot:
         self._changed_to = 0
         self._deleted_from: set[str] = set()  # the tables among them that have lost rows
         self._pinned = False  # it does not move any more
-        self._passed: Changed = _UNCHANGED  # the phantoms that it has moved past, which still count as changed
+        self._skipped_phantoms: Changed = _UNCHANGED  # the phantoms that it has moved past, which still count as changed
 
     def open(self) -> Handle:
         """Fix the state that is read, if it is not fixed yet."""
@@ -112,7 +112,7 @@ class Snapshot:
         self.reader = reader
         if self._starts is not None:
             self._starts.snapshot_opened()
-        self._changed = merge((self._passed,)) if self._passed else {}
+        self._changed = merge((self._skipped_phantoms,)) if self._skipped_phantoms else {}
         self._deleted_from.clear()
         self._changed_to = self._position
         return reader
@@ -314,7 +314,7 @@ class Snapshot:
         """Move the snapshot to the latest state, if it is open."""
         if self.reader is not None:
             if self.provisional:
-                self._passed = merge((self._passed, *[self._phantoms(match) for match in self.conditions]))
+                self._skipped_phantoms = merge((self._skipped_phantoms, *[self._phantoms(match) for match in self.conditions]))
             self.close()
             self.open()
 
@@ -329,7 +329,7 @@ class Snapshot:
 
     def must_move(self, tables: Collection[str]) -> None:
         """Move the snapshot past the changes of others to these tables, or raise error 1213."""
-        if not self._moved(tables) or any(table in self._passed for table in tables):
+        if not self._moved(tables) or any(table in self._skipped_phantoms for table in tables):
             self.conflict()
 
     def conflict(self) -> NoReturn:
@@ -413,7 +413,7 @@ class Snapshot:
         """Accept the current versions of rows just taken with SKIP LOCKED, even if others wrote them after the snapshot."""
         changed = self.changed_by_others()
         late = [rowid for rowid in rowids if is_changed(table, int(rowid), changed)]
-        if not late or self._moved((table,)) and table not in self._passed:
+        if not late or self._moved((table,)) and table not in self._skipped_phantoms:
             return
         known = self._changed[table]
         if known is None:
