@@ -14,6 +14,7 @@ from fauna.sqltypes import BYTES, FLOATS, INTEGERS, Kind, SqlType, Stored
 
 _Tree = TypeVar("_Tree")
 _ROUNDING: Final = ("ROUND", "TRUNCATE")
+_KEEPING_FRACTIONS: Final = ("TIME", "TIMESTAMP", "TIMEDIFF", "TIME_TO_SEC", "UNIX_TIMESTAMP", "CONVERT_TZ")
 _TEMPORAL: Final = {
     Kind.DATE: ast.LiteralKind.DATE,
     Kind.TIME: ast.LiteralKind.TIME,
@@ -65,9 +66,11 @@ def literal(sql_type: SqlType, value: Stored) -> ast.Expr:
 
 
 def deciding(tree: object) -> frozenset[int]:
-    """The markers whose values a plan depends on: an integer alone in ORDER BY or GROUP BY is the position of a column, unless
-    a variable holds it; the digits that ROUND leaves and the format of STR_TO_DATE are a part of their types; the LIMIT of an
-    aggregate and RETURNING have no parameters."""
+    """Return the markers whose values a plan depends on.
+
+    An integer alone in ORDER BY or GROUP BY is the position of a column, unless a variable holds it.  The digits of ROUND, the
+    format of STR_TO_DATE and the fraction of a selected time decide a type.  RETURNING and an aggregate's LIMIT take no
+    parameters."""
     found: set[int] = set()
 
     def look(node: object) -> None:
@@ -79,6 +82,8 @@ def deciding(tree: object) -> frozenset[int]:
             found.update(index for arg in node.args[1:] for index in _of_constant(arg))
         elif isinstance(node, (ast.Insert, ast.Delete)) and node.returning:
             found.update(_below(node.returning))
+        elif isinstance(node, ast.SelectItem):
+            found.update(_times_in(node.expr))
 
     replaced(tree, look)
     return frozenset(found)
@@ -86,6 +91,13 @@ def deciding(tree: object) -> frozenset[int]:
 
 def _alone(node: ast.Expr) -> list[int]:
     return [node.index] if isinstance(node, ast.Marker) else []
+
+
+def _times_in(item: ast.Expr) -> list[int]:
+    """Return a client's markers whose fractional seconds a select item shows, as that of `UNIX_TIMESTAMP(?)`."""
+    calls = [node for node in walk(item, without=(ast.Query,)) if isinstance(node, ast.Call) and node.name in _KEEPING_FRACTIONS]
+    times = [arg for call in calls for arg in call.args[: 1 if call.name == "CONVERT_TZ" else 2]]
+    return [arg.index for arg in times if type(arg) is ast.Marker]
 
 
 def _of_constant(node: ast.Expr) -> list[int]:

@@ -20,7 +20,7 @@ from fauna.sql.convert import Mode, StoreLabel, spec
 from fauna.sql.functions.registry import Arg
 from fauna.sql.runtime.declared import DECLARED, TEXTUAL
 from fauna.sql.runtime.json_table import checked_path
-from fauna.sqltypes import BYTES, BYTES_MAX, STRINGS, Kind, SqlType
+from fauna.sqltypes import BYTES_MAX, STRINGS, TEMPORAL, Kind, SqlType
 
 _TRUTH: Final = SqlType(Kind.INT, 11)
 _TEXT: Final = SqlType(Kind.LONGTEXT, BYTES_MAX[Kind.LONGTEXT], collation="utf8mb4_bin")
@@ -56,7 +56,7 @@ def _level(context: BindContext, path: str, columns: tuple[ast.JsonColumn, ...],
         label = StoreLabel("*any*", "json_table", column.name)
         conversions = spec(_TEXT, sql_type, Mode.STORE, label), spec(_TRUTH, sql_type, Mode.STORE, label)
         responses = [(each.kind, each.value) for each in (column.on_empty, column.on_error)]
-        is_string = sql_type.kind in STRINGS or sql_type.kind in BYTES
+        is_string = sql_type.kind in STRINGS | TEMPORAL
         own.append([len(outputs), column.name, column.kind, column.path, conversions, form, is_string, *responses])
         alias = f"k{len(outputs) + 1}"
         outputs.append(OutputColumn(column.name, alias, Op(sql_type, True, "VALUE", (), Named(alias)), form))

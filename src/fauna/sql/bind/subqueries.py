@@ -93,7 +93,8 @@ def only_value(query: BoundQuery) -> Typed:
         value = only_value(replace(query, outputs=(replace(output, expr=exact),), order_by=order))
         return as_quotient(value, quotient.type)
     if at_most_one_row(query):
-        return QueryOp(output.expr.type, True, "SUBQUERY", (), OneValue(), query)
+        value = QueryOp(output.expr.type, True, "SUBQUERY", (), OneValue(), query)
+        return compared_as(output.expr, value) if query == BoundSelect(query.outputs) else value  # MariaDB unwraps that
     return QueryOp(output.expr.type, True, "SUBQUERY", (), OnlyValue(output.alias), query)
 
 
