@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from concurrent.futures import ThreadPoolExecutor
+
 import pymysql
 import pytest
 
 from tests.harness import faunadb
-from tests.router.shards.support import errno, run
+from tests.router.shards.support import errno, run, until
 
 SCHEMA = (
     "CREATE TABLE job (id INT PRIMARY KEY, state INT, n INT, KEY (state))",
@@ -64,6 +66,31 @@ def test_a_row_that_innodb_would_have_kept_out_is_not_deleted(clients, first, be
     run(other, "INSERT INTO job VALUES (9, 0, 0)", "UPDATE counter SET n = 1")
     with pytest.raises(pymysql.OperationalError, match="1213"):
         run(one, between, "DELETE FROM job WHERE state = 0")
+
+
+def test_a_copy_that_has_waited_reads_again(tested, clients):
+    one, other = clients
+    run(other, "BEGIN", "DELETE FROM step", "UPDATE job SET state = 9 WHERE id = 3", "SELECT * FROM task FOR UPDATE")
+    run(one, "SET innodb_lock_wait_timeout = 60")
+    with ThreadPoolExecutor() as pool:
+        copy = pool.submit(run, one, "INSERT INTO step SELECT 2, id FROM job WHERE id = 3 AND state = 1")
+        until(lambda: tested.query("SELECT * FROM information_schema.innodb_lock_waits"))
+        run(other, "COMMIT")
+        copy.result()
+    assert run(one, "COMMIT", "SELECT * FROM step") == []
+
+
+@pytest.mark.parametrize(
+    "write",
+    [
+        "INSERT INTO job VALUES ({}, 0, 0) ON DUPLICATE KEY UPDATE n = (SELECT MAX(n) + 1 FROM job z)",
+        "DELETE FROM job WHERE id = {} AND (SELECT COUNT(*) FROM job z) > 5",
+    ],
+)
+def test_writes_that_read_their_own_table_take_turns(clients, write):
+    one, other = clients
+    run(one, write.format(1))
+    assert errno(other, write.format(2)) == 1205
 
 
 def test_a_function_in_a_select_fixes_the_snapshot(clients):

@@ -10,8 +10,9 @@ from fauna.execute.executor import LOCKED, Locking
 from fauna.plan.distribution import Distribution
 from fauna.plan.parameters import ShardStatement
 from fauna.plan.steps import to_read
+from fauna.shard.postponed import Postponed
 from fauna.shard.shard import LATEST, Isolation, MatchCheck, Rows, TableAccess, Transaction
-from fauna.sqltypes import Stored
+from fauna.sqltypes import MustWait, Stored
 
 if TYPE_CHECKING:
     from fauna.session.state import State
@@ -38,8 +39,13 @@ def leaving_snapshot_provisional(session: State, transaction: Transaction | None
     if transaction is None or not applies or any(each.is_fixed for each in transaction.snapshots):
         yield
         return
+    saved = {snapshot: snapshot.save_reads() for snapshot in transaction.snapshots}
     try:
         yield
+    except (MustWait, Postponed):  # the next attempt must see what the awaited transaction commits
+        for snapshot in transaction.snapshots:
+            snapshot.restore_reads(saved.get(snapshot))
+        raise
     finally:
         for snapshot in transaction.snapshots:
             snapshot.make_provisional()

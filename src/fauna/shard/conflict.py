@@ -61,6 +61,12 @@ class ReadSet:
         if len(self._tables) > TABLES_MAX:
             self.add_everything()
 
+    def copy(self) -> ReadSet:
+        made = ReadSet()
+        made._tables = {table: None if ranges is None else list(ranges) for table, ranges in self._tables.items()}
+        made._everything = self._everything
+        return made
+
     def add_everything(self) -> None:
         self._everything = True
         self._tables.clear()

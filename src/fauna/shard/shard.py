@@ -12,7 +12,7 @@ from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, 
 from contextlib import AbstractContextManager
 from dataclasses import dataclass
 from enum import IntEnum
-from typing import Any, Final, NamedTuple, NoReturn, Protocol, TypeVar
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, NoReturn, Protocol, TypeVar
 
 from fauna.catalog.slot_map import SlotMap
 from fauna.result.packets import PacketForm, PacketQuery, Packets, ShardPacketSource
@@ -21,6 +21,9 @@ from fauna.shard.interrupt import Watch
 from fauna.shard.keyed_change import KeyedChange
 from fauna.shard.lock_report import LockWait
 from fauna.sqltypes import MustWait, Row, Stored, Ticket
+
+if TYPE_CHECKING:
+    from fauna.shard.conflict import ReadSet
 
 Params = Sequence[Any]
 """Stored values, and objects that only the engine's registered functions understand."""
@@ -465,6 +468,14 @@ class Snapshot(Protocol):
 
     def make_provisional(self) -> None:
         """Let an open snapshot move again, as if no plain SELECT had fixed it."""
+        ...
+
+    def save_reads(self) -> ReadSet | None:
+        """Return a copy of the read set."""
+        ...
+
+    def restore_reads(self, saved: ReadSet | None) -> None:
+        """Forget what has been read since `save_reads`, because the statement that read it will run again."""
         ...
 
     def is_outdated(self, tables: Iterable[str]) -> bool:

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Container, Iterator
+from collections.abc import Callable, Container, Iterator, Sequence
 from dataclasses import fields, is_dataclass, replace
 from typing import Any, Final
 
 from fauna.catalog.schema import Table
-from fauna.ir.expressions import AggregateOp, ColumnRef, Op, QueryOp, Typed, WindowOp
+from fauna.ir.expressions import AggregateOp, ColumnRef, Op, QueryOp, TableSource, Typed, WindowOp
 from fauna.sqltypes import SqlType
 
 NOT_PARTS: Final = ("table", "column", "type", "convert", "past", "operation")
@@ -83,3 +83,8 @@ def with_outer(tree: Any, sources: Container[str], outer: bool) -> Any:
         return None
 
     return rewritten(tree, change)
+
+
+def reads_table(nodes: Sequence[Typed | None], table: Table) -> bool:
+    """Tell whether a subquery of one of the expressions reads the table."""
+    return any(isinstance(part, TableSource) and part.table.id == table.id for part in everything(tuple(nodes)))

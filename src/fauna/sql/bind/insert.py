@@ -38,7 +38,7 @@ from fauna.plan.query import accesses
 from fauna.plan.writing import InsertPlan, Replacement, RowProgram, RowQuery, SelectedRows, TargetUpdate, Upsert, UpsertByRow
 from fauna.sql.bind.access import access_rules
 from fauna.sql.bind.assignment import as_selected, assigned, holds_numbers, stored, with_on_update
-from fauna.sql.bind.bound_trees import everything, rewritten
+from fauna.sql.bind.bound_trees import everything, reads_table, rewritten
 from fauna.sql.bind.call_effects import calls_have_effects
 from fauna.sql.bind.coerce import hex_to_store, is_hex
 from fauna.sql.bind.context import BindContext
@@ -79,6 +79,7 @@ from fauna.sql.distribute.references import children_of, parents_indexed_by, par
 from fauna.sqltypes import CHARS, NULL_TYPE, Kind, ResultColumn
 
 Constant = (Slot, Const, SessionValue)
+_AGGREGATING = (ast.AggregateCall, ast.WindowCall)
 
 
 class InsertBinder:
@@ -390,6 +391,8 @@ class InsertBinder:
         """Add to `query` the columns of its own tables that ON DUPLICATE KEY UPDATE names."""
         if not isinstance(query, ast.Select) or query.group_by or query.distinct:
             return query, []
+        # As in MariaDB, a name of the target is not ambiguous after an aggregate or a window function.
+        is_aggregated = any(isinstance(node, _AGGREGATING) for node in walk(query.items, without=(ast.Query,)))
         named: dict[tuple[str, ...], ast.Name] = {}
         for assignment in self.statement.on_duplicate:
             for name in _names_in(assignment.value):
@@ -397,7 +400,7 @@ class InsertBinder:
                 is_elsewhere = len(name.parts) > 2 and name.parts[-3] != self.target.row("a0").schema
                 if is_elsewhere or (qualifier != self.target.name if qualifier else self.target.column(name.parts[-1]) is None):
                     named.setdefault(name.parts, name)
-                elif not qualifier and query.source is not None:
+                elif not qualifier and query.source is not None and not is_aggregated:
                     self._must_be_of_one(name, query.source)
         items = tuple(ast.SelectItem(name, None, ".".join(parts)) for parts, name in named.items())
         return replace(query, items=query.items + items), list(named)
@@ -485,7 +488,7 @@ class InsertBinder:
         order = keys_in_order(self.context.compiler, self.context.catalog, table)
         # One statement computes a new value twice: to count the row as changed, and to store it.
         self._triggered = self._triggered or calls_have_effects(self.context)
-        by_row = by_row or self.target.written.is_checked or self._triggered or self._reads_shards(sets)
+        by_row = by_row or self.target.written.is_checked or self._triggered or self._needs_own_query(sets)
         by_row = by_row or self.context.remote or bool(self.context.deferred_checks) or assigns_twice(sets)
         # A constant that does not fit its column is converted for each row (see `assigned`), and would warn twice.
         by_row = by_row or self.context.again.constants_by_row or any(_converts_constant(value) for _, value in sets)
@@ -497,8 +500,10 @@ class InsertBinder:
         by_row = by_row or any_volatile([value for _, value in sets]) or bool(self.statement.returning)
         return Upsert(written.sql, written.params, keys, parents, order, self._by_row(insert, sets) if by_row else None)
 
-    def _reads_shards(self, sets: list[tuple[Column, Typed]]) -> bool:
-        return self.context.catalog.slots.shards > 1 and any(has_query(value) for _, value in sets)
+    def _needs_own_query(self, sets: list[tuple[Column, Typed]]) -> bool:
+        """Tell whether the assignments have subqueries that must read other shards, or lock the written table."""
+        values = [value for _, value in sets if has_query(value)]
+        return bool(values) and (self.context.catalog.slots.shards > 1 or reads_table(values, self.table))
 
     def _is_same_key(self, column: Column, value: Typed) -> bool:
         """Return whether `c = VALUES(c)` cannot change the column, because the rows collide on it.  Text may change its case."""
@@ -521,7 +526,7 @@ class InsertBinder:
         sets = with_assigned(context, TableSource(table, "a0", table.name), sets)
         sets = [(column, rewritten(value, _not_yet_encrypted)) for column, value in sets]
         values: ShardStatement | RowQuery
-        if self._reads_shards(sets):
+        if self._needs_own_query(sets):
             given = [OutputColumn("", c.physical, row_value(c.sql_type, i)) for i, c in enumerate(insert.columns)]
             row = TableSource(table, "a0", table.name)
             both = JoinSource(row, DerivedSource(BoundSelect(tuple(given)), "excluded"), "INNER", None)
@@ -537,8 +542,7 @@ class InsertBinder:
             sql_if_assigned=update_if_assigned(context, table, sets),
         )  # fmt: skip
         returned = context.compiler.row_statement(ReadReturned(table, insert.returning)) if insert.returning else ""
-        inside = everything(BoundSelect(tuple([OutputColumn("", "", value) for _, value in sets])))
-        reads_target = any(isinstance(node, TableSource) and node.table.id == table.id for node in inside)
+        reads_target = reads_table([value for _, value in sets], table)
         keys = _unique_keys(table)
         parents = [parents_indexed_by(context.compiler, context.catalog, table, keys[:place]) for place in range(len(keys))]
         return UpsertByRow(self._finds(), values, target, returned, reads_target, tuple(parents))

@@ -234,6 +234,13 @@ class Snapshot:
         for access in reads:
             self._reads.add(access)
 
+    def save_reads(self) -> ReadSet | None:
+        reads = self.reads
+        return None if reads is None else reads.copy()
+
+    def restore_reads(self, saved: ReadSet | None) -> None:
+        self._reads, self._read_later = saved, []
+
     def remember_everything(self) -> None:
         self._reads = ReadSet()
         self._reads.add_everything()
