@@ -12,7 +12,7 @@ from fauna.errors import SqlError, error
 from fauna.ir.expressions import Const, Op, QueryOp, SessionValue, Slot, Typed, Unchanged
 from fauna.ir.operations import SAME, CallbackFunction, Converted, Native, NeverNull
 from fauna.plan.context import current
-from fauna.sql.bind.coerce import hex_to_store, is_hex, is_utf8, mapped, retyped, to_text, unrounded
+from fauna.sql.bind.coerce import hex_to_store, is_hex, is_utf8, mapped, retyped, to_bytes, to_text, unrounded
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.declared import in_bytes
 from fauna.sql.bind.extracted import scalar_to_store
@@ -27,6 +27,7 @@ from fauna.sqltypes import (
     BLOBS,
     BYTES,
     BYTES_MAX,
+    CHARS,
     FLOATS,
     INT64_MAX,
     INTEGERS,
@@ -60,6 +61,8 @@ def stored(context: BindContext, node: Typed, table: Table, column: Column, *, i
     node = as_selected(node, node)
     if target.kind in BYTES:
         node = in_bytes(node)
+    elif target.kind is Kind.BIT and node.type.kind in CHARS and not is_utf8(node.type):
+        node = to_bytes(node)
     if column.declared in TEXTUAL and node.type.kind in BYTES:
         node = retyped(node, target)  # the type's binary form, not its text
     elif node.type.kind is not Kind.NULL:

@@ -606,7 +606,7 @@ def interval_time(value: Any, letter: str) -> int | None:
         return None
     if letter in "sxj":
         text = as_text(value)
-        found = time_fields(text) if datetime_like(text) is None else None
+        found = time_fields(text) if datetime_like(text) is None and not _DATE_START.match(text) else None
         if found is None:
             warn_incorrect("INTERVAL DAY TO SECOND", text)
             return None
@@ -616,6 +616,7 @@ def interval_time(value: Any, letter: str) -> int | None:
     return as_time(value, letter)
 
 
+_DATE_START: Final = re.compile(r"\s*[0-9][0-9:.]*-")
 _TIME_ALONE: Final = re.compile(r"\s*[0-9]+:[0-9]+:[0-9]+(?:\.[0-9]*)?\s*")
 
 

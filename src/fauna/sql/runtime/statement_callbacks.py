@@ -153,7 +153,7 @@ def _recursion_ended(most: int, in_policy: int) -> int:
         raise error("POLICY_INCOMPLETE", "max_recursive_iterations")
     context = current()
     if not any(each.errno == CONDITIONS["QUERY_RESULT_INCOMPLETE"][0] for each in context.warnings):
-        context.warn("QUERY_RESULT_INCOMPLETE", "max_recursive_iterations", most)
+        report("QUERY_RESULT_INCOMPLETE", "max_recursive_iterations", most)
     return 0
 
 
