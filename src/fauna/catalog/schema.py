@@ -182,6 +182,7 @@ class Table:
     partitioning: Partitioning | None = None
     row_key: bool = False
     native: str = ""
+    time_zone: str = ""  # in which generated columns and checks convert TIMESTAMPs; '' if none does, or an old release made them
     by_name: Mapping[str, Column] = field(default_factory=dict, compare=False, repr=False)
 
     def __post_init__(self) -> None:

@@ -20,6 +20,7 @@ from fauna.ddl.ddl_work import DdlWork
 from fauna.ddl.draft import Draft, finish
 from fauna.ddl.placement_clause import place
 from fauna.ddl.sqlite import tables
+from fauna.ddl.sqlite.stored_expressions import with_time_zone
 from fauna.errors import error, unsupported
 from fauna.parser import ast
 from fauna.parser.ast.partitions import PartitionBy
@@ -47,6 +48,7 @@ def create_table(work: DdlWork, statement: ast.CreateTable) -> None:
         table, first = _like(work, statement, schema), 1
     else:
         table, first = _defined(work, statement, schema)
+    table = with_time_zone(work.context, table)
     work.put(table)
     work.script += tables.create_whole(table, work.context, first)
 

@@ -85,7 +85,7 @@ def _typed(column: Column, key: str, before: Table, base: Table, context: DdlCon
             raise error("FUNCTIONAL_INDEX_AUTO_INCREMENT", key)
         if source.secret:
             raise unsupported(f"a functional index on the {source.secret} column '{source.name}'")
-    sql_type = context.compile_expression(base, expr)[1]
+    sql_type = (context.compile_key_part or context.compile_expression)(base, expr)[1]
     if sql_type.kind is Kind.JSON:
         raise error("FUNCTIONAL_INDEX_ON_JSON")
     if sql_type.kind in TEXTS or sql_type.kind in BLOBS or sql_type.length > _STRING_LENGTH_MAX:

@@ -219,7 +219,7 @@ def _brief(value: object, names: Iterable[str]) -> dict[str, Any]:
 def _table_json(table: Table) -> dict[str, Any]:
     return {
         **_fields(table, _TABLE_FIELDS),
-        **_brief(table, ("retention", "origin", "dropped_secrets", "row_key", "native")),
+        **_brief(table, ("retention", "origin", "dropped_secrets", "row_key", "native", "time_zone")),
         **policies.saved(table.row_security),
         **triggers.saved(table.triggers),
         **partitioning.saved(table.partitioning),

@@ -26,7 +26,7 @@ from fauna.ddl.ddl_work import DdlWork
 from fauna.ddl.drop import with_new_id
 from fauna.ddl.planned import OnlineCopy, OrderedCopy
 from fauna.ddl.sqlite import shadows, tables
-from fauna.ddl.sqlite.stored_expressions import stored_expression, stored_value
+from fauna.ddl.sqlite.stored_expressions import stored_expression, stored_value, with_time_zone
 from fauna.errors import unsupported
 from fauna.parser import ast
 from fauna.parser.trees import walk
@@ -48,11 +48,12 @@ def apply(
     force: bool = False,
 ) -> Table:
     """Add the statements that change the SQLite table to match `new`; return `new` with its final id."""
+    new = with_time_zone(work.context, new)
     # IGNORE drops the rows that break a new key.  A parent's rows are never dropped.
     ignore = ignore and not work.catalog.children_of(old)
     skips = ignore and not _unique_keys(new) <= _unique_keys(old)
     in_place = not skips and _in_place(work, old, new, renames)
-    if in_place and not force and not (len(new.columns) > len(old.columns) and work.context.is_cheap_to_copy(old)):
+    if in_place and not force and not _prefers_copy(work, old, new):
         _change_in_place(work, old, new)
         if auto_increment is not None and new.auto_column is not None:
             work.script += tables.raise_auto_increment(new, auto_increment)
@@ -76,6 +77,12 @@ def apply(
     if not ignore:
         work.script += tables.create_indexes(new)
     return new
+
+
+def _prefers_copy(work: DdlWork, old: Table, new: Table) -> bool:
+    """Tell whether to add columns by copying the table.  A copy would compute generated columns again."""
+    is_plain = not any(column.generated for column in old.columns)
+    return len(new.columns) > len(old.columns) and is_plain and work.context.is_cheap_to_copy(old)
 
 
 def _unique_keys(table: Table) -> set[tuple[tuple[int, SqlType, int | None], ...]]:

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from fauna.catalog.expressions import with_sequences_in
 from fauna.catalog.literals import sqlite_literal
 from fauna.catalog.schema import Column, Table
+from fauna.catalog.sqlite.encrypted_columns import json_check
 from fauna.ddl.planned import DdlContext
 from fauna.sqltypes import Kind, SqlType
 
@@ -29,7 +32,22 @@ def stored_expression(context: DdlContext, table: Table, text: str, column: Colu
         return context.store_expression(source, column.sql_type, sql, column.name)
     if column.sql_type.kind is Kind.TIMESTAMP and context.compile_instant is not None:
         sql, source = context.compile_instant(table, expr)
-        return stored_value(context, source, sql, column)
+        return stored_value(replace(context, time_zone=table.time_zone or context.time_zone), source, sql, column)
     compiled = context.compile_key_part if column.is_functional else None
     sql, source = (compiled or context.compile_expression)(table, expr)
     return context.store_expression(source, column.sql_type, sql, column.name)
+
+
+def with_time_zone(context: DdlContext, table: Table) -> Table:
+    """Return the table with the zone in which its expressions convert TIMESTAMPs: its own, or else the session's.
+
+    The zone is recorded only while an expression depends on it."""
+    if _expressions(context, replace(table, time_zone="UTC")) == _expressions(context, replace(table, time_zone="+01:00")):
+        return replace(table, time_zone="") if table.time_zone else table
+    return replace(table, time_zone=table.time_zone or context.time_zone)
+
+
+def _expressions(context: DdlContext, table: Table) -> list[str]:
+    checks = [context.parse_expression(check.text) for check in table.checks if check.text != json_check(check.column)]
+    generated = [stored_expression(context, table, column.generated, column) for column in table.columns if column.generated]
+    return generated + [context.compile_expression(table, check)[0] for check in checks]

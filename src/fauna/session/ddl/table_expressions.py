@@ -11,21 +11,20 @@ from fauna.errors import error
 from fauna.ir.expressions import ColumnRef, Const, SessionValue, Typed
 from fauna.parser import ast, parse
 from fauna.parser.deparse import deparse
-from fauna.plan.context import current, using
+from fauna.plan.context import DateModes, current, using
 from fauna.plan.parameters import value_of
 from fauna.session.binding import bind_context
 from fauna.sql.bind.assignment import stored
 from fauna.sql.bind.bound_trees import rewritten
 from fauna.sql.bind.coerce import unrounded
-from fauna.sql.bind.context import BindContext, SessionScope, SlotTypes
+from fauna.sql.bind.context import BindContext, SlotTypes
 from fauna.sql.bind.expressions import ExpressionBinder
-from fauna.sql.bind.functional_indexes import UNINDEXED_MODES
+from fauna.sql.bind.generated_columns import scope_of_table
 from fauna.sql.bind.instants import instant_or_datetime
 from fauna.sql.bind.query import QueryBinder
 from fauna.sql.bind.scope import STORED_CLAUSE, Scope, ScopeSource
 from fauna.sql.convert import StoreLabel, store_conversion
 from fauna.sql.convert.timestamp import instant_of_shown, lasting_name
-from fauna.sql.functions.settings import DEFAULT_SETTINGS
 from fauna.sqltypes import Kind, SqlType, Stored
 
 if TYPE_CHECKING:
@@ -58,19 +57,17 @@ def compile_expression(
         return Const(node.type, node.nullable, value_of(node)((), session.supply)) if isinstance(node, SessionValue) else None
 
     context = fresh_context(session)
-    lasting = replace(context.scope, time_zone=lasting_name(context.scope.time_zone))
-    if not once:
-        lasting = replace(lasting, functions=DEFAULT_SETTINGS, div_precision_increment=SessionScope().div_precision_increment)
-    if of_index:
-        lasting = replace(lasting, sql_mode=lasting.sql_mode - UNINDEXED_MODES)
-    context = replace(context, scope=lasting)
+    if once:
+        context = replace(context, scope=replace(context.scope, time_zone=lasting_name(context.scope.time_zone)))
+    else:
+        context = replace(context, scope=scope_of_table(context.scope, table, of_index=of_index))
     scope = Scope(clause=STORED_CLAUSE)
     columns: list[tuple[str, Typed]] = [
         (c.name, ColumnRef(c.sql_type, c.nullable, "", c.physical, c.name, table.name, table, c, unmasked=True))
         for c in table.columns
     ]
     scope.add(ScopeSource(table.name, table.schema, "", columns))
-    dates = replace(current().dates, round_fractions=False) if of_index else current().dates
+    dates = current().dates if once else DateModes()
     with using(replace(current(), muted=True, dates=dates)):  # no execution could report these warnings
         bound = unrounded(ExpressionBinder(context, scope, QueryBinder(context).subquery).scalar(expr))
         bound = instant_or_datetime(context, bound) if as_instant else bound
@@ -89,7 +86,7 @@ def compile_generated(session: State, table: Table, column: Column) -> tuple[str
     is_timestamp = column.sql_type.kind is Kind.TIMESTAMP
     expr = parse_expression(column.generated)
     text, source = compile_expression(session, table, expr, as_instant=is_timestamp, of_index=column.is_functional)
-    zone = session.zone() if is_timestamp and source.kind is not Kind.TIMESTAMP else "UTC"
+    zone = (table.time_zone or session.zone()) if is_timestamp and source.kind is not Kind.TIMESTAMP else "UTC"
     convert = store_conversion(source, column.sql_type, StoreLabel("", "", column.name))
 
     def held(value: Stored) -> Stored:

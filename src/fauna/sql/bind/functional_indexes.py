@@ -22,7 +22,7 @@ from fauna.sqltypes import CHARS, STRINGS, TEMPORAL, Kind
 SEARCHING_CLAUSES: Final = frozenset({"WHERE", "ON", "ORDER"})
 _LEAVES: Final = (ast.Name, ast.Literal, ast.Marker)
 _NOT_INDEXED: Final = (ast.Marker, ast.Known, ast.Query)
-UNINDEXED_MODES: Final = frozenset({"TIME_ROUND_FRACTIONAL", "ALLOW_INVALID_DATES"})  # an index is computed without them
+_UNINDEXED_MODES: Final = frozenset({"TIME_ROUND_FRACTIONAL", "ALLOW_INVALID_DATES"})  # an index is computed without them
 _INCREMENT: Final = SessionScope().div_precision_increment  # with which an index is computed
 _OF_SETTINGS: Final = frozenset({"with_setting", "allowed_date"})
 _LITERAL: Final = re.compile(r"'(?:[^'\\]|\\.)*'|\d[\d.]*", re.DOTALL)
@@ -106,7 +106,7 @@ def _has_same_value(binder: Binder, bound: Typed, source: ScopeSource, column: C
         return False
     if contains(bound, _depends_on_setting) or contains(bound, _uses_connection_collation):
         return False
-    if not UNINDEXED_MODES.isdisjoint(binder.context.scope.sql_mode) and contains(bound, _is_temporal):
+    if not _UNINDEXED_MODES.isdisjoint(binder.context.scope.sql_mode) and contains(bound, _is_temporal):
         return False
     if len(binder.scope.sources) == 1:
         return True
