@@ -97,9 +97,9 @@ def bytes_of(size: int) -> TypeRule:
     return fixed(string_type(size, "binary"))
 
 
-def same_width(factor: int = 1, extra: int = 0) -> TypeRule:
-    """Return a rule whose length is that of the first argument, times `factor`, plus `extra`."""
-    return lambda args: string_type(width(args[0].type) * factor + extra, collation_of(args[:1]))
+def same_width(strings: int = 1) -> TypeRule:
+    """Return a rule whose length is that of the first argument.  It gives bytes if one of the first `strings` arguments does."""
+    return lambda args: string_type(width(args[0].type), collation_of(args[:strings]))
 
 
 def sum_of_widths(first: int = 0, *, separator: bool = False) -> TypeRule:
