@@ -5,12 +5,14 @@ from __future__ import annotations
 import threading
 import time
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
 
 import pymysql
 import pytest
 
 from tests.router.cluster import Cluster
+from tests.router.shards.support import errno, until
 from tests.router.test_statements import run
 
 LOST = "the transaction is rolled back; try restarting transaction"
@@ -89,3 +91,22 @@ def test_what_no_other_connection_can_have_is_named_once(group: Cluster, client:
     with failover(group), pytest.raises(pymysql.err.OperationalError, match="was lost: locks of LOCK TABLES"):
         run(client, "SELECT 1")
     assert run(client, "SELECT COUNT(*) FROM own, t") == ((0,),)
+
+
+def test_a_query_that_keeps_losing_its_server_is_given_up(group: Cluster, client: pymysql.Connection) -> None:
+    run(client, "CREATE TABLE t (a INT)", "INSERT INTO t VALUES (1)")
+    killed = set()
+
+    def kill_next() -> bool:
+        running = group.server.query("SELECT id FROM information_schema.processlist WHERE info LIKE 'SELECT COUNT(*) FROM t F%'")
+        for (number,) in running:
+            if number not in killed:
+                killed.add(number)
+                group.server.query(f"KILL {number}")
+        return query.done()
+
+    with group.node.connect(database="relay") as holder, ThreadPoolExecutor() as pool:
+        run(holder, "BEGIN", "UPDATE t SET a = 2")
+        query = pool.submit(errno, client, "SELECT COUNT(*) FROM t FOR UPDATE")
+        until(kill_next)
+    assert (query.result(), len(killed)) == (1317, 3)

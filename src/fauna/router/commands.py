@@ -50,6 +50,10 @@ class RouterCommands(CommandPhase):
         self._fallback: tuple[Route, bytes] | None = None  # a text that the local session runs if MariaDB does not understand it
         self._task: asyncio.Task[Any] | None = None
 
+    @property
+    def in_transaction(self) -> bool:
+        return self._server.in_transaction or super().in_transaction
+
     def _function(self, command: int) -> _Handler:
         prepared = self._relayed_prepared
         routed: dict[int, _Handler] = {

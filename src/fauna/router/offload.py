@@ -75,6 +75,7 @@ class CommandOffloader:
         is_plain = (
             statements.is_synced and not session.transactions.explicit and session.variables.values["read_from"] != "replica"
         )
+        is_plain = is_plain and not session.variables.values["idle_transaction_timeout"]  # only the loop enforces it
         if session.security.restricted or not is_plain or not server.can_offload:
             return None
         self._learn()

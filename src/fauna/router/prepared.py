@@ -147,7 +147,8 @@ class RouterPrepared:
                 self._when_ready(to_shard[0], to_shard[1], partial(self._execute_on_shard, number, payload, locally))
             return
         self._statements.begin_statement(statement.text)
-        route = statement.route if self._passes(statement) else replace(statement.route, passes=False)
+        passes = self._passes(statement) and not self._prepared[number].exceeds(self._here.long_bytes_max)
+        route = statement.route if passes else replace(statement.route, passes=False)
         self._when_ready(route, statement.text, partial(self._execute, number, _with_number(payload, number), here))
 
     def _passes(self, statement: _OnServer) -> bool:
@@ -236,7 +237,7 @@ class RouterPrepared:
         """Handle COM_STMT_SEND_LONG_DATA, which has no reply."""
         number = self._number(payload)
         if number in self._on_server:
-            self._prepared[number].keep_long_data(payload)
+            self._prepared[number].keep_long_data(payload, self._here.long_bytes_max)
         else:
             self._here.com_stmt_send_long_data(payload)
 

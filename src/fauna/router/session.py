@@ -109,6 +109,9 @@ class RouterSession:
         several: the client may send more than one statement in a text.  to_any_shard: the route is used once, so it may depend
         on the literals.  Raise SqlError if a cluster does not support the text."""
         if several and ";" in text and len(texts := self.session.split(text)) > 1:
+            security = self.session.security
+            if security.granted_privileges is not None or security.restricted:
+                return LOCAL, text  # each statement is checked and counted when its turn comes
             found = [self._routed(each) for each in texts]
             if not all(route.passes for route, _ in found):
                 return LOCAL, text

@@ -10,6 +10,7 @@ from fauna.errors import SqlError
 from fauna.session.charset import Charset
 from fauna.wire.backend import Session
 from fauna.wire.framing import PacketReader
+from fauna.wire.protocol import SERVER_STATUS_IN_TRANS
 
 PIPELINE_BYTES_MAX: Final = 1024 * 1024  # kept while a command runs; reading pauses beyond it
 COMMANDS_PER_TURN: Final = 32  # of one client, before the others get their turn
@@ -20,6 +21,10 @@ class Phase:
     """The interface of the command handler for an authenticated client."""
 
     session: Session
+
+    @property
+    def in_transaction(self) -> bool:
+        return bool(self.session.status & SERVER_STATUS_IN_TRANS)
 
     def payload(self, payload: bytes) -> None:
         raise NotImplementedError

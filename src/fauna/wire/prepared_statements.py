@@ -267,12 +267,16 @@ class PreparedStatements:
         execute = partial(self._session.execute_bulk, statement.statement_id)
         execution.run(bulk.BulkExecution(execute, payload, position, statement.decoder))
 
+    @property
+    def long_bytes_max(self) -> int:
+        return self._reader.payload_bytes_max
+
     def com_stmt_send_long_data(self, payload: bytes) -> None:
         """Buffer long data. This command never has a reply; the next COM_STMT_EXECUTE reports any error."""
         command = commands.ComStmtSendLongData.parse(payload)
         statement = self.find(command.statement_id)
         if statement is not None and command.param_id < statement.param_count:
-            statement.add_long_data(command.param_id, command.data, self._reader.payload_bytes_max)
+            statement.add_long_data(command.param_id, command.data, self.long_bytes_max)
 
     def com_stmt_fetch(self, payload: bytes) -> None:
         command = commands.ComStmtFetch.parse(payload)

@@ -3,14 +3,12 @@
 from __future__ import annotations
 
 import logging
-from typing import Final
 
 from fauna.errors import error
 from fauna.settings import Settings
-from fauna.wire.backend import Session, number
+from fauna.wire.backend import number
 from fauna.wire.connection import Connection
-
-IN_TRANSACTION: Final = 1  # of the protocol's status flags
+from fauna.wire.incoming import Phase
 
 log = logging.getLogger("fauna")
 
@@ -33,7 +31,9 @@ class Timeouts:
             if unsent != self._unsent:
                 self._unsent = unsent
                 connection.since = now
-            if now - connection.since > self._seconds("net_write_timeout", settings.net_write_timeout):
+            if connection.phase is not None and connection.phase.session.killed:  # its locks must not wait for the client
+                connection.abort()
+            elif now - connection.since > self._seconds("net_write_timeout", settings.net_write_timeout):
                 log.info("connection %d: closed because the client stopped reading", connection.connection_id)
                 connection.abort()
             return
@@ -49,13 +49,14 @@ class Timeouts:
             if now - connection.since > self._seconds("net_read_timeout", settings.net_read_timeout):
                 connection.fail(error("NET_READ_INTERRUPTED"))
         # An interactive client began with interactive_timeout for its wait_timeout.
-        elif connection.phase.session.killed or now - connection.since > self._idle_seconds(connection.phase.session):
+        elif connection.phase.session.killed or now - connection.since > _idle_seconds(connection.phase):
             connection.close()
-
-    def _idle_seconds(self, session: Session) -> float:
-        in_transaction = number(session, "idle_transaction_timeout", 0) if session.status & IN_TRANSACTION else 0
-        return in_transaction or number(session, "wait_timeout", 28_800)
 
     def _seconds(self, name: str, default: int) -> float:
         phase = self._connection.phase
         return default if phase is None else number(phase.session, name, default)
+
+
+def _idle_seconds(phase: Phase) -> float:
+    in_transaction = number(phase.session, "idle_transaction_timeout", 0) if phase.in_transaction else 0
+    return in_transaction or number(phase.session, "wait_timeout", 28_800)

@@ -31,6 +31,7 @@ _RECORD_HAS_CHANGED: Final = 1020
 _ROLLED_BACK: Final = frozenset({_RECORD_HAS_CHANGED, 1206, 1213})
 _TRANS_CACHE_FULL: Final = 1197
 _CONFIRM_S_MAX: Final = 1.0
+_RESENDS_MAX: Final = 2  # of a command whose connection was lost, because the command itself may crash the server
 _COM_STMT_RESET: Final = b"\x1a"
 _COM_QUERY: Final = b"\x03"
 _COM_STMT_CLOSE: Final = b"\x19"
@@ -168,6 +169,7 @@ class BackendSession:
         self.running = False
         self._queued = False  # the command waits in the pool and has not been sent
         self._cancelled = False  # it has been killed, so it must not be sent or sent again
+        self._losses = 0  # of connections, while they ran the command
         self._began_s = 0.0  # when it was sent, unless it is a read
         self._begun = False  # the client has a part of the reply
         self._transaction_lost = False  # these two losses are not yet reported
@@ -268,6 +270,7 @@ class BackendSession:
         self._command = command
         self.running = True
         self._begun = self._cancelled = False
+        self._losses = 0
         if command is not READ:
             self._began_s = monotonic()
 
@@ -567,7 +570,10 @@ class BackendSession:
             self._transaction_lost = False
             self.aborts += 1
             self.refused(error("OUTCOME_UNKNOWN"))
+        elif self._losses >= _RESENDS_MAX and not in_transaction:
+            self.refused(error("SERVER_LOST_REPEATEDLY", self._losses + 1))
         else:
+            self._losses += 1
             self._run_again()
 
     def _note_losses(self, backend: BackendConnection) -> bool:

@@ -12,6 +12,7 @@ _COM_STMT_RESET: Final = 0x1A
 _NUMBER_END: Final = 5
 _RUNS_TRIGGERS: Final = f"{OWN_TRIGGERS}=1"
 _HEAD_BYTES: Final = 10  # of COM_STMT_EXECUTE, before the NULL bitmap
+_LONG_DATA_HEAD_BYTES: Final = 7
 
 
 @dataclass(slots=True)
@@ -39,6 +40,7 @@ class Prepared:
     types: bytes = b""
     told: bool = False
     long_data: list[bytes] = field(default_factory=list)
+    long_bytes: int = 0
     executed: bool = False
     cursor: bool = False
 
@@ -48,11 +50,19 @@ class Prepared:
         knows_types = len(self.types) == 2 * self.parameters and (self.told or not self.parameters)
         return knows_types and not self.long_data and not self.cursor
 
-    def keep_long_data(self, command: bytes) -> None:
-        """Buffer COM_STMT_SEND_LONG_DATA until the execution, which may run on another server."""
+    def keep_long_data(self, command: bytes, bytes_max: int) -> None:
+        """Buffer COM_STMT_SEND_LONG_DATA until the execution, which may run on another server.  Drop what follows the limit."""
         self.begin_execution()
         self.executed = False
-        self.long_data.append(command)
+        if not self.long_data:
+            self.long_bytes = 0
+        if self.long_bytes <= bytes_max:
+            self.long_data.append(command)
+            self.long_bytes += max(len(command) - _LONG_DATA_HEAD_BYTES, 1)
+
+    def exceeds(self, bytes_max: int) -> bool:
+        """Tell whether the next execution has too much long data."""
+        return bool(self.long_data) and not self.executed and self.long_bytes > bytes_max
 
     def begin_execution(self) -> None:
         """Discard the long data of the previous execution."""

@@ -11,7 +11,7 @@ from fauna.result import Result
 from fauna.session.accounts import show_accounts, show_policies
 from fauna.session.state import State
 from fauna.session.status.information import show_context
-from fauna.sqltypes import BIGINT_TYPE, Kind, ResultColumn, Row, SqlType, varchar
+from fauna.sqltypes import BIGINT_TYPE, Kind, MustMove, ResultColumn, Row, SqlType, varchar
 
 _OPENS_TABLE = frozenset({"COLUMNS", "INDEX", "CREATE TABLE", "CREATE VIEW"})
 _WITHOUT_SELECT_LIMIT = ("CREATE", "PROCESSLIST", "PRIVILEGES", "MASTER", "SLAVE", "BINARY")
@@ -56,6 +56,8 @@ def show(session: State, statement: ast.Show | ast.Describe) -> Result:
     if isinstance(statement, ast.Show) and statement.what in ("POLICIES", "CREATE POLICY"):
         session.new_context(storing=False)
         return show_policies.show(session, statement)
+    if isinstance(statement, ast.Show) and statement.where is not None and session.statement.inline:
+        raise MustMove  # the condition may take any time
     if isinstance(statement, ast.Describe) or statement.what in _OPENS_TABLE:
         session.transactions.must_open_tables()
     context = show_context(session, temporaries=not (isinstance(statement, ast.Show) and statement.what in _OF_DATABASE))
