@@ -233,6 +233,7 @@ class RowKeys:
     def _erase(self) -> None:
         """Truncate the WAL so that no destroyed key remains in it."""
         with self._lock:
+            self._commit()  # another thread may have added keys meanwhile
             self._run("PRAGMA wal_checkpoint(TRUNCATE)")
 
     def shredded_count(self) -> int:

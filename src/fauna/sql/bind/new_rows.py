@@ -193,18 +193,19 @@ def assigns_twice(sets: Given) -> bool:
 
 
 def checked_sets(
-    context: BindContext, source: TableSource, sets: list[tuple[Column, Typed]], *, seen: bool
+    context: BindContext, source: TableSource, sets: list[tuple[Column, Typed]], *, seen: bool, is_shared: bool = False
 ) -> list[tuple[Column, Typed]]:
     """Return what UPDATE sets with the policies' check of the new row, or defer the check until the row is written.
 
-    The check in the statement computes the values a second time, so it is used only where they are certain to be the same."""
+    The check in the statement computes the values a second time, so it is used only where they are certain to be the same.
+    is_shared: the statement also writes the table under another alias."""
     table = source.table
     if not table.row_security.enabled or not sets:
         return sets
     is_triggered = bool(assigned_columns(context.catalog, table))
     if not is_triggered and not may_differ(context, table, {column.name.lower() for column, _ in sets}, seen=seen):
         return sets
-    if is_triggered or assigns_twice(sets) or not all(_is_repeatable(context, value) for _, value in sets):
+    if is_triggered or is_shared or assigns_twice(sets) or not all(_is_repeatable(context, value) for _, value in sets):
         context.deferred_checks.append(DeferredCheck(table.id, "UPDATE", context.needed, context.policies, seen))
         return sets
     given = [(column, _repeated(context, column, value)) for column, value in with_new_values(source, sets)]

@@ -29,7 +29,7 @@ from fauna.sql.bind.scope import Scope
 from fauna.sql.bind.security_barrier import without_warnings
 from fauna.sql.bind.times import PastReader, Period
 from fauna.sql.convert import Mode, StoreLabel, spec
-from fauna.sqltypes import BIGINT_TYPE, CHARS, Kind, SqlType, datetime_type
+from fauna.sqltypes import BIGINT_TYPE, CHARS, NARROW_DIGITS, Kind, SqlType, datetime_type
 
 IDS_MAX: Final = 64
 """The maximum number of earlier ids of a table that are followed."""
@@ -276,6 +276,9 @@ def in_later_type(node: Typed, column: Column) -> Typed:
     if isinstance(node, ColumnRef) and keeps_values(node.type, target):
         return replace(node, type=target)
     if target.kind not in _NO_TARGETS or node.type == target:
-        return converted(node, target)
+        node = converted(node, target)
+        if not node.type.wide or target.wide:
+            return node
+        target = target.with_(length=NARROW_DIGITS)  # a computation would keep the wide form; the column has the narrow one
     rule = spec(node.type, target, Mode.STORE, StoreLabel("", "", column.name))
     return Op(target, True, "GENERATED", (node,), Generated(rule))

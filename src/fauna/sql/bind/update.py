@@ -102,7 +102,8 @@ def bind_update(context: BindContext, statement: ast.Update) -> Plan:
     sets = {alias: with_assigned(context, tables[alias], s) for alias, s in sets.items()}
     for alias, target in written.items():
         with target.as_writer():
-            sets[alias] = checked_sets(context, target.source, sets[alias], seen=reads)
+            is_shared = sum(each.table.id == target.source.table.id for each in tables.values()) > 1
+            sets[alias] = checked_sets(context, target.source, sets[alias], seen=reads, is_shared=is_shared)
     if isinstance(statement.source, ast.NamedTable):
         sets = {alias: staying_in(context, tables[alias], statement.source.partitions, s) for alias, s in sets.items()}
     single = isinstance(source, TableSource) and not statement.order_by and statement.limit is None

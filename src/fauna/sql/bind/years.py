@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from fauna.ir.expressions import Op, Typed, is_constant
-from fauna.ir.operations import SAME, CallbackFunction
+from fauna.ir.operations import SAME, CallbackFunction, Generated
 from fauna.sql.bind.coerce import mapped, to_datetime, to_integer, to_real
 from fauna.sql.bind.forms import is_column
 from fauna.sql.runtime.value_callbacks import full_year, year_of_date
@@ -12,11 +12,15 @@ from fauna.sqltypes import BIGINT_TYPE, CHARS, DATETIMES, INTEGERS, STRINGS, TEM
 
 def with_years(operands: list[Typed]) -> list[Typed]:
     """Convert the constants of a comparison whose other operands are all YEAR, one of them a column."""
-    if not any(n.type.kind is Kind.YEAR and is_column(n) for n in operands):
+    if not any(n.type.kind is Kind.YEAR and (is_column(n) or _is_computed_column(n)) for n in operands):
         return operands
     if not all(n.type.kind is Kind.YEAR or is_constant(n) for n in operands):
         return operands
     return [_as_year(n) for n in operands]
+
+
+def _is_computed_column(node: Typed) -> bool:
+    return isinstance(node, Op) and isinstance(node.operation, Generated)
 
 
 def as_plain_number(node: Typed) -> Typed:

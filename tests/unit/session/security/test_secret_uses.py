@@ -282,3 +282,43 @@ def test_a_role_is_the_current_role_of_its_routines(story: Story) -> None:
         CREATE DEFINER = r PROCEDURE rows_of_role() SELECT owner, CURRENT_ROLE() FROM t
         ann: CALL rows_of_role() => [('r', 'r')]
     """)
+
+
+def test_an_update_under_two_aliases_is_checked_as_written(story: Story) -> None:
+    story.tell("""
+        CREATE TABLE x (id INT PRIMARY KEY, amount INT, approved INT)
+        INSERT INTO x VALUES (1, 10, 0)
+        CREATE POLICY p ON x USING (TRUE) WITH CHECK (approved = 0 OR amount <= 100)
+        ALTER TABLE x ENABLE ROW LEVEL SECURITY
+        ann: UPDATE x a JOIN x b ON a.id = b.id SET a.amount = 5000, b.approved = 1 => 1369
+        ann: UPDATE x a JOIN x b ON a.id = b.id SET a.amount = 50, b.approved = 1
+        ann: SELECT * FROM x => [(1, 50, 1)]
+    """)
+
+
+@pytest.mark.parametrize("condition", ["owner <> 'bob'", "owner = 'ann'", "owner IN ('ann', 'x')", "owner <> other"])
+def test_history_compares_deterministic_columns_by_their_collation(story: Story, condition: str) -> None:
+    story.tell(f"""
+        CREATE TABLE o (id INT PRIMARY KEY, owner VARCHAR(9) ENCRYPTED DETERMINISTIC, other VARCHAR(9) ENCRYPTED DETERMINISTIC)
+        INSERT INTO o VALUES (1, 'Ann', 'bob'), (2, 'Bob', 'bob')
+        CREATE POLICY p ON o USING ({condition})
+        ALTER TABLE o ENABLE ROW LEVEL SECURITY
+        ann: CALL fauna.history('d.o', 1)
+        ann: CALL fauna.history('d.o', 2) => 1032
+    """)
+
+
+@pytest.mark.parametrize(
+    ("before", "after"), [("DECIMAL(20, 2)", "DECIMAL(12, 2)"), ("BIGINT UNSIGNED", "DECIMAL(9, 1)"), ("INT", "YEAR")]
+)
+def test_policies_read_old_versions_in_the_present_type(story: Story, before: str, after: str) -> None:
+    story.tell(f"""
+        CREATE TABLE o (id INT PRIMARY KEY, n {before})
+        INSERT INTO o VALUES (1, 1), (2, 10)
+        CREATE POLICY p ON o USING (n > 5)
+        ALTER TABLE o ENABLE ROW LEVEL SECURITY
+        ann: SET @then = NOW(6)
+        ALTER TABLE o MODIFY n {after}
+        ann: SELECT id FROM o FOR SYSTEM_TIME AS OF @then => [(2,)]
+        ann: SELECT DISTINCT id, CAST(n * 2 AS SIGNED) % 100 FROM o FOR SYSTEM_TIME ALL => [(2, 20)]
+    """)

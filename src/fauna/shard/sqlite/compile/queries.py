@@ -72,7 +72,7 @@ from fauna.shard.sqlite.compile.index_rewrites import for_indexes
 from fauna.shard.sqlite.compile.merged_copies import MergedCopies
 from fauna.shard.sqlite.compile.past_rows import past_rows
 from fauna.shard.sqlite.compile.rollup import at_level
-from fauna.shard.sqlite.compile.secrets import by_column, known, referring
+from fauna.shard.sqlite.compile.secrets import by_column, ciphertext, known, referring
 from fauna.shard.sqlite.compile.set_operations import COMPOUND_MAX, compared, in_turn, united, without_duplicates
 from fauna.shard.sqlite.compile.short_circuit import as_value
 from fauna.shard.sqlite.compile.table import EXPRESSIONS, over_rows, subquery
@@ -252,7 +252,7 @@ class Emitter:
         for arg in args:
             if arg is column:
                 self._opaque += 1
-                texts.append(f"{column.source}.{column.physical}" if column.source else column.physical)
+                texts.append(ciphertext(column))
             elif isinstance(arg, ValueList):
                 texts.append(f"SELECT {looked_for(table, definition, 'value')} FROM json_each({self.place(arg)})")
             else:

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from fauna.catalog.schema import Column, Table
-from fauna.catalog.sqlite.columns import collate_clause
+from fauna.catalog.sqlite.columns import collate_clause, column_collation
 from fauna.catalog.sqlite.encrypted_columns import decrypted, referred
 from fauna.ir.ciphertext import compares_two_columns, deterministic_column
 from fauna.ir.expressions import ColumnRef, Typed
@@ -35,7 +35,7 @@ def referring(operation: Operation, args: Sequence[Typed]) -> str | None:
     left, right = args
     here, there = deterministic_column(left), deterministic_column(right)
     assert isinstance(operation, Comparison) and isinstance(left, ColumnRef) and isinstance(right, ColumnRef) and here and there
-    mine, other = _text(left), _text(right)
+    mine, other = ciphertext(left), ciphertext(right)
     compared = f"({mine} {COMPARISONS[operation.operator]} {referred(there, other, here)})"
     alike = left.type.collation == right.type.collation
     if operation.operator != "=" or not alike or here[0].secret_name(here[1]) == there[0].secret_name(there[1]):
@@ -43,5 +43,7 @@ def referring(operation: Operation, args: Sequence[Typed]) -> str | None:
     return f"({compared} AND {other} = {referred(here, mine, there)})"
 
 
-def _text(column: ColumnRef) -> str:
-    return f"{column.source}.{column.physical}" if column.source else column.physical
+def ciphertext(column: ColumnRef) -> str:
+    """Write the stored form of a DETERMINISTIC column.  A value that is in no table needs the column's collation spelled out."""
+    text = f"{column.source}.{column.physical}" if column.source else column.physical
+    return text + column_collation(column.column) if column.unwritten and column.column is not None else text
