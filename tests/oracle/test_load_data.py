@@ -62,3 +62,14 @@ def test_ddl_on_other_tables_does_not_fail_a_load(faunadb_server: Server, tmp_pa
         defining.result()
         assert counts == [3] * 40
         assert faunadb_server.query("SELECT COUNT(*) FROM t", database=name) == ((120,),)
+
+
+def test_set_computes_large_quotients(faunadb_server: Server, tmp_path: Path) -> None:
+    file = tmp_path / "rows.tsv"
+    file.write_text("1700000000000\n")
+    with faunadb_server.database("loaded"), faunadb_server.connect(database="loaded", local_infile=True) as connection:
+        with connection.cursor() as cursor:
+            cursor.execute("CREATE TABLE t (i BIGINT, x DECIMAL(30, 2))")
+            cursor.execute("LOAD DATA LOCAL INFILE %s INTO TABLE t (i) SET x = i / 8", (str(file),))
+            cursor.execute("SELECT x FROM t")
+            assert cursor.fetchall() == ((212_500_000_000,),)

@@ -29,9 +29,19 @@ if TYPE_CHECKING:
     from fauna.session.state import State
 
 
-def bind(session: State, statement: ast.Statement, marker_types: tuple[SqlType, ...] = (), args: Sequence[Stored] = ()) -> Plan:
-    """Return a plan that treats the statement's literals as constants, for these arguments."""
-    return planned(session, bind_context(session, SlotTypes(marker_types), args), statement)
+def bind(
+    session: State, statement: ast.Statement, marker_types: tuple[SqlType, ...] = (), args: Sequence[Stored] = (), *,
+    wide: bool = False,
+) -> Plan:  # fmt: skip
+    """Return a plan that treats the statement's literals as constants, for these arguments.
+
+    wide: no DECIMAL is computed in 64 bits, for a caller that cannot start again after an overflow."""
+    context = bind_context(session, SlotTypes(marker_types), args)
+    return planned(session, with_wide_decimals(context) if wide else context, statement)
+
+
+def with_wide_decimals(context: BindContext) -> BindContext:
+    return replace(context, again=replace(context.again, wide=True))
 
 
 def planned(
@@ -84,7 +94,7 @@ def bind_context(session: State, slots: SlotTypes, args: Sequence[Stored] | None
 def _constant_value(session: State, expr: ast.Expr) -> Stored:
     """Compute an expression that reads no table and has no markers."""
     query = ast.Select((ast.SelectItem(expr, "v", ""),), limit=ast.Limit(ast.Literal(ast.LiteralKind.INTEGER, 1)))
-    plan = bind(session, ast.QueryStatement(query, is_value=True))
+    plan = bind(session, ast.QueryStatement(query, is_value=True), wide=True)
     assert isinstance(plan, QueryPlan)
     rows = list(reading.read(session, None, plan.statement, plan.distribution, (), plan.reads((), session.supply)))
     return rows[0][0]

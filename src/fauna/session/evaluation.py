@@ -89,7 +89,10 @@ def queried(session: State, query: ast.Query, *, in_utc: bool = False, is_kept: 
     """
     args = [value for _, value in session.statement.params]
     types = tuple([sql_type for sql_type, _ in session.statement.params])
-    plan = bind(session, ast.QueryStatement(query, is_value=True, in_utc=in_utc), types, args)
+    statement = ast.QueryStatement(query, is_value=True, in_utc=in_utc)
+    plan = bind(session, statement, types, args)
+    if isinstance(plan, QueryPlan) and plan.may_overflow:
+        plan = bind(session, statement, types, args, wide=True)
     assert isinstance(plan, QueryPlan)
     if plan.opens_tables:
         session.diagnostics.context.earlier = ()

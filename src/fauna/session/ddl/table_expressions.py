@@ -13,7 +13,7 @@ from fauna.parser import ast, parse
 from fauna.parser.deparse import deparse
 from fauna.plan.context import DateModes, current, using
 from fauna.plan.parameters import value_of
-from fauna.session.binding import bind_context
+from fauna.session.binding import bind_context, with_wide_decimals
 from fauna.sql.bind.assignment import stored
 from fauna.sql.bind.bound_trees import rewritten
 from fauna.sql.bind.coerce import unrounded
@@ -22,6 +22,7 @@ from fauna.sql.bind.expressions import ExpressionBinder
 from fauna.sql.bind.generated_columns import scope_of_table
 from fauna.sql.bind.instants import instant_or_datetime
 from fauna.sql.bind.query import QueryBinder
+from fauna.sql.bind.query_plan import may_overflow
 from fauna.sql.bind.scope import STORED_CLAUSE, Scope, ScopeSource
 from fauna.sql.convert import StoreLabel, store_conversion
 from fauna.sql.convert.timestamp import instant_of_shown, lasting_name
@@ -69,13 +70,19 @@ def compile_expression(
     scope.add(ScopeSource(table.name, table.schema, "", columns))
     dates = current().dates if once else DateModes()
     with using(replace(current(), muted=True, dates=dates)):  # no execution could report these warnings
-        bound = unrounded(ExpressionBinder(context, scope, QueryBinder(context).subquery).scalar(expr))
+        bound = _bound(context, scope, expr)
+        if may_overflow(bound):  # no statement could compile the table's definition again
+            bound = _bound(with_wide_decimals(context), scope, expr)
         bound = instant_or_datetime(context, bound) if as_instant else bound
         bound = rewritten(bound, fixed) if once else bound
     text = context.compiler.expression(bound)
     if text is None:
         raise error("GENERATED_FUNCTION_NOT_ALLOWED", deparse(expr), "CHECK or GENERATED ALWAYS AS", table.name)
     return text, bound.type
+
+
+def _bound(context: BindContext, scope: Scope, expr: ast.Expr) -> Typed:
+    return unrounded(ExpressionBinder(context, scope, QueryBinder(context).subquery).scalar(expr))
 
 
 def compile_generated(session: State, table: Table, column: Column) -> tuple[str, Callable[[Stored], Stored]]:

@@ -207,7 +207,7 @@ class _Load:
         return run_plans.finished(session, counts, info, None)
 
     def _plan(self) -> InsertPlan:
-        plan = bind(self.session, self.insert, self._types())
+        plan = bind(self.session, self.insert, self._types(), wide=True)
         assert isinstance(plan, InsertPlan)
         return replace(plan, ignore=not self.insert.replace)
 

@@ -16,6 +16,7 @@ from fauna.ir.expressions import (
     OutputColumn,
     SessionValue,
     Slot,
+    Typed,
 )
 from fauna.ir.operations import Count
 from fauna.parser import ast
@@ -115,8 +116,13 @@ def bind_query_plan(context: BindContext, query: ast.Query, into: tuple[str, ...
         locks=locks,
         offset=value_of(limited.offset) if isinstance(limited.offset, (Const, Slot, SessionValue)) else None,
         has_from=bool(tables) or any(isinstance(part, BoundSelect) and part.source for part in everything(bound)),
-        may_overflow=not context.again.wide and any(map(_may_overflow, everything(bound))),
+        may_overflow=not context.again.wide and may_overflow(bound),
     )
+
+
+def may_overflow(tree: BoundQuery | Typed) -> bool:
+    """Tell whether a DECIMAL that is computed in 64 bits may not fit."""
+    return any(map(_may_overflow, everything(tree)))
 
 
 def _may_overflow(node: object) -> bool:
