@@ -93,6 +93,52 @@ def test_writes_that_read_their_own_table_take_turns(clients, write):
     assert errno(other, write.format(2)) == 1205
 
 
+def test_a_delete_waits_for_the_rows_of_its_subquery(clients):
+    one, other = clients
+    run(one, "UPDATE job SET state = 9 WHERE id = 1")
+    assert errno(other, "DELETE FROM counter WHERE id IN (SELECT id FROM job WHERE state = 0)") == 1205
+
+
+@pytest.mark.parametrize(
+    ("kind", "key"),
+    [
+        ("CHAR(32)", "MD5('a')"),
+        ("BINARY(2)", "UNHEX('abcd')"),
+        ("INT", "10 + 1"),
+        ("DATE", "DATE'2024-01-02'"),
+        ("INT", "ABS(3)"),
+    ],
+)
+def test_a_computed_key_waits_for_an_uncommitted_row(clients, kind, key):
+    one, other = clients
+    run(one, f"CREATE TABLE t (k {kind} PRIMARY KEY, n INT)", "BEGIN", f"INSERT INTO t VALUES ({key}, 1)")
+    for statement in ("UPDATE t SET n = 2 WHERE k = {}", "DELETE FROM t WHERE k = {}", "SELECT n FROM t WHERE k = {} FOR UPDATE"):
+        assert errno(other, statement.format(key)) == 1205
+
+
+@pytest.mark.parametrize("statement", ["DELETE FROM t WHERE p = 1", "SELECT * FROM t WHERE p = 1 FOR UPDATE"])
+def test_a_first_statement_that_has_waited_has_no_conflict(tested, clients, statement):
+    one, other = clients
+    run(one, "CREATE TABLE t (p INT, tag INT, PRIMARY KEY (p, tag))", "SET innodb_lock_wait_timeout = 60")
+    for tag in range(8):  # on each shard in turn
+        run(other, "DELETE FROM t", f"INSERT INTO t VALUES (1, {tag})", "BEGIN", "DELETE FROM t WHERE p = 1")
+        run(other, "INSERT INTO t SELECT 1, seq FROM seq_10_to_20")
+        with ThreadPoolExecutor() as pool:
+            waiting = pool.submit(run, one, "BEGIN", statement, "COMMIT")
+            until(lambda: tested.query("SELECT * FROM information_schema.innodb_lock_waits"))
+            run(other, "COMMIT")
+            waiting.result()
+
+
+def test_a_swapped_table_is_not_read_from_an_older_snapshot(clients):
+    one, other = clients
+    run(other, "CREATE TABLE staged LIKE counter")
+    run(one, "SELECT n FROM counter WHERE id = 1")
+    run(other, "INSERT INTO staged SELECT * FROM counter", "RENAME TABLE counter TO former, staged TO counter")
+    assert errno(one, "SELECT n FROM counter WHERE id = 1") == errno(one, "INSERT INTO log SELECT n FROM counter") == 1412
+    assert run(one, "ROLLBACK", "SELECT n FROM counter") == [(0,)]
+
+
 def test_a_function_in_a_select_fixes_the_snapshot(clients):
     one, other = clients
     run(one, "CREATE FUNCTION jobs() RETURNS INT RETURN (SELECT COUNT(*) FROM job)", "BEGIN", "SELECT jobs()")

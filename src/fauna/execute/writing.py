@@ -383,6 +383,8 @@ def delete(run: Run, plan: DeletePlan, args: Args, step: WriteOnShards) -> Count
 
     def write(writer: Statements) -> None:
         writer.branch.lock()
+        if plan.reads_others and not _is_worker(run):
+            writer.lock_tables({access.table for access in plan.reads(args, run.supply)})
         try:
             match = _match_after_wait(run, writer, plan.match, args, plan.table.physical)
             written = writer.write(statement.sql, params, match=match, inline=run.inline)

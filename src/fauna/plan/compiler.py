@@ -25,7 +25,7 @@ class Compiler:
         grouping = None
         if isinstance(statement, BoundSelect) and (statement.aggregate or statement.group_by):
             grouping = Grouping(statement, tuple(sources))
-        return ShardStatement(text, parameters(sources), grouping, fixed_columns(statement, sources))
+        return ShardStatement(text, parameters(sources), grouping, fixed_columns(self._dialect, statement, sources))
 
     def recording(self) -> RecordingCompiler:
         return RecordingCompiler(self._dialect)

@@ -322,6 +322,7 @@ class DeletePlan:
     route: Route | None = None
     locks: tuple[InnerLock, ...] = ()
     is_row_local: bool = False  # as in `UpdatePlan`
+    reads_others: bool = False  # as in `RowwiseUpdatePlan`
 
 
 @dataclass(frozen=True, slots=True)

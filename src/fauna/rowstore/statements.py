@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 import re
 import time
-from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence, Set
 from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from functools import partial
 from itertools import islice
@@ -516,6 +516,9 @@ class RemoteStatements:
 
     def claim(self, keys: Sequence[tuple[Hashable, ...]]) -> None:
         """Do nothing: MariaDB has locked the rows, and the gaps of missing ones, as they were read."""
+
+    def lock_tables(self, tables: Set[str]) -> None:
+        """Do nothing: a write reads its subqueries' tables with MariaDB's locks."""
 
     def await_keys(self, fixed: Sequence[FixedColumns], params: Params, *, shared: bool = False) -> None:
         """Do nothing: MariaDB's locking reads wait for uncommitted rows."""

@@ -40,6 +40,7 @@ from fauna.session.sequences import SessionSequences
 from fauna.session.statement import Params, Statement
 from fauna.session.status.digests import Digests
 from fauna.session.status.session_counters import StatusCounters
+from fauna.session.swapped_tables import refuse_swapped_tables
 from fauna.session.system_tables import SYSTEM_SCHEMAS
 from fauna.session.temporary_tables import TemporaryTables
 from fauna.session.transactions import Transactions
@@ -223,6 +224,8 @@ class State:
         if transaction is not None and not transaction.spans_shards and self.storage.gate is not None:
             self._left_alone()
             transaction = None
+        if transaction is not None and self.scope.catalog is not catalog:
+            refuse_swapped_tables(transaction, self.scope.catalog, catalog)
         slots = transaction.slots if transaction is not None else None
         slots = slots if slots is not None else catalog.slots
         own = self.temporaries.version if self.temporaries.by_name else 0

@@ -8,7 +8,7 @@ it again in a worker thread with `inline=False`.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, Mapping, Sequence, Set
 from contextlib import AbstractContextManager
 from dataclasses import dataclass
 from enum import IntEnum
@@ -78,10 +78,17 @@ LATEST: Final = MatchCheck("", (), "", looks=True)
 
 @dataclass(frozen=True, slots=True)
 class FixedColumns:
-    """The columns of a table that a condition equates with parameters, each with its parameter's position."""
+    """The columns of a table that a condition equates with values that are the same for every row.
+
+    params    by column, the position of its parameter
+    computed  by column, the query for its value and the positions of that query's parameters
+    rowid     the column that is the rowid, or ""
+    """
 
     table: str
     params: dict[str, int]
+    computed: dict[str, tuple[str, tuple[int, ...]]]
+    rowid: str
 
 
 @dataclass(frozen=True, slots=True)
@@ -384,6 +391,10 @@ class Statements(Protocol):
         """Lock values of unique keys, whether a row has them or not.  A key: (table, index, values …) or (table, rowid)."""
         ...
 
+    def lock_tables(self, tables: Set[str]) -> None:
+        """Wait for the transactions that hold rows of these tables, and keep others from changing them until the end."""
+        ...
+
     def await_keys(self, fixed: Sequence[FixedColumns], params: Params, *, shared: bool = False) -> None:
         """Wait for transactions that have written these values of unique keys, because no query finds their rows yet."""
         ...
@@ -468,6 +479,18 @@ class Snapshot(Protocol):
 
     def make_provisional(self) -> None:
         """Let an open snapshot move again, as if no plain SELECT had fixed it."""
+        ...
+
+    def forget_conditions(self) -> None:
+        """Drop the conditions of the running statement, which will run again after a wait."""
+        ...
+
+    def has_read(self, table: str) -> bool:
+        """Tell whether a plain read has read the table from it."""
+        ...
+
+    def make_unreadable(self, table: str) -> None:
+        """Make plain reads of the table fail with error 1412 until the snapshot moves."""
         ...
 
     def save_reads(self) -> ReadSet | None:

@@ -152,6 +152,7 @@ class DistributedTransaction:
                 if shard in bracketed:
                     other.end_statement(keep=False)
                     bracketed.remove(shard)
+            other.snapshot.forget_conditions()
             other.pause()
 
     @property

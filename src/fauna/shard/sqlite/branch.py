@@ -254,6 +254,7 @@ class SqliteBranch:
     def pause(self) -> None:
         """Let others write until the client's next statement."""
         work, rows, results = self.work, self.rows, self.results
+        self.snapshot.keep_conditions()
         if self.snapshot.retired and not self.work.bodies:
             self.snapshot.release_retired()
         if work.retired and not work.bodies:
@@ -390,6 +391,7 @@ class SqliteBranch:
             snapshot.open_all(())  # no other commit is possible now, so the reads are still valid
         self.results.detach_from(work.writer.handle)
         work.undo_statement()
+        snapshot.forget_conditions()
         work.unlock()
         snapshot.mixed = None
         rows.unbar()

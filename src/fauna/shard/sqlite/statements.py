@@ -8,8 +8,8 @@ and unique keys are locked. If another transaction holds one, the statement is u
 from __future__ import annotations
 
 import json
-from collections.abc import Collection, Iterable, Sequence
-from contextlib import closing
+from collections.abc import Collection, Iterable, Sequence, Set
+from contextlib import closing, suppress
 from dataclasses import replace
 from functools import partial
 from itertools import islice
@@ -36,8 +36,9 @@ from fauna.shard.sqlite.mvcc.mixed_mode import MixedMode
 from fauna.shard.sqlite.mvcc.recent_commits import SOMETHING
 from fauna.shard.sqlite.mvcc.row_locks import OWNED_KEYS_MAX
 from fauna.shard.sqlite.reader_pool import AnyRows
+from fauna.shard.statement_thread import leniently
 from fauna.shard.write_lock import LockTicket
-from fauna.sqltypes import MustWait, Row
+from fauna.sqltypes import MustWait, Row, Stored
 
 if TYPE_CHECKING:
     from fauna.shard.sqlite.shard_parts import ShardParts
@@ -206,17 +207,33 @@ class SqliteStatements:
         if blocked is not None:
             self.branch.give_way(blocked, shared=shared)
 
+    def lock_tables(self, tables: Set[str]) -> None:
+        branch = self.branch
+        branch.lock()
+        branch.work.begin_statement()
+        branch.rows.lock_tables(tables)
+
     def await_keys(self, fixed: Sequence[FixedColumns], params: Params, *, shared: bool = False) -> None:
         branch = self.branch
         branch.lock()
         locks, owner = branch.rows.locks, branch.rows.owner
         for each in fixed if locks else ():
             if locks.held_by_others(owner, (each.table,)) is not None:
-                keys = branch.work.writer.shapes.keys_among(each.table, {name: params[at] for name, at in each.params.items()})
+                values = {name: params[at] for name, at in each.params.items()} | self._computed(each, params)
+                keys = branch.work.writer.shapes.keys_among(each.table, values)
+                keys += [(each.table, values[each.rowid])] if isinstance(values.get(each.rowid), int) else []
                 blocked = locks.blocked(owner, keys, shared=True)
                 if blocked is not None:
                     branch.work.begin_statement()
                     branch.give_way(blocked, shared=shared)
+
+    def _computed(self, fixed: FixedColumns, params: Params) -> dict[str, Stored]:
+        """Evaluate the expressions that columns are equated with.  The statement itself reports their warnings and errors."""
+        values = {}
+        for name, (sql, places) in fixed.computed.items():
+            with leniently(), suppress(SqlError, EngineError):
+                values[name] = next(self._all_rows(sql, [params[at] for at in places], inline=False))[0]
+        return values
 
     def _lock_matching(self, match: MatchCheck, *, shared: bool, inline: bool) -> None:
         """Lock the rows that match at the latest state; a row that others have changed since the snapshot is a conflict."""

@@ -12,7 +12,6 @@ from fauna.plan.plan import Plan
 from fauna.plan.query import accesses
 from fauna.plan.writing import DeletePlan, RowwiseDeletePlan, TargetDelete
 from fauna.sql.bind.access import access_rules
-from fauna.sql.bind.bound_trees import reads_table
 from fauna.sql.bind.call_effects import calls_have_effects
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.deferred_predicates import defer_hash_comparisons
@@ -69,7 +68,6 @@ def bind_delete(context: BindContext, statement: ast.Delete) -> Plan:
         spread = spread_of(context.catalog, source.table)
         # With several shards a subquery cannot run on the row's shard, and a writing connection cannot read history.
         apart = bool(context.catalog.slots.shards > 1 or context.times.moments or statement.ignore) and has_query(where)
-        apart = apart or has_query(where) and reads_table([where], source.table)  # others must wait until it commits
         # Hashes are compared before anything is locked for long.
         apart = apart or context.needed.hashes.any and not statement.returning
         apart = apart or meets_triggers(source.table, "DELETE") or calls_have_effects(context)
@@ -81,6 +79,7 @@ def bind_delete(context: BindContext, statement: ast.Delete) -> Plan:
             return DeletePlan(
                 source.table, written, match, reads, returning, statement.ignore, point, spread=spread, route=route,
                 is_row_local=not returned and locks_found_alone(context, [source]) and not any_volatile([where]),
+                reads_others=has_query(where) and reads_others(context, BoundSelect((), source, where), [source]),
             )  # fmt: skip
     order, limit = turns(queries, scope, statement)
     order = views.substituted(order) or chosen[0].order(limited=limit is not None)

@@ -63,7 +63,7 @@ class Snapshot:
     __slots__ = (
         "_changed", "_changed_to", "_pinned", "_position", "_results", "_abort", "_shard", "_siblings", "found_rows", "mixed",
         "_overwrites", "conditions", "provisional", "queues", "reader", "_reads", "_read_later", "_starts", "_work", "retired",
-        "_deleted_from", "_skipped_phantoms",
+        "_deleted_from", "_skipped_phantoms", "_conditions_kept", "_unreadable",
     )  # fmt: skip
 
     def __init__(
@@ -89,6 +89,8 @@ class Snapshot:
         self.mixed: MixedMode | None = None
         self.found_rows = False
         self.conditions: list[MatchCheck] = []
+        self._conditions_kept = 0  # those of finished statements
+        self._unreadable = _NO_TABLES
         self.provisional = False
         self.queues = _NO_TABLES
         self._position = 0
@@ -114,12 +116,15 @@ class Snapshot:
             self._starts.snapshot_opened()
         self._changed = merge((self._skipped_phantoms,)) if self._skipped_phantoms else {}
         self._deleted_from.clear()
+        self._unreadable = _NO_TABLES
         self._changed_to = self._position
         return reader
 
     def open_all(self, reads: Sequence[TableAccess]) -> Handle:
         """Fix the snapshot for a plain read, with those of the siblings."""
         if self.reader is not None and not self.provisional:
+            if self._unreadable and any(access.table in self._unreadable for access in reads):
+                raise error("TABLE_DEF_CHANGED")
             return self.reader
         if self.provisional:
             self._moved([access.table for access in reads])
@@ -133,6 +138,19 @@ class Snapshot:
         """Record the condition of a write or locking read that has succeeded."""
         if len(self.conditions) < _CONDITIONS_MAX and not self.overwrites:
             self.conditions.append(match)
+
+    def keep_conditions(self) -> None:
+        self._conditions_kept = len(self.conditions)
+
+    def forget_conditions(self) -> None:
+        del self.conditions[self._conditions_kept :]
+
+    def has_read(self, table: str) -> bool:
+        reads = self.reads
+        return self.is_fixed and reads is not None and reads.touched_by({table: None})
+
+    def make_unreadable(self, table: str) -> None:
+        self._unreadable |= {table}
 
     def confirm(self) -> None:
         """Make a provisional snapshot final, for a plain read."""
