@@ -35,6 +35,7 @@ ENDLESS_WRITES = (
     f"DELETE FROM plain WHERE id < 9 OR {ENDLESS.format('v')}",
     f"DELETE FROM plain WHERE id = 9 AND {ENDLESS.format('v')}",
     f"INSERT INTO plain VALUES (9, 9) ON DUPLICATE KEY UPDATE v = {ENDLESS.format('v')}",
+    f"INSERT INTO mark SELECT a.id * 1000 + b.id + 1000 FROM n a, n b WHERE a.id < 20 OR {ENDLESS.format('a.id')}",
     f"INSERT INTO plain VALUES (1000, 1), (1001, {ENDLESS.format(0)})",
 )
 # The first can be done again from its write set; the others cannot.
@@ -116,3 +117,19 @@ def test_a_stopped_create_table_select_leaves_no_table(db: Database) -> None:
     with pytest.raises(database.Error, match="1969"):
         db.execute("SET STATEMENT max_statement_time = 0.2 FOR CREATE TABLE copy SELECT a.id FROM n a, n b, n c, n d")
     assert not list(db.query("SHOW TABLES LIKE 'copy'"))
+
+
+def test_a_stopped_copy_of_large_values_reports_its_time_limit(db: Database) -> None:
+    db.execute("CREATE TABLE blobs (id INT PRIMARY KEY, v LONGBLOB) SELECT id, REPEAT('a', 100000) v FROM n")
+    db.execute("CREATE TABLE copies LIKE blobs")
+    db.execute("BEGIN")
+    db.execute("INSERT INTO mark SELECT seq FROM seq_1_to_11000")  # from here on, rows are inserted in bulk
+    found = set()
+    for step in range(1, 16):
+        try:
+            db.execute(f"SET STATEMENT max_statement_time = {step / 100} FOR INSERT INTO copies SELECT * FROM blobs")
+            db.execute("DELETE FROM copies")
+        except database.Error as problem:
+            found.add(problem.errno)
+    assert (found, state(db)[0][0]) == ({1969}, 1)
+    db.execute("ROLLBACK")

@@ -8,7 +8,7 @@ and unique keys are locked. If another transaction holds one, the statement is u
 from __future__ import annotations
 
 import json
-from collections.abc import Collection, Iterable, Sequence, Set
+from collections.abc import Collection, Iterable, Iterator, Sequence, Set
 from contextlib import closing, suppress
 from dataclasses import replace
 from functools import partial
@@ -505,7 +505,7 @@ class SqliteStatements:
         branch = self.branch
         branch.begin_statement()
         changes = last_rowid = done = 0
-        given = iter(rows)
+        given = self._guarded(iter(rows))
         # Others may write between the statements of a transaction only if it has changed few rows.
         few = branch.work.rows_max if branch.pausable and not branch.rows.keeps_lock else 0
         many: BulkInserter | None = None
@@ -541,6 +541,21 @@ class SqliteStatements:
                 many.close()
         branch.end_statement(keep=True)
         return Written(changes, last_rowid)
+
+    def _guarded(self, rows: Iterator[Params]) -> Iterator[Params]:
+        """Yield the rows, so that KILL can stop a query that produces them but never the write of one row.
+
+        That write has no statement journal: stopping it would leave the row behind, or end the transaction."""
+        work, results = self.branch.work, self.branch.results
+        while True:
+            if results.streams and work.locked:
+                work.writer.handle.guard.start(results.watch, inline=False)
+            row = next(rows, None)
+            if work.locked and work.writer.handle.guard.watch is not None:
+                work.writer.handle.guard.start(None, inline=False)
+            if row is None:
+                return
+            yield row
 
     def release_rows(self) -> None:
         self.branch.release_rows()
