@@ -149,6 +149,9 @@ def _limit_time(session: State) -> None:
 
 def _with_known_hashes(session: State, plan: QueryPlan, args: Args) -> Result:
     """Run a query that compares hashes to its end before replying; a long result is then read again."""
+    if plan.requirements.calls:  # a second run would repeat the functions' writes
+        with session.hashes.at_once():
+            return query(session, plan, args)
     with session.hashes.ahead():
         result = query(session, plan, args)
         listed = list(islice(result.rows, BATCH_ROWS))

@@ -140,6 +140,19 @@ class Hashes:
             self.alone = before
 
     @contextmanager
+    def in_body(self) -> Iterator[None]:
+        """Give the statements of a trigger or function an empty store.  They hash at once, since none can be rerun alone."""
+        outer = self.used, self.goes_on, self.alone, self._ahead, self._unsure, self._rounds, self._batch
+        results = self._made, self._taken, self._same, self._wanted, self._asked
+        self.forget()
+        self.alone, self._ahead = True, False
+        try:
+            yield
+        finally:
+            self.used, self.goes_on, self.alone, self._ahead, self._unsure, self._rounds, self._batch = outer
+            self._made, self._taken, self._same, self._wanted, self._asked = results
+
+    @contextmanager
     def ahead(self) -> Iterator[None]:
         """Collect hashing work instead of doing it, and raise HashesPending at the end of the outermost block.  An error
         that may be due to a missing result also becomes HashesPending.

@@ -41,7 +41,7 @@ def run_within(session: State, frame: Frame, kind: OneOf["function", "trigger"],
     called_back = int(kind == "function")
     session.watch.functions += called_back
     try:
-        with _part_of_statement(session, tells=kind == "function"):
+        with _part_of_statement(session, tells=kind == "function"), session.hashes.in_body():
             running.run()
     finally:
         session.watch.functions -= called_back
