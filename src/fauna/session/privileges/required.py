@@ -33,6 +33,7 @@ RequiredPrivileges = Callable[["State", Any], Iterable[RequiredPrivilege]]
 ANY_OF_TABLE: Final = (
     *ANY_OF_ROWS, "CREATE", "DROP", "REFERENCES", "INDEX", "ALTER", "CREATE VIEW", "SHOW VIEW", "TRIGGER", "DELETE HISTORY",
 )  # fmt: skip
+_SET_USER: Final = RequiredPrivilege("SUPER", instead=("SET USER",))
 
 
 def nothing(session: State, statement: ast.Statement) -> tuple[RequiredPrivilege, ...]:
@@ -213,9 +214,22 @@ def create_routine(session: State, statement: ast.CreateProcedure) -> Iterator[R
 
 
 def _definer(session: State, definer: tuple[str, str] | None) -> Iterator[RequiredPrivilege]:
-    """Require SUPER or SET USER for another definer, whose privileges the object would have."""
-    if definer is not None and definer_named(session, definer) not in (current_account(session), Name(session.security.role)):
-        yield RequiredPrivilege("SUPER", instead=("SET USER",))
+    """Require SUPER or SET USER for another definer, whose privileges and row policies the object would have."""
+    name = current_account(session) if definer is None else definer_named(session, definer)
+    is_own_role = name == Name(session.security.role) and not _escapes_policy(session, name)
+    if name != current_account(session) and not is_own_role:
+        yield _SET_USER
+
+
+def _escapes_policy(session: State, role: Name) -> bool:
+    """Tell whether a restrictive row policy applies to the account but not to its role."""
+    account = session.security.subject()
+    as_definer = account.definer(f"{role.user}@")
+    policies = [each for table in session.storage.catalog.secured_tables() for each in table.row_security.policies]
+    return any(
+        account.is_among(each.to, restrictive=True) and not as_definer.is_among(each.to, restrictive=True)
+        for each in policies if each.restrictive
+    )  # fmt: skip
 
 
 def create_role(session: State, statement: CreateRole) -> Iterator[RequiredPrivilege]:
@@ -230,9 +244,12 @@ def drop_routine(session: State, statement: ast.DropProcedure) -> Iterator[Requi
 
 
 def alter_routine(session: State, statement: AlterRoutine) -> Iterator[RequiredPrivilege]:
-    yield RequiredPrivilege(
-        "ALTER ROUTINE", _schema(session, statement.routine), statement.routine.name.lower(), None, statement.kind
-    )
+    schema, name = _schema(session, statement.routine), statement.routine.name
+    yield RequiredPrivilege("ALTER ROUTINE", schema, name.lower(), None, statement.kind)
+    found = session.catalog.routine(statement.kind, schema, name)
+    if found is not None and (found.security, statement.security) == ("INVOKER", "DEFINER"):
+        if session.security.is_other_account(found.definer):  # its callers would gain that account's privileges
+            yield _SET_USER
 
 
 def create_trigger(session: State, statement: CreateTrigger) -> Iterator[RequiredPrivilege]:

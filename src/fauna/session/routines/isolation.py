@@ -4,13 +4,15 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Final
 
 from fauna.session.as_of import DEFAULT
 from fauna.sql.functions.settings import FIXED_IN_POLICIES
 
 if TYPE_CHECKING:
     from fauna.session.state import State
+
+_LIMITS: Final = ("group_concat_max_len", "max_recursive_iterations", "max_join_size", "sql_big_selects")
 
 
 @contextmanager
@@ -38,5 +40,5 @@ def isolated(session: State, *, in_policy: bool) -> Iterator[None]:
 
 
 def _settings_in_policy(session: State) -> dict[str, object]:
-    limits = {name: session.instance.variables.values[name] for name in ("group_concat_max_len", "max_recursive_iterations")}
+    limits = {name: session.instance.variables.values[name] for name in _LIMITS}
     return {**FIXED_IN_POLICIES, **limits, "system_versioning_asof": DEFAULT}

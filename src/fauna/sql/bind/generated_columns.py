@@ -18,6 +18,7 @@ from fauna.sql.bind.instants import instant_or_datetime
 from fauna.sql.bind.required_privileges import PrivilegeCollector
 from fauna.sql.bind.scope import STORED_CLAUSE, Scope, ScopeSource
 from fauna.sql.convert import Mode, StoreLabel, spec, store_conversion
+from fauna.sql.convert.specs import rounding_fractions
 from fauna.sql.convert.timestamp import lasting_name
 from fauna.sqltypes import Kind
 
@@ -53,7 +54,8 @@ def generated_value(context: BindContext, table: Table, column: Column, scope: S
     assert isinstance(query, ast.Select)
     settings = scope_of_table(context.scope, table, of_index=column.is_functional)
     own = replace(context, scope=settings, slots=type(context.slots)(), needed=PrivilegeCollector())
-    node = unrounded(ExpressionBinder(own, scope, _no_query).scalar(query.items[0].expr))
+    with rounding_fractions(False):
+        node = unrounded(ExpressionBinder(own, scope, _no_query).scalar(query.items[0].expr))
     is_timestamp = column.sql_type.kind is Kind.TIMESTAMP
     node = instant_or_datetime(own, node) if is_timestamp else node
     label = StoreLabel("", "", column.name)

@@ -449,8 +449,8 @@ class InsertBinder:
         shared = AssignedValues(self.context)
         for assignment in self.statement.on_duplicate:
             column = self.target.column(assignment.column.parts[-1])
-            if column is None:
-                raise error("BAD_FIELD", assignment.column.parts[-1], "field list")
+            if column is None or assignment.column.parts[-2:-1] not in ((), (self.target.name,)):
+                raise error("BAD_FIELD", ".".join(assignment.column.parts), "field list")
             for privilege in ("SELECT", "UPDATE"):
                 self.target.written.require(privilege, column)
             if column.generated:

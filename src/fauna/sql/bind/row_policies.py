@@ -32,6 +32,7 @@ from fauna.sql.bind.secrets.conditions import policy_on_authority
 from fauna.sql.bind.security import in_policy
 from fauna.sql.bind.security_barrier import quietly
 from fauna.sql.bind.system_time import in_later_type, known_to_policies
+from fauna.sql.convert.specs import rounding_fractions
 from fauna.sqltypes import BOOL_TYPE
 
 Command = Literal["SELECT", "INSERT", "UPDATE", "DELETE"]
@@ -142,7 +143,8 @@ def _bound(context: BindContext, table: Table, columns: Columns, policy: Policy,
     scope.add(ScopeSource(table.name, table.schema, "", [(name, _unmasked(node)) for name, node in columns]))
     expr = _of_reader(context, _parsed(context, text))
     try:
-        node = to_boolean(ExpressionBinder(inner, scope, bind_in(inner)).scalar(expr))
+        with rounding_fractions(False):
+            node = to_boolean(ExpressionBinder(inner, scope, bind_in(inner)).scalar(expr))
     except SqlError as problem:
         if problem.errno in (_RECURSION, _UNSUPPORTED):
             raise

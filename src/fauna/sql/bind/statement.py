@@ -20,7 +20,7 @@ from fauna.sql.bind.key_access import check_scans
 from fauna.sql.bind.policy_checks import with_deferred_checks
 from fauna.sql.bind.query_plan import bind_query_plan
 from fauna.sql.bind.update import bind_update
-from fauna.sql.convert.specs import PLAN_ROUNDS_FRACTIONS
+from fauna.sql.convert.specs import rounding_fractions
 
 
 def bind_statement(context: BindContext, statement: ast.Statement) -> Plan:
@@ -28,18 +28,16 @@ def bind_statement(context: BindContext, statement: ast.Statement) -> Plan:
     context.statement = statement
     context.times.of_session = context.scope.as_of and isinstance(statement, ast.QueryStatement)
     context.locking.collects = True
-    rounding = PLAN_ROUNDS_FRACTIONS.set("TIME_ROUND_FRACTIONAL" in context.scope.sql_mode)
     try:
-        plan = _bound(context, statement)
-        if context.deferred_checks:
-            plan = with_deferred_checks(context, plan)
-        check_scans(context, statement)
-        if context.locking.is_asked and not isinstance(plan, QueryPlan):
-            plan = replace(plan, locks=inner_locks(context))
+        with rounding_fractions("TIME_ROUND_FRACTIONAL" in context.scope.sql_mode):
+            plan = _bound(context, statement)
+            if context.deferred_checks:
+                plan = with_deferred_checks(context, plan)
+            check_scans(context, statement)
+            if context.locking.is_asked and not isinstance(plan, QueryPlan):
+                plan = replace(plan, locks=inner_locks(context))
     except RecursionError:
         raise error("STACK_OVERRUN_NEED_MORE", DEPTH_MAX) from None
-    finally:
-        PLAN_ROUNDS_FRACTIONS.reset(rounding)
     return replace(plan, sequences=tuple(context.needed.sequences), requirements=context.needed.found())
 
 

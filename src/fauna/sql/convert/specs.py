@@ -9,7 +9,8 @@ The text is stable: it also stands in the schema of database files (generated co
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from contextvars import ContextVar
 from functools import lru_cache
 from typing import Any, Final
@@ -27,9 +28,18 @@ from fauna.sql.runtime.functions_in_c import register_scalar
 from fauna.sqltypes import TEMPORAL, Kind, SqlType, Stored
 
 SPECS_MAX: Final = 10_000
-PLAN_ROUNDS_FRACTIONS: Final[ContextVar[bool]] = ContextVar("plan_rounds_fractions")
-"""Set while a plan is bound, which may happen outside its statement's context: whether its scope has TIME_ROUND_FRACTIONAL."""
+_PLAN_ROUNDS_FRACTIONS: Final[ContextVar[bool]] = ContextVar("plan_rounds_fractions")
 _FLAGS: Final = (("u", "unsigned"), ("z", "zerofill"), ("w", "wide"))
+
+
+@contextmanager
+def rounding_fractions(rounds: bool) -> Iterator[None]:
+    """Choose the conversions of the block with or without TIME_ROUND_FRACTIONAL, whatever the thread's statement has."""
+    before = _PLAN_ROUNDS_FRACTIONS.set(rounds)
+    try:
+        yield
+    finally:
+        _PLAN_ROUNDS_FRACTIONS.reset(before)
 
 
 def _same(value: Any) -> Any:
@@ -40,7 +50,7 @@ def _rounds(source: SqlType, target: SqlType, mode: Mode) -> bool:
     """Return whether a conversion chosen under the current sql_mode rounds fractions of a second."""
     if target.kind not in ROUNDED_KINDS or mode not in (Mode.STORE, Mode.CAST) and source.kind in TEMPORAL:
         return False
-    rounds = PLAN_ROUNDS_FRACTIONS.get(current().dates.round_fractions)
+    rounds = _PLAN_ROUNDS_FRACTIONS.get(current().dates.round_fractions)
     return rounds and (source.kind not in TEMPORAL or source.scale > target.scale)
 
 

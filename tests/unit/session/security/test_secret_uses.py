@@ -322,3 +322,52 @@ def test_policies_read_old_versions_in_the_present_type(story: Story, before: st
         ann: SELECT id FROM o FOR SYSTEM_TIME AS OF @then => [(2,)]
         ann: SELECT DISTINCT id, CAST(n * 2 AS SIGNED) % 100 FROM o FOR SYSTEM_TIME ALL => [(2, 20)]
     """)
+
+
+def test_a_deterministic_column_is_compared_with_secrets_by_its_collation(story: Story) -> None:
+    story.tell("""
+        CREATE TABLE u (id INT PRIMARY KEY, mail VARCHAR(50) ENCRYPTED DETERMINISTIC UNIQUE)
+        CREATE TABLE o (id INT PRIMARY KEY, mail VARCHAR(50) ENCRYPTED)
+        INSERT INTO u VALUES (1, 'ann@example.com')
+        INSERT INTO o VALUES (10, 'Ann@example.com ')
+        SELECT u.id, o.id FROM u JOIN o ON u.mail = o.mail => [(1, 10)]
+        SELECT o.mail = u.mail, o.mail <> u.mail, u.mail <=> UPPER(u.mail), u.mail IN (o.mail, 'x') FROM u, o => [(1, 0, 1, 1)]
+        SELECT id FROM u WHERE mail = IFNULL('ANN@example.com', mail) => [(1,)]
+    """)
+
+
+def test_a_trigger_or_function_hashes_for_several_rows(story: Story, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(story.instance.means.hashing, "cost", Cost(memory_kib=64, passes=1))
+    story.tell("""
+        SET max_statement_time = 60
+        CREATE TABLE u (id INT PRIMARY KEY, pw VARCHAR(128) HASHED)
+        CREATE TABLE signup (id INT, p TEXT, own TEXT HASHED)
+        CREATE TRIGGER tr AFTER INSERT ON signup FOR EACH ROW INSERT INTO u VALUES (NEW.id, NEW.p)
+        INSERT INTO signup VALUES (2, 'b', 'x'), (3, 'c', 'y')
+        CREATE FUNCTION added(n INT) RETURNS INT BEGIN INSERT INTO u VALUES (n, 'b'); RETURN n; END
+        SELECT added(id + 10), own = 'x' FROM signup ORDER BY id => [(12, 1), (13, 0)]
+        SELECT id FROM u WHERE pw = 'b' ORDER BY id => [(2,), (12,), (13,)]
+    """)
+
+
+def test_a_definer_gives_no_way_around_a_policy(story: Story) -> None:
+    story.tell("""
+        CREATE TABLE t (id INT PRIMARY KEY, at DATETIME(6))
+        INSERT INTO t VALUES (1, '2020-01-01'), (2, '2020-01-01 23:59:59.7')
+        CREATE ROLE staff
+        GRANT ALL ON d.* TO staff
+        GRANT staff TO ann, bob
+        CREATE POLICY everyone ON t USING (TRUE)
+        CREATE POLICY low ON t AS RESTRICTIVE TO bob USING (id = 1 OR CAST(at AS DATETIME) >= '2020-01-02')
+        ALTER TABLE t ENABLE ROW LEVEL SECURITY
+        ann: SET ROLE staff
+        bob: SET ROLE staff
+        bob: CREATE DEFINER = CURRENT_ROLE VIEW v AS SELECT * FROM t => 1227
+        ann: CREATE DEFINER = CURRENT_ROLE VIEW v AS SELECT 1
+        CREATE PROCEDURE p() SQL SECURITY INVOKER SELECT id FROM t
+        bob: ALTER PROCEDURE p SQL SECURITY DEFINER => 1227
+        bob: ALTER PROCEDURE p COMMENT 'mine'
+        bob: SET sql_mode = 'TIME_ROUND_FRACTIONAL'
+        bob: CALL p() => [(1,)]
+        bob: INSERT INTO t SELECT id, at FROM t s ON DUPLICATE KEY UPDATE s.at = NULL => 1054
+    """)

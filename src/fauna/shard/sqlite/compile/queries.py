@@ -11,6 +11,7 @@ from dataclasses import replace
 from typing import Final
 
 from fauna import native
+from fauna.catalog.sqlite.columns import column_collation
 from fauna.catalog.sqlite.encrypted_columns import granted, looked_for, revealed
 from fauna.ir.ciphertext import searched
 from fauna.ir.expressions import (
@@ -248,7 +249,7 @@ class Emitter:
         """Write the operands of a search in a column whose values are compared in their stored form."""
         table, definition = column.table, column.column
         assert table is not None and definition is not None
-        texts = []
+        texts, collation = [], column_collation(definition)  # a COLLATE inside an operand would override the column's
         for arg in args:
             if arg is column:
                 self._opaque += 1
@@ -256,7 +257,7 @@ class Emitter:
             elif isinstance(arg, ValueList):
                 texts.append(f"SELECT {looked_for(table, definition, 'value')} FROM json_each({self.place(arg)})")
             else:
-                texts.append(looked_for(table, definition, self.expr(arg)))
+                texts.append(looked_for(table, definition, self.expr(arg)) + collation)
         return texts
 
     def _aggregate(self, node: AggregateOp, over: str) -> str:
