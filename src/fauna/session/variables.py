@@ -254,7 +254,7 @@ _ROWS: Final[tuple[Variable, ...]] = (
     Variable("default_tmp_storage_engine", None, check=_engine),
     Variable("default_regex_flags", "", check=regex_flags),
     Variable("default_week_format", 0, check=_integer(0, 7)),
-    Variable("div_precision_increment", 4, check=_integer(0, 30)),
+    Variable("div_precision_increment", 4, check=_integer(0, 38)),
     Variable("eq_range_index_dive_limit", 200, check=_integer(0, _BIG)),
     Variable("explicit_defaults_for_timestamp", True, check=_only(True, _boolean)),
     Variable("event_scheduler", "OFF", "global", _one_of("OFF", "ON")),

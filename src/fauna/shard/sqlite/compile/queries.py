@@ -78,7 +78,7 @@ from fauna.shard.sqlite.compile.set_operations import COMPOUND_MAX, compared, in
 from fauna.shard.sqlite.compile.short_circuit import as_value
 from fauna.shard.sqlite.compile.table import EXPRESSIONS, over_rows, subquery
 from fauna.shard.sqlite.compile.text import sql_literal
-from fauna.sqltypes import CHARS, Kind, SqlType
+from fauna.sqltypes import CHARS, INTEGERS, Kind, SqlType
 
 _CALL: Final = re.compile(r"\w\(")
 _AS_IT_IS: Final = (SAME, Arithmetic("NEG", "FITTING"), Native("COALESCE"))  # operations that return a single operand unchanged
@@ -111,7 +111,13 @@ def _equates_other_type(term: Typed) -> bool:
         return False
     kinds = {arg.type.kind for arg in term.args}
     columns = sum(isinstance(arg, ColumnRef) for arg in term.args)
-    return term.name == "=" and columns == 1 and (Kind.DECIMAL in kinds or Kind.DOUBLE in kinds and len(kinds) > 1)
+    is_mixed = Kind.DECIMAL in kinds or Kind.DOUBLE in kinds and len(kinds) > 1
+    return term.name == "=" and columns == 1 and (is_mixed or kinds <= INTEGERS and any(map(_may_be_fraction, term.args)))
+
+
+def _may_be_fraction(node: Typed) -> bool:
+    """Tell whether a constant for an integer column may lie between two integers, because it was converted from another type."""
+    return type(node.value) is float if isinstance(node, Const) else isinstance(node, (Slot, SessionValue)) and bool(node.convert)
 
 
 def _no_position(text: str, node: Typed) -> str:
