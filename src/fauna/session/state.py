@@ -29,6 +29,7 @@ from fauna.rowstore.store import RowStore
 from fauna.session.as_of import DEFAULT
 from fauna.session.call.unfinished_calls import UnfinishedCalls
 from fauna.session.client_info import ClientInfo
+from fauna.session.ddl.transaction_pause import RowWaits
 from fauna.session.diagnostics import Diagnostics
 from fauna.session.instance.table_locks import TableLocks
 from fauna.session.plan_scope import PlanScope
@@ -128,6 +129,7 @@ class State:
         self.watch.worked = self.status_counters.worked
         self.hashes: Hashes = Hashes(instance.means.hashing, leave_the_event_loop)
         self.killed = False
+        self.ddl_waits: RowWaits | None = None  # of a DDL statement that will be tried again
         self.with_ddl: Callable[[Statements, Catalog], None] | None = None
         self.database: str | None = None
         self.temporaries = TemporaryTables()

@@ -9,6 +9,7 @@ the locks, because a row that is copied twice would warn twice.
 from __future__ import annotations
 
 import logging
+import math
 import secrets
 from collections.abc import Callable
 from contextlib import suppress
@@ -24,7 +25,7 @@ from fauna.plan.context import current
 from fauna.result import Result
 from fauna.session import table_access
 from fauna.session.ddl.on_shards import as_ddl_errors
-from fauna.session.ddl.transaction_pause import TransactionPause
+from fauna.session.ddl.transaction_pause import RowWaits
 from fauna.session.privileges import required
 from fauna.session.table_readers import estimated_rows
 from fauna.shard.engine_errors import NoSuchObject
@@ -40,8 +41,6 @@ if TYPE_CHECKING:
 _LOG: Final = logging.getLogger(__name__)
 _DEADLOCK: Final = 1213
 _DEADLOCKS_MAX: Final = 100
-# After this many waits for open transactions, new ones are paused.
-_ROW_WAITS_MAX: Final = 2
 _STARTS_MAX: Final = 3
 # After this many rounds of catching up, the cutover copies whatever is left.
 _ROUNDS_MAX: Final = 200
@@ -65,8 +64,7 @@ class OnlineAlter:
         self._starts = 0
         self._rounds = 0
         self._deadlocks = 0
-        self._row_waits = 0
-        self._pause = TransactionPause(session.storage.starts)
+        self._row_waits = RowWaits(session.storage.starts, session.statement.text)
         self._rows = 0
         self._warnings = 0  # those of planning
         self._catalogs = (session.storage.catalog, session.storage.catalog)  # before and after, as planned at the start
@@ -107,9 +105,7 @@ class OnlineAlter:
                     raise
                 session.transactions.pause(retried=True)
                 if isinstance(waiting.ticket, RowTicket):
-                    self._row_waits += 1
-                    if self._row_waits > _ROW_WAITS_MAX:
-                        self._pause.request()
+                    self._row_waits.add(math.inf)  # giving up would discard the copy
                 with suppress(SqlError):  # the next attempt raises it
                     waiting.ticket.wait()
             except SqlError as problem:
@@ -209,7 +205,7 @@ class OnlineAlter:
         _LOG.info("ALTER TABLE of connection %d %s: %s", self._session.client.connection_id, action, reason)
 
     def _close(self) -> None:
-        self._pause.end()
+        self._row_waits.end()
         shadows, self._shadows, self._plan, self.copy_id = self._shadows, [], None, 0
         self._session.instance.sessions.progress.pop(self._session.client.connection_id, None)
         for shadow in shadows:

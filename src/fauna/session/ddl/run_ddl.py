@@ -31,10 +31,12 @@ from fauna.session.ddl import cross_shard_keys, lost_temporary_tables
 from fauna.session.ddl.ddl_context import ddl_context, view_columns
 from fauna.session.ddl.on_shards import run_on_shards
 from fauna.session.ddl.stored_expressions import independent_of_session
+from fauna.session.ddl.transaction_pause import RowWaits
 from fauna.session.privileges.check import must_hold, must_keep_masks
 from fauna.session.privileges.definers import definer_of, note_missing, with_kept_clauses
 from fauna.session.statements.hash_wait import awaited
 from fauna.shard.engine_errors import EngineError
+from fauna.shard.row_locks import RowTicket
 from fauna.shard.shard import Transaction, waited
 from fauna.sql.bind.context import SlotTypes
 from fauna.sql.bind.functions import is_native
@@ -75,8 +77,25 @@ def run(session: State, statement: ast.Statement) -> Result:
     if isinstance(statement, ast.AlterTable) and not (temporary or session.transactions.within or session.instance.is_ledger):
         from fauna.session.ddl.online_alter import OnlineAlter
 
-        return OnlineAlter(session, statement).run(attempt)
-    return attempt(None)
+        return _unstarved(session, partial(OnlineAlter(session, statement).run, attempt))
+    return attempt(None) if temporary else _unstarved(session, partial(attempt, None))
+
+
+def _unstarved(session: State, attempt: Callable[[], Result]) -> Result:
+    """Make one attempt.  If it has to wait for rows again and again, pause new transactions so that the open ones can end."""
+    waits, session.ddl_waits = session.ddl_waits, None
+    if waits is None or waits.text != session.statement.text:
+        waits = RowWaits(session.storage.starts, session.statement.text)
+    try:
+        return attempt()
+    except MustWait as waiting:
+        if isinstance(waiting.ticket, RowTicket):
+            waits.add(session.variables.values["lock_wait_timeout"])
+        session.ddl_waits = waits
+        raise
+    finally:
+        if session.ddl_waits is None:
+            waits.end()
 
 
 def commits_first(session: State, statement: ast.Statement) -> bool:
