@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import threading
 from concurrent.futures import ThreadPoolExecutor
 
 import pymysql
@@ -91,6 +92,42 @@ def test_writes_that_read_their_own_table_take_turns(clients, write):
     one, other = clients
     run(one, write.format(1))
     assert errno(other, write.format(2)) == 1205
+
+
+@pytest.mark.parametrize(
+    "statements",
+    [
+        ["INSERT INTO job SELECT MAX(id) + 2, 0, 0 FROM job"],
+        ["INSERT INTO job VALUES ((SELECT MAX(id) + 2 FROM job j), 0, 0)"],
+        ["SET innodb_snapshot_isolation = OFF", "INSERT INTO log SELECT id FROM job"],
+    ],
+)
+def test_an_autocommit_insert_waits_for_the_rows_that_it_reads(clients, statements):
+    one, other = clients
+    run(one, "UPDATE job SET n = 1 WHERE id = 1", "INSERT INTO job VALUES (7, 0, 0)")
+    run(other, "DO 0", *statements[:-1])
+    assert errno(other, statements[-1]) == 1205
+
+
+@pytest.mark.parametrize("ddl", ["ALTER TABLE job ADD x INT", "CREATE INDEX n ON job (n)", "RENAME TABLE job TO j, j TO job"])
+def test_overlapping_transactions_do_not_starve_ddl(tested, clients, ddl):
+    _, other = clients
+    done, updates = threading.Event(), []
+
+    def write(number):
+        with tested.connect(database="d") as client:
+            while not done.is_set():
+                run(client, "BEGIN", f"UPDATE job SET n = n + 1 WHERE id = {number}", f"DO SLEEP({0.04 + number / 99})", "COMMIT")
+                updates.append(number)
+
+    with ThreadPoolExecutor(6) as pool:
+        writers = [pool.submit(write, number) for number in range(1, 7)]
+        try:
+            until(lambda: len(updates) > 12)
+            run(other, "SET lock_wait_timeout = 60, innodb_lock_wait_timeout = 60", ddl)
+        finally:
+            done.set()
+    assert [writer.result() for writer in writers] == [None] * 6
 
 
 def test_a_delete_waits_for_the_rows_of_its_subquery(clients):

@@ -89,6 +89,8 @@ def read_for_write(
     if not lock and transactions.opened.isolation is Isolation.REPEATABLE_READ:
         # The values of a new row must not open the snapshot.  Without conflict checks, copied rows must be current and stay so.
         lock = transactions.overwrites() if reads else LATEST
+    elif not lock and reads and not transactions.explicit and transactions.guards_reads:
+        lock = not session.variables.values["innodb_snapshot_isolation"]
     elif not lock and not reads and transactions.opened.isolation is Isolation.SERIALIZABLE and session.remote is None:
         lock = LATEST  # the subqueries of VALUES are in no read set, so only locks can protect them
     if not lock:

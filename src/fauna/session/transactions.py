@@ -244,10 +244,8 @@ class Transactions:
 
     @property
     def guards_reads(self) -> bool:
-        """Whether a write must lock a table that it both reads and writes, in place of InnoDB's gap locks.
-
-        An autocommit statement on one shard holds the write lock until it commits; on several shards it does not."""
-        if self.explicit or self.remote is not None or self._storage.gate is None:
+        """Whether a write must lock a table that it both reads and writes, in place of InnoDB's gap locks."""
+        if self.explicit or self.remote is not None:
             return self.opened.isolation is Isolation.REPEATABLE_READ
         return self.next.level >= Isolation.REPEATABLE_READ
 
