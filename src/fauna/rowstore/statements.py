@@ -518,7 +518,7 @@ class RemoteStatements:
         """Do nothing: MariaDB has locked the rows, and the gaps of missing ones, as they were read."""
 
     def lock_tables(self, tables: Set[str]) -> None:
-        """Do nothing: a write reads its subqueries' tables with MariaDB's locks."""
+        """Do nothing: on a cluster, a write takes no table locks."""
 
     def await_keys(self, fixed: Sequence[FixedColumns], params: Params, *, shared: bool = False) -> None:
         """Do nothing: MariaDB's locking reads wait for uncommitted rows."""

@@ -77,11 +77,11 @@ def run(session: State, statement: ast.Statement) -> Result:
     if isinstance(statement, ast.AlterTable) and not (temporary or session.transactions.within or session.instance.is_ledger):
         from fauna.session.ddl.online_alter import OnlineAlter
 
-        return _unstarved(session, partial(OnlineAlter(session, statement).run, attempt))
-    return attempt(None) if temporary else _unstarved(session, partial(attempt, None))
+        return _counting_waits(session, partial(OnlineAlter(session, statement).run, attempt))
+    return attempt(None) if temporary else _counting_waits(session, partial(attempt, None))
 
 
-def _unstarved(session: State, attempt: Callable[[], Result]) -> Result:
+def _counting_waits(session: State, attempt: Callable[[], Result]) -> Result:
     """Make one attempt.  If it has to wait for rows again and again, pause new transactions so that the open ones can end."""
     waits, session.ddl_waits = session.ddl_waits, None
     if waits is None or waits.text != session.statement.text:
