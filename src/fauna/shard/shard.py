@@ -12,7 +12,7 @@ from collections.abc import Callable, Collection, Hashable, Iterable, Iterator, 
 from contextlib import AbstractContextManager
 from dataclasses import dataclass
 from enum import IntEnum
-from typing import TYPE_CHECKING, Any, Final, NamedTuple, NoReturn, Protocol, TypeVar
+from typing import Any, Final, NamedTuple, NoReturn, Protocol, TypeVar
 
 from fauna.catalog.slot_map import SlotMap
 from fauna.result.packets import PacketForm, PacketQuery, Packets, ShardPacketSource
@@ -21,9 +21,6 @@ from fauna.shard.interrupt import Watch
 from fauna.shard.keyed_change import KeyedChange
 from fauna.shard.lock_report import LockWait
 from fauna.sqltypes import MustWait, Row, Stored, Ticket
-
-if TYPE_CHECKING:
-    from fauna.shard.conflict import ReadSet
 
 Params = Sequence[Any]
 """Stored values, and objects that only the engine's registered functions understand."""
@@ -493,11 +490,11 @@ class Snapshot(Protocol):
         """Make plain reads of the table fail with error 1412 until the snapshot moves."""
         ...
 
-    def save_reads(self) -> ReadSet | None:
-        """Return a copy of the read set."""
+    def save_reads(self) -> Any:
+        """Return a copy of the read set for `restore_reads`; None stands for an empty one."""
         ...
 
-    def restore_reads(self, saved: ReadSet | None) -> None:
+    def restore_reads(self, saved: Any) -> None:
         """Forget what has been read since `save_reads`, because the statement that read it will run again."""
         ...
 
