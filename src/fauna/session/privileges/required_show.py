@@ -14,7 +14,6 @@ from fauna.parser import ast
 from fauna.session.accounts.names import lacks
 from fauna.session.privileges.required import ANY_OF_TABLE, on_server
 from fauna.session.privileges.visibility import INFORMATION_SCHEMA, must_see
-from fauna.sql.show.listings import ANSWERED
 
 if TYPE_CHECKING:
     from fauna.session.state import State
@@ -66,7 +65,7 @@ def show(session: State, statement: ast.Show) -> Iterator[RequiredPrivilege]:
     elif what == "CREATE DATABASE":
         client = Name(session.security.effective.user, session.client.host)
         must_see(session.security.granted_privileges, client, _database(session, statement.database))
-    elif what not in _FILTERED and what not in _PUBLIC and what in ANSWERED:
+    elif what not in _FILTERED and what not in _PUBLIC and _is_answered(what):
         raise error("SPECIFIC_ACCESS_DENIED", "ALL PRIVILEGES")  # no privileges are declared for it
 
 
@@ -111,3 +110,9 @@ def _database(session: State, name: str | None) -> str:
 
 def _full(session: State, table: ast.TableName, database: str | None) -> tuple[str, str]:
     return _database(session, database or table.schema), table.name
+
+
+def _is_answered(what: str) -> bool:
+    from fauna.sql.show.listings import ANSWERED  # on first use, which keeps it out of an idle server's memory
+
+    return what in ANSWERED

@@ -7,7 +7,7 @@ import time
 from collections import Counter
 from functools import partial
 from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import apsw
 
@@ -38,8 +38,10 @@ from fauna.session.variables import SERVER_VERSION
 from fauna.shard.engine_errors import NoSuchObject
 from fauna.sql import fauna_schema
 from fauna.sql.information_schema import InfoContext, Process, TableStatistics
-from fauna.sql.show.listings import ShowContext
 from fauna.sqltypes import MustMove
+
+if TYPE_CHECKING:
+    from fauna.sql.show.listings import ShowContext
 
 SIZES_INLINE_MAX = 4
 
@@ -90,6 +92,8 @@ def info_argument(session: State) -> Any:
 
 
 def show_context(session: State, *, temporaries: bool = True) -> ShowContext:
+    from fauna.sql.show.listings import ShowContext  # on first use, which keeps it out of an idle server's memory
+
     warnings = session.diagnostics.context.warnings
     following = session.instance.follower_status()
     return ShowContext(
