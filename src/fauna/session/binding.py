@@ -41,6 +41,7 @@ def bind(
 
 
 def with_wide_decimals(context: BindContext) -> BindContext:
+    """Return a context in which no DECIMAL is computed in 64 bits."""
     return replace(context, again=replace(context.again, wide=True))
 
 

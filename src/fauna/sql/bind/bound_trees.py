@@ -85,6 +85,6 @@ def with_outer(tree: Any, sources: Container[str], outer: bool) -> Any:
     return rewritten(tree, change)
 
 
-def reads_table(nodes: Sequence[Typed | None], table: Table) -> bool:
+def reads_table(nodes: Sequence[Typed], table: Table) -> bool:
     """Tell whether a subquery of one of the expressions reads the table."""
     return any(isinstance(part, TableSource) and part.table.id == table.id for part in everything(tuple(nodes)))

@@ -94,7 +94,8 @@ def only_value(query: BoundQuery) -> Typed:
         return as_quotient(value, quotient.type)
     if at_most_one_row(query):
         value = QueryOp(output.expr.type, True, "SUBQUERY", (), OneValue(), query)
-        return compared_as(output.expr, value) if query == BoundSelect(query.outputs) else value  # MariaDB unwraps that
+        # MariaDB replaces a subquery that has only a select list by its expression.
+        return compared_as(output.expr, value) if query == BoundSelect(query.outputs) else value
     return QueryOp(output.expr.type, True, "SUBQUERY", (), OnlyValue(output.alias), query)
 
 

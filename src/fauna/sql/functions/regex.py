@@ -240,4 +240,4 @@ _COMMON: Final[dict[str, Any]] = {"bytes_too": True, "collate_args": True, "sett
 register(Function("REGEXP_LIKE", (_S,), 2, 3, _FLAG, regexp_like, **_COMMON))
 register(Function("REGEXP_REPLACE", (_S, _S, _S, _I, _I, _S), 3, 6, _replace_rule, _replace, **_COMMON))
 register(Function("REGEXP_INSTR", (_S, _S, _I, _I, _I, _S), 2, 6, int_type(11), _instr, nullable=False, **_COMMON))
-register(Function("REGEXP_SUBSTR", (_S, _S, _I, _I, _S), 2, 5, same_width(2), _substr, **_COMMON))
+register(Function("REGEXP_SUBSTR", (_S, _S, _I, _I, _S), 2, 5, same_width(strings=2), _substr, **_COMMON))

@@ -359,7 +359,9 @@ register(
     "MID",
 )
 register(
-    Function("SUBSTRING_INDEX", (Arg.STRING, Arg.STRING, Arg.INTEGER), 3, 3, same_width(2), _substring_index, bytes_too=True)
+    Function(
+        "SUBSTRING_INDEX", (Arg.STRING, Arg.STRING, Arg.INTEGER), 3, 3, same_width(strings=2), _substring_index, bytes_too=True
+    )
 )
 register(
     Function(
@@ -410,7 +412,9 @@ for _name, _start, _end in (
     ("TRIM_LEADING", True, False),
     ("TRIM_TRAILING", False, True),
 ):
-    register(Function(_name, (Arg.STRING, Arg.STRING), 1, 2, same_width(2), _trimmer(start=_start, end=_end), bytes_too=True))
+    register(
+        Function(_name, (Arg.STRING, Arg.STRING), 1, 2, same_width(strings=2), _trimmer(start=_start, end=_end), bytes_too=True)
+    )
 
 # --- changing ---------------------------------------------------------------------------------------------------
 
