@@ -44,15 +44,15 @@ def insert(p: Stream) -> Insert:
     p.accept("INTO")
     table = table_name(p)
     partitions = identifiers(p) if p.accept("PARTITION") else ()
-    columns: tuple[str, ...] | None = None
+    names: list[tuple[str, ...]] | None = None
     rows: tuple[tuple[Expr, ...], ...] = ()
     source: Query | None = None
     if p.at("(") and not at_query(p):
-        columns = _columns(p)
+        names = _columns(p)
     try:
         if p.accept("SET"):
             assigned = p.list_of(lambda: assignment(p))
-            columns = tuple(item.column.parts[-1] for item in assigned)
+            names = [item.column.parts for item in assigned]
             rows = (tuple(item.value for item in assigned),)
         elif p.token.key in ("VALUES", "VALUE"):
             p.advance()
@@ -64,6 +64,8 @@ def insert(p: Stream) -> Insert:
     except SqlError as problem:
         problem.in_row = problem.in_row or 1
         raise
+    columns = None if names is None else tuple([parts[-1] for parts in names])
+    qualified = tuple([parts for parts in names or () if len(parts) > 1])
     if columns == () and (source is not None or any(rows)):  # an empty list before values stands for all columns
         columns = None
     row_alias, alias_columns = _row_alias(p) if p.at("AS") and source is None else (None, ())
@@ -72,25 +74,26 @@ def insert(p: Stream) -> Insert:
         p.expect_words("KEY", "UPDATE")
         on_duplicate = p.list_of(lambda: assignment(p))
     return Insert(
-        table, columns, rows, source, replace_, ignore, on_duplicate, row_alias, alias_columns, returning(p), partitions
-    )
+        table, columns, rows, source, replace_, ignore, on_duplicate, row_alias, alias_columns, returning(p), partitions,
+        qualified,
+    )  # fmt: skip
 
 
-def _columns(p: Stream) -> tuple[str, ...]:
+def _columns(p: Stream) -> list[tuple[str, ...]]:
     """Parse ( [name, …] ); a column may be written t.a or db.t.a."""
     p.expect("(")
     names = [] if p.at(")") else [_column_name(p)]
     while p.accept(","):
         names.append(_column_name(p))
     p.expect(")")
-    return tuple(names)
+    return names
 
 
-def _column_name(p: Stream) -> str:
-    name = identifier(p)
-    while p.accept("."):
-        name = identifier_after_dot(p)
-    return name
+def _column_name(p: Stream) -> tuple[str, ...]:
+    parts = [identifier(p)]
+    while len(parts) < 3 and p.accept("."):
+        parts.append(identifier_after_dot(p))
+    return tuple(parts)
 
 
 def _rows(p: Stream) -> tuple[tuple[Expr, ...], ...]:

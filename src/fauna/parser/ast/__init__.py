@@ -549,6 +549,7 @@ class Insert(Statement):
     row_alias_columns: tuple[str, ...] = ()
     returning: tuple[SelectItem, ...] = ()
     partitions: tuple[str, ...] = ()
+    qualified: tuple[tuple[str, ...], ...] = ()  # those of `columns` that are written t.a or db.t.a, in full
 
 
 @dataclass(frozen=True, slots=True)
@@ -716,6 +717,7 @@ class TableOptions:
     partition_by: Partitioned | None = None
     row_format: str | None = None
     retention: str | None = None  # as written: '90 days'
+    time_zone: str | None = None
     row_security: bool | None = None  # ENABLE or DISABLE ROW LEVEL SECURITY
     row_security_forced: bool | None = None
     policies: tuple[Statement, ...] = ()  # see `ast.policies`

@@ -152,9 +152,8 @@ def _named_table(context: BindContext, source: Source, name: ast.TableName, refs
     schema = name.schema or context.scope.database
     if schema is None and not aliased:
         raise error("NO_DB")
-    aliases = {ref.alias or name.name for ref in refs if ref.table.name == name.name}
-    if name.schema is not None and aliases and name.name not in aliases:
-        return None  # the named table appears only under an alias, and another table may have its name as an alias
+    if name.schema is not None and not any(ref.table.name == name.name and ref.alias in (None, name.name) for ref in refs):
+        return None  # a qualified name never means an alias
     return next((t for t in table_sources(source) if t.name == name.name and (aliased or t.table.schema == schema)), None)
 
 

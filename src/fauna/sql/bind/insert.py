@@ -176,6 +176,9 @@ class InsertBinder:
             if self.statement.query is not None or any(self.statement.rows):  # VALUES () names no column
                 self.target.written.require("INSERT", *shown)
             return shown
+        for parts in self.statement.qualified:
+            if not self.target.is_meant_by(parts):
+                raise error("BAD_FIELD", ".".join(parts), "INSERT INTO")
         named: list[Column] = []
         for name in self.statement.columns:
             column = self.target.column(name)
@@ -449,7 +452,7 @@ class InsertBinder:
         shared = AssignedValues(self.context)
         for assignment in self.statement.on_duplicate:
             column = self.target.column(assignment.column.parts[-1])
-            if column is None or assignment.column.parts[-2:-1] not in ((), (self.target.name,)):
+            if column is None or not self.target.is_meant_by(assignment.column.parts):
                 raise error("BAD_FIELD", ".".join(assignment.column.parts), "field list")
             for privilege in ("SELECT", "UPDATE"):
                 self.target.written.require(privilege, column)

@@ -50,6 +50,10 @@ class InsertTarget:
     def column(self, name: str) -> Column | None:
         return self._by_name.get(name.lower())
 
+    def is_meant_by(self, parts: tuple[str, ...]) -> bool:
+        """Tell whether a column's name, given in parts, has no qualifier or that of this target."""
+        return parts[:-1] in ((), (self.name,), (self.schema, self.name))
+
     def name_of(self, column: Column) -> str:
         return self._names[column.number]
 
