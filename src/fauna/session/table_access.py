@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
-from typing import TYPE_CHECKING, Final, NoReturn
+from collections.abc import Callable, Iterable
+from typing import TYPE_CHECKING, Final, NoReturn, TypeVar
 
 from fauna.access.privileges import RequiredPrivilege
 from fauna.errors import error
@@ -11,12 +11,14 @@ from fauna.parser import ast
 from fauna.plan.required_privileges import RequiredPrivileges
 from fauna.session.instance.table_locks import EVERYTHING, NO_TABLE, Accesses, TableKey
 from fauna.shard.postponed import Postponed
+from fauna.shard.row_locks import RowTicket
 from fauna.sqltypes import MustWait
 from fauna.ticket import TimedWait
 
 if TYPE_CHECKING:
     from fauna.session.state import State
 
+_T = TypeVar("_T")
 _WRITING: Final = frozenset({"INSERT", "UPDATE", "DELETE", "CREATE", "DROP", "ALTER", "INDEX", "TRIGGER"})
 _ROUTINES: Final = ("mysql", "proc")
 # The only DDL statements that a session may run while it holds table locks.
@@ -57,12 +59,12 @@ def check_plan(session: State, requirements: RequiredPrivileges, *, writes: bool
 
 def check_statement(session: State, statement: ast.Statement, requirements: Iterable[RequiredPrivilege]) -> None:
     """Check a writing statement that has no plan."""
-    wanted = _accesses(_without_temporaries(session, requirements))
+    wanted, is_ddl = _accesses(_without_temporaries(session, requirements)), retires_table(statement)
     if type(statement).__name__ in _UNDER_LOCK:
         named = None
         if isinstance(statement, ast.AlterTable):  # its new name and its parents need not be locked
             named = statement.table.schema or session.database or "", statement.table.name
-        _check(session, wanted, named)
+        _check(session, wanted, named, is_ddl=is_ddl)
         return
     wanted = {NO_TABLE: True, **wanted}
     if isinstance(statement, ast.DropDatabase) or isinstance(statement, ast.CreateDatabase) and statement.or_replace:
@@ -75,7 +77,28 @@ def check_statement(session: State, statement: ast.Statement, requirements: Iter
         return
     if held is not None and EVERYTHING not in held:
         raise error("LOCK_OR_ACTIVE_TRANSACTION")
-    _check(session, wanted)
+    _check(session, wanted, is_ddl=is_ddl)
+
+
+def retires_table(statement: ast.Statement) -> bool:
+    """Tell whether the statement only renames, empties or drops tables, and so runs before the writes that waited with it."""
+    if isinstance(statement, ast.AlterTable):
+        return all(isinstance(action, ast.RenameTableTo) for action in statement.actions)
+    return isinstance(statement, (ast.RenameTable, ast.TruncateTable, ast.DropTable))
+
+
+def in_turn(session: State, run: Callable[[], _T]) -> _T:
+    """Make one attempt at a statement that `retires_table`.  It keeps its turn through waits, except for rows: the
+    transactions that hold those must be able to go on."""
+    keeps = False
+    try:
+        return run()
+    except MustWait as waiting:
+        keeps = not isinstance(waiting.ticket, RowTicket)
+        raise
+    finally:
+        if not keeps:
+            session.table_locks.end_turn(session.client.connection_id)
 
 
 def check_commit(session: State) -> None:
@@ -90,7 +113,7 @@ def check_commit(session: State) -> None:
         raise error("OPTION_PREVENTS_STATEMENT", "--read-only")
 
 
-def _check(session: State, wanted: dict[TableKey, bool], named: TableKey | None = None) -> None:
+def _check(session: State, wanted: dict[TableKey, bool], named: TableKey | None = None, *, is_ddl: bool = False) -> None:
     """Check the accesses.  Under LOCK TABLES all of these tables must be locked, or only `named` if that is given."""
     writes = [key for key, written in wanted.items() if written]
     if writes:
@@ -102,7 +125,7 @@ def _check(session: State, wanted: dict[TableKey, bool], named: TableKey | None 
     if held is not None and not session.transactions.within:  # a trigger's tables need not be named
         _must_be_held(held, {key: written for key, written in wanted.items() if named in (None, key)})
     _add_children(session, wanted, writes)
-    request(session, wanted)
+    request(session, wanted, is_ddl=is_ddl)
 
 
 def _must_be_held(held: Accesses, wanted: Accesses) -> None:
@@ -125,14 +148,19 @@ def _add_children(session: State, wanted: dict[TableKey, bool], written: list[Ta
                 written.append((child.schema, child.name))
 
 
-def request(session: State, wanted: Accesses, *, timeout_s: float | None = None, locking: bool = False) -> None:
+def request(
+    session: State, wanted: Accesses, *, timeout_s: float | None = None, locking: bool = False, is_ddl: bool = False
+) -> None:
     """Return if no other session's lock excludes the access; else undo the statement and raise MustWait."""
     watch, transactions = session.watch, session.transactions
     if timeout_s is None:
         timeout_s = float(session.variables.values["lock_wait_timeout"])
     timeout_s = watch.capped(timeout_s)
-    begun = not locking and transactions.current is not None
-    wait = session.table_locks.request(session.client.connection_id, wanted, timeout_s, in_transaction=begun, locking=locking)
+    current = None if locking else transactions.current
+    wait = session.table_locks.request(
+        session.client.connection_id, wanted, timeout_s, in_transaction=current is not None, locking=locking, is_ddl=is_ddl,
+        overtakes=current is not None and current.holds_lock,
+    )  # fmt: skip
     if wait is not None:
         _wait(session, wait)
 

@@ -48,7 +48,10 @@ def _time_out(wait: TimedWait) -> None:
 class TableLocks:
     """The thread-safe lock table.  Sessions are identified by connection id.
 
-    active  a lock exists, so statements must be checked against it
+    A DDL statement that has waited for a lock gets the *turn* when that lock is released: other statements on its tables
+    wait until it has run.  Tools rely on that order to swap a table under LOCK TABLES without losing the writes that queued.
+
+    active  a lock or a turn exists, so statements must be checked against it
     """
 
     def __init__(self, clock: Clock) -> None:
@@ -56,28 +59,45 @@ class TableLocks:
         self._mutex = threading.Lock()
         self._locks: dict[int, Lock] = {}
         self._waits: dict[int, TimedWait] = {}
+        self._queued_ddl: dict[int, Accesses] = {}
+        self._turns: dict[int, Lock] = {}
         self._deadlines: Deadlines[TimedWait] = Deadlines(_time_out, clock)
 
     def held_by(self, session: int) -> Accesses | None:
         lock = self._locks.get(session)
         return lock.tables if lock is not None and not lock.pending else None
 
+    def waiters(self) -> set[int]:
+        """Return the sessions that wait for a lock or for a turn to end."""
+        with self._mutex:
+            return {session for session, wait in self._waits.items() if wait.is_waiting}
+
     def request(
-        self, session: int, wanted: Accesses, timeout_s: float, *, in_transaction: bool = False, locking: bool = False
-    ) -> TimedWait | None:
+        self, session: int, wanted: Accesses, timeout_s: float, *, in_transaction: bool = False, locking: bool = False,
+        is_ddl: bool = False, overtakes: bool = False,
+    ) -> TimedWait | None:  # fmt: skip
         """Return None if no other session's lock excludes this access, else what to wait for before asking again.
 
-        Raises the error that ended the session's previous wait.  locking: the access becomes the session's pending lock."""
+        Raises the error that ended the session's previous wait.
+
+        locking    the access becomes the session's pending lock
+        is_ddl     the statement gets a turn if it has to wait; the caller must `end_turn`
+        overtakes  the statement ignores turns, because DDL would wait for its transaction"""
         with self._mutex:
             previous = self._waits.pop(session, None)
             if previous is not None:
                 previous.check()
             others = [lock for owner, lock in self._locks.items() if owner != session]
-            if not any(lock.excludes(wanted) for lock in others if not (lock.pending and in_transaction)):
+            others = [lock for lock in others if not (lock.pending and in_transaction)]
+            if not overtakes:
+                others += [turn for owner, turn in self._turns.items() if owner != session]
+            if not any(lock.excludes(wanted) for lock in others):
                 if locking:
                     self._locks[session] = Lock(wanted)
                     self.active = True
                 return None
+            if is_ddl:
+                self._queued_ddl[session] = wanted
             wait = self._waits[session] = TimedWait(previous.deadline_s if previous else time.monotonic() + timeout_s)
         self._deadlines.add(wait)
         return wait
@@ -89,18 +109,32 @@ class TableLocks:
 
     def release(self, session: int) -> None:
         """Drop the session's lock, and wake all waiting statements."""
+        self._drop(self._locks, session)
+
+    def end_turn(self, session: int) -> None:
+        """Take the session's DDL statement out of the queue, and wake the statements that wait for its turn."""
         with self._mutex:
-            if self._locks.pop(session, None) is None:
+            self._queued_ddl.pop(session, None)
+        self._drop(self._turns, session)
+
+    def _drop(self, held: dict[int, Lock], session: int) -> None:
+        with self._mutex:
+            if held.pop(session, None) is None:
                 return
+            for owner, wanted in list(self._queued_ddl.items()):
+                others = [lock for each, lock in [*self._locks.items(), *self._turns.items()] if each != owner]
+                if not any(lock.excludes(wanted) for lock in others):
+                    self._turns[owner] = Lock(self._queued_ddl.pop(owner))
             waits = list(self._waits.values())
-            self.active = bool(self._locks)
+            self.active = bool(self._locks or self._turns)
             if not self.active:
                 self._waits.clear()
         for wait in waits:
             wait.complete()
 
     def forget(self, session: int) -> None:
-        """Drop the lock and the wait of a session that ends."""
+        """Drop the lock, the turn and the wait of a session that ends."""
+        self.end_turn(session)
         self.release(session)
         self._waits.pop(session, None)
 

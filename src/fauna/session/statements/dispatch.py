@@ -83,6 +83,12 @@ class Kind(NamedTuple):
 
 def run(session: State, statement: ast.Statement) -> Result | LocalInfile:
     """Run `statement`; raise error 1235 if it is not supported."""
+    if table_access.retires_table(statement):
+        return table_access.in_turn(session, lambda: _run(session, statement))
+    return _run(session, statement)
+
+
+def _run(session: State, statement: ast.Statement) -> Result | LocalInfile:
     running = session.statement
     if running.params and isinstance(statement, _FILLED):
         statement, running.params = filled(statement, dict(enumerate(running.params)), session.zone()), ()

@@ -103,6 +103,8 @@ def _time(session: State, moment: float) -> str:
 
 def with_waits(session: State, processes: list[Process]) -> list[Process]:
     """Set the State of processes that wait for a lock or block another."""
+    if session.table_locks.active:
+        processes = _with_table_waits(session, processes)
     if not any(each.transactions.current is not None for each in session.instance.sessions.listed()):
         return processes
     states: dict[int, str] = {}
@@ -118,3 +120,13 @@ def with_waits(session: State, processes: list[Process]) -> list[Process]:
             waiting[each.connection] = each.query
     found = [replace(process, state=states.get(process.id, process.state)) for process in processes]
     return [replace(one, command="Query", info=waiting[one.id]) if one.id in waiting else one for one in found]
+
+
+def _with_table_waits(session: State, processes: list[Process]) -> list[Process]:
+    waiters, catalog = session.table_locks.waiters(), session.storage.catalog
+    sessions = {each.client.connection_id: each for each in session.instance.sessions.listed()}
+    return [
+        replace(one, command="Query", state="Waiting for table metadata lock", info=shown_text(sessions[one.id], catalog))
+        if one.id in waiters and one.id in sessions else one
+        for one in processes
+    ]  # fmt: skip
