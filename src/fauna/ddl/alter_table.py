@@ -311,7 +311,7 @@ def _set_options(alteration: Alteration, action: ast.SetTableOptions) -> None:
         raise unsupported("POLICY in ALTER TABLE; use CREATE POLICY")
     if options.row_security is not None or options.row_security_forced is not None:
         alteration.work.context.definer_privileges.must_govern(alteration.old)
-    draft.table = policies.with_options(with_options(draft.table, options), options, alteration.work.context)
+    draft.table = policies.with_options(with_options(alteration.work, draft.table, options), options, alteration.work.context)
     if options.shard_key is not None or options.placement or options.partition_by:
         alteration.placement = options
     draft.table = replace(draft.table, collation=resolve(options.charset, options.collation, draft.table.collation))

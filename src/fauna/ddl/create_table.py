@@ -28,6 +28,7 @@ from fauna.parser.trees import walk
 from fauna.sql.bind.forms import HASH, HASHED
 from fauna.sql.collation_clause import resolve
 from fauna.sql.column_types import sized_text
+from fauna.sql.convert.timestamp import canonical_zone_name, lasting_name
 from fauna.sql.runtime.declared import DECLARED
 from fauna.sqltypes import BYTES, BYTES_MAX, CHARS, DEFAULT_COLLATION, Kind, SqlType, decimal_type
 
@@ -128,7 +129,7 @@ def _defined(work: DdlWork, statement: ast.CreateTable, schema: str) -> tuple[Ta
         created=work.context.now_utc[:19],
         engine=statement.temporary and work.context.temporary_engine or work.context.engine,
     )
-    draft = Draft(with_options(base, options))
+    draft = Draft(with_options(work, base, options))
     add_elements(work, draft, statement.elements)
     if statement.query is not None:
         _add_selected(work, draft, statement)
@@ -143,7 +144,7 @@ def _defined(work: DdlWork, statement: ast.CreateTable, schema: str) -> tuple[Ta
     return policies.with_options(table, options, work.context), options.auto_increment or 1
 
 
-def with_options(table: Table, options: ast.TableOptions) -> Table:
+def with_options(work: DdlWork, table: Table, options: ast.TableOptions) -> Table:
     """Apply the table options, except AUTO_INCREMENT, character sets and placement."""
     changes: dict[str, object] = {}
     if options.engine is not None:
@@ -158,6 +159,10 @@ def with_options(table: Table, options: ast.TableOptions) -> Table:
         if table.temporary:
             raise unsupported("SYSTEM_VERSIONING_RETENTION of a temporary table, which has no history")
         changes["retention"] = retention_of(options.retention)
+    if options.time_zone is not None:
+        changes["time_zone"] = lasting_name(canonical_zone_name(options.time_zone))
+        if work.context.on_cluster:
+            work.notes.add("NOT_SUPPORTED_YET", "TIME_ZONE on a cluster, where the writer's time zone applies", level="Warning")
     return replace(table, **changes) if changes else table  # type: ignore[arg-type]
 
 

@@ -119,6 +119,7 @@ class DdlContext:
     temporaries: Temporaries = field(default_factory=dict)
     temporary_id: Callable[[], int] = lambda: TEMPORARY_IDS + secrets.randbits(48)
     is_cheap_to_copy: Callable[[Table], bool] = lambda table: False
+    on_cluster: bool = field(default=False, kw_only=True)
     of_server: bool = False
     must_be_setting: Callable[[str], object] = lambda name: None
     words: Callable[[], Rules] = lambda: Rules("", ngram=2)

@@ -28,6 +28,7 @@ _MYSQL_ONLY_VERSIONS: Final = range(50700, 100000)
 PLACEMENT_VERSION: Final = 999999
 _OURS: Final = re.compile(
     rf"/\*!{PLACEMENT_VERSION}\s+(?:BROADCAST|SINGLE|SYSTEM_VERSIONING_RETENTION\s*=\s*'[\w ]*'"
+    r"|TIME_ZONE\s*=\s*'[\w/:+-]*'"
     r"|HASHED|ENCRYPTED(?:\s+DETERMINISTIC)?|(?:ENABLE|FORCE)\s+ROW\s+LEVEL\s+SECURITY|(?:POLICY|GRANT\s+DECRYPT)\s(?s:.*?)"
     r"|(?:,\s*DECRYPT(?:\s*\([^)]*\))?)+|OR\s+\w+\s+USING\s+'(?:[^'\\]|\\.)*'"
     r"|(?:PASSWORD|PASSWORD_LOCK_TIME|FAILED_LOGIN_ATTEMPTS|ATTRIBUTE)\s(?:[\w ]|'(?:[^'\\]|\\.)*')*)\s*\*/",

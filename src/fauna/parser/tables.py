@@ -232,6 +232,13 @@ def _retention(p: Stream, found: dict[str, Any]) -> bool:
     return True
 
 
+def _time_zone(p: Stream, found: dict[str, Any]) -> bool:
+    p.advance()
+    p.accept("=")
+    found["time_zone"] = p.string()
+    return True
+
+
 def _placement(p: Stream, found: dict[str, Any]) -> bool:
     word = p.advance().key
     if found.setdefault("placement", word) != word:
@@ -284,6 +291,7 @@ _OPTIONS: Final[dict[str, Callable[[Stream, dict[str, Any]], bool]]] = {
     "AUTO_INCREMENT": _auto_increment,
     "ROW_FORMAT": _row_format,
     "SYSTEM_VERSIONING_RETENTION": _retention,
+    "TIME_ZONE": _time_zone,
     **dict.fromkeys(_PLACEMENTS, _placement),
     "DATA": _directory,
     "INDEX": _directory,

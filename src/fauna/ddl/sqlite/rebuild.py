@@ -48,7 +48,9 @@ def apply(
     force: bool = False,
 ) -> Table:
     """Add the statements that change the SQLite table to match `new`; return `new` with its final id."""
+    is_rezoned = new.time_zone != old.time_zone
     new = with_time_zone(work.context, new)
+    force = force or is_rezoned and bool(new.time_zone)
     # IGNORE drops the rows that break a new key.  A parent's rows are never dropped.
     ignore = ignore and not work.catalog.children_of(old)
     skips = ignore and not _unique_keys(new) <= _unique_keys(old)

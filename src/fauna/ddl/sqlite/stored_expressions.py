@@ -41,10 +41,14 @@ def stored_expression(context: DdlContext, table: Table, text: str, column: Colu
 def with_time_zone(context: DdlContext, table: Table) -> Table:
     """Return the table with the zone in which its expressions convert TIMESTAMPs: its own, or else the session's.
 
-    The zone is recorded only while an expression depends on it."""
-    if _expressions(context, replace(table, time_zone="UTC")) == _expressions(context, replace(table, time_zone="+01:00")):
+    The zone is recorded only while an expression depends on it, and never on a cluster, where MariaDB computes the values."""
+    if context.on_cluster or not _depends_on_zone(context, table):
         return replace(table, time_zone="") if table.time_zone else table
     return replace(table, time_zone=table.time_zone or context.time_zone)
+
+
+def _depends_on_zone(context: DdlContext, table: Table) -> bool:
+    return _expressions(context, replace(table, time_zone="UTC")) != _expressions(context, replace(table, time_zone="+01:00"))
 
 
 def _expressions(context: DdlContext, table: Table) -> list[str]:

@@ -26,7 +26,7 @@ from fauna.parser import ast, parse
 from fauna.parser.deparse import deparse_query
 from fauna.parser.keywords import RESERVED
 from fauna.parser.lexer import PLACEMENT_VERSION
-from fauna.sql.convert.timestamp import shown_timestamp
+from fauna.sql.convert.timestamp import is_utc, shown_timestamp
 from fauna.sql.fulltext.words import Rules
 from fauna.sql.show import policies
 from fauna.sqltypes import CHARS, Kind
@@ -169,6 +169,8 @@ def _options(table: Table, next_auto_increment: int) -> str:
         text += f" COMMENT={quote_text(table.comment)}"
     if table.retention:
         text += f" /*!{PLACEMENT_VERSION} SYSTEM_VERSIONING_RETENTION='{table.retention}' */"
+    if table.time_zone and not is_utc(table.time_zone):  # a dump creates its tables in UTC
+        text += f" /*!{PLACEMENT_VERSION} TIME_ZONE={quote_text(table.time_zone)} */"
     text += policies.table_options(table)
     return text + _partition(table) + (f" /*!{PLACEMENT_VERSION} {table.placement} */" if table.placement else "")
 
