@@ -54,6 +54,7 @@ class Statement:
     hides_values      its messages quote no values: see `plan.hidden_values`
     outermost         the client's statement, if this one is part of a routine
     mask              in a client's statement, the error for storing a mask that a routine has taken; see `masked_values`
+    taken_hashes      in a client's statement, the values of HASHED columns that a routine has read; see `routines.taken_hashes`
     taken             the row ids that its SKIP LOCKED subqueries have locked, as JSON, by the name that requests them
     note              its audit state; None if it is not audited, or not yet
     received_s        the start time of its first attempt
@@ -66,7 +67,7 @@ class Statement:
     __slots__ = (
         "calls", "constants_by_row", "has_context", "inline", "note", "noted", "params", "past_states", "retried", "runs",
         "started_s", "taken", "text", "times", "used", "wide", "writes", "assigns", "takes", "outermost", "mask",
-        "received_s", "digest", "errno", "is_unsent", "batch", "hides_values",
+        "received_s", "digest", "errno", "is_unsent", "batch", "hides_values", "taken_hashes",
     )  # fmt: skip
 
     def __init__(self, text: str, params: Params, inline: bool, started_s: float) -> None:
@@ -85,6 +86,7 @@ class Statement:
         self.writes = self.assigns = self.takes = self.hides_values = False
         self.outermost: Statement | None = None
         self.mask: SqlError | None = None
+        self.taken_hashes: set[Stored] | None = None
         self.received_s = started_s
         self.digest = ""
         self.errno = 0

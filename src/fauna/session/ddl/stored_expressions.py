@@ -7,6 +7,7 @@ from typing import cast
 
 from fauna.catalog.charsets import charset_of, string_codec
 from fauna.parser import ast
+from fauna.parser.ast.policies import AlterPolicy, CreatePolicy
 from fauna.parser.raw_text import raw
 from fauna.parser.trees import rebuilt
 from fauna.sql.bind.context import SessionScope
@@ -15,7 +16,7 @@ from fauna.sql.bind.literals import literal_value
 
 def independent_of_session(statement: ast.Statement, scope: SessionScope) -> ast.Statement:
     """Name the connection's character set in each CAST to CHAR, and write literals with a foreign introducer as bytes."""
-    if not isinstance(statement, (ast.CreateTable, ast.AlterTable, ast.CreateView)):
+    if not isinstance(statement, (ast.CreateTable, ast.AlterTable, ast.CreateView, CreatePolicy, AlterPolicy)):
         return statement
     charset, is_binary = charset_of(scope.collation).name, scope.collation.endswith("_bin")
 

@@ -20,6 +20,7 @@ from fauna.session.routines.cursors import OpenCursor, read_to_end
 from fauna.session.routines.execution_context import ExecutionContext, exchange, inside
 from fauna.session.routines.expression_warnings import ExpressionWarnings
 from fauna.session.routines.frame import Frame, Handling, Value
+from fauna.session.routines.taken_hashes import must_not_compare_hashes, note_hashes
 from fauna.session.routines.values import FITS, SLOWLY, arguments, assign, begin_statement, evaluated, is_true, quickly
 from fauna.shard.postponed import Postponed
 from fauna.sql.convert.timestamp import as_local_time
@@ -383,6 +384,7 @@ def _result_of(run: Running, frame: Frame, statement: ast.Statement, slots: tupl
     session = run.session
     given = arguments(session, frame, slots)
     begin_statement(session, frame, given).takes = takes
+    must_not_compare_hashes(session, statement, given)
     if slots and not isinstance(statement, ast.QueryStatement):
         must_hold_no_mask(session)
     result: Result | LocalInfile
@@ -420,6 +422,7 @@ def _into(run: Running, frame: Frame, into: tuple[code.Target, ...] | code.Row, 
         session.diagnostics.context.warn("SP_FETCH_NO_DATA")
         return
     session.diagnostics.context.row = 0
+    note_hashes(session, result.columns, row)
     if isinstance(into, code.Row):
         rows.fill_row(run.session, frame, into, result.columns, row, "WRONG_NUMBER_OF_COLUMNS_IN_SELECT")
     else:
@@ -484,6 +487,7 @@ def _fetch(run: Running, frame: Frame, it: code.Fetch) -> int | None:
             return it.to
         raise error("SP_FETCH_NO_DATA")
     run.session.new_context(storing=True).row = 0
+    note_hashes(run.session, cursor.columns, row)
     if it.row is not None:
         rows.fill_row(run.session, frame, it.row, cursor.columns, row)
         return None

@@ -15,6 +15,7 @@ from fauna.session.privileges.masked_values import check_query, must_hold_no_mas
 from fauna.session.routines.fast_expressions import OutOfRange, quick
 from fauna.session.routines.frame import Frame, Value
 from fauna.session.routines.linked import types_of
+from fauna.session.routines.taken_hashes import must_not_compare_hashes, note_hashes
 from fauna.session.statement import Statement
 from fauna.sql import user_variables
 from fauna.sql.bind.expression_text import with_names
@@ -86,6 +87,7 @@ def evaluated(session: State, frame: Frame, expression: Expression) -> Value:
     if value is not SLOWLY:
         return BIGINT_TYPE, value
     given = arguments(session, frame, expression.slots)
+    must_not_compare_hashes(session, expression.node, given)
     has_context = session.statement.has_context
     begin_statement(session, frame, given).has_context = has_context
     prepared = frame.linked.expression(expression)
@@ -143,6 +145,8 @@ def _first(session: State, plan: QueryPlan, args: Sequence[Stored]) -> Value:
         end_calls(session)
     if len(rows) > 1:
         raise error("SUBQUERY_NO_1_ROW")
+    if rows and plan.columns[0].form:
+        note_hashes(session, plan.columns, rows[0])
     return plan.columns[0].sql_type, rows[0][0] if rows else None
 
 

@@ -371,3 +371,42 @@ def test_a_definer_gives_no_way_around_a_policy(story: Story) -> None:
         bob: CALL p() => [(1,)]
         bob: INSERT INTO t SELECT id, at FROM t s ON DUPLICATE KEY UPDATE s.at = NULL => 1054
     """)
+
+
+LOGINS = {
+    "into": "SELECT pw INTO v FROM u; RETURN v = given",
+    "subquery": "SET v = (SELECT pw FROM u); IF NOT v <=> given THEN RETURN 0; END IF; RETURN 1",
+    "cursor": "OPEN c; FETCH c INTO v; RETURN STRCMP(v, given) = 0",
+    "row": "SELECT * INTO r FROM u; SET v = r.pw; CASE given WHEN v THEN RETURN 1; ELSE RETURN 0; END CASE",
+    "statement": "SELECT pw INTO v FROM u; SELECT COUNT(*) INTO v FROM u WHERE given IN (BINARY v, ''); RETURN v",
+}
+
+
+@pytest.mark.parametrize("body", LOGINS.values(), ids=list(LOGINS))
+def test_a_routine_cannot_compare_a_hash_in_a_variable(story: Story, body: str) -> None:
+    head = (
+        "RETURNS TEXT SQL SECURITY INVOKER BEGIN DECLARE v TEXT; DECLARE r ROW TYPE OF u; DECLARE c CURSOR FOR SELECT pw FROM u"
+    )
+    story.tell(f"""
+        CREATE TABLE u (id INT PRIMARY KEY, pw TEXT HASHED)
+        INSERT INTO u VALUES (1, 'right')
+        REVOKE DECRYPT ON d.* FROM ann
+        CREATE FUNCTION login(given TEXT) {head}; {body}; END
+        ann: SELECT login('<secret>') => 1235
+        SELECT login('right') => 1235
+        CREATE FUNCTION shown(given TEXT) {head}; SELECT pw INTO v FROM u WHERE pw = given; RETURN IFNULL(v, 'none'); END
+        ann: SELECT shown('right'), shown('wrong') => [('<secret>', 'none')]
+    """)
+
+
+def test_a_policy_reads_an_introducer_as_a_query_does(story: Story) -> None:
+    story.tell("""
+        CREATE TABLE t (id INT PRIMARY KEY, n VARCHAR(9) CHARSET latin1)
+        INSERT INTO t VALUES (1, 'é'), (2, 'Ã©')
+        SELECT id FROM t WHERE n = _latin1'é' => [(2,)]
+        CREATE POLICY p ON t USING (n = _latin1'é')
+        ALTER TABLE t ENABLE ROW LEVEL SECURITY
+        ann: SELECT id FROM t => [(2,)]
+        ALTER POLICY p ON t USING (n <> _latin1'é')
+        ann: SELECT id FROM t => [(1,)]
+    """)
