@@ -57,7 +57,7 @@ def _shown(value: str | None, is_double: bool) -> str | None:
 
 def compare(clients: Sequence[Client], seed: int, node: Node) -> Difference | None:
     """An overflow on either side is no difference, because it is open which branches and rows are evaluated.  Neither is
-    MariaDB's refusal of a computed text beside a latin1 column, which from-mysql.md lists."""
+    MariaDB's refusal of a computed text beside a latin1 column, which differences.md lists."""
     sql = str(node)
     expected = answer(clients[0], sql)
     for client in clients[1:]:
