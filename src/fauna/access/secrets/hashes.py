@@ -142,15 +142,14 @@ class Hashes:
     @contextmanager
     def in_body(self) -> Iterator[None]:
         """Give the statements of a trigger or function an empty store.  They hash at once, since none can be rerun alone."""
-        outer = self.used, self.goes_on, self.alone, self._ahead, self._unsure, self._rounds, self._batch
-        results = self._made, self._taken, self._same, self._wanted, self._asked
+        outer = [(name, getattr(self, name)) for name in self.__slots__]
         self.forget()
         self.alone, self._ahead = True, False
         try:
             yield
         finally:
-            self.used, self.goes_on, self.alone, self._ahead, self._unsure, self._rounds, self._batch = outer
-            self._made, self._taken, self._same, self._wanted, self._asked = results
+            for name, value in outer:
+                setattr(self, name, value)
 
     @contextmanager
     def ahead(self) -> Iterator[None]:

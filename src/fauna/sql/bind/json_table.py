@@ -56,8 +56,8 @@ def _level(context: BindContext, path: str, columns: tuple[ast.JsonColumn, ...],
         label = StoreLabel("*any*", "json_table", column.name)
         conversions = spec(_TEXT, sql_type, Mode.STORE, label), spec(_TRUTH, sql_type, Mode.STORE, label)
         responses = [(each.kind, each.value) for each in (column.on_empty, column.on_error)]
-        is_string = sql_type.kind in STRINGS | TEMPORAL
-        own.append([len(outputs), column.name, column.kind, column.path, conversions, form, is_string, *responses])
+        takes_text = sql_type.kind in STRINGS | TEMPORAL
+        own.append([len(outputs), column.name, column.kind, column.path, conversions, form, takes_text, *responses])
         alias = f"k{len(outputs) + 1}"
         outputs.append(OutputColumn(column.name, alias, Op(sql_type, True, "VALUE", (), Named(alias)), form))
     return [path, own, nested]

@@ -42,7 +42,7 @@ class Column(NamedTuple):
     convert: Callable[[Stored], Stored]
     convert_truth: Callable[[Stored], Stored]
     is_json: bool
-    is_string: bool
+    takes_text: bool
     on_empty: tuple[str, str]
     on_error: tuple[str, str]
 
@@ -82,11 +82,11 @@ def _definition(text: str) -> tuple[str, Level, int, bool]:
 
 def _level(path: str, columns: list[Any], nested: list[Any]) -> Level:
     made = []
-    for place, name, kind, own_path, (conversion, of_truth), form, is_string, on_empty, on_error in columns:
+    for place, name, kind, own_path, (conversion, of_truth), form, takes_text, on_empty, on_error in columns:
         convert = checked(form, StoreLabel("*any*", "json_table", name)) if form in TEXTUAL else conversion_of(conversion)
         steps = checked_path(own_path) if kind != "ORDINALITY" else ()
         convert_truth = (lambda n, of_text=convert: of_text(str(n))) if form in TEXTUAL else conversion_of(of_truth)
-        made.append(Column(place, name, kind, steps, convert, convert_truth, form == "json", is_string, on_empty, on_error))
+        made.append(Column(place, name, kind, steps, convert, convert_truth, form == "json", takes_text, on_empty, on_error))
     return Level(checked_path(path), tuple(made), tuple([_level(*fields) for fields in nested]))
 
 
@@ -125,7 +125,7 @@ class _Reader:
     def _value(self, column: Column, parent: Any) -> Stored:
         found = _matches(parent, column.steps)
         if column.kind == "EXISTS":
-            return column.convert("1" if found else "0") if column.is_string else column.convert_truth(int(bool(found)))
+            return column.convert("1" if found else "0") if column.takes_text else column.convert_truth(int(bool(found)))
         if not found:
             return self._respond(column, column.on_empty, "JSON_TABLE_EMPTY")
         if len(found) > 1:
@@ -140,7 +140,7 @@ class _Reader:
         if value is None:
             return None
         if isinstance(value, bool):
-            return column.convert(json_text.scalar_text(value)) if column.is_string else column.convert_truth(int(value))
+            return column.convert(json_text.scalar_text(value)) if column.takes_text else column.convert_truth(int(value))
         return column.convert(str(value))
 
     def _respond(self, column: Column, response: tuple[str, str], condition: str) -> Stored:
