@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import TYPE_CHECKING, Final
 
 from fauna.access.privileges import RequiredPrivilege
@@ -11,7 +12,7 @@ from fauna.plan.query import QueryPlan
 from fauna.sqltypes import MustMove, MustWait
 
 if TYPE_CHECKING:
-    from fauna.session.state import State
+    from fauna.session.state import Found, State
 
 _WRITES: Final = ("INSERT", "UPDATE", "DELETE")
 
@@ -55,6 +56,16 @@ class AtomicCalls:
             self._session.variables.restore(self._variables)
         if self._is_outermost and self._session.transactions.end_gathering(keep=problem is None) and problem is None:
             end_calls(self._session)
+
+
+def atomically(session: State, evaluate: Callable[[], Found]) -> Found:
+    """Call `evaluate` under `AtomicCalls`, and again if one of its queries must be planned anew."""
+
+    def attempt() -> Found:
+        with AtomicCalls(session):
+            return evaluate()
+
+    return session.guarded(attempt)
 
 
 def must_not_be_used(session: State, plan: Plan) -> None:

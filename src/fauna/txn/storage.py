@@ -89,6 +89,12 @@ class Storage:
             raise MustMove
         self.publishing.release()
 
+    def await_ddl(self) -> None:
+        """Wait until `catalog` and all shards have the DDL that is being committed, if any."""
+        self.await_catalog(inline=False)
+        if self.gate is not None:
+            self.gate.pass_through(inline=False)
+
     def change_catalog(self, change: Callable[[Catalog], Catalog]) -> None:
         """Replace the catalog by one derived from it, for callers that the write locks do not keep apart."""
         with self._changing:

@@ -14,7 +14,7 @@ from fauna.parser.ast.routines import Compound
 from fauna.result import OUT_PARAMETERS, Result
 from fauna.session.evaluation import argument_value
 from fauna.session.failures import failed
-from fauna.session.function_calls import AtomicCalls
+from fauna.session.function_calls import atomically
 from fauna.session.routines.frame import Frame
 from fauna.session.routines.interpreter import Running
 from fauna.session.routines.linked import Linked, RoutineEnvironment
@@ -47,10 +47,7 @@ def call(session: State, statement: ast.CallProcedure) -> Result:
     pending = _pending(session, params)
     if pending is None:
         session.new_context(storing=True).row = 0
-        with AtomicCalls(session):
-            values = [_argument(session, arg) for arg in statement.args]
-            using = session.calls.using
-            found = called(session, statement.name, values, [_target(arg, using) for arg in statement.args])
+        found = atomically(session, lambda: _with_arguments(session, statement))
         pending = ProcedureCall(session, Running(session, Frame(found.linked, found.given)), params, found)
     return pending.step(inline=False)
 
@@ -76,6 +73,12 @@ def _pending(session: State, params: Params) -> ProcedureCall | None:
     if isinstance(pending, ProcedureCall) and pending.resumes(session.statement.text, params):
         return pending
     return None
+
+
+def _with_arguments(session: State, statement: ast.CallProcedure) -> Called:
+    values = [_argument(session, arg) for arg in statement.args]
+    using = session.calls.using
+    return called(session, statement.name, values, [_target(arg, using) for arg in statement.args])
 
 
 def _argument(session: State, arg: ast.Expr) -> tuple[SqlType, Stored]:

@@ -60,6 +60,11 @@ def _on_first_use(module: str, function: str) -> Run:
     return run
 
 
+def _replanned(run: Run) -> Run:
+    """Return a handler that starts again after concurrent DDL, like a statement with a plan."""
+    return lambda session, statement: session.guarded(lambda: run(session, statement))
+
+
 class Kind(NamedTuple):
     """The handler and properties of a kind of statement.
 
@@ -175,7 +180,7 @@ def _do(session: State, statement: ast.Do) -> Result:
     if not statement.exprs:  # a prepared text that is only a comment
         return session.done()
     try:
-        evaluate_all(session, statement.exprs)
+        session.guarded(lambda: evaluate_all(session, statement.exprs))
     except SqlError as problem:
         reason = session.watch.stop_reason()
         if reason is None or problem.errno not in STOPPED or session.bodies.frame is not None:
@@ -297,7 +302,7 @@ KINDS: Final[dict[type[ast.Statement], Kind]] = {
     # metadata
     ast.Show: Kind(show.show, required_show.show, again=False),
     ast.Describe: Kind(show.show, required_show.describe, again=False),
-    ast.Explain: Kind(_on_first_use("explain.table", "explain"), checked_when_run, long=True),
+    ast.Explain: Kind(_replanned(_on_first_use("explain.table", "explain")), checked_when_run, long=True),
     # rows
     ast.LoadData: Kind(_on_first_use("statements.load_data", "start"), required.load_data, writes=True),
     ast.FlashbackTable: Kind(
@@ -307,7 +312,7 @@ KINDS: Final[dict[type[ast.Statement], Kind]] = {
         _on_first_use("statements.flashback", "transaction"), checked_when_run, writes=True, ends=True, long=True
     ),
     # the server
-    ast.AdminTables: Kind(table_maintenance.admin_tables, required.admin_tables, ends=True, long=True),
+    ast.AdminTables: Kind(_replanned(table_maintenance.admin_tables), required.admin_tables, ends=True, long=True),
     ast.Flush: Kind(table_maintenance.flush, on_server("RELOAD"), ends=True, long=True),
     ast.Kill: Kind(_kill, checked_when_run),
     # accounts

@@ -13,7 +13,7 @@ from fauna.result import LocalInfile, Result
 from fauna.session import as_of, table_access
 from fauna.session.audit import hooks
 from fauna.session.evaluation import argument_value, evaluate
-from fauna.session.function_calls import AtomicCalls
+from fauna.session.function_calls import atomically
 from fauna.session.privileges.check import must_hold
 from fauna.session.privileges.required_set import required_to_set
 from fauna.session.remote.limits import must_be_settable
@@ -43,9 +43,7 @@ def set_variables(session: State, statement: ast.SetStatement) -> Result:
     before = dict(session.variables.values), dict(session.variables.user_defined), dict(session.instance.variables.values)
     ticket = None
     try:
-        with AtomicCalls(session):
-            commits = _assign_all(session, statement.items)
-        if commits:
+        if atomically(session, lambda: _assign_all(session, statement.items)):
             table_access.check_commit(session)
             ticket = session.transactions.commit()
         if node is not None and shared:

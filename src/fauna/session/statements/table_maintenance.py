@@ -19,7 +19,7 @@ from fauna.session.state import State
 from fauna.session.statements.lock_tables import lock_for_flush
 from fauna.session.statements.show import table_result
 from fauna.session.statements.table_checksum import checksum_tables
-from fauna.shard.engine_errors import EngineError
+from fauna.shard.engine_errors import EngineError, NoSuchObject
 from fauna.sql.bind.query import find_relation
 from fauna.sqltypes import Row
 from fauna.txn.statistics import analyze
@@ -127,11 +127,14 @@ def _admin_rows(session: State, action: str, label: str, verb: str, relation: ob
     if action == "ANALYZE" and isinstance(relation, Table) and session.storage.read_only:
         yield (label, verb, "note", "Skipped because the server is read-only")
     elif action == "CHECK" and physical.startswith("t"):
+        session.storage.await_ddl()
         try:
             check = f"PRAGMA integrity_check({physical})"
             shards = session.storage.shards[: 1 if isinstance(relation, Table) and relation.temporary else None]
             found = [row for shard in shards for row in shard.autocommit_query(check, (), inline=False)]
             found = [row for row in found if row != ("ok",)] or [("ok",)]
+        except NoSuchObject:  # DDL has replaced the table, so the statement starts again
+            raise
         except EngineError as problem:
             found = [(problem.text,)]
         if found == [("ok",)]:

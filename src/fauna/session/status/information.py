@@ -5,9 +5,10 @@ from __future__ import annotations
 import json
 import time
 from collections import Counter
+from contextlib import suppress
 from functools import partial
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Final
 
 import apsw
 
@@ -42,6 +43,8 @@ from fauna.sqltypes import MustMove
 
 if TYPE_CHECKING:
     from fauna.sql.show.listings import ShowContext
+
+_COUNT_ATTEMPTS_MAX: Final = 8
 
 SIZES_INLINE_MAX = 4
 
@@ -146,12 +149,24 @@ def _settled(session: State) -> str:
     return str(now_us)
 
 
+def _rows_on_shard(instance: Instance, number: int, schema: str, name: str) -> int:
+    """Count the rows of the table that has this name, which concurrent DDL may rebuild or drop."""
+    storage = instance.storage
+    for _ in range(_COUNT_ATTEMPTS_MAX):
+        table = storage.catalog.relation(schema, name)
+        if not isinstance(table, Table) or placement_of(table).kind == "SINGLE" and number != SINGLE_SHARD:
+            return 0
+        try:
+            ((count,),) = storage.shards[number].autocommit_query(f"SELECT count(*) FROM {table.physical}", (), inline=False)
+            return int(count or 0)
+        except NoSuchObject:
+            storage.await_ddl()
+    raise error("TABLE_DEF_CHANGED")
+
+
 def _shard_facts(instance: Instance, number: int) -> fauna_schema.ShardFacts:
-    shard, rows = instance.storage.shards[number], 0
-    for table in instance.storage.catalog.tables():
-        if placement_of(table).kind != "SINGLE" or number == SINGLE_SHARD:
-            sql = f"SELECT count(*) FROM {table.physical}"
-            rows += int(list(shard.autocommit_query(sql, (), inline=False))[0][0])  # type: ignore[arg-type]
+    shard = instance.storage.shards[number]
+    rows = sum([_rows_on_shard(instance, number, table.schema, table.name) for table in instance.storage.catalog.tables()])
     files = [path for path in (shard.path, Path(f"{shard.path}-wal")) if path.exists()]
     size = sum(path.stat().st_size for path in files)
     return fauna_schema.ShardFacts(rows, size, shard.position, time.monotonic() - instance.sessions.started)
@@ -202,9 +217,10 @@ def _partition_rows(session: State, subject: Subject, facts: TableFacts | None, 
     by = table.partitioning
     number, sub = [compile_expression(session, table, parse_expression(of(by)))[0] for of in (partition_number, sub_number)]
     counted: Counter[tuple[int, int]] = Counter()
-    for read in readers_of(session, table):
-        for at, sub_at, rows in read(f"SELECT {number}, {sub}, count(*) FROM {table.physical} GROUP BY 1, 2", ()):
-            counted[int(at), int(sub_at)] += int(rows)
+    with suppress(NoSuchObject):  # DDL has just replaced the table; TABLE_ROWS is an estimate
+        for read in readers_of(session, table):
+            for at, sub_at, rows in read(f"SELECT {number}, {sub}, count(*) FROM {table.physical} GROUP BY 1, 2", ()):
+                counted[int(at), int(sub_at)] += int(rows)
     return dict(counted)
 
 
