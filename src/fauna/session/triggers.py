@@ -44,6 +44,14 @@ class Firing:
         self._generated: dict[tuple[int, int], tuple[list[str], str, Callable[[Stored], Stored]]] = {}
 
     def __call__(self, table: Table, time: Time, event: RowEvent, old: RowValues | None, new: RowValues | None) -> set[str]:
+        diagnostics = self._session.diagnostics
+        insert_id = diagnostics.last_insert_id
+        try:
+            return self._fire(table, time, event, old, new)
+        finally:
+            diagnostics.last_insert_id = insert_id  # as in MariaDB, the triggers of one event share LAST_INSERT_ID()
+
+    def _fire(self, table: Table, time: Time, event: RowEvent, old: RowValues | None, new: RowValues | None) -> set[str]:
         assigned = set()
         key = table.id, time, event
         found = self._linked.get(key)

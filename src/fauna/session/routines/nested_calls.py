@@ -43,6 +43,9 @@ def run_within(session: State, frame: Frame, kind: OneOf["function", "trigger"],
     try:
         with _part_of_statement(session, tells=kind == "function"), session.hashes.in_body():
             running.run()
+            insert_id = session.diagnostics.last_insert_id
+        if kind == "trigger":  # `Firing` restores it after the event's last trigger
+            session.diagnostics.last_insert_id = insert_id
     finally:
         session.watch.functions -= called_back
         session.bodies.running.pop()
