@@ -6,8 +6,19 @@ from collections.abc import Iterator, Sequence
 
 from fauna.catalog.schema import Column, Table
 from fauna.ir.dialect import Dialect
-from fauna.ir.expressions import DIRECT_MAX, BoundSelect, ColumnRef, Op, ParamSource, SessionValue, Slot, Typed, is_constant
-from fauna.ir.operations import AND, Comparison
+from fauna.ir.expressions import (
+    DIRECT_MAX,
+    BoundSelect,
+    ColumnRef,
+    Op,
+    ParamSource,
+    SessionValue,
+    Slot,
+    Typed,
+    is_constant,
+    is_volatile_call,
+)
+from fauna.ir.operations import AND, CallbackFunction, Comparison
 from fauna.ir.statements import Computed, Matching, Statement
 from fauna.shard.shard import FixedColumns
 
@@ -45,7 +56,22 @@ def _equalities(node: Typed | None) -> Iterator[tuple[ColumnRef, Typed]]:
     if node.operation == AND:
         for term in node.args:
             yield from _equalities(term)
-    elif isinstance(node.operation, Comparison) and node.operation.operator in ("=", "<=>") and len(node.args) == 2:
+    elif isinstance(node.operation, Comparison) and len(node.args) == 2:
+        is_equality = node.operation.operator in ("=", "<=>")
         for column, value in (node.args, node.args[::-1]):
-            if isinstance(column, ColumnRef) and is_constant(value):
+            if isinstance(column, ColumnRef) and _is_fixed(value) and (is_equality or _is_earliest_instant(node, value)):
                 yield column, value
+
+
+def _is_fixed(node: Typed) -> bool:
+    """Tell whether the value is the same throughout the statement, as CURDATE() is."""
+    if isinstance(node, Op) and not is_volatile_call(node):
+        reads_session = any(isinstance(each, SessionValue) for each in node.args)
+        return (node.deterministic or reads_session) and all(map(_is_fixed, node.args))
+    return is_constant(node)
+
+
+def _is_earliest_instant(test: Op, value: Typed) -> bool:
+    """Recognize the lower bound that stands for a local time in a zone where it may occur twice.  A row stores that instant."""
+    is_bound = isinstance(value, Op) and isinstance(value.operation, CallbackFunction) and value.operation.name == "instant_bound"
+    return is_bound and isinstance(test.operation, Comparison) and test.operation.operator == ">="
