@@ -16,6 +16,7 @@ from fauna.execute.row_buffer import RowBuffer
 from fauna.execute.row_moves import move_row
 from fauna.execute.row_queries import OutsideView, must_be_in_view, query_row
 from fauna.execute.run import Args, Counts, Run, assignments, check, row_if_there, shard_after_move, whole_row
+from fauna.execute.searches import note_search
 from fauna.execute.triggers import has_after, settle_nulls
 from fauna.execute.unique_keys import claim
 from fauna.ir.row_statements import ReadOther, ReadRow
@@ -203,6 +204,8 @@ def _locked_rows(run: Run, plan: RowwisePlan, args: Args) -> RowBuffer:
     if plan.found_alone and plan.match is None and (not plan.reads_others or _is_worker(run)):
         rows = RowBuffer(run.read(plan.select, plan.distribution, args, plan.reads(args, run.supply), LATEST).fetch)
         _lock_found(run, plan, args, rows)
+        if plan.searched and not _named_rows(run, plan, plan.targets[0].table.physical, args):
+            note_search(run.transaction, run.context, plan.searched, args, run.supply)
         return rows
     hashes, lock = run.context.session.hashes, True if plan.match is None else _matching(run, plan, plan.match, args)
     if not plan.requirements.hashes or hashes is None:

@@ -92,6 +92,7 @@ class QueryPlan:
 
     locking  for FOR UPDATE / SHARE: "WAIT", "NOWAIT", "SKIP LOCKED" or a number of seconds; shared: FOR SHARE
     match    the rows to lock, by table; match_distribution finds those of all tables on several shards
+    searched  with `match_distribution`, the conditions that it leaves behind: see `sql.bind.search_conditions`
     locks    the locks of its subqueries, innermost first; `locking` is `INSIDE` if there are no others
     count    SQL_CALC_FOUND_ROWS
     past     it reads only history, which is the same in every transaction
@@ -124,6 +125,7 @@ class QueryPlan:
     offset: Callable[[Sequence[Stored], Supply], Stored] | None = None
     has_from: bool = True
     may_overflow: bool = False
+    searched: tuple[LockedRows, ...] = ()
 
     @property
     def opens_tables(self) -> bool:

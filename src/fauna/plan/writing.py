@@ -11,7 +11,7 @@ from fauna.ir.expressions import ParamSource, Slot, Typed
 from fauna.plan.distribution import Distribution, Route
 from fauna.plan.parameters import BuildOne, Parameters, ShardStatement, Supply
 from fauna.plan.placement import CrossShardKey, RowMove, RowPlace, Spread
-from fauna.plan.query import InnerLock
+from fauna.plan.query import InnerLock, LockedRows
 from fauna.plan.references import ChildAction, ParentCheck
 from fauna.plan.required_privileges import NO_REQUIRED_PRIVILEGES, RequiredPrivileges
 from fauna.shard.shard import Into, TableAccess
@@ -288,6 +288,7 @@ class RowwiseUpdatePlan:
                  unless `found_alone`
     found_alone  only the rows that `select` finds need locks.  With `reads_others` this holds only for a worker, which waits
                  for no other worker's rows
+    searched     with `found_alone`, the conditions that it leaves behind: see `sql.bind.search_conditions`
     is_pure      `select` has no effects beyond user variables, so it may run twice
     """
 
@@ -305,6 +306,7 @@ class RowwiseUpdatePlan:
     is_pure: bool = False
     locks: tuple[InnerLock, ...] = ()
     is_multi: bool = False  # written with a list of tables
+    searched: tuple[LockedRows, ...] = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -329,7 +331,7 @@ class DeletePlan:
 class RowwiseDeletePlan:
     """DELETE from several tables, or with ORDER BY/LIMIT or triggers: the select gives one rowid per target.
 
-    match, found_alone, reads_others, is_pure   as in `RowwiseUpdatePlan`
+    match, found_alone, reads_others, searched, is_pure   as in `RowwiseUpdatePlan`
     returning    RETURNING of a single-table DELETE; its values start at column `returned_from`
     limit_at     the column with the LIMIT, which counts only rows that IGNORE does not skip; -1 if `select` applies it
     """
@@ -350,6 +352,7 @@ class RowwiseDeletePlan:
     is_pure: bool = False
     locks: tuple[InnerLock, ...] = ()
     is_multi: bool = False  # written with a list of tables
+    searched: tuple[LockedRows, ...] = ()
 
 
 RowwisePlan = RowwiseUpdatePlan | RowwiseDeletePlan

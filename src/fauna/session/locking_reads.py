@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Final
 from fauna.errors import error
 from fauna.execute.executor import Locking
 from fauna.execute.run import Run
+from fauna.execute.searches import note_search
 from fauna.plan.distribution import Distribution
 from fauna.plan.parameters import ShardStatement
 from fauna.plan.query import INSIDE, SKIP_LOCKED, TAKEN, InnerLock, QueryPlan
@@ -122,6 +123,7 @@ def _match(session: State, transaction: Transaction, plan: QueryPlan, args: Args
     if not skips:
         targets, reads = [(each.table, at) for at, each in enumerate(plan.match)], plan.reads(args, session.supply)
         check_found_rows(session, transaction, targets, numbers, (plan.match[0].find, plan.match_distribution, args, reads))
+        note_search(transaction, session.diagnostics.context, plan.searched, args, session.supply)
     if len(numbers) > LOCKED_ROWS_MAX:
         return None
     return _together([

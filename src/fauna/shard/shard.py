@@ -478,6 +478,15 @@ class Snapshot(Protocol):
         """Let an open snapshot move again, as if no plain SELECT had fixed it."""
         ...
 
+    @property
+    def needs_conditions(self) -> bool:
+        """Return whether the running statement holds this shard's write lock, and must leave its conditions behind."""
+        ...
+
+    def note_search(self, match: MatchCheck) -> None:
+        """Record a condition that may match more rows than the running statement locks."""
+        ...
+
     def forget_conditions(self) -> None:
         """Drop the conditions of the running statement, which will run again after a wait."""
         ...

@@ -21,6 +21,7 @@ from fauna.sql.bind.query import QueryBinder
 from fauna.sql.bind.returning import needs_query, returned_columns, unqualified
 from fauna.sql.bind.rownum import with_rownum_as_limit
 from fauna.sql.bind.scope import Scope
+from fauna.sql.bind.search_conditions import conditions_of_write
 from fauna.sql.bind.secret_values import check_conditions
 from fauna.sql.bind.security_barrier import fenced, is_leakproof_over
 from fauna.sql.bind.sorted_first import sorted_first
@@ -104,6 +105,8 @@ def bind_delete(context: BindContext, statement: ast.Delete) -> Plan:
         source = fenced(source)
     wanted = matching_alone(context, source, where, statement)
     select = BoundSelect(tuple(outputs), source, where, order_by=order, limit=limit, ctes=ctes)
+    found_alone, reads_more = locks_found_alone(context, targets), reads_others(context, select, targets)
+    searched = conditions_of_write(context, select, targets[0]) if found_alone and not reads_more else ()
     if returned:
         select = sorted_first(context, select)
     return RowwiseDeletePlan(
@@ -117,8 +120,9 @@ def bind_delete(context: BindContext, statement: ast.Delete) -> Plan:
         is_multi=bool(statement.targets),
         returned_from=returned_from,
         limit_at=limit_at,
-        found_alone=locks_found_alone(context, targets),
-        reads_others=reads_others(context, select, targets),
+        found_alone=found_alone,
+        searched=searched,
+        reads_others=reads_more,
         is_pure=is_pure(context),
     )
 

@@ -26,6 +26,7 @@ from fauna.sql.bind.locked_rows import check_names, locked_rows, row_numbers, wi
 from fauna.sql.bind.locked_tables import has_untraceable_rows, locked_tables
 from fauna.sql.bind.operators import all_of
 from fauna.sql.bind.repeatable_search import repeatable_search, repeatable_terms
+from fauna.sql.bind.search_conditions import conditions_of_read
 from fauna.sql.distribute.query import distribute
 from fauna.sql.distribute.query_parts import mentions_of
 
@@ -55,6 +56,7 @@ def _lock(context: BindContext, select: BoundSelect, locking: ast.Locking) -> In
         distribution=distribute(context, numbers),
         shared=locking.mode == "SHARE",
         match_distribution=match_distribution,
+        searched=conditions_of_read(context, free, locking, match_distribution),
     )
     return InnerLock(plan, tuple([each.alias for each in tables]) if skips else ())
 

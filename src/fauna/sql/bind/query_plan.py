@@ -36,6 +36,7 @@ from fauna.sql.bind.merge import precision_of
 from fauna.sql.bind.metadata import result_columns
 from fauna.sql.bind.query import QueryBinder
 from fauna.sql.bind.repeatable_search import repeatable_search
+from fauna.sql.bind.search_conditions import conditions_of_read
 from fauna.sql.bind.secret_values import check_result
 from fauna.sql.bind.short_sort import short_sort
 from fauna.sql.bind.varying_fraction import has_varying_fraction, without_zero_fraction
@@ -78,12 +79,14 @@ def bind_query_plan(context: BindContext, query: ast.Query, into: tuple[str, ...
         bound = replace(bound, limit=Const(BIGINT_TYPE, False, context.scope.select_limit))
     locks, locking = inner_locks(context), _own_locking(context, bound)
     match: tuple[LockedRows, ...] = ()
+    searched: tuple[LockedRows, ...] = ()
     match_distribution = None
     if locking is not None and isinstance(bound, BoundSelect):
         bound = without_locked_rows(bound, locking.of) if locking.wait == SKIP_LOCKED else bound
         search = repeatable_search(context, bound, locking)
         if search is not None:
             match, match_distribution = locked_rows(context, search, locking.of)
+            searched = conditions_of_read(context, search, locking, match_distribution)
     statement = context.compiler.statement(bound)
     rules = access_rules(bound)
     tables = tuple(sorted({rule.table for rule in rules}))
@@ -114,6 +117,7 @@ def bind_query_plan(context: BindContext, query: ast.Query, into: tuple[str, ...
         match_distribution=match_distribution,
         in_c=is_plain and not context.notes and may_run_in_c(context, bound),
         locks=locks,
+        searched=searched,
         offset=value_of(limited.offset) if isinstance(limited.offset, (Const, Slot, SessionValue)) else None,
         has_from=bool(tables) or any(isinstance(part, BoundSelect) and part.source for part in everything(bound)),
         may_overflow=not context.again.wide and may_overflow(bound),

@@ -49,6 +49,7 @@ from fauna.sql.bind.row_defaults import default_in_row, is_strict, must_be_defau
 from fauna.sql.bind.row_queries import if_present, row_query
 from fauna.sql.bind.rownum import with_rownum_as_limit
 from fauna.sql.bind.scope import Scope
+from fauna.sql.bind.search_conditions import conditions_of_write
 from fauna.sql.bind.secret_values import check_conditions, check_written
 from fauna.sql.bind.security_barrier import fenced, is_leakproof, is_leakproof_over
 from fauna.sql.bind.sorted_first import sorted_first
@@ -393,14 +394,16 @@ def _rowwise_update(
         order = rows.order_by or tuple(OrderKey(rowid_of(alias)) for alias in sets)
         select = sorted_first(context, replace(select, order_by=order), always=volatile or limited)
     sources = [tables[alias] for alias in sets]
+    found_alone, reads_more = locks_found_alone(context, sources), reads_others(context, select, sources)
     return RowwiseUpdatePlan(
         context.compiler.statement(select),
         tuple(targets),
         accesses(access_rules(select)),
         ignore,
         distribution=distribute(context, select),
-        found_alone=locks_found_alone(context, sources),
-        reads_others=reads_others(context, select, sources),
+        found_alone=found_alone,
+        searched=conditions_of_write(context, rows, sources[0]) if found_alone and not reads_more else (),
+        reads_others=reads_more,
         is_pure=is_pure(context),
     )
 

@@ -63,7 +63,7 @@ class Snapshot:
     __slots__ = (
         "_changed", "_changed_to", "_pinned", "_position", "_results", "_abort", "_shard", "_siblings", "found_rows", "mixed",
         "_overwrites", "conditions", "provisional", "queues", "reader", "_reads", "_read_later", "_starts", "_work", "retired",
-        "_deleted_from", "_skipped_phantoms", "_conditions_kept", "_unreadable",
+        "_deleted_from", "_skipped_phantoms", "_conditions_kept", "_unreadable", "_guards_gaps",
     )  # fmt: skip
 
     def __init__(
@@ -81,6 +81,7 @@ class Snapshot:
         self._siblings = siblings
         self._abort = abort
         self._overwrites = terms.overwrites
+        self._guards_gaps = terms.isolation is Isolation.REPEATABLE_READ and not terms.alone
         self._starts = starts
         self.reader: Handle | None = None
         self.retired: tuple[Handle, ...] = ()
@@ -138,6 +139,16 @@ class Snapshot:
         """Record the condition of a write or locking read that has succeeded."""
         if len(self.conditions) < _CONDITIONS_MAX and not self.overwrites:
             self.conditions.append(match)
+
+    @property
+    def needs_conditions(self) -> bool:
+        return self._guards_gaps and self._work.locked and not self.is_fixed and not self.overwrites
+
+    def note_search(self, match: MatchCheck) -> None:
+        if self.provisional and self._phantoms(match):  # rows that were there before the search are no phantoms
+            self._moved({each.table for each in self.conditions})
+        self.found_rows = True
+        self.note_condition(match)
 
     def keep_conditions(self) -> None:
         self._conditions_kept = len(self.conditions)
