@@ -41,6 +41,11 @@ class RowIds:
         with self._lock:
             self._next[table.id] = max(self._next.get(table.id, 0), self._highest(table) + 1, self._highest(other) + 1)
 
+    def seen(self, table: Table, number: int) -> None:
+        """Advance the next id past one that a restored row has."""
+        with self._lock:
+            self._next[table.id] = max(self._next.get(table.id) or self._highest(table) + 1, number + 1)
+
     def _highest(self, table: Table) -> int:
         return max(self._asked(f"SELECT coalesce(max(_rowid_), 0) FROM {table.physical}"))
 

@@ -268,3 +268,10 @@ def test_the_console_has_history(cluster, client):
     assert "history" not in api.ok("GET", "/api/me")["lacks"]
     assert api.ok("GET", "/api/history?table=shop.t&key=1") and api.ok("POST", "/api/proofs", {"block": 1})
     assert [row[4:6] for row in api.rows("CALL fauna.commits(1)") if row[0] == "commit"] == [["shop", "t"]]
+
+
+def test_later_rows_do_not_get_the_ids_of_restored_ones(client):
+    run(client, "CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY, v INT)", "INSERT INTO t (v) VALUES (1), (2), (3), (4)")
+    then = now(client)
+    run(client, "TRUNCATE t", "INSERT INTO t (v) VALUES (100)", f"FLASHBACK TABLE t TO TIMESTAMP {then}")
+    assert run(client, "REPLACE INTO t (v) VALUES (5)", "SELECT v FROM t ORDER BY id") == [(n,) for n in range(1, 6)]

@@ -13,11 +13,12 @@ from fauna.errors import unsupported
 from fauna.rowstore.fetching import PAGE_ROWS_MAX, Fetcher
 from fauna.rowstore.layout import Key, Layout, row_key_of, rowid_of
 from fauna.rowstore.scans import plan_scan
+from fauna.rowstore.shards.transaction import ShardedTransaction
 from fauna.rowstore.statements import EXCLUSIVE
 from fauna.rowstore.store import StoreTransaction
 from fauna.shard.shard import Transaction
 from fauna.shard.sqlite_files import connect_to_scratch
-from fauna.sqltypes import Row, Stored
+from fauna.sqltypes import Row, Stored, from_unsigned
 
 _REQUEST_CHARACTERS: Final = 1 << 18
 
@@ -28,6 +29,7 @@ class ShardRows:
     def __init__(self, transaction: Transaction, shard: int, table: Table, columns: Sequence[str]) -> None:
         if any(trigger.native for trigger in table.triggers):
             raise unsupported(f"FLASHBACK of {table.name}, which has a trigger that only MariaDB understands")
+        self._transaction: object = transaction
         self._branch = cast(StoreTransaction, transaction).reader(shard).branch
         self._layout = layout = Layout(table, sharded=True)
         positions = {column.physical: at for at, column in enumerate(table.columns)} | {ROWID: layout.width}
@@ -90,6 +92,9 @@ class ShardRows:
         layout = self._layout
         self._send(layout.delete(self.key(row)) for row in removed)
         self._send(layout.insert([layout.row_text(cast(Any, self._values(row)))]) for row in added)
+        if layout.table.auto_column is not None and isinstance(self._transaction, ShardedTransaction):
+            for value in [self._values(row)[layout.auto] for row in added]:
+                self._transaction.note_id(layout.table, from_unsigned(value) if isinstance(value, bytes) else int(value))
         if self._branch.notes_keys:
             raise unsupported("FLASHBACK while rows are moving between shards")
 

@@ -17,14 +17,13 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import closing, contextmanager
 from dataclasses import dataclass, replace
-from functools import partial
 from itertools import islice
 from typing import TYPE_CHECKING, Any, Final, cast
 
 from fauna.access.privileges import ANY_OF_ROWS, RequiredPrivilege
 from fauna.catalog.foreign_keys import is_self_reference
 from fauna.catalog.lineage import lineage
-from fauna.catalog.placement import placement_of
+from fauna.catalog.placement import SINGLE_SHARD, placement_of
 from fauna.catalog.schema import Table, is_reserved
 from fauna.catalog.sqlite.encrypted_columns import key_columns
 from fauna.catalog.sqlite.row_versions import ROW_END, Layout
@@ -168,7 +167,26 @@ def _table(session: State, transaction: Transaction, name: ast.TableName, time_u
             changes += transaction.writer(shard).exchange(_back(now, layout, time_us), [now.physical])
     past.check_kept(then.id, time_us)  # again, now that the versions have been read
     _check(session, transaction, [now])
+    if preview is None:
+        _advance_counters(session, transaction, [now])
     return _end(session, changes, preview)
+
+
+def _advance_counters(session: State, transaction: Transaction, tables: Sequence[Table]) -> None:
+    """Keep later rows from getting the ids of restored ones: TRUNCATE or a restart may have set the counters back."""
+    numbers, shards = session.instance.numbers, session.storage.catalog.slots.shards
+    for table in tables:
+        if table.auto_column is not None:
+            counter = numbers.auto_increments.state(table, transaction, shards)
+            numbers.auto_increments.updated(table, transaction, shards)
+            numbers.auto_increments.save(table, counter, transaction.writer(SINGLE_SHARD))
+        if shards > 1 and table.rowid_column is None:
+            numbers.row_ids.seen(table, max([_highest_row_id(transaction, shard, table) for shard in range(shards)]))
+
+
+def _highest_row_id(transaction: Transaction, shard: int, table: Table) -> int:
+    [(highest,)] = transaction.writer(shard).query(f"SELECT max(_rowid_) FROM {table.physical}", (), (), inline=False).fetch(1)
+    return highest if isinstance(highest, int) else 0
 
 
 def _must_own_past(session: State, then: Table, now: Table) -> None:
@@ -272,15 +290,16 @@ def transaction(session: State, statement: ast.FlashbackTransaction) -> Result:
     own = _begin(session, statement.mode)
     try:
         undone = _undone(session, statement.name)
-        for table in {undo.table.id: undo.table for undo in undone}.values():
+        changed = list({undo.table.id: undo.table for undo in undone}.values())
+        for table in changed:
             must_hold(session, [RequiredPrivilege(privilege, table.schema, table.name) for privilege in ANY_OF_ROWS])
-        must_see_all(session, [undo.table for undo in undone], "FLASHBACK")
+        must_see_all(session, changed, "FLASHBACK")
         if session.instance.audit.rules.on:
-            hooks.writes(session, {undo.table.id: undo.table for undo in undone}.values())
+            hooks.writes(session, changed)
         if session.remote is not None:
             undone = _by_key(session, own, undone)
-        elif session.storage.catalog.slots.shards == 1:  # a sharded table never reuses a row id
-            undone = list(_with_free_row_ids(own, undone))
+        else:
+            undone = list(_with_free_row_ids(session, own, undone))
         conflicts = [undo for undo in undone if _row(own, undo) != encoded(undo.expected)]
         if conflicts and not statement.mode.dry_run:
             raise error("ROWS_HAVE_CHANGED", statement.name, _named(session, conflicts))
@@ -293,7 +312,9 @@ def transaction(session: State, statement: ast.FlashbackTransaction) -> Result:
             here = [undo for undo in undone if undo.shard == shard]
             tables = {undo.table.physical for undo in here}
             own.writer(shard).exchange([*_removals(here), *_insertions(here)], tables)
-        _check(session, own, list({undo.table.id: undo.table for undo in undone}.values()))
+        _check(session, own, changed)
+        if preview is None and session.remote is None:
+            _advance_counters(session, own, changed)
     except MustWait:
         own.retreat()
         raise
@@ -303,24 +324,44 @@ def transaction(session: State, statement: ast.FlashbackTransaction) -> Result:
     return _end(session, len(undone), preview)
 
 
-def _with_free_row_ids(transaction: Transaction, undone: Sequence[_Undo]) -> Iterator[_Undo]:
-    """Give a deleted row a new hidden row id if a row with another primary key has taken its own."""
+def _with_free_row_ids(session: State, transaction: Transaction, undone: Sequence[_Undo]) -> Iterator[_Undo]:
+    """Give a deleted row a new hidden row id if a row with another primary key has taken its own.
+
+    Any other row with that id is a conflict, on whichever shard it is.  Several shards reuse an id only after a restart."""
+    removed = {(undo.table.id, undo.key) for undo in undone if undo.expected is not None}
     greatest: dict[int, int] = {}
+    renumbered: dict[tuple[int, int], int] = {}  # the copies of a BROADCAST table's row get the same id
     for undo in undone:
         table, wanted = undo.table, undo.wanted
-        key = [each.physical for each in key_columns(table)]
-        if undo.expected is None and wanted is not None and key and table.rowid_column is None:
-            names, query = ", ".join(key), partial(transaction.writer(undo.shard).query, reads=(), inline=False)
-            holder = query(f"SELECT {names} FROM {table.physical} WHERE _rowid_ = ?1", (undo.key,)).fetch(1)
-            if holder and list(holder[0]) != [wanted[undo.columns.index(name)] for name in key]:
-                if table.id not in greatest:
-                    [(stored,)] = query(f"SELECT max(_rowid_) FROM {table.physical}", ()).fetch(1)
-                    assert isinstance(stored, int)
-                    greatest[table.id] = max(stored, *[each.key for each in undone if each.table is table])
-                free = greatest[table.id] = greatest[table.id] + 1
-                values = [free if name == "_rowid" else value for name, value in zip(undo.columns, wanted, strict=True)]
-                undo = replace(undo, key=free, wanted=tuple(values))
-        yield undo
+        is_reinserted = table.rowid_column is None and (table.id, undo.key) not in removed
+        holder = _holder(session, transaction, undo) if is_reinserted else None
+        if holder is None or wanted is None:
+            yield undo
+        elif holder[1] == [wanted[undo.columns.index(each.physical)] for each in key_columns(table)]:
+            yield replace(undo, shard=holder[0])
+        else:
+            if table.id not in greatest:
+                stored = [_highest_row_id(transaction, shard, table) for shard in _distinct_shards(session, table)]
+                greatest[table.id] = max(*stored, *[each.key for each in undone if each.table is table])
+            if (table.id, undo.key) not in renumbered:
+                renumbered[table.id, undo.key] = greatest[table.id] = greatest[table.id] + 1
+            free = renumbered[table.id, undo.key]
+            values = tuple([free if name == "_rowid" else value for name, value in zip(undo.columns, wanted, strict=True)])
+            is_spread = spread_of(session.storage.catalog, table) == "HASH"
+            shard = _home(session, table, undo.columns, values, free) if is_spread else undo.shard
+            yield replace(undo, shard=shard, key=free, wanted=values)
+
+
+def _holder(session: State, transaction: Transaction, undo: _Undo) -> tuple[int, list[Stored]] | None:
+    """Return the shard and the primary key of the row that has the undo's row id."""
+    table = undo.table
+    names = ", ".join(["_rowid_", *[each.physical for each in key_columns(table)]])
+    is_spread = spread_of(session.storage.catalog, table) == "HASH"
+    for shard in _distinct_shards(session, table) if is_spread else (undo.shard,):
+        sql = f"SELECT {names} FROM {table.physical} WHERE _rowid_ = ?1"
+        for row in transaction.writer(shard).query(sql, (undo.key,), (), inline=False).fetch(1):
+            return shard, list(row[1:])
+    return None
 
 
 def _difference(transaction: Transaction, undo: _Undo) -> Difference:
@@ -371,7 +412,7 @@ def _undo(
                 _past(session).check_kept(table.id, instant_us)
     layouts = known[table.id] if table is not None else ()
     if table is None or not layouts or layouts[-1].row_start > time_us:
-        raise unsupported(f"FLASHBACK TRANSACTION '{name}': the definition of a table that it changed has been altered since")
+        raise unsupported(f"FLASHBACK TRANSACTION '{name}': a table that it changed has been altered or truncated since")
     columns = layouts[-1].columns
     before, after = change.row_before, change.row_after
     row = after if after is not None else before

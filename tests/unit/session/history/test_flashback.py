@@ -5,6 +5,7 @@ from __future__ import annotations
 import random
 import re
 from collections.abc import Iterator
+from contextlib import closing
 from pathlib import Path
 
 import pytest
@@ -158,3 +159,37 @@ def test_later_changes_are_in_the_way(node: Instance, session: Session) -> None:
     refused(session, "FLASHBACK TRANSACTION '0:999999'", 1397, "Unknown transaction")
     ask(session, "CREATE TABLE u (id INT PRIMARY KEY)")
     refused(session, f"FLASHBACK TRANSACTION '{last_transaction(node)}'", 1235, "changed definitions")
+
+
+@pytest.mark.parametrize(
+    "reset", [["TRUNCATE r"], ["DELETE FROM r", "ALTER TABLE r AUTO_INCREMENT = 1"]], ids=["truncated", "counter set"]
+)
+@pytest.mark.parametrize("key", ["id INT AUTO_INCREMENT PRIMARY KEY, v INT)", "v INT) PARTITION BY KEY (v)", "v INT)"])
+def test_later_rows_do_not_get_the_ids_of_restored_ones(node: Instance, session: Session, key: str, reset: list[str]) -> None:
+    ask(session, f"CREATE TABLE r ({key}")
+    ask(session, "INSERT INTO r (v) VALUES (1), (2), (3), (4), (5), (6)")
+    then = now(node)
+    for text in (*reset, "INSERT INTO r (v) VALUES (100)", f"FLASHBACK TABLE r TO TIMESTAMP '{then}'"):
+        ask(session, text)
+    ask(session, "REPLACE INTO r (v) VALUES (7), (8), (9)")
+    ask(session, "UPDATE r SET v = v + 10")
+    assert ask(session, "SELECT GROUP_CONCAT(v ORDER BY v) FROM r") == [(",".join(map(str, range(11, 20))),)]
+
+
+@pytest.mark.parametrize("placement", ["", "PARTITION BY KEY (k)", "BROADCAST"])
+def test_a_row_is_restored_beside_one_that_took_its_row_id_after_a_restart(tmp_path: Path, placement: str) -> None:
+    settings = Settings(data=tmp_path, shards=4)
+    with closing(Instance.open(tmp_path, settings)) as node:
+        session = connect(node)
+        for text in ("CREATE DATABASE d", f"CREATE TABLE d.r (k CHAR(1) PRIMARY KEY, n INT) {placement}"):
+            ask(session, text)
+        ask(session, "INSERT INTO d.r VALUES ('a', 1), ('b', 1), ('c', 1), ('d', 1)")
+        ask(session, "DELETE FROM d.r")
+        [(deleted,)] = ask(session, "SELECT @@last_commit")
+    with closing(Instance.open(tmp_path, settings)) as node:
+        session = connect(node)
+        ask(session, "INSERT INTO d.r VALUES ('w', 1), ('x', 1), ('y', 1)")
+        ask(session, f"FLASHBACK TRANSACTION '{deleted}'")
+        ask(session, "INSERT INTO d.r VALUES ('z', 1)")
+        ask(session, "UPDATE IGNORE d.r SET n = 2")
+        assert ask(session, "SELECT GROUP_CONCAT(k ORDER BY k), SUM(n) FROM d.r") == [("a,b,c,d,w,x,y,z", 16)]
