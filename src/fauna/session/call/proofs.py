@@ -6,18 +6,23 @@ import re
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, Final
 
+from fauna.access.privileges import RequiredPrivilege
 from fauna.catalog.placement import SINGLE_SHARD
 from fauna.chain import checkpoint, consistency, proof
 from fauna.chain.checkpoint import Checkpoint
 from fauna.chain.checkpoint_key import public_pem
 from fauna.chain.document import ProofError
-from fauna.chain.encoding import decode_change
+from fauna.chain.encoding import Change, decode_change, decode_header
 from fauna.chain.source import ChainSource
 from fauna.changes import change_places
 from fauna.changes.change_places import Place
+from fauna.changes.later_secrets import masked_since
 from fauna.errors import error, unsupported
+from fauna.parser.privilege_words import DECRYPT
 from fauna.result import Result
+from fauna.session.privileges.check import must_hold
 from fauna.session.privileges.row_visibility import must_see_whole_chain
+from fauna.session.system_time import fate_of
 from fauna.sqltypes import DEFAULT_COLLATION, Kind, ResultColumn, SqlType, Stored, varchar
 
 if TYPE_CHECKING:
@@ -64,6 +69,7 @@ def _proved(session: State, place: Place, given: str | None) -> tuple[str, str]:
         signed = _checkpoint_for(session, source, place.height) if given is None else _given(given)
         consistency.must_be_of(signed, session.instance.checkpoints.database)
         made = _made(session, place, signed)
+        _must_see_secrets(session, made)
         defining = _defining(session, place, made)
         # The heads of a checkpoint are read one after the other, so it may lack the definition on another shard.
         if defining is not None and all(each.height <= signed.head_of(each.shard).height for each in defining):
@@ -79,10 +85,34 @@ def _made(session: State, place: Place, signed: Checkpoint) -> proof.Proof:
     return proof.make(session.instance.checkpoints.database, source, place.height, place.change, head.height)
 
 
+def _row_change(made: proof.Proof) -> Change | None:
+    """Return the proved change if it is one of a user's row."""
+    change = decode_change(made.change.data) if made.change is not None else None
+    return change if change is not None and (change.before or change.after) and _USER_TABLE.fullmatch(change.table) else None
+
+
+def _must_see_secrets(session: State, made: proof.Proof) -> None:
+    """Require DECRYPT for a row with a hash, or with the plaintext of a column that is secret now: a proof cannot mask them."""
+    change, past = _row_change(made), session.instance.past
+    if change is None or past is None or session.security.subject().holds_everything:
+        return
+    then = past.catalog_at(decode_header(made.header).time_us).table_by_id(int(change.table[1:]))
+    if then is None:
+        must_hold(session, [RequiredPrivilege(DECRYPT)])
+        return
+    now, may_decrypt = fate_of(session, then, session.storage.catalog).granted, session.security.may_decrypt
+    names = {column.number: column.name for column in now.columns}
+    hashed = [
+        each.name for each in then.columns if each.is_hashed and not may_decrypt(now.schema, now.name, names.get(each.number, ""))
+    ]
+    if hidden := [*hashed, *masked_since(then, now, may_decrypt)]:
+        raise error("COLUMNACCESS_DENIED", DECRYPT, *session.security.account, min(hidden), now.name)
+
+
 def _defining(session: State, place: Place, made: proof.Proof) -> tuple[Place, Place] | None:
     """Return the places that define the table, if the proved change is one of a user's row."""
-    change = decode_change(made.change.data) if made.change is not None else None
-    if change is None or not (change.before or change.after) or not _USER_TABLE.fullmatch(change.table):
+    change = _row_change(made)
+    if change is None:
         return None
     return change_places.of_definition(_source(session, SINGLE_SHARD), _source(session, place.shard), place.height, change.table)
 

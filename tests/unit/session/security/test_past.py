@@ -337,3 +337,23 @@ def test_a_rows_history_lists_changes_of_masked_values(story: Story) -> None:
         GRANT SELECT ON d.t TO u
     """)
     assert len(story.rows("u", "CALL fauna.history('d.t', 1)")) == len(story.rows("root", "CALL fauna.history('d.t', 1)")) == 2
+
+
+def test_a_proof_of_a_secret_needs_decrypt(story: Story) -> None:
+    story.tell("""
+        GRANT SELECT ON *.* TO u
+        CREATE TABLE t (id INT PRIMARY KEY, mail VARCHAR(20), pw VARCHAR(200))
+        INSERT INTO t VALUES (1, 'was plain', NULL)
+        ALTER TABLE t MODIFY mail VARCHAR(20) ENCRYPTED
+        INSERT INTO t VALUES (2, 'sealed', NULL)
+        ALTER TABLE t MODIFY pw VARCHAR(200) HASHED
+        INSERT INTO t VALUES (3, NULL, 'hashed')
+        CREATE TABLE sealed (id INT PRIMARY KEY, mail VARCHAR(20) ENCRYPTED)
+        INSERT INTO sealed VALUES (4, 'sealed')
+    """)
+    inserts = story.rows("root", "SELECT position, `table` FROM fauna.changes WHERE `database` = 'd' AND op = 'c'")
+    assert len(inserts) == 4
+    for position, table in inserts:
+        story.tell(f"u: CALL fauna.change_proof('{position}'){' => 1143' if table == 't' else ''}")
+    story.tell("GRANT DECRYPT ON d.* TO u")
+    story.tell("\n".join(f"u: CALL fauna.change_proof('{position}')" for position, _ in inserts))
