@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import signal
+from contextlib import closing
+from functools import partial
 from pathlib import Path
 
 import apsw
@@ -10,6 +12,9 @@ import pytest
 
 from fauna import database
 from fauna.cli import main
+from fauna.client.database import open_link
+from fauna.importing.table import TableOptions, import_table
+from fauna.link.exceptions import InterfaceError
 from fauna.progress import Progress
 from tests.harness import Server
 
@@ -66,3 +71,22 @@ def test_after_one_that_was_killed(tmp_path: Path) -> None:
     assert main(["import", str(made(tmp_path, "csv")), "--path", str(tmp_path / "data"), "--into", "shop.t"]) == 0
     with database.connect(path=tmp_path / "data", database="shop") as db:
         assert [row[0] for row in db.query("SHOW TABLES")] == ["t"] and db.query("SELECT COUNT(*) FROM t")[0][0] == 20_000
+
+
+@pytest.mark.parametrize(("first", "second"), [("t", "t"), ("x" * 58 + "_a", "x" * 58 + "_b")], ids=["same", "similar"])
+def test_an_import_beside_another(tmp_path: Path, first: str, second: str) -> None:
+    path, outcomes = made(tmp_path, "csv"), []
+    opened = partial(open_link, None, tmp_path / "data", {}, None, None, {})
+    with database.connect(path=tmp_path / "data") as db, closing(opened()) as one, closing(opened()) as other:
+
+        def meanwhile(done: float, what: str) -> None:
+            if done and not outcomes:
+                try:
+                    outcomes.append(import_table(other, path, "f", ("shop", second), TableOptions(), lambda *_: None))
+                except InterfaceError as problem:
+                    outcomes.append(problem)
+
+        import_table(one, path, "f", ("shop", first), TableOptions(), meanwhile)
+        assert isinstance(outcomes[0], InterfaceError) == (first == second)
+        counts = {name: db.query(f"SELECT COUNT(*) FROM shop.{name}").scalar() for (name,) in db.query("SHOW TABLES FROM shop")}
+        assert counts == dict.fromkeys((first, second), 20_000)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import hashlib
 import re
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager, suppress
@@ -198,10 +199,30 @@ def _conventions(source: TableSource, options: TableOptions) -> Iterator[Convent
 @contextmanager
 def _made(link: Link, database: str, table: str, columns: list[ColumnPlan], key: list[str]) -> Iterator[str]:
     """Yield the name of a staging table that is renamed to `table` on success.  Create the database if necessary."""
-    new = make_database(link, database)
-    partial = f"{table[:PARTIAL_CHARS]}~importing"
-    target = quote_name(database, partial)
-    parts = [*key, *(f"{quote_name(each.name)} {each.sql_type}" for each in columns if each.written)]
+    digest = hashlib.sha256(quote_name(database, table).encode()).hexdigest()
+    with _only_import(link, digest, f"{database}.{table}"):
+        parts = [*key, *(f"{quote_name(each.name)} {each.sql_type}" for each in columns if each.written)]
+        partial = f"{table if len(table) <= PARTIAL_CHARS else table[: PARTIAL_CHARS - 8] + digest[:8]}~importing"
+        with _staged(link, database, table, partial, parts):
+            yield partial
+
+
+@contextmanager
+def _only_import(link: Link, digest: str, shown: str) -> Iterator[None]:
+    """Hold a named lock, so that no second import uses the same staging table.  It ends with a connection that is lost."""
+    lock = f"'faunadb import {digest[:32]}'"
+    if value_of(link, f"SELECT GET_LOCK({lock}, 0)") != "1":
+        raise InterfaceError(0, f"another import is creating {shown}; nothing is imported")
+    try:
+        yield
+    finally:
+        if link.open:
+            link.run(f"SELECT RELEASE_LOCK({lock})")
+
+
+@contextmanager
+def _staged(link: Link, database: str, table: str, partial: str, parts: list[str]) -> Iterator[None]:
+    new, target = make_database(link, database), quote_name(database, partial)
     try:
         link.run(f"DROP TABLE IF EXISTS {target}")  # left by an import that was killed
         try:
@@ -211,11 +232,13 @@ def _made(link: Link, database: str, table: str, columns: list[ColumnPlan], key:
                 raise
             hint = "--type COLUMN=TYPE changes a column, and --type COLUMN=skip leaves it out"
             raise InterfaceError(0, f"{database}.{table} cannot be created: {problem.message} ({hint})") from None
-        yield partial
+        yield
         link.run(f"RENAME TABLE {target} TO {quote_name(database, table)}")
     except BaseException:
         if link.open:
-            link.run(f"DROP DATABASE {quote_name(database)}" if new else f"DROP TABLE IF EXISTS {target}")
+            link.run(f"DROP TABLE IF EXISTS {target}")
+            if new and value_of(link, f"SHOW TABLES FROM {quote_name(database)}") is None:  # another client may have used it
+                link.run(f"DROP DATABASE {quote_name(database)}")
         raise
 
 
