@@ -6,6 +6,7 @@ import base64
 import gzip
 import io
 import time
+from dataclasses import replace
 
 import openpyxl
 import pytest
@@ -233,6 +234,11 @@ def test_watching_commits_does_not_feed_the_audit_trail_and_sessions_are_bounded
 )  # fmt: skip
 def test_an_unreadable_upload_is_400(root: Client, options: str, content: bytes) -> None:
     assert root.ask("POST", f"/api/import?database=d&table=t{options}", content).refusal == (400, 1105)
+
+
+def test_a_multipart_form_is_refused(root: Client) -> None:
+    form = replace(root, headers=root.headers | {"Content-Type": "multipart/form-data; boundary=b"})
+    assert form.ask("POST", "/api/import?database=d&table=t", b"--b\r\n\r\na\r\n1\r\n--b--\r\n").refusal == (400, 1105)
 
 
 def test_a_workbook_is_imported(root: Client, name: str) -> None:

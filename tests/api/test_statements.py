@@ -21,10 +21,10 @@ def test_the_event_stream_reports_commits_and_metrics(api: Client, db: str) -> N
     with api.events() as events:
         events.next("hello")
         events.next("metrics")
-        commit = api.query("INSERT INTO t VALUES (3, 30)", database=db)["last_commit"]
+        commit = api.query("INSERT INTO t SELECT seq, 0 FROM seq_3_to_22", database=db)["last_commit"]
         while (event := events.next("commit"))["transaction"] != commit:
             pass
-        assert (event["user"], event["changes"]) == ("root@localhost", 1)
+        assert (event["user"], event["changes"]) == ("root@localhost", 20)
     samples = api.ok("GET", "/api/metrics")["samples"]
     assert samples == sorted(samples, key=lambda each: each["time"]) and any(each["statements"] for each in samples)
 

@@ -103,16 +103,17 @@ class _Watcher:
 
     async def commits(self) -> None:
         before, self._heights = self._heights, await self._deployment.heights()
-        grown = [(shard, height) for shard, height in self._heights.items() if height != before.get(shard)]
-        if not grown:
+        if self._heights == before:
             return
+        heads = list(self._heights.items())
         async with self._call.services.sessions.temporary(self._call.login, self._call.request) as session:
             rows = await session.call(
-                lambda runner: [row for each in grown for row in runner.rows(_BLOCK, each)], self._call.ending
+                lambda runner: [row for each in heads for row in runner.rows(_BLOCK, each)], self._call.ending
             )
         if rows:
-            at, transaction, user, changes = max(rows, key=lambda row: row[0] or "")
-            self.news["commit"] = {"transaction": transaction, "time": at, "user": user, "changes": int(changes or 0)}
+            at, transaction, user, _ = max(rows, key=lambda row: row[0] or "")
+            changes = sum([int(row[3] or 0) for row in rows if row[1] == transaction])
+            self.news["commit"] = {"transaction": transaction, "time": at, "user": user, "changes": changes}
 
     async def cluster(self) -> None:
         if self._deployment.kind == "cluster":

@@ -41,7 +41,7 @@ _LEADING: Final = r"(?is)(?:[\s(]|(?:--|#)[^\n]*|/\*[^!].*?\*/|SET STATEMENT\b.*
 _QUERY: Final = re.compile(_LEADING + r"(?:SELECT|SHOW|WITH|TABLE|VALUES|EXPLAIN|DESC|DESCRIBE)\b")
 _WRITES_ROWS: Final = re.compile(_LEADING + r"(?:INSERT|UPDATE|DELETE|REPLACE)\b")
 _HAS_BODY: Final = re.compile(_LEADING + r"(?:CREATE|ALTER|BEGIN)\b")
-_COUNTS: Final = re.compile(r"\b(ROW_COUNT|FOUND_ROWS)\s*\(", re.IGNORECASE)
+_COUNTS: Final = re.compile(r"(?:\b(?=\w+\s*\()|\bDIAGNOSTICS\b[^;]{0,200}=\s*)(ROW_COUNT|FOUND_ROWS)\b", re.IGNORECASE)
 _DENIED: Final = (1044, 1045, 1142, 1227)
 _MONITOR_S: Final = 10.0  # how long a check of the PROCESS privilege holds; each takes a connection
 _MONITORS_MAX: Final = 100

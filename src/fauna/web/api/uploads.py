@@ -24,6 +24,8 @@ EXPANSION_MAX: Final = 4  # a compressed file may hold this many times max_allow
 
 async def import_file(call: Call) -> Imported:
     """Import a CSV or JSON file or a workbook into a new or existing table, completely or not at all."""
+    if call.request.headers.get("content-type", "").lower().startswith("multipart/"):
+        raise bad_request("the body must be the file itself, not a multipart form")
     size_max = EXPANSION_MAX * call.services.settings.max_allowed_packet
     async with call.services.sessions.temporary(call.login, call.request) as session:
         return await session.call(partial(_import, call.request.body, call.given, size_max), call.ending, interrupts=False)
