@@ -351,6 +351,8 @@ def _cast(p: Stream) -> Expr:
     operand = p.expression()
     p.expect("AS")
     to = cast_type(p)
+    if p.at("ARRAY"):
+        raise unsupported("CAST(… AS … ARRAY), which defines a multi-valued index; MEMBER OF works without one")
     p.expect(")")
     p.depth -= 1
     return Cast(operand, to)

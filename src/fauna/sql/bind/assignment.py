@@ -57,7 +57,7 @@ def stored(context: BindContext, node: Typed, table: Table, column: Column, *, i
     if target.kind in NUMERIC | TEMPORAL:
         node = scalar_to_store(node)
     if is_stored_as_shown(node.type, target) and (is_column(node) or isinstance(node, Slot) and node.declared):
-        node = to_text(node, context.scope.collation)
+        node = to_bytes(node) if node.type.kind is Kind.BIT else to_text(node, context.scope.collation)
     node = as_selected(node, node)
     if target.kind in BYTES:
         node = in_bytes(node)
