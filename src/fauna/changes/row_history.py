@@ -19,11 +19,13 @@ from fauna.catalog.sqlite import store
 from fauna.catalog.sqlite.row_versions import CURRENT, ROW_START, Layout
 from fauna.catalog.values import keeps_values, text_of
 from fauna.chain.encoding import Header
+from fauna.changes.json_values import shortest_single
 from fauna.changes.key_arguments import stored_key_part
 from fauna.errors import SqlError, error
 from fauna.shard.chained import ChainedShard
 from fauna.sql.convert import StoreLabel, store_conversion
-from fauna.sqltypes import BYTES, Kind, SqlType, Stored
+from fauna.sql.convert.timestamp import as_local_time
+from fauna.sqltypes import BYTES, DOUBLE_TYPE, Kind, SqlType, Stored, from_unsigned
 from fauna.txn.history import Past
 
 _TEXT: Final = SqlType(Kind.LONGTEXT, 4_294_967_295, collation="utf8mb4_general_ci")
@@ -124,7 +126,9 @@ def row_history(
         shown = ", ".join([str(value) for _, value in key])
         raise error("NO_SUCH_ROW", f"{schema}.{name}", shown)
     columns = _columns(latest, definitions)
-    return RowHistory(tuple([(column.name, sql_type) for column, sql_type in columns]), _told(shards, found, columns, names))
+    return RowHistory(
+        tuple([(column.name, sql_type) for column, sql_type in columns]), _told(shards, found, columns, names, zone)
+    )
 
 
 def _definitions(first: ChainedShard, schema: str, name: str) -> list[_Definition]:
@@ -223,7 +227,11 @@ def _columns(latest: Table, definitions: Sequence[_Definition]) -> list[tuple[Co
 
 
 def _told(
-    shards: Sequence[ChainedShard], found: list[_Found], columns: Sequence[tuple[Column, SqlType]], names: Sequence[Column]
+    shards: Sequence[ChainedShard],
+    found: list[_Found],
+    columns: Sequence[tuple[Column, SqlType]],
+    names: Sequence[Column],
+    zone: str,
 ) -> list[Version]:
     """Merge the stored versions into one sequence, newest first."""
     told: list[Version] = []
@@ -235,7 +243,7 @@ def _told(
         return _deleted(headers[ended_on[last.row_end_us]][last.row_end_us], last, until_us, columns, names)
 
     for each in sorted(found, key=lambda version: (version.row_start, version.row_end)):
-        values = tuple([_value(each.values.get(column.number), sql_type) for column, sql_type in columns])
+        values = tuple([_value(each.values.get(column.number), sql_type, zone) for column, sql_type in columns])
         end = None if each.row_end == CURRENT else each.row_end
         before = told[-1] if told else None
         follows = before is not None and before.row_end_us == each.row_start
@@ -285,15 +293,20 @@ def _headers(shards: Sequence[ChainedShard], found: Sequence[_Found]) -> dict[in
     return headers
 
 
-def _value(found: tuple[SqlType, Stored] | None, shown_as: SqlType) -> Stored:
+def _value(found: tuple[SqlType, Stored] | None, shown_as: SqlType, zone: str) -> Stored:
     if found is None or found[1] is None:
         return None
-    sql_type, value = found
-    if shown_as is not _TEXT or sql_type == _TEXT:
-        return value
-    text = _text(sql_type)(value)
-    return text.decode("utf-8", "replace") if isinstance(text, bytes) else str(text)
+    return found[1] if shown_as is not _TEXT else _text(*as_local_time(*found, zone))
 
 
-def _text(sql_type: SqlType) -> Callable[[Any], Any]:
-    return bytes if sql_type.kind in BYTES else text_of(sql_type)
+def _text(sql_type: SqlType, value: Any) -> str:
+    """Return a value of a column that has had several types, as text that tells it from all others of its type."""
+    if sql_type.kind is Kind.BIT:
+        return str(from_unsigned(value) if isinstance(value, bytes) else value)
+    if sql_type.kind is Kind.FLOAT:
+        return str(text_of(DOUBLE_TYPE)(shortest_single(value)))
+    text = bytes(value) if sql_type.kind in BYTES else text_of(sql_type)(value)
+    try:
+        return text.decode() if isinstance(text, bytes) else text
+    except UnicodeDecodeError as problem:
+        return f"0x{problem.object.hex()}"
