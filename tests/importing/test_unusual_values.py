@@ -31,6 +31,7 @@ from tests.importing.importer import Importer, Outcome
         ("1234567.89", ["--type", "v=FLOAT(12,2)"], "1234567.88", "rounded or cut"),
         ("12345678901234567.89", ["--type", "v=DOUBLE(20,2)"], "12345678901234568.00", "rounded or cut"),
         ("-1", ["--type", "v=BIT(64)"], None, "no such value"),
+        ("0x65", ["--type", "v=BIT(8)"], b"e", ""),
         ("true", ["--type", "v=YEAR"], "2001", "rounded or cut"),
         ("0000-01-01", ["--type", "v=DATE"], "0000-01-01", ""),
         ("é", ["--type", "v=ENUM('e')"], None, "no such value"),
@@ -43,7 +44,7 @@ from tests.importing.importer import Importer, Outcome
         ("1.23457E+15", [], "1234570000000000", "shortened"),
     ],
 )
-def test_csv_cells(cell: str, options: list[str], stored: str | None, told: str, importer: Importer) -> None:
+def test_csv_cells(cell: str, options: list[str], stored: str | bytes | None, told: str, importer: Importer) -> None:
     importer.clear()
     outcome = importer.run(importer.file("t.csv", f"k;v\n1;{cell}\n"), *options)
     assert told in outcome.told

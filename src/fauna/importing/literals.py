@@ -70,7 +70,9 @@ def for_numbers(sql_type: str, mark: str) -> Literal:
         if scale is not None:
             return partial(_number, mark, partial(_scaled_float, scale, "f" if word == "float" else "d"))
         return partial(_number, mark, _float if word == "float" and size <= _FLOAT_BITS else _double)
-    return partial(_number, mark, {"year": _year, "bit": _bits}.get(word) or partial(_fixed, scale or 0))
+    if word == "bit":
+        return partial(_bit_field, mark)
+    return partial(_number, mark, _year if word == "year" else partial(_fixed, scale or 0))
 
 
 def for_dates(sql_type: str, order: str, first_year: int, day_zero: datetime) -> Literal:
@@ -147,6 +149,11 @@ def _scaled_float(scale: int, form: str, literal: str) -> str:
     if Decimal(literal) not in (Decimal(f"{stored:.{scale}f}"), Decimal(repr(stored))):
         raise Inexact(literal)
     return literal
+
+
+def _bit_field(mark: str, value: str) -> str:
+    """Read a BIT as a number, or as the hexadecimal bytes that the export of a query writes."""
+    return str(int(value, 16)) if _HEX.fullmatch(value) and value != "0x" else _number(mark, _bits, value)
 
 
 def _bits(literal: str) -> str:
