@@ -171,3 +171,53 @@ def test_json_is_exported_as_json(tab: Tab, db: str, sql: Sql) -> None:
     with tab.page.expect_download() as download:
         tab.click("Download")
     assert Path(download.value.path()).read_text() == '{"j":[12345678901234567890],"s":"5"}\n'
+
+
+def test_versions_keep_their_values_across_a_change_of_type(tab: Tab, db: str, sql: Sql) -> None:
+    sql("CREATE TABLE t (id INT PRIMARY KEY, at TIMESTAMP NULL, f FLOAT, n INT, s VARCHAR(9))")
+    sql("INSERT INTO t VALUES (1, '2024-01-01 12:00', 123456.78, 65, 'a')")
+    sql("ALTER TABLE t MODIFY at TIMESTAMP(6) NULL, MODIFY f DECIMAL(10,2), MODIFY n BIT(8), MODIFY s VARBINARY(9)")
+    sql("UPDATE t SET n = 66, s = x'cafe'")
+    tab.open("data", db=db, table="t", row='["1"]')
+    versions = tab.page.locator(".versions > li")
+    for text in ("2024-01-01 12:00:00", "123456.78"):
+        tab.sees(text, versions.last)
+    for text in ("66", "0xcafe"):
+        tab.sees(text, versions.first)
+
+
+def test_compare_lists_a_duplicate_that_was_deleted_before_the_key_existed(tab: Tab, db: str, sql: Sql) -> None:
+    sql("CREATE TABLE t (mail VARCHAR(9), name VARCHAR(9))", "INSERT INTO t VALUES ('a', 'Old'), ('a', 'New'), ('b', 'Bob')")
+    ((before,),) = sql("SELECT CAST(UNIX_TIMESTAMP(NOW(6)) * 1000000 AS SIGNED)")
+    sql("DELETE FROM t WHERE name = 'Old'", "ALTER TABLE t ADD PRIMARY KEY (mail)")
+    tab.open("data", db=db, table="t", at=str(before), to="now")
+    expect(tab.page.locator(".diff > li")).to_have_count(1)
+    tab.sees("Old", tab.page.locator(".diff > li"))
+
+
+def test_row_history_warns_of_a_reused_name(tab: Tab, db: str, sql: Sql) -> None:
+    sql("CREATE TABLE t (id INT PRIMARY KEY, v INT)", "INSERT INTO t VALUES (1, 1)")
+    tab.open("history", db=db, table="t").page.locator(".commit > button[aria-expanded]").first.click()
+    tab.page.get_by_role("link", name="Row history").click()
+    expect(tab.page.locator(".versions > li")).to_have_count(1)
+    expect(tab.page.get_by_text("is not among these versions")).to_have_count(0)
+    sql("RENAME TABLE t TO former", "CREATE TABLE t LIKE former", "INSERT INTO t VALUES (1, 500)")
+    tab.page.reload()
+    tab.sees("is not among these versions")
+
+
+def test_a_new_row_cannot_be_edited_while_it_is_committed(tab: Tab, db: str, sql: Sql, server: Server) -> None:
+    sql("CREATE TABLE t (id INT AUTO_INCREMENT PRIMARY KEY, v INT)", "INSERT INTO t VALUES (1, 1)")
+    tab.open("data", db=db, table="t").edit(0, 1, "10")
+    tab.click("Add row")
+    tab.dialog.get_by_label("v").last.fill("77")
+    tab.click("Stage")
+    with server.connect(database=db) as holder:
+        holder.cursor().execute("BEGIN")
+        holder.cursor().execute("SELECT * FROM t WHERE id = 1 FOR UPDATE")
+        tab.page.keyboard.press("Control+s")
+        tab.sees("Committing…")
+        tab.edit(0, 1, "78")
+        tab.sees("has been sent already")
+    expect(tab.page.locator(".staged")).to_have_count(0)
+    assert sql("SELECT v FROM t ORDER BY id") == ((10,), (77,))

@@ -8,7 +8,7 @@ import { lacks } from "../lib/catalog";
 import { useAction, useLoad } from "../lib/hooks";
 import { t } from "../lib/i18n";
 import { revision } from "../lib/live";
-import { listParam, params } from "../lib/route";
+import { listParam, params, timeParam } from "../lib/route";
 import { writing } from "../lib/session";
 import { asOf, name, text } from "../lib/sql";
 import { parseTime, shortTime } from "../lib/time";
@@ -188,6 +188,7 @@ function Restore({ table, rowKey, version, close }: { table: Table; rowKey: stri
 function Versions({ table, now, rowKey }: { table: Table; now?: Table; rowKey: string[] }) {
   const loaded = useLoad((signal) => loadVersions(now ?? table, rowKey, signal), [], { refresh: revision.value });
   const [limit, setLimit] = useState(VERSIONS_FIRST);
+  const changedAt = params.value.change ? timeParam(params.value.changed) : undefined;
   const [restoring, setRestoring] = useState<Version>();
   const words: Record<string, string> = {
     INSERT: t("Inserted"),
@@ -200,6 +201,11 @@ function Versions({ table, now, rowKey }: { table: Table; now?: Table; rowKey: s
     <Await from={loaded}>
       {({ sql, versions, binary }) => (
         <>
+          {changedAt !== undefined && !versions.some((version) => version.us === changedAt) && (
+            <Notice kind="warning">
+              {t("The change that you opened is not among these versions. Another table or row may have taken its name since.")}
+            </Notice>
+          )}
           <ol class="versions">
             {versions.slice(0, limit).map((version, index) => {
               const previous = version.op === "INSERT" || versions[index + 1]?.op === "DELETE" ? undefined : versions[index + 1];

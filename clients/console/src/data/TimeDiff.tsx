@@ -1,6 +1,7 @@
 // The rows of a table that differ between two times.
 import { Equal } from "lucide-preact";
 import { queryInZone, shownInZone } from "../lib/api";
+import { toHex } from "../lib/bytes";
 import { useLoad } from "../lib/hooks";
 import { t } from "../lib/i18n";
 import { revision } from "../lib/live";
@@ -9,7 +10,19 @@ import { asOf, name as quoted, qualified } from "../lib/sql";
 import { exactTime, parseTime, shortTime } from "../lib/time";
 import { Diff, keyText, type RowChange } from "../ui/Diff";
 import { Await, Code, Empty, Notice } from "../ui/kit";
-import { binaryColumns, keyOf, orderBy, readByKeys, readRows, type Row, sameRow, type Table, tableAt, valuesOf } from "./table";
+import {
+  binaryColumns,
+  byKey,
+  keyOf,
+  orderBy,
+  readByKeys,
+  readRows,
+  type Row,
+  sameRow,
+  type Table,
+  tableAt,
+  valuesOf,
+} from "./table";
 
 const ROWS_MAX = 200;
 
@@ -51,6 +64,14 @@ async function compare(
   const replaced = await differsUnwritten(older, newer, from, to, signal);
   const binary = new Set([...binaryColumns(older), ...binaryColumns(newer)]);
 
+  /** Return a row's values. Text is given as bytes if its column is binary at the other time. */
+  function comparable(table: Table, row: Row) {
+    const [values, own] = [valuesOf(table, row), binaryColumns(table)];
+    for (const [column, value] of values)
+      if (value !== null && binary.has(column) && !own.has(column)) values.set(column, toHex(new TextEncoder().encode(value)));
+    return values;
+  }
+
   function change(old: Row | undefined, recent: Row | undefined, key?: string[]): RowChange {
     const digest = (table: Table, row: Row, column: string) =>
       row.digests[table.columns.findIndex((each) => each.name === column)];
@@ -60,21 +81,30 @@ async function compare(
       newer.columns.map((each) => each.name).filter((each) => digest(older, old, each) !== digest(newer, recent, each));
     return {
       title: key ? keyText(new Map(key.map((value, part) => [newer.columns[newer.key[part]].name, value]))) : name,
-      before: old ? valuesOf(older, old) : null,
-      after: recent ? valuesOf(newer, recent) : null,
+      before: old ? comparable(older, old) : null,
+      after: recent ? comparable(newer, recent) : null,
       binary,
       differing: new Set(differing),
       actions: key && <a href={hrefWith({ to: undefined, row: JSON.stringify(key) })}>{t("Row history")}</a>,
     };
   }
-  if (!older.key.length || !newer.key.length)
-    return {
-      sql,
-      cut,
-      altered,
-      replaced,
-      changes: [...before.map((row) => change(row, undefined)), ...after.map((row) => change(undefined, row))],
-    };
+  // Equal masks can stand for different secrets.
+  const hasSecrets = newer.columns.some((each) => each.hashed || each.encrypted);
+  const unchanged = (old?: Row, recent?: Row) => !hasSecrets && !altered && old && recent && sameRow(old, recent);
+
+  /** List the rows as removed and added, except for pairs of equal ones. */
+  function withoutKey() {
+    const added = [...after];
+    const removed = before.filter((old) => {
+      const twin = added.findIndex((recent) => unchanged(old, recent));
+      return twin < 0 || !added.splice(twin, 1);
+    });
+    const changes = [...removed.map((row) => change(row, undefined)), ...added.map((row) => change(undefined, row))];
+    return { sql, cut, altered, replaced, changes };
+  }
+  const lacksKey = (table: Table, rows: Row[]) =>
+    !table.key.length || rows.some((row) => table.key.some((index) => row.cells[index] === null));
+  if (lacksKey(older, before) || lacksKey(newer, after)) return withoutKey();
 
   // Both lists may be cut, so each row's counterpart is read by its key.
   const keys = new Map(
@@ -83,13 +113,12 @@ async function compare(
       key,
     ]),
   );
-  const [olds, recents] = await Promise.all([
+  const [oldRows, recentRows] = await Promise.all([
     readByKeys(older, from, [...keys.values()], signal),
     readByKeys(newer, to, [...keys.values()], signal),
   ]);
-  // Equal masks can stand for different secrets.
-  const hasSecrets = newer.columns.some((each) => each.hashed || each.encrypted);
-  const unchanged = (old?: Row, recent?: Row) => !hasSecrets && !altered && old && recent && sameRow(old, recent);
+  const [olds, recents] = [byKey(older, oldRows), byKey(newer, recentRows)];
+  if (olds.size < oldRows.length || recents.size < recentRows.length) return withoutKey();
   const changes = [...keys]
     .filter(([id]) => !unchanged(olds.get(id), recents.get(id)))
     .map(([id, key]) => change(olds.get(id), recents.get(id), key));

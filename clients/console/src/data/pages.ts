@@ -2,7 +2,7 @@
 import { signal } from "@preact/signals";
 import { queryInZone } from "../lib/api";
 import { asOf, name, where } from "../lib/sql";
-import { keyOf, orderBy, readByKeys, readRows, type Row, type Sort, type Table } from "./table";
+import { byKey, keyOf, orderBy, readByKeys, readRows, type Row, type Sort, type Table } from "./table";
 import { comparand } from "./values";
 
 const PAGE = 200;
@@ -96,9 +96,10 @@ export class Pages {
     const { generation, abort } = this;
     const previous = this.pages.get(number - 1);
     const key = table.key.length === 1 ? table.columns[table.key[0]] : undefined;
-    // Continuing after the previous page's last key costs the same at any depth; OFFSET does not.
-    const last =
-      previous?.generation === generation && !sort && key?.kind === "integer" && !key.encrypted && previous.rows[PAGE - 1];
+    // Continuing after the previous page's last key costs the same at any depth; OFFSET does not. In the past the key may
+    // not have been unique.
+    const follows = previous?.generation === generation && !sort && at === undefined;
+    const last = follows && key?.kind === "integer" && !key.encrypted && previous.rows[PAGE - 1];
     const after = last ? [`${name(key.name)} > ${comparand(key, keyOf(table, last)[0])}`] : [];
     const limit = ` LIMIT ${PAGE}${last || !number ? "" : ` OFFSET ${number * PAGE}`}`;
     const rows = await readRows(
@@ -109,7 +110,11 @@ export class Pages {
       ([first]) => (this.warning = first),
     );
     const keys = rows.map((row) => keyOf(table, row));
-    this.pages.set(number, { rows, generation, present: present && (await readByKeys(present, undefined, keys, abort.signal)) });
+    this.pages.set(number, {
+      rows,
+      generation,
+      present: present && byKey(present, await readByKeys(present, undefined, keys, abort.signal)),
+    });
     if (rows.length < PAGE && (rows.length || !number))
       [this.count, this.more, this.countedIn] = [number * PAGE + rows.length, false, generation];
     else if (!this.ready) [this.count, this.more] = [PAGE, true];

@@ -8,6 +8,7 @@ import { t } from "../lib/i18n";
 import { changed } from "../lib/live";
 import { type Session, writing } from "../lib/session";
 import { name } from "../lib/sql";
+import { toast } from "../ui/kit";
 import { keyOf, loadTable, type Row, rowCondition, sameRow, selectList, type Table, toRow } from "./table";
 import { literal } from "./values";
 
@@ -30,6 +31,8 @@ export interface Conflict {
 /** The staged edits of all tables, by id. */
 export const staged = signal(new Map<string, Edit>());
 let added = 0;
+/** The ids of new rows that are being committed, or have been. Staging one again would insert it twice. */
+const sent = new Set<string>();
 
 addEventListener("beforeunload", (event) => staged.peek().size && event.preventDefault());
 
@@ -57,6 +60,7 @@ export function unstage(edits: Edit[]) {
 }
 
 export function stage(edit: Edit) {
+  if (sent.has(edit.id)) return toast(t("This row has been sent already. Edit it once it is committed."));
   const isEmpty = edit.seen ? !edit.deleted && !edit.values.size : edit.deleted;
   if (isEmpty) unstage([edit]);
   else staged.value = new Map(staged.value).set(edit.id, edit);
@@ -110,7 +114,17 @@ async function lock(session: Session, { table, seen }: Edit): Promise<Row | null
 }
 
 /** Commit the edits of a table as one transaction. Returns its id, or the conflicts that prevented it. */
-export function commit(edits: Edit[]): Promise<{ conflicts: Conflict[]; transaction?: string | null }> {
+export async function commit(edits: Edit[]) {
+  const inserts = edits.filter((edit) => !edit.seen);
+  for (const edit of inserts) sent.add(edit.id);
+  try {
+    return await write(edits);
+  } finally {
+    for (const edit of inserts) if (staged.value.has(edit.id)) sent.delete(edit.id);
+  }
+}
+
+function write(edits: Edit[]): Promise<{ conflicts: Conflict[]; transaction?: string | null }> {
   return writing(async (session) => {
     const shape = (table: Table) => JSON.stringify([table.key, table.columns.map((each) => [each.name, each.type, each.extra])]);
     const now = await loadTable(edits[0].table.database, edits[0].table.name);

@@ -236,16 +236,18 @@ export async function readRows(
   return rows.map((values) => toRow(table, values));
 }
 
-/** Return the rows with the given keys, by the JSON of their key. */
+/** Return the rows with the given keys. In the past, today's key may not have been unique. */
 export async function readByKeys(table: Table, at: number | undefined, keys: string[][], signal?: AbortSignal) {
   const first = table.columns[table.key[0]];
   const condition =
     table.key.length === 1
       ? `${name(first.name)} IN (${keys.map((key) => comparand(first, key[0])).join(", ")})`
       : keys.map((key) => `(${keyCondition(table, key)})`).join(" OR ");
-  const rows = keys.length ? await readRows(table, at, ` WHERE ${condition}`, signal) : [];
-  return new Map(rows.map((row) => [JSON.stringify(keyOf(table, row)), row]));
+  return keys.length ? readRows(table, at, ` WHERE ${condition}`, signal) : [];
 }
+
+/** Index rows by the JSON of their key. */
+export const byKey = (table: Table, rows: Row[]) => new Map(rows.map((row) => [JSON.stringify(keyOf(table, row)), row]));
 
 /** Read the whole of a long value, provided that it is still the one that `row` saw. */
 export async function readWhole(table: Table, at: number | undefined, row: Row, index: number): Promise<Cell | undefined> {

@@ -45,7 +45,15 @@ function Changes({ commit }: { commit: Commit }) {
                   after: each.after,
                   actions: (
                     <>
-                      <a class="button quiet" href={href("data", { db: each.database, table: each.table, change: each.keyJson })}>
+                      <a
+                        class="button quiet"
+                        href={href("data", {
+                          db: each.database,
+                          table: each.table,
+                          change: each.keyJson,
+                          changed: String(commit.us),
+                        })}
+                      >
                         {t("Row history")}
                       </a>
                       <Button icon={ShieldCheck} kind="quiet" onClick={() => prove(async () => ({ position: each.position }))}>

@@ -11,6 +11,7 @@ import { exactTime, exactUtc, parseUtc } from "../lib/time";
 function asInGrid(column: Column | undefined, value: string): string {
   if (column?.kind === "bytes") return toHex(fromBase64(value));
   if (column?.kind === "float") return shortestFloat(value);
+  if (column?.type.startsWith("year")) return value.padStart(4, "0");
   const instant = column?.type.startsWith("timestamp") ? parseUtc(value) : NaN;
   return Number.isNaN(instant) ? value : exactTime(instant).slice(0, value.length);
 }

@@ -124,6 +124,9 @@ export default {
   Updated: "更新",
   Deleted: "删除",
   "Table altered": "表结构变更",
+  "This row has been sent already. Edit it once it is committed.": "该行已发送，请在提交完成后再编辑。",
+  "The change that you opened is not among these versions. Another table or row may have taken its name since.":
+    "你打开的变更不在这些版本中。此后可能有其他表或行使用了它的名称。",
   "This row has no history.": "该行没有历史记录。",
   "Undo transaction": "撤销事务",
   Prove: "证明",
