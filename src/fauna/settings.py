@@ -135,7 +135,7 @@ class Settings:
         low=0, high=1024 * GIB,
     )  # fmt: skip
     online_ddl_min_rows: int = _setting(
-        5000, "rows", "ALTER TABLE copies a table of at least this size in batches, while clients write", low=0, high=1 << 40
+        5000, "rows", "DDL copies a table of at least this size in batches, while clients write", low=0, high=1 << 40
     )
     connect_timeout: int = _setting(
         10, "seconds", "how long a client may take to log in", low=2, high=DAY_S, variable="connect_timeout"

@@ -135,7 +135,7 @@ def _defined(work: DdlWork, statement: ast.CreateTable, schema: str) -> tuple[Ta
         _add_selected(work, draft, statement)
     if not draft.columns:
         raise error("TABLE_MUST_HAVE_COLUMNS")
-    draft.table = replace(draft.table, id=work.new_id(temporary=statement.temporary))
+    draft.table = replace(draft.table, id=work.context.copy_id or work.new_id(temporary=statement.temporary))
     place(draft, options)
     hashed_columns.note_passwords(draft.columns, work.notes)
     table = finish(draft, work.catalog, work.context, work.notes)

@@ -89,7 +89,7 @@ class DdlContext:
     must_be_setting     raises error 1193 for an unknown system variable
     words               the tokenizer rules for new full-text indexes; ngram: for those WITH PARSER ngram
     row_ids             allocates row ids for tables that span several shards
-    copy_id             the id that online DDL has reserved for the rebuilt table, or 0
+    copy_id             the id that online DDL has reserved for the rebuilt or new table, or 0
     of_server           the server itself issues the statement, and may change system databases
     """
 

@@ -62,6 +62,7 @@ class SelectedRows:
 
     reads_target   the query reads the table that is written
     is_repeatable  it does, and running it twice gives the same rows and has no other effect
+    has_effects    running it does more than give rows: it may set a variable, take a named lock or call a stored function
     """
 
     statement: ShardStatement
@@ -69,6 +70,7 @@ class SelectedRows:
     reads_target: bool
     distribution: Distribution | None
     is_repeatable: bool
+    has_effects: bool
 
 
 @dataclass(frozen=True, slots=True)

@@ -11,7 +11,7 @@ from fauna.metrics.engine_counters import Paging
 from fauna.result.offload import OffloadedCounts, OffloadedRead, OffloadedSocket, ReadOffload
 from fauna.shard.reading_blocks import Chain
 from fauna.shard.row_versions import Past, Pruning
-from fauna.shard.shadow import Shadow, ShadowPlan
+from fauna.shard.shadow import FilledShadow, Shadow, ShadowPlan
 from fauna.shard.shard import RowOwnership, Shard, TransactionOptions
 from fauna.shard.start_gate import StartGate
 from fauna.shard.statistics import Statistics
@@ -76,6 +76,10 @@ class ChainedShard(Shard, Protocol):
 
     def shadow(self, plan: ShadowPlan, terms: TransactionOptions, has_warned: Callable[[], bool]) -> Shadow:
         """Begin a shadow table. `terms` are those of its batches; `has_warned` tells whether a conversion has warned."""
+        ...
+
+    def filled_shadow(self, plan: ShadowPlan, terms: TransactionOptions) -> FilledShadow:
+        """Begin a shadow table without a source. `terms` are those of its batches."""
         ...
 
     def noted(self, key: str, value: str) -> str:

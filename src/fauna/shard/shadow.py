@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from typing import NamedTuple, Protocol
+
+from fauna.shard.shard import Params
 
 
 class ShadowIndex(NamedTuple):
@@ -15,13 +18,13 @@ class ShadowIndex(NamedTuple):
 
 
 class ShadowPlan(NamedTuple):
-    """The engine statements of a shadow table.  Each row has the rowid of its source row.
+    """The engine statements of a shadow table.  Each row has the rowid of its source row, if there is a source.
 
     id, final_id  the number in the names of its objects, and the one that replaces it at the cutover
-    source        the physical table that is copied
+    source        the physical table that is copied; empty for a `FilledShadow`
     create        the statements that create it with its indexes, the table first
     indexes       those of the indexes that are filled after the rows, in key order
-    copy          an INSERT … SELECT of all rows, to which a WHERE clause can be appended
+    copy          an INSERT … SELECT of all rows, to which a WHERE clause can be appended; without a source, the INSERT of a row
     row_bytes     an expression for the approximate size of a source row
     is_rebuild    it becomes the new table; otherwise only its indexes are kept, and pass to the source
     skipped       the statements of the DDL script, other than those of `create`, whose work the shadow has done
@@ -54,13 +57,33 @@ class RowRejected(Exception):
     """A committed row gave an error or a warning when it was copied."""
 
 
-class Shadow(Protocol):
-    """A shadow table on one shard, for one thread.  After an exception from `step`, only `rehearse` and `close` may be called.
+class AnyShadow(Protocol):
+    """A shadow table on one shard, for one thread.
 
     copied  the number of rows and index entries written so far, each counted once
     """
 
     copied: int
+
+    def offer(self) -> None:
+        """Have the DDL script of the transaction that holds the write lock use the shadow.  A rollback withdraws the offer."""
+        ...
+
+    def close(self) -> None:
+        """Drop what a cutover has not taken.  If that is not possible now, the next start does it."""
+        ...
+
+
+class FilledShadow(AnyShadow, Protocol):
+    """A new table whose rows the caller supplies."""
+
+    def fill(self, rows: Sequence[Params]) -> None:
+        """Insert rows, in short transactions of their own.  After an exception, only `close` may be called."""
+        ...
+
+
+class Shadow(AnyShadow, Protocol):
+    """The copy of a table.  After an exception from `step`, only `rehearse` and `close` may be called."""
 
     @property
     def is_built(self) -> bool:
@@ -75,14 +98,6 @@ class Shadow(Protocol):
         """Copy one batch in a transaction of its own.  May raise ShadowOutdated or RowRejected."""
         ...
 
-    def offer(self) -> None:
-        """Have the DDL script of the transaction that holds the write lock use the shadow.  A rollback withdraws the offer."""
-        ...
-
     def rehearse(self) -> None:
         """Run the plan's rehearsal on the latest state, in temporary tables and without a lock, and raise its error if any."""
-        ...
-
-    def close(self) -> None:
-        """Drop what a cutover has not taken.  If that is not possible now, the next start does it."""
         ...

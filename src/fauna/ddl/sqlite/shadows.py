@@ -1,4 +1,4 @@
-"""Plans of shadow tables: the ALTER TABLE statements that can run online, and the SQLite statements for that.
+"""Plans of shadow tables: the statements that can run online, and the SQLite statements for that.
 
 The conversions are those that `rebuild` has put in the script.  A shadow is possible if each new row depends only on its old
 row and keeps that row's rowid.
@@ -52,6 +52,19 @@ def of_rebuild(
     rehearsal = (*lines, *[sql for sql, _ in tables.create_indexes(new) if _B_TREE.fullmatch(sql)])
     copy = copy_statement(old, shadow, values)
     return ShadowPlan(number, new.id, old.physical, create, indexes, copy, _row_bytes(old), True, frozenset(lines), rehearsal)
+
+
+def of_new_table(context: DdlContext, table: Table, insert: str, number: int) -> ShadowPlan | None:
+    """Plan the shadow that becomes the table of CREATE TABLE … SELECT, whose rows `insert` writes.
+
+    Return None if a row needs more than that statement and the table's B-tree indexes."""
+    shadow = with_new_id(table, number)
+    create = tuple([sql for sql, _ in tables.create_whole(shadow, context)])
+    if table.foreign_keys or table.partitioning is not None or not all(map(_B_TREE.fullmatch, create[1:])):
+        return None
+    return ShadowPlan(
+        number, table.id, "", create, (), insert.replace(table.physical, shadow.physical, 1), "", True, frozenset(), ()
+    )
 
 
 def _index(table: Table, statement: re.Match[str]) -> ShadowIndex:

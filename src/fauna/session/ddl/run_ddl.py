@@ -6,7 +6,7 @@ from collections.abc import Callable, Sequence
 from contextlib import nullcontext
 from dataclasses import replace
 from functools import partial
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from fauna.access.secrets.hashes import HashesPending
 from fauna.catalog import difference
@@ -45,7 +45,7 @@ from fauna.sqltypes import MustMove, MustWait
 from fauna.ticket import done_ticket
 
 if TYPE_CHECKING:
-    from fauna.session.ddl.online_alter import OnlineAlter
+    from fauna.session.ddl.online_ddl import OnlineDdl
     from fauna.session.state import State
 
 # With this many tables, adding a column copies the table: SQLite's reload of the schema would take longer than the copy.
@@ -74,11 +74,25 @@ def run(session: State, statement: ast.Statement) -> Result:
     if temporary:
         session.transactions.must_repeat()
     attempt = partial(_run_locked, session, statement, temporary=temporary, ends_transaction=ends_transaction)
-    if isinstance(statement, ast.AlterTable) and not (temporary or session.transactions.within or session.instance.is_ledger):
+    if temporary:
+        return attempt(None)
+    online = _online(session, statement)
+    return _counting_waits(session, partial(attempt, None) if online is None else partial(online.run, attempt))
+
+
+def _online(session: State, statement: ast.Statement) -> OnlineDdl[Any] | None:
+    """Return the state of a statement that may do its long work in shadow tables."""
+    if session.transactions.within or session.instance.is_ledger:
+        return None
+    if isinstance(statement, ast.AlterTable):
         from fauna.session.ddl.online_alter import OnlineAlter
 
-        return _counting_waits(session, partial(OnlineAlter(session, statement).run, attempt))
-    return attempt(None) if temporary else _counting_waits(session, partial(attempt, None))
+        return OnlineAlter(session, statement)
+    if isinstance(statement, ast.CreateTable) and statement.query is not None and session.remote is None:
+        from fauna.session.ddl.online_create import OnlineCreate
+
+        return OnlineCreate(session, statement)
+    return None
 
 
 def _counting_waits(session: State, attempt: Callable[[], Result]) -> Result:
@@ -106,7 +120,7 @@ def commits_first(session: State, statement: ast.Statement) -> bool:
 
 
 def _run_locked(
-    session: State, statement: ast.Statement, online: OnlineAlter | None, *, temporary: bool, ends_transaction: bool
+    session: State, statement: ast.Statement, online: OnlineDdl[Any] | None, *, temporary: bool, ends_transaction: bool
 ) -> Result:
     """Lock the shards, then plan, run and commit the statement."""
     transaction = session.transactions.for_writing() if temporary else session.transactions.for_statement()
@@ -152,7 +166,7 @@ def _run_locked(
         return _fill_over_shards(session, statement, plan)
     insert_id = 0
     if plan.fill is not None:
-        affected, insert_id = _fill(session, transaction, plan)
+        affected, insert_id = _fill(session, transaction, plan, online)
     if not plan.commits:
         publish()  # only the version changes
     commits = (plan.commits or ends_transaction) and session.transactions.explicit
@@ -367,7 +381,7 @@ def _is_temporary(session: State, name: ast.TableName) -> bool:
     return ((name.schema or session.database or ""), name.name) in session.temporaries.by_name
 
 
-def _fill(session: State, transaction: Transaction, plan: DdlPlan) -> tuple[int, int]:
+def _fill(session: State, transaction: Transaction, plan: DdlPlan, online: OnlineDdl[Any] | None = None) -> tuple[int, int]:
     """Run the INSERT of CREATE TABLE … SELECT against the new catalog. Return the row count and the insert id."""
     from fauna.sql.bind.inner_locks import inner_locks
     from fauna.sql.bind.insert import InsertBinder
@@ -397,7 +411,12 @@ def _fill(session: State, transaction: Transaction, plan: DdlPlan) -> tuple[int,
     if insert.ignore:
         statement.strict = False
     statement.null_fails = statement.strict
-    run, locks = run_plans.run_of(session, transaction, statement), inner_locks(context)
+    locks = inner_locks(context)
+    if online is not None and not (locks or context.needed.hashes.any or context.needed.sequences):
+        copied = online.filled(plan, insert, transaction)
+        if copied is not None:
+            return copied, 0
+    run = run_plans.run_of(session, transaction, statement)
     run = replace(run, explain=partial(run_plans.explain, session, catalog=catalog))
     if locks:
         run = locking_reads.with_parts_locked(session, run, locks, ())

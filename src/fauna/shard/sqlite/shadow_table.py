@@ -1,8 +1,8 @@
-"""A shadow table in SQLite: implements `fauna.shard.shadow.Shadow`.
+"""Shadow tables in SQLite. A shadow has the name of a temporary table, so it is in no block, backup or follower.
 
-The shadow has the name of a temporary table, so it is in no block, backup or follower. A scan copies the source in rowid
-order. A row that a commit changes behind the scan is *stale*; it is deleted from the shadow, which makes it *missing*, and
-then copied again. Nothing is inserted while a row is stale, so a duplicate key in the shadow is one in the latest state.
+For ALTER TABLE, a scan copies the source in rowid order. A row that a commit changes behind the scan is *stale*; it is deleted
+from the shadow, which makes it *missing*, and then copied again. Nothing is inserted while a row is stale, so a duplicate key
+in the shadow is one in the latest state.
 Once the shadow has caught up, it stands still while its indexes are filled (`sorted_index.py`), and then catches up again.
 
 At the cutover the shadow's objects get their final names in `sqlite_schema`, which then reads as if the DDL script had
@@ -15,7 +15,7 @@ import json
 import logging
 import re
 import time
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import closing, contextmanager
 from itertools import islice
 from typing import Any, Final
@@ -23,13 +23,14 @@ from typing import Any, Final
 import apsw
 
 from fauna.catalog.sqlite import store
-from fauna.chain.encoding import DELETE, REWRITE, SCHEMA, encode_change, encode_row, text
+from fauna.chain.encoding import DELETE, INSERT, REWRITE, SCHEMA, encode_change, text
 from fauna.errors import FaunaError, SqlError
 from fauna.shard.engine_errors import EngineError
 from fauna.shard.full_disk import means_full
 from fauna.shard.shadow import RowRejected, ShadowOutdated, ShadowPlan
 from fauna.shard.shard import Params, TransactionOptions, lock_now
 from fauna.shard.sqlite.chain.block_prefix import BlockPrefix
+from fauna.shard.sqlite.chain.captured import encoded_row
 from fauna.shard.sqlite.chain.netting import encode_ddl
 from fauna.shard.sqlite.chain.sealed_tables import read_layout
 from fauna.shard.sqlite.connection import Handle, Mode
@@ -57,7 +58,141 @@ _RENAME: Final = (
 _Rows = list[tuple[Any, ...]]
 
 
-class ShadowTable:
+class _Shadow:
+    """The parts that all shadows share: batches on the write connection, the block's first changes, the cutover, the cleanup."""
+
+    def __init__(self, shard: ShardParts, plan: ShadowPlan, terms: TransactionOptions) -> None:
+        self._shard = shard
+        self._writer = shard.writer
+        self._plan = plan
+        self._terms = terms
+        self._name = f"t{plan.id}"
+        self._final_name = f"t{plan.final_id}"
+        self._marker = f"{self._name}_edit"
+        self._columns = ""  # empty until the table exists
+        self.copied = 0
+        self._prefix: BlockPrefix | None = None
+        if plan.is_rebuild and self._writer.sealer is not None:
+            self._prefix = BlockPrefix()
+            self._prefix.add([encode_ddl(SCHEMA, plan.built[0])])
+
+    def _create(self, script: Iterable[str]) -> None:
+        for sql in script:
+            self._run(sql)
+        self._columns = read_layout(self._writer.handle.execute, self._name).columns
+
+    def _read(self, condition: str, params: Params) -> _Rows:
+        """Return rows of the shadow, each after its rowid, if the block needs them."""
+        if self._prefix is None:
+            return []
+        return self._run(f"SELECT rowid, {self._columns} FROM {self._name} WHERE {condition}", params)
+
+    def _encoded(self, kind: int, rows: _Rows) -> list[bytes]:
+        name = text(self._final_name)
+        if kind == DELETE:
+            return [encode_change(kind, name, row[0], encoded_row(row[1:]), b"") for row in rows]
+        return [encode_change(kind, name, row[0], b"", encoded_row(row[1:])) for row in rows]
+
+    # -- the cutover
+
+    def offer(self) -> None:
+        self._writer.prebuilt = self._stands_in
+
+    def _stands_in(self, sql: str) -> bool:
+        """Return whether the shadow replaces this statement of the DDL script, and if so, have the statement's effect."""
+        built = self._plan.built
+        if sql not in built:
+            return sql in self._plan.skipped
+        if sql == built[0]:
+            self._cut_over()
+        if sql != built[0] or self._prefix is None:
+            self._writer.define(sql)
+        return True
+
+    def _cut_over(self) -> None:
+        self._take_final_names([])
+
+    def _take_final_names(self, last_changes: list[bytes]) -> None:
+        """Rename the objects.  Only the transaction changes, so it may roll back and try again."""
+        plan, sealer = self._plan, self._writer.sealer
+        self._edit_schema([(_RENAME, (str(plan.id), str(plan.final_id), self._marker, "" if plan.is_rebuild else self._name))])
+        if sealer is not None and self._prefix is not None:
+            sealer.tables.redefine(self._final_name)
+            sealer.prefix = self._prefix.ending_with(last_changes)
+
+    def _edit_schema(self, script: list[tuple[str, Params]]) -> None:
+        with writable_schema(self._writer.handle.connection, self._run, self._marker):
+            for sql, params in script:
+                self._run(sql, params)
+
+    def close(self) -> None:
+        if self._prefix is not None:
+            self._prefix.close()
+        self._terms = self._terms._replace(watch=None, lock_wait_timeout_s=_DROP_WAIT_S)
+        try:
+            ids = (self._plan.id, self._plan.id)
+            for (name,) in list(self._shard.autocommit_query(store.FIND_TABLES_BETWEEN, ids, inline=False)):
+                with self._transaction():
+                    self._run(f"DROP TABLE {name!s}")
+        except FaunaError as problem:
+            _LOG.warning("shard %d: ALTER TABLE left a shadow table, which the next start drops: %s", self._shard.number, problem)
+
+    # -- the write connection
+
+    @contextmanager
+    def _transaction(self) -> Iterator[None]:
+        branch = self._shard.begin(self._terms)
+        try:
+            lock_now(branch)
+            yield
+            branch.commit()
+        finally:
+            branch.rollback()
+
+    def _run(self, sql: str, params: Params = ()) -> _Rows:
+        return self._run_each(sql, (tuple(params),))
+
+    def _run_each(self, sql: str, bindings: Sequence[Params]) -> _Rows:
+        """Run a statement once for each of `bindings`, without capturing its changes."""
+        writer = self._writer
+        connection = writer.handle.connection
+        writer.handle.guard.start(self._terms.watch, inline=False, mode=Mode.FIRST_WRITE)
+        connection.preupdate_hook(None)
+        try:
+            return connection.executemany(sql, bindings, can_cache=False).fetchall()
+        except apsw.Error as raised:
+            raise translate(raised) from None
+        finally:
+            writer.handle.guard.start(None, inline=False)
+            connection.preupdate_hook(writer.change_capture.note)
+
+
+class FilledTable(_Shadow):
+    """The table of CREATE TABLE … SELECT: implements `fauna.shard.shadow.FilledShadow`."""
+
+    def fill(self, rows: Sequence[Params]) -> None:
+        done = 0
+        while done < len(rows) or not self._columns:
+            added: _Rows = []
+            with self._transaction():
+                if not self._columns:
+                    self._create(self._plan.create)
+                until_s = time.monotonic() + BATCH_S
+                while done < len(rows):
+                    chunk = rows[done : done + min(_CHUNK_ROWS, BATCH_ROWS[1])]
+                    rowids = self._run_each(f"{self._plan.copy} RETURNING rowid", chunk)
+                    added += self._read(LISTED, _listed([rowid for (rowid,) in rowids]))
+                    done += len(chunk)
+                    if time.monotonic() >= until_s:
+                        break
+            if self._prefix is not None:
+                self._prefix.add(self._encoded(INSERT, added))
+        self.copied += done
+
+
+class ShadowTable(_Shadow):
+    """The copy of a table that clients keep writing: implements `fauna.shard.shadow.Shadow`."""
+
     def __init__(
         self,
         shard: ShardParts,
@@ -67,29 +202,17 @@ class ShadowTable:
         open_reader: Callable[[], Handle],
     ) -> None:
         """Start watching the source.  `terms` are those of each batch; `has_warned` tells whether a conversion has warned."""
-        self._shard = shard
-        self._writer = shard.writer
-        self._plan = plan
-        self._terms = terms
+        super().__init__(shard, plan, terms)
         self._has_warned = has_warned
-        self._name = f"t{plan.id}"
-        self._final_name = f"t{plan.final_id}"
-        self._marker = f"{self._name}_edit"
         self._open_reader = open_reader
         self._indexes = [SortedIndex(shard, self._name, index) for index in plan.indexes]  # those not attached yet
         self._unfilled: list[SortedIndex] = []
         self._arrived = 0  # rows that have become stale since the last batch
         self.is_built = False
-        self._columns = ""  # empty until the table exists
         self._next_rowid = _FIRST_ROWID
         self._stale: set[int] = set()
         self._missing: set[int] = set()
         self._batch_rows = BATCH_ROWS[0]
-        self.copied = 0
-        self._prefix: BlockPrefix | None = None
-        if plan.is_rebuild and self._writer.sealer is not None:
-            self._prefix = BlockPrefix()
-            self._prefix.add([encode_ddl(SCHEMA, plan.built[0])])
         self._commits = shard.recent_commits.watch()
 
     def is_close(self) -> bool:
@@ -118,7 +241,7 @@ class ShadowTable:
         with self._transaction():
             self._read_commits()
             if not self._columns:
-                self._create()
+                self._create(self._script())
             started_s = time.monotonic()
             # A batch also takes as many rows as have changed since the last one, so that writers do not outrun the copy.
             limit = self._batch_rows + self._arrived
@@ -140,12 +263,10 @@ class ShadowTable:
         if self._prefix is not None:
             self._prefix.add(self._changes(removed, added))
 
-    def _create(self) -> None:
+    def _script(self) -> list[str]:
+        """Return the statements that create the shadow, with the sorted indexes still on their feeder tables."""
         later = {planned.create: index.create() for planned, index in zip(self._plan.indexes, self._indexes, strict=True)}
-        for statement in self._plan.create:
-            for sql in later.get(statement, (statement,)):
-                self._run(sql)
-        self._columns = read_layout(self._writer.handle.execute, self._name).columns
+        return [sql for statement in self._plan.create for sql in later.get(statement, (statement,))]
 
     def _fill_index(self, index: SortedIndex) -> None:
         """Add one batch of entries.  The rows stay as they are until all indexes are attached."""
@@ -221,47 +342,15 @@ class ShadowTable:
         if self._has_warned():
             raise RowRejected
 
-    def _read(self, condition: str, params: Params) -> _Rows:
-        if self._prefix is None:
-            return []
-        return self._run(f"SELECT rowid, {self._columns} FROM {self._name} WHERE {condition}", params)
-
     def _changes(self, removed: _Rows, added: _Rows) -> list[bytes]:
-        name = text(self._final_name)
-        changes = [encode_change(DELETE, name, row[0], encode_row(row[1:]), b"") for row in removed]
-        return changes + [encode_change(REWRITE, name, row[0], b"", encode_row(row[1:])) for row in added]
-
-    # -- the cutover
-
-    def offer(self) -> None:
-        self._writer.prebuilt = self._stands_in
-
-    def _stands_in(self, sql: str) -> bool:
-        """Return whether the shadow replaces this statement of the DDL script, and if so, have the statement's effect."""
-        built = self._plan.built
-        if sql not in built:
-            return sql in self._plan.skipped
-        if sql == built[0]:
-            self._cut_over()
-        if sql != built[0] or self._prefix is None:
-            self._writer.define(sql)
-        return True
+        return self._encoded(DELETE, removed) + self._encoded(REWRITE, added)
 
     def _cut_over(self) -> None:
-        """Copy the last changes and rename the objects.  Only the transaction changes, so it may roll back and try again."""
-        plan, sealer = self._plan, self._writer.sealer
+        """Copy the last changes first."""
         self._read_commits()
         removed = self._remove(self._stale)
         added = self._copy(LISTED, _listed(self._stale | self._missing))
-        self._edit_schema([(_RENAME, (str(plan.id), str(plan.final_id), self._marker, "" if plan.is_rebuild else self._name))])
-        if sealer is not None and self._prefix is not None:
-            sealer.tables.redefine(self._final_name)
-            sealer.prefix = self._prefix.ending_with(self._changes(removed, added))
-
-    def _edit_schema(self, script: list[tuple[str, Params]]) -> None:
-        with writable_schema(self._writer.handle.connection, self._run, self._marker):
-            for sql, params in script:
-                self._run(sql, params)
+        self._take_final_names(self._changes(removed, added))
 
     # -- giving up
 
@@ -279,42 +368,7 @@ class ShadowTable:
         for index in self._indexes:
             index.close()
         self._commits.close()
-        if self._prefix is not None:
-            self._prefix.close()
-        self._terms = self._terms._replace(watch=None, lock_wait_timeout_s=_DROP_WAIT_S)
-        try:
-            ids = (self._plan.id, self._plan.id)
-            for (name,) in list(self._shard.autocommit_query(store.FIND_TABLES_BETWEEN, ids, inline=False)):
-                with self._transaction():
-                    self._run(f"DROP TABLE {name!s}")
-        except FaunaError as problem:
-            _LOG.warning("shard %d: ALTER TABLE left a shadow table, which the next start drops: %s", self._shard.number, problem)
-
-    # -- the write connection
-
-    @contextmanager
-    def _transaction(self) -> Iterator[None]:
-        branch = self._shard.begin(self._terms)
-        try:
-            lock_now(branch)
-            yield
-            branch.commit()
-        finally:
-            branch.rollback()
-
-    def _run(self, sql: str, params: Params = ()) -> _Rows:
-        """Run a statement without capturing its changes."""
-        writer = self._writer
-        connection = writer.handle.connection
-        writer.handle.guard.start(self._terms.watch, inline=False, mode=Mode.FIRST_WRITE)
-        connection.preupdate_hook(None)
-        try:
-            return connection.execute(sql, tuple(params), can_cache=False).fetchall()
-        except apsw.Error as raised:
-            raise translate(raised) from None
-        finally:
-            writer.handle.guard.start(None, inline=False)
-            connection.preupdate_hook(writer.change_capture.note)
+        super().close()
 
 
 def _listed(rowids: Iterable[int]) -> Params:

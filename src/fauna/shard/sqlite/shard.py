@@ -25,7 +25,7 @@ from fauna.shard.deadlocks import Owner, WaitGraph
 from fauna.shard.interrupt import Watch
 from fauna.shard.lock_report import LockWait
 from fauna.shard.row_locks import RowLocks
-from fauna.shard.shadow import Shadow, ShadowPlan
+from fauna.shard.shadow import FilledShadow, Shadow, ShadowPlan
 from fauna.shard.shard import Counted, Params, RowChange, RowOwnership, Siblings, TransactionOptions, locked
 from fauna.shard.sqlite.branch import SqliteBranch
 from fauna.shard.sqlite.chain.block_sealer import Sealer, Stamp
@@ -362,6 +362,11 @@ class SqliteShard(ShardParts):
         from fauna.shard.sqlite.shadow_table import ShadowTable
 
         return ShadowTable(self, plan, terms, has_warned, self._open_reader)
+
+    def filled_shadow(self, plan: ShadowPlan, terms: TransactionOptions) -> FilledShadow:
+        from fauna.shard.sqlite.shadow_table import FilledTable
+
+        return FilledTable(self, plan, terms)
 
     def watch_changes(self) -> CommitWatch:
         return self.recent_commits.watch()

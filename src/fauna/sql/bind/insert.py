@@ -25,6 +25,7 @@ from fauna.ir.expressions import (
     TableSource,
     Typed,
     has_query,
+    is_random_call,
     is_volatile_call,
 )
 from fauna.ir.operations import CallbackFunction, Converted
@@ -367,8 +368,9 @@ class InsertBinder:
         rules = access_rules(query)
         reads_target = any(rule.table == self.table.physical for rule in rules)
         distribution = distribute(self.context, outer)
-        is_repeatable = reads_target and not any(map(is_volatile_call, everything(outer)))
-        return SelectedRows(self.context.compiler.statement(outer), accesses(rules), reads_target, distribution, is_repeatable)
+        volatile = [node for node in everything(outer) if is_volatile_call(node)]
+        statement, has_effects = self.context.compiler.statement(outer), not all(map(is_random_call, volatile))
+        return SelectedRows(statement, accesses(rules), reads_target, distribution, reads_target and not volatile, has_effects)
 
     def _as_extra(self, value: Typed, output: OutputColumn) -> Typed:
         """Return the parameter that holds a column of the query as ON DUPLICATE KEY UPDATE reads it."""
