@@ -377,6 +377,14 @@ class Statements(Protocol):
         """Run a DDL script atomically in this transaction. All rows of `tables` count as changed."""
         ...
 
+    def define_apart(self, script: Sequence[tuple[str, Params]], new: Collection[str], unused: list[str]) -> bool:
+        """Commit a DDL script on temporary tables apart from this transaction, which then need not keep the write lock.
+
+        `new` are the tables that the script creates.  Those of `unused` in which no transaction has rows are dropped too, and
+        removed from that list.  Return False, having done nothing, if the script must go through `execute_ddl`.
+        """
+        ...
+
     def exchange(self, script: Iterable[tuple[str, Params]], tables: Iterable[str]) -> int:
         """Run row changes on `tables` as one statement, without foreign key checks or actions, and return the affected rows.
 

@@ -27,7 +27,7 @@ from fauna.result import Result
 from fauna.session import locking_reads, run_plans
 from fauna.session.audit import hooks
 from fauna.session.binding import bind_context
-from fauna.session.ddl import cross_shard_keys, lost_temporary_tables
+from fauna.session.ddl import cross_shard_keys, lost_temporary_tables, temporaries_apart
 from fauna.session.ddl.ddl_context import ddl_context, view_columns
 from fauna.session.ddl.on_shards import run_on_shards
 from fauna.session.ddl.stored_expressions import independent_of_session
@@ -131,7 +131,9 @@ def _run_locked(
     context = session.new_context(storing=True)
     is_cheap = partial(_is_cheap_to_copy, session, transaction)
     plan = _plan(session, statement, session.storage.catalog, context, is_cheap, online.copy_id if online is not None else 0)
-    if not plan.commits and (may_be_reading or session.transactions.explicit):
+    in_transaction = not plan.commits and session.transactions.explicit
+    is_apart = in_transaction and not ends_transaction and temporaries_apart.define(session, statement, plan, transaction)
+    if in_transaction or not plan.commits and may_be_reading:
         plan = _dropping_later(session, plan, only_empty=may_be_reading)
     shards = range(len(session.storage.shards)) if plan.commits else (SINGLE_SHARD,)
     sequence = _altered_sequence(session, statement)
@@ -156,7 +158,8 @@ def _run_locked(
     counted = shards[:1] if any(spread_of(session.storage.catalog, table) == "BROADCAST" for table in lost) else shards
     if plan.ordered_copy is not None and not context.strict:
         read = _count(transaction, f"SELECT count(*) FROM {plan.ordered_copy.old.physical}", counted)
-    _run_script(session, transaction, plan, shards)
+    if not is_apart:
+        _run_script(session, transaction, plan, shards)
     if session.with_ddl is not None:
         session.with_ddl(transaction.writer(SINGLE_SHARD), plan.catalog)
     affected = _count(transaction, plan.count_rows, counted) if plan.count_rows else plan.affected_rows
@@ -166,7 +169,8 @@ def _run_locked(
         return _fill_over_shards(session, statement, plan)
     insert_id = 0
     if plan.fill is not None:
-        affected, insert_id = _fill(session, transaction, plan, online)
+        with temporaries_apart.dropped_on_failure(session, plan) if is_apart else nullcontext():
+            affected, insert_id = _fill(session, transaction, plan, online)
     if not plan.commits:
         publish()  # only the version changes
     commits = (plan.commits or ends_transaction) and session.transactions.explicit

@@ -28,6 +28,7 @@ from fauna.shard.shard import FixedColumns, Into, Isolation, MatchCheck, Params,
 from fauna.shard.sqlite.added_columns import without_needless_scan
 from fauna.shard.sqlite.branch import SqliteBranch
 from fauna.shard.sqlite.bulk_insert import MORE, BulkInserter, bulk_inserter
+from fauna.shard.sqlite.chain.block_sealer import Stamp
 from fauna.shard.sqlite.compile.conditions import free
 from fauna.shard.sqlite.connection import Mode, ViewOutgrown
 from fauna.shard.sqlite.errors import has_ended
@@ -47,6 +48,7 @@ if TYPE_CHECKING:
 _LOOK_ROWS: Final = 64
 # Between finding a free row and locking it, another transaction may take it by rowid, which needs no write lock.
 _TAKE_TRIES_MAX: Final = 100
+_NOBODY: Final = "an owner without locks"
 
 
 class SqliteStatements:
@@ -70,7 +72,7 @@ class SqliteStatements:
         if branch.reads_lock and reads:
             branch.read_locked(reads)
             return branch.results.query(work.writer.handle, sql, params, inline=inline)
-        if not work.locked and work.has_written(reads):
+        if not work.locked and (work.has_written(reads) or work.unseen and work.reads_unseen(reads)):
             branch.lock()
         if branch.reads_latest or work.locked and not reads:  # a write's own lookups do not open the snapshot
             if work.locked:
@@ -142,7 +144,9 @@ class SqliteStatements:
         if not branch.is_open:
             raise has_ended()
         work = branch.work
-        return not (work.locked or work.offered or work.changes or branch.reads_lock or branch.snapshot.mixed is not None)
+        if work.locked or work.offered or work.changes or work.unseen:
+            return False
+        return not branch.reads_lock and branch.snapshot.mixed is None
 
     def _mixed(self, mixed: MixedMode, sql: str, params: Params, reads: Sequence[TableAccess], *, inline: bool) -> AnyRows:
         branch = self.branch
@@ -602,6 +606,31 @@ class SqliteStatements:
         branch.end_statement(keep=True)
         writer.change_capture.whole.add(SOMETHING)
         writer.change_capture.whole.update(tables)
+
+    def define_apart(self, script: Sequence[tuple[str, Params]], new: Collection[str], unused: list[str]) -> bool:
+        branch = self.branch
+        branch.lock()
+        work, rows, has_snapshot = branch.work, branch.rows, branch.snapshot.reader is not None
+        if not branch.pausable or rows.relies_on_write_lock or work.savepoints.statements or branch.results.streams:
+            return False
+        if has_snapshot and branch.siblings is not None:
+            return False  # reads of several shards run in parallel, and cannot take a write lock for `unseen` tables
+        free = [table for table in unused if rows.locks.held_by_others(_NOBODY, (table,)) is None]
+        work.begin_statement()
+        work.undo_statement()
+        try:
+            drops: list[tuple[str, Params]] = [(f"DROP TABLE IF EXISTS {table}", ()) for table in free]
+            work.writer.commit_definitions([*drops, *script], Stamp(0, branch.terms.user))
+        finally:
+            try:
+                work.begin()
+            except BaseException:
+                branch.rollback()
+                raise
+        unused[:] = [table for table in unused if table not in free]
+        if has_snapshot:
+            work.unseen = work.unseen.union(new)
+        return True
 
     def exchange(self, script: Iterable[tuple[str, Params]], tables: Iterable[str]) -> int:
         branch = self.branch

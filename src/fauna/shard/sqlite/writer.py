@@ -266,6 +266,21 @@ class Writer:
             self.handle.detach_versions()
         return self._visible(height)
 
+    def commit_definitions(self, script: Iterable[Statement], stamp: Stamp) -> None:
+        """Run a short DDL script as a transaction of its own. It is visible on return, and durable with the next commit."""
+        self.begin()
+        self.defining(True)
+        try:
+            for sql, params in script:
+                self.write(sql, params, None, inline=False, mode=Mode.FIRST_WRITE)
+                self.define(sql)
+        except BaseException:
+            self.rollback()
+            raise
+        finally:
+            self.defining(False)
+        self.commit(stamp)
+
     def _visible(self, height: int) -> OneShot:
         """Publish a commit, and return the ticket for its durability. `height` is that of the chain before the commit."""
         recent_commits = self.recent_commits

@@ -31,6 +31,7 @@ _GRACE_FROM_ROWS: Final = 16
 _GRACE_MAX_S: Final = 0.1
 _SEARCHED_ROWS_MAX: Final = 256  # a read is compared with a larger write set by tables, not by rows
 _INLINE_ROWS_MAX: Final = 500  # of a write set that is committed on the event loop
+_NO_TABLES: Final[frozenset[str]] = frozenset()
 
 
 class PendingWrites:
@@ -46,6 +47,7 @@ class PendingWrites:
     views       the shard's pool, if the transaction may use private views
     bodies      the number of running functions and triggers, whose calling statement may be reading from the view
     retired     views that were dropped inside such a body; they go back to the pool after the statement
+    unseen      temporary tables that it created after its snapshot opened; they are read as if it had written them
 
     `before_unlock` frees what the running statement holds on the writer's connection.
     """
@@ -53,7 +55,7 @@ class PendingWrites:
     __slots__ = (
         "_every_row", "_grace_ends_s", "_pausable", "_queue", "_repeated_s", "_settings", "writer", "base", "before_unlock",
         "changes", "locked", "offered", "rows_max", "savepoints", "_bytes", "_counted", "view", "views", "_displaced",
-        "_needs_writer", "_shard_writer", "bodies", "retired", "_tables", "_tables_to",
+        "_needs_writer", "_shard_writer", "bodies", "retired", "_tables", "_tables_to", "unseen",
     )  # fmt: skip
 
     def __init__(
@@ -65,8 +67,9 @@ class PendingWrites:
         self.views = views
         self.view: PrivateView | None = None
         self.bodies = 0
+        self.unseen = _NO_TABLES
         self.retired: tuple[PrivateView, ...] = ()
-        self._tables: frozenset[str] = frozenset()  # of the first `_tables_to` changes, or more
+        self._tables = _NO_TABLES  # of the first `_tables_to` changes, or more
         self._tables_to = 0
         self._displaced = False
         self._needs_writer = False
@@ -346,6 +349,9 @@ class PendingWrites:
             if found is not None:
                 return found
         return bool(self.changes) and self._overlaps(self.changes, reads)
+
+    def reads_unseen(self, reads: Sequence[TableAccess]) -> bool:
+        return any(access.table in self.unseen for access in reads)
 
     def _overlaps(self, changes: list[Change], reads: Sequence[TableAccess]) -> bool:
         if len(changes) > _SEARCHED_ROWS_MAX:

@@ -387,7 +387,7 @@ class Snapshot:
             self.close()
         else:
             assert self.reader is not None
-            self.mixed = MixedMode(self._shard, self._work, self.reader, changed, self._reused_rowids)
+            self.mixed = MixedMode(self._shard, self._work, self.reader, changed, self._reused_rowids, set(self._work.unseen))
 
     def mix(self, reads: Sequence[TableAccess]) -> MixedMode | None:
         """Return the mixed mode for reading the snapshot under the write lock, or None if the latest state is equivalent."""
@@ -395,7 +395,7 @@ class Snapshot:
         if not changed:
             return None
         writer = self._work.writer
-        written = {change[0] for change in writer.change_capture.changes} | writer.change_capture.whole
+        written = {change[0] for change in writer.change_capture.changes} | writer.change_capture.whole | self._work.unseen
         tables = [access.table for access in reads]
         if place_of(tables, written, changed) is Place.BOTH:
             # Moving is cheaper than restoring rows, but InnoDB never moves, and OFF asks for its behaviour.
