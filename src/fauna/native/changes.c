@@ -121,8 +121,7 @@ static PyObject *encoded_row(RowWriter *self, sqlite3_stmt *reader, int64_t rowi
 
 /* --- a change ------------------------------------------------------------------------------------------------------- */
 
-/* Raise SQLite's error as an apsw exception, unless a Python exception stopped the statement. */
-static Outcome failed(RowWriter *self, int code) {
+Outcome raise_failure(RowWriter *self, int code) {
   if (PyErr_Occurred()) return FAILED;
   PyObject *said = PyUnicode_FromString(sqlite3_errmsg(self->database)), *all = said == NULL ? NULL : PyTuple_Pack(1, said);
   PyObject *apsw = PyImport_ImportModule("apsw");
@@ -170,7 +169,7 @@ Outcome run_statement(RowWriter *self, sqlite3_stmt *statement, PyObject *parame
   if (!bound) return LEFT;
   if (code == SQLITE_DONE && !raised) return DONE;
   /* The failure may have rolled back the whole transaction. */
-  return raised || sqlite3_get_autocommit(self->database) ? failed(self, code) : LEFT;
+  return raised || sqlite3_get_autocommit(self->database) ? raise_failure(self, code) : LEFT;
 }
 
 Outcome read_change(RowWriter *self, PyObject *given, PyObject *readers, Change *change) {
@@ -291,7 +290,7 @@ static PyObject *RowWriter_read(PyObject *object, PyObject *const *given, Py_ssi
     }
     if (rows != NULL && (code != SQLITE_DONE || PyErr_Occurred())) {
       Py_CLEAR(rows);
-      failed(self, code);
+      raise_failure(self, code);
     }
   } else {
     PyErr_Clear(); /* the Python fallback reports the error */
@@ -330,6 +329,7 @@ static PyObject *RowWriter_write(PyObject *object, PyObject *const *given, Py_ss
 static PyMethodDef RowWriter_methods[] = {
     {"write", (PyCFunction)(void (*)(void))RowWriter_write, METH_FASTCALL, "Apply changes and return the image of each that was applied."},
     {"commit", (PyCFunction)(void (*)(void))RowWriter_commit, METH_FASTCALL, "Apply changes and commit them with their block."},
+    {"seal", (PyCFunction)(void (*)(void))RowWriter_seal, METH_FASTCALL, "Write the block of captured changes."},
     {"run", (PyCFunction)(void (*)(void))RowWriter_run, METH_FASTCALL, "Run a statement that returns no rows."},
     {"read", (PyCFunction)(void (*)(void))RowWriter_read, METH_FASTCALL, "Return the rows of a small query."},
     {"close", RowWriter_close, METH_NOARGS, "Finalize the statements, so that the connection can be closed."},

@@ -1,7 +1,8 @@
 /* The commit of a small transaction in one call: it changes the rows, seals the block as `fauna.chain.encoding` describes,
    and runs SQLite's COMMIT.
 
-   A row is read before its first change and after its last, so the block has its old and new values once. */
+   A row is read before its first change and after its last, so the block has its old and new values once. A transaction
+   whose rows have changed already is only sealed, from the images that the pre-update hook has captured. */
 #include "binding.h"
 #include "digest.h"
 #include "row_writer.h"
@@ -44,13 +45,18 @@ static int take_image(Work *work, Row *row, Image *image) {
   return found && !work->images.failed && work->images.size <= BYTES_MAX;
 }
 
+static Row *find_row(Work *work, PyObject *table, int64_t key) {
+  Row *row = work->rows, *end = work->rows + work->count;
+  while (row < end && !(row->key == key && (row->table == table || PyUnicode_Compare(row->table, table) == 0))) row++;
+  return row;
+}
+
 static Outcome do_change(RowWriter *self, Work *work, PyObject *given, PyObject *readers) {
   Change change;
   Outcome outcome = read_change(self, given, readers, &change);
   if (outcome != DONE) return outcome;
-  Row *row = work->rows, *end = work->rows + work->count;
-  while (row < end && !(row->key == change.key && (row->table == change.table || PyUnicode_Compare(row->table, change.table) == 0))) row++;
-  if (row == end && change.reader != NULL) {
+  Row *row = find_row(work, change.table, change.key);
+  if (row == work->rows + work->count && change.reader != NULL) {
     *row = (Row){.table = change.table, .reader = change.reader, .key = change.key};
     work->count++;
     if (change.kind != INSERT && !take_image(work, row, &row->before)) return LEFT;
@@ -59,6 +65,32 @@ static Outcome do_change(RowWriter *self, Work *work, PyObject *given, PyObject 
   if (outcome == DONE && sqlite3_changes64(self->database) != 1) return LEFT; /* there is no such row */
   if (change.reader != NULL) row->is_there = change.kind != DELETE;
   return outcome;
+}
+
+static int copy_image(Work *work, PyObject *bytes, Image *image) {
+  if (!PyBytes_Check(bytes) || work->images.size + (size_t)PyBytes_Size(bytes) > BYTES_MAX) return 0;
+  *image = (Image){work->images.size, (size_t)PyBytes_Size(bytes)};
+  buffer_put(&work->images, PyBytes_AsString(bytes), image->size);
+  return !work->images.failed;
+}
+
+/* Net a captured change, (kind, table, key, key after, row before, row after). Return 0 if Python must do it. */
+static int add_captured(Work *work, PyObject *captured, PyObject *readers) {
+  if (!PyTuple_Check(captured) || PyTuple_Size(captured) != 6) return 0;
+  long kind = PyLong_AsLong(PyTuple_GetItem(captured, 0));
+  PyObject *table = PyTuple_GetItem(captured, 1), *reader = PyErr_Occurred() ? NULL : PyDict_GetItemWithError(readers, table);
+  if (kind < INSERT || kind > DELETE || reader == NULL || !PyUnicode_Check(reader) || !PyUnicode_GetLength(reader)) return 0;
+  int64_t key = PyLong_AsLongLong(PyTuple_GetItem(captured, 2)), moved = PyLong_AsLongLong(PyTuple_GetItem(captured, 3));
+  if (PyErr_Occurred() || (key != moved && kind == UPDATE)) return 0;
+  if (kind == INSERT) key = moved;
+  Row *row = find_row(work, table, key);
+  if (row == work->rows + work->count) {
+    *row = (Row){.table = table, .key = key};
+    work->count++;
+    if (kind != INSERT && !copy_image(work, PyTuple_GetItem(captured, 4), &row->before)) return 0;
+  }
+  row->after = (Image){0, 0};
+  return kind == DELETE || copy_image(work, PyTuple_GetItem(captured, 5), &row->after);
 }
 
 /* --- the block ------------------------------------------------------------------------------------------------------ */
@@ -186,6 +218,20 @@ static PyObject *commit(RowWriter *self, Work *work, PyObject *const *given, PyO
   return found;
 }
 
+/* Return the block's hash, empty bytes if no row changed, or NULL if no block was written. */
+static PyObject *seal(RowWriter *self, Work *work, PyObject *const *given) {
+  unsigned char hash[DIGEST_BYTES];
+  for (Py_ssize_t i = 0; i < PyList_Size(given[CHANGES]); i++)
+    if (!add_captured(work, PyList_GetItem(given[CHANGES], i), given[READERS])) return NULL;
+  int leaves = put_changes(work, given[NAMES]);
+  if (leaves == 0 && given[NAME] == Py_None) return PyBytes_FromStringAndSize("", 0);
+  if (leaves <= 0 || !put_header(work, given, leaves) || !sha256(0, work->header.data, work->header.size, NULL, 0, hash)) return NULL;
+  if (insert_block(self, work, given, hash)) return PyBytes_FromStringAndSize((char *)hash, DIGEST_BYTES);
+  /* Python cannot try again if the failure has rolled back the whole transaction. */
+  if (sqlite3_get_autocommit(self->database)) raise_failure(self, sqlite3_extended_errcode(self->database));
+  return NULL;
+}
+
 /* A name is None or (header encoding, the statement that records it, that statement's parameters). */
 static int is_name(PyObject *name) {
   return name == Py_None || (PyTuple_Check(name) && PyTuple_Size(name) == 3 && PyBytes_Check(PyTuple_GetItem(name, 0)) &&
@@ -195,6 +241,24 @@ static int is_name(PyObject *name) {
 static int is_call(PyObject *const *given, Py_ssize_t number) {
   return number == ALL && PyList_Check(given[CHANGES]) && PyDict_Check(given[READERS]) && PyDict_Check(given[NAMES]) &&
          PyUnicode_Check(given[INSERT_BLOCK]) && PyBytes_Check(given[PREVIOUS]) && is_name(given[NAME]) && PyUnicode_Check(given[USER]);
+}
+
+/* seal(images, readers, names, ...), with the other arguments of `commit`: write the block into the open transaction, but not
+   the index row of its name. Return None, having done nothing, if Python must do it. */
+PyObject *RowWriter_seal(PyObject *object, PyObject *const *given, Py_ssize_t number) {
+  RowWriter *self = (RowWriter *)object;
+  if (!is_call(given, number)) {
+    PyErr_SetString(PyExc_TypeError, "seal(images, readers, names, insert_block, pack, shard, height, previous, time_us, name, user, schema)");
+    return NULL;
+  }
+  if (self->busy || self->database == NULL || PyList_Size(given[CHANGES]) > CHANGES_MAX) Py_RETURN_NONE;
+  Work work = {.count = 0};
+  make_place(self, 1);
+  self->busy = 1;
+  PyObject *found = seal(self, &work, given);
+  self->busy = 0;
+  free_all(&work);
+  return found != NULL || PyErr_Occurred() ? found : Py_NewRef(Py_None);
 }
 
 PyObject *RowWriter_commit(PyObject *object, PyObject *const *given, Py_ssize_t number) {

@@ -39,12 +39,6 @@ def register_decimal_sum(connection: apsw.Connection, overflow: Callable[[], Non
 def register_variance(connection: apsw.Connection, name: str, sample: bool, root: bool, /) -> None: ...
 def split_literals(text: str, /) -> tuple[str, tuple[int | str, ...]] | None: ...
 def encode_row(values: tuple[Any, ...], before: tuple[Any, ...] | None, unchanged: object, /) -> bytes | None: ...
-def changes_of(
-    images: list[Any], readers: dict[str, str | None], names: dict[str, bytes], /
-) -> tuple[bytes, list[bytes]] | None: ...
-def header(
-    shard: int, height: int, previous: bytes, root: bytes, changes: int, time_us: int, name: bytes, user: str, schema: int, /
-) -> bytes: ...
 def calls_openssl(asked: bool, /) -> bool: ...
 def past_rows(data: bytes, position: int, /) -> int: ...
 
@@ -55,6 +49,22 @@ class RowWriter:
     def commit(
         self,
         changes: list[Any],
+        readers: dict[str, str | None],
+        names: dict[str, bytes],
+        insert_block: str,
+        pack: Callable[[bytes], bytes],
+        shard: int,
+        height: int,
+        previous: bytes,
+        time_us: int,
+        name: tuple[bytes, str, tuple[str, int]] | None,
+        user: str,
+        schema: int,
+        /,
+    ) -> bytes | None: ...
+    def seal(
+        self,
+        images: list[Any],
         readers: dict[str, str | None],
         names: dict[str, bytes],
         insert_block: str,

@@ -41,10 +41,14 @@ Outcome read_change(RowWriter *self, PyObject *given, PyObject *readers, Change 
    the same way in Python. */
 Outcome run_statement(RowWriter *self, sqlite3_stmt *statement, PyObject *parameters);
 
+/* Raise SQLite's error as an apsw exception, unless a Python exception stopped the statement. */
+Outcome raise_failure(RowWriter *self, int code);
+
 /* Append the encoded row with this rowid. Return 0 if it is missing or unreadable. */
 int put_row(sqlite3_stmt *reader, int64_t rowid, Buffer *out);
 
-/* commit(changes, readers, names, ...): a method of RowWriter. */
+/* The methods commit(changes, readers, names, ...) and seal(images, readers, names, ...) of RowWriter. */
+PyObject *RowWriter_seal(PyObject *object, PyObject *const *given, Py_ssize_t number);
 PyObject *RowWriter_commit(PyObject *object, PyObject *const *given, Py_ssize_t number);
 
 #endif

@@ -19,9 +19,8 @@ from hashlib import sha256
 from itertools import chain, islice
 from typing import Any, Final
 
-from fauna import native
 from fauna.chain.encoding import DELETE, Header, block_hash, decode_header, genesis, text, varint
-from fauna.chain.merkle import Frontier, root_of
+from fauna.chain.merkle import Frontier
 from fauna.chain.packing import IN_PARTS, Packer
 from fauna.clock import HybridClock
 from fauna.shard.sqlite.chain.captured import Captured
@@ -98,14 +97,14 @@ class Sealer:
         self._clock = clock
         self._rows_max = settings.sealer_rows_max
         self._packer = Packer()
-        self._library: Any = native.compiled()
         self.rows: Any = None
         self.tables = SealedTables(self._execute, committed, settings)
         self._to_read = RowsToRead(handle, self.tables, committed)
         self.captured = Captured(self.tables, self._to_read, settings)
         self.prefix: tuple[Frontier, Iterator[bytes]] | None = None
         self._ahead: tuple[Frontier, bytes, bool] | None = None  # from `seal_ahead`: hashes, payload, has DDL
-        self._sealing: Header | None = None  # the latest block in the open transaction
+        # The latest block in the open transaction; the height is 0 if there is none.
+        self._sealing_height = self._sealing_time_us = self._sealing_schema = 0
         self._sealing_hash = b""
         self.height = 0
         self.hash = b""
@@ -125,7 +124,7 @@ class Sealer:
 
     def begin(self) -> None:
         """Reset the state for a new engine transaction."""
-        self._sealing = None
+        self._sealing_height = 0
         self._ahead = None
         self.prefix = None
         self.captured.clear()
@@ -137,7 +136,7 @@ class Sealer:
         """Return whether `seal_ahead` has work to do."""
         captured = self.captured
         is_large = captured.size > _PART_BYTES or captured.spool is not None or self.prefix is not None
-        return is_large and self._ahead is None and self._sealing is None
+        return is_large and self._ahead is None and not self._sealing_height
 
     def seal_ahead(self) -> None:
         """Write the changes of a large transaction before it gets its timestamp. Nothing else may change until `seal`."""
@@ -162,14 +161,14 @@ class Sealer:
         A cross-shard transaction has a block on each of its shards, even one without net changes: the other blocks name that
         shard, and any of them gives the commit time.
         """
-        if self._sealing is not None:
+        if self._sealing_height:
             return  # the block was adopted
         captured = self.captured
         if not captured.images and captured.spool is None and not stamp.shards:
             return
         self._guard.start(None, inline=False)
         if self._ahead is None and captured.spool is None:
-            if self._library is not None and self._seal_in_c(stamp, captured.images):
+            if self.rows is not None and self._seal_in_c(stamp, captured.images):
                 return
             changes, defines = netted(captured.images, self.tables, self._to_read)
             if not changes and not stamp.shards:
@@ -195,23 +194,15 @@ class Sealer:
             if image[0] > DELETE:  # DDL, which has its statement in place of the table
                 return False
         tables = self.tables
-        found = self._library.changes_of(images, tables.readers([image[1] for image in images]), tables.names)
-        if found is None:
-            return False
-        payload, leaves = found
-        if not leaves and not stamp.shards:
-            return True
-        root = root_of([sha256(leaf).digest() for leaf in leaves])
         height, time_us = self.height + 1, stamp.time_us or self._clock.next_us()
-        previous = self.hash or self._genesis()
-        encoded = self._library.header(
-            self._number, height, previous, root, len(leaves), time_us, stamp.name(), stamp.user, self._schema
-        )
-        header = Header(
-            self._number, height, previous, root, len(leaves), time_us, stamp.gtrid, stamp.shards, stamp.user, 0, self._schema
-        )
-        self._store(header, encoded, self._packer.packed(payload))
-        return True
+        name = (stamp.name(), _INSERT_TRANSACTION, (stamp.gtrid, height)) if stamp.gtrid or stamp.shards else None
+        found: bytes | None = self.rows.seal(
+            images, tables.readers([image[1] for image in images]), tables.names, _INSERT_BLOCK, self._packer.packed,
+            self._number, height, self.hash or self._genesis(), time_us, name, stamp.user, self._schema,
+        )  # fmt: skip
+        if found:  # otherwise no row has changed
+            self._stored(found, height, time_us, self._schema, stamp.gtrid)
+        return found is not None
 
     def _seal_small(self, stamp: Stamp, changes: list[bytes], defines: bool) -> None:
         parts: list[bytes] = []
@@ -244,12 +235,15 @@ class Sealer:
         self._store(header, header.encode(), payload)
 
     def _store(self, header: Header, encoded: bytes, payload: bytes) -> None:
-        self._sealing_hash = block_hash(encoded)
-        block = header.height, encoded, payload, self._sealing_hash
-        self._insert(_INSERT_BLOCK, block)
-        if header.gtrid:
-            self._insert(_INSERT_TRANSACTION, (header.gtrid, header.height))
-        self._sealing = header
+        found = block_hash(encoded)
+        self._insert(_INSERT_BLOCK, (header.height, encoded, payload, found))
+        self._stored(found, header.height, header.time_us, header.schema, header.gtrid)
+
+    def _stored(self, found: bytes, height: int, time_us: int, schema: int, gtrid: str) -> None:
+        """Record the block with the hash `found`, whose row is in the open transaction."""
+        if gtrid:
+            self._insert(_INSERT_TRANSACTION, (gtrid, height))
+        self._sealing_hash, self._sealing_height, self._sealing_time_us, self._sealing_schema = found, height, time_us, schema
 
     def _insert(self, sql: str, row: tuple[Stored, ...]) -> None:
         if self.rows is None or not self.rows.run(sql, row):
@@ -279,12 +273,11 @@ class Sealer:
 
     def committed(self) -> None:
         """Record that the transaction has committed."""
-        sealing = self._sealing
-        if sealing is not None:
+        if self._sealing_height:
             self.hash = self._sealing_hash
-            self.height = sealing.height
-            self.time_us, self._schema = sealing.time_us, sealing.schema
-            self._sealing = None
+            self.height = self._sealing_height
+            self.time_us, self._schema = self._sealing_time_us, self._sealing_schema
+            self._sealing_height = 0
             if self.tables.redefined:
                 self.tables.forget_redefined()
 
@@ -293,12 +286,11 @@ class Sealer:
     @property
     def latest(self) -> tuple[int, int]:
         """Return the height and time of the latest block, including those of the open transaction."""
-        sealing = self._sealing
-        return (sealing.height, sealing.time_us) if sealing is not None else (self.height, self.time_us)
+        return (self._sealing_height, self._sealing_time_us) if self._sealing_height else (self.height, self.time_us)
 
     def previous(self) -> bytes:
         """Return the `previous` hash for the next block."""
-        if self._sealing is not None:
+        if self._sealing_height:
             return self._sealing_hash
         return self.hash or self._genesis()
 
