@@ -14,7 +14,7 @@ from fauna.catalog.placement import SINGLE_SHARD, placement_of
 from fauna.catalog.schema import TEMPORARY_IDS, Catalog, Column, Table
 from fauna.errors import SqlError, error
 from fauna.shard.shard import Counted, Statements, Transaction
-from fauna.sqltypes import INTEGERS, UINT64_MAX, from_unsigned, integer_range
+from fauna.sqltypes import INT64_MAX, INTEGERS, UINT64_MAX, from_unsigned, integer_range
 
 DOUBLE_LIMIT: Final = 1 << 53
 INTERVAL_DOUBLINGS_MAX: Final = 15
@@ -197,13 +197,13 @@ class AutoIncrement:
         return counter is not None and 0 < number < counter.next
 
     def take_alone(self, table: Table) -> int:
-        """Return the next value for a single-row statement, or 0 if the counter is not cached or is exhausted."""
+        """Return the next value for a single-row statement, or 0 if the counter is not cached or is near its end."""
         counter = self._counters.get(table.id)
         if counter is None:
             return 0
         with counter.lock:
             number = counter.next
-            if number > counter.limit:
+            if number > counter.limit or number >= INT64_MAX:
                 return 0
             counter.next = number + 1
         return number

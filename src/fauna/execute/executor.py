@@ -11,7 +11,7 @@ from fauna.plan.context import StatementContext
 from fauna.plan.parameters import ShardStatement
 from fauna.plan.query import QueryPlan
 from fauna.plan.steps import OnOneShard, ReadStep, WriteOnShards
-from fauna.plan.writing import ChangePlan, InsertPlan
+from fauna.plan.writing import ChangePlan, DeletePlan, InsertPlan, UpdatePlan
 from fauna.result.packets import PacketForms, Packets, PacketSource
 from fauna.shard.engine_errors import NoSuchObject
 from fauna.shard.keyed_change import KeyedChange
@@ -93,11 +93,11 @@ class Executor(Protocol):
         means that nothing was done and the general path is needed.
         """
 
-    def insert_alone(self, context: StatementContext, plan: InsertPlan, args: Args) -> tuple[Counts, Ticket] | None:
-        """Run and commit an autocommit INSERT, like `write_row`."""
+    def write_alone(self, context: StatementContext, plan: InsertPlan | UpdatePlan | DeletePlan, args: Args) -> Counts | None:
+        """Run and commit a plan that `autocommit_writes.is_one_statement` accepts.  None is as for `write_row`."""
 
     def insert_stored(self, change: KeyedChange, rowid: int, values: Args, counter: Counted | None) -> Ticket | None:
-        """Insert and commit stored values; they are durable when the ticket is done.  counter: see `Shard.insert_row`."""
+        """Insert and commit stored values; they are durable when the ticket is done.  `counter` is committed with them."""
 
     def insert(self, run: Run, plans: Sequence[tuple[InsertPlan, Iterable[Args]]], tail: Args) -> Counts:
         """Insert the rows of plans that differ in the shape of their rows alone; `tail` are the arguments of the rest of the

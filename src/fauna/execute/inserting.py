@@ -18,7 +18,7 @@ from fauna.execute.references import hold_parents
 from fauna.execute.row_buffer import RowBuffer
 from fauna.execute.row_numbering import RowNumbering
 from fauna.execute.row_queries import OutsideView, must_be_in_view, query_row
-from fauna.execute.run import Args, Counts, Run, assignments, replaced, row_if_there, whole_row
+from fauna.execute.run import Args, Counts, Run, assignments, replaced, row_if_there, upsert_affected, whole_row
 from fauna.execute.source_rows import guards_target, selected_rows
 from fauna.execute.triggers import has_any
 from fauna.execute.unique_keys import Taken, as_stored, claim, first_conflicting_shard
@@ -542,7 +542,7 @@ class Inserter:
         """Count one upsert update.  changed: None if IGNORE has skipped it."""
         self.counts.duplicates += 1
         self.numbering.left()
-        self.counts.affected += 2 if changed else 1 if changed is not None and self.run.found_rows else 0
+        self.counts.affected += upsert_affected(changed, found_rows=self.run.found_rows)
         if changed and self.plan.selected is None:
             self.counts.insert_id = self.numbering.own_id
             self.numbering.seen()

@@ -15,8 +15,8 @@ from fauna.execute.run import Args, Counts, assignments
 from fauna.plan.context import StatementContext
 from fauna.plan.parameters import Supply
 from fauna.plan.writing import DeletePlan, InsertPlan, PointWrite, UpdatePlan
-from fauna.shard.shard import Shard, Statements, Transaction
-from fauna.sqltypes import Row, Stored, Ticket
+from fauna.shard.shard import Statements, Transaction
+from fauna.sqltypes import Row, Stored
 
 
 class RowRun:
@@ -51,26 +51,7 @@ def insert(run: RowRun, plan: InsertPlan, args: Args) -> Counts | None:
     if not _is_free(run, writer, plan, point, rowid):
         return None
     values = program.build(args, run.supply)
-    return _inserted(writer, plan, point, rowid, values) if not _lacks(values, point) else None
-
-
-def insert_alone(run: RowRun, plan: InsertPlan, args: Args, shard: Shard, user: str) -> tuple[Counts, Ticket] | None:
-    """Run an autocommit INSERT, which is committed on return and durable when the ticket is done."""
-    point, program = plan.point, plan.rows[0].values
-    if point is None or program is None:
-        return None
-    rowid = point.rowid(args, run.supply)
-    if type(rowid) is not int or plan.auto >= 0 and not run.autos.is_behind(plan.table, rowid):
-        return None
-    said = run.context.warnings_count
-    values = program.build(args, run.supply)
-    ticket = None
-    if not _lacks(values, point):
-        ticket = shard.insert_row(point.table, rowid, point.write, values, user, run.must_be_current)
-    if ticket is None:
-        _unsay(run.context, said)
-        return None
-    return _one_row(plan, rowid), ticket
+    return _inserted(writer, plan, point, rowid, values) if not lacks_value(values, point) else None
 
 
 def update(run: RowRun, plan: UpdatePlan, args: Args) -> Counts | None:
@@ -121,7 +102,7 @@ def _update(run: RowRun, point: PointWrite, rowid: int, params: Sequence[Stored]
     changed = 0
     for changes, *values in found:
         if changes:
-            if _lacks(values, point):
+            if lacks_value(values, point):
                 return None
             values.append(rowid)
             writer.write_row("UPDATE", point.table, rowid, point.write, values)
@@ -153,7 +134,7 @@ def _unsay(context: StatementContext, said: int) -> None:
     context.warnings_count = said
 
 
-def _lacks(values: Sequence[Stored], point: PointWrite) -> bool:
+def lacks_value(values: Sequence[Stored], point: PointWrite) -> bool:
     """Return whether a NOT NULL column would get NULL."""
     for i in point.required:  # noqa: SIM110 (a generator takes longer, and this is asked at every write)
         if values[i] is None:

@@ -19,7 +19,7 @@ from fauna.plan.distribution import Distribution
 from fauna.plan.parameters import ConstantRefused, Parameters, ShardStatement, Supply
 from fauna.shard.engine_errors import EngineError
 from fauna.shard.shard import MatchCheck, Rows, Statements, TableAccess, Transaction, Written
-from fauna.sqltypes import Row, Stored
+from fauna.sqltypes import Row, Stored, Ticket
 
 Args = Sequence[Stored]
 
@@ -29,7 +29,7 @@ class Counts:
     for speed: every write creates one.
     """
 
-    __slots__ = ("affected", "changed", "duplicates", "generated_id", "insert_id", "matched", "records", "rows")
+    __slots__ = ("affected", "changed", "duplicates", "durable", "generated_id", "insert_id", "matched", "records", "rows")
 
     def __init__(self, affected: int = 0, matched: int = 0, changed: int = 0, records: int = 0, insert_id: int = 0) -> None:
         self.affected = affected
@@ -40,6 +40,17 @@ class Counts:
         self.insert_id = insert_id
         self.generated_id = 0
         self.rows: list[Row] = []
+        self.durable: Ticket | None = None  # set if the write has committed already
+
+
+def update_counts(context: StatementContext, *, found_rows: bool) -> Counts:
+    """Return the counts of an UPDATE that the engine has run."""
+    return Counts(context.matched if found_rows else context.changed, context.matched, context.changed)
+
+
+def upsert_affected(changed: int | None, *, found_rows: bool) -> int:
+    """Return the affected rows for one row that ON DUPLICATE KEY UPDATE has matched.  changed: None if IGNORE has skipped it."""
+    return 2 if changed else 1 if changed is not None and found_rows else 0
 
 
 Search = tuple[ShardStatement, Distribution | None, Args, Sequence[TableAccess]]

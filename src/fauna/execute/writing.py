@@ -15,7 +15,7 @@ from fauna.execute.references import hold_parents, parents_changed, parents_went
 from fauna.execute.row_buffer import RowBuffer
 from fauna.execute.row_moves import move_row
 from fauna.execute.row_queries import OutsideView, must_be_in_view, query_row
-from fauna.execute.run import Args, Counts, Run, assignments, check, row_if_there, shard_after_move, whole_row
+from fauna.execute.run import Args, Counts, Run, assignments, check, row_if_there, shard_after_move, update_counts, whole_row
 from fauna.execute.searches import note_search
 from fauna.execute.triggers import has_after, settle_nulls
 from fauna.execute.unique_keys import claim
@@ -93,7 +93,7 @@ def update(run: Run, plan: UpdatePlan, args: Args, step: WriteOnShards) -> Count
     _on_shards(run, step, write)
     if plan.auto >= 0 and context.changed and run.counts_ids(plan.table):
         run.autos.updated(plan.table, run.transaction, run.shards)
-    return Counts(context.matched if run.found_rows else context.changed, context.matched, context.changed)
+    return update_counts(context, found_rows=run.found_rows)
 
 
 def _match_after_wait(run: Run, writer: Statements, match: ShardStatement, args: Args, table: str) -> MatchCheck:

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Final
 
 from fauna.catalog.slot_map import SlotMap
 from fauna.execute import inserting, point_writes, scatter_gather, triggered_inserting, writing
+from fauna.execute.autocommit_writes import AutocommitWriter
 from fauna.execute.executor import Locking, RowsMoved
 from fauna.execute.run import Counts, Run
 from fauna.plan.context import StatementContext
@@ -39,6 +40,7 @@ class EmbeddedShards:
             session.supply, session.instance.numbers.auto_increments, session.must_be_current, session.diagnostics.context,
             found_rows=session.client.found_rows,
         )  # fmt: skip
+        self._autocommit = AutocommitWriter(self._row_run, session.watch, self._user)
 
     def read(
         self, transaction: Transaction | None, step: ReadStep, statement: ShardStatement, args: Args,
@@ -175,19 +177,26 @@ class EmbeddedShards:
             return point_writes.update(run, plan, args)
         return point_writes.delete(run, plan, args) if isinstance(plan, DeletePlan) else None
 
-    def insert_alone(self, context: StatementContext, plan: InsertPlan, args: Args) -> tuple[Counts, Ticket] | None:
-        storage, run = self._session.storage, self._row_run
-        if storage.gate is not None:
-            return None  # its shard has to be found
-        run.context = context
-        return point_writes.insert_alone(run, plan, args, storage.shards[0], self._user)
+    def write_alone(self, context: StatementContext, plan: InsertPlan | UpdatePlan | DeletePlan, args: Args) -> Counts | None:
+        session, run, writer = self._session, self._row_run, self._autocommit
+        values = session.variables.values
+        run.context, run.inline = context, session.statement.inline
+        writer.steps_by_one = values["auto_increment_increment"] == 1
+        writer.zero_is_value = "NO_AUTO_VALUE_ON_ZERO" in values["sql_mode"]
+        return writer.run(session.storage.shards[0].autocommit, plan, args)
 
     def insert_stored(self, change: KeyedChange, rowid: int, values: Args, counter: Counted | None) -> Ticket | None:
         session = self._session
         if session.storage.gate is not None:
             return None  # its shard has to be found
-        shard = session.storage.shards[0]
-        return shard.insert_row(change.table, rowid, change.write, values, self._user, session.must_be_current, counter)
+        shard = session.storage.shards[0].autocommit
+        if not shard.begin(change.table):
+            return None
+        try:
+            session.must_be_current()
+            return shard.commit_row(rowid, change.write, values, self._user, counter)
+        finally:
+            shard.end()
 
     def insert(self, run: Run, plans: Sequence[tuple[InsertPlan, Iterable[Args]]], tail: Args) -> Counts:
         if plans[0][0].triggered:

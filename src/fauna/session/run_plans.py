@@ -16,6 +16,7 @@ from fauna.catalog.schema import MASK, Catalog, Column, Table
 from fauna.catalog.sqlite.violations import explain_violation
 from fauna.errors import SqlError, error
 from fauna.execute import short_sort
+from fauna.execute.autocommit_writes import is_one_statement
 from fauna.execute.run import Counts, Run
 from fauna.metrics.engine_counters import SORTED
 from fauna.plan.context import StatementContext, this_thread
@@ -31,7 +32,7 @@ from fauna.session.accounts.names import lacks
 from fauna.session.audit import hooks
 from fauna.session.ddl.table_expressions import compile_generated
 from fauna.session.failures import without_hidden_tables
-from fauna.session.fastpath.autocommit_insert import insert_alone
+from fauna.session.fastpath.autocommit_insert import is_alone
 from fauna.session.fastpath.row_stream import PacketRows
 from fauna.session.function_calls import begin_calls, must_not_be_used
 from fauna.session.missed_conflicts import check_found_rows
@@ -370,34 +371,12 @@ def insert(session: State, plans: Sequence[tuple[InsertPlan, Iterable[Args]]]) -
     listed = plan.selected is not None or len(plans) > 1 or len(plan.rows) > 1
     many = listed or not isinstance(first, (list, tuple)) or len(first) > 1
     tail = first[0] if isinstance(first, (list, tuple)) else ()
-    done = insert_alone(session, plan, tail) if not many and not plan.requirements.calls else None
-    if done is not None:
-        session.status_counters.changed("INSERT", 1)
-        return done
-    transaction = writable(session, plan)
-    named = not many and plan.point is not None and session.transactions.explicit
-    # A single row's shard is locked once the row is known.  A statement that needs other shards locks all, in order.
-    others = bool(plan.parents or plan.late_keys or plan.spread_keys and transaction.has_written)
-    spreads = bool(many or plan.triggered or plan.requirements.calls)  # what these write may be on any shard
-    if not named and (spreads or plan.place is None or others or not plan.is_plain):
-        _lock(session, transaction, plan, ())
-    context = session.new_context(storing=True)
-    if plan.ignore:
-        context.strict = False
-    context.null_fails = context.strict or not (many or plan.ignore)
-    for condition, *parts in plan.notes:
-        context.warn(condition, *parts)
-    if plan.sequences:
-        session.sequences_ready(plan.sequences)
-    counts = session.executor.write_row(transaction, context, plan, tail) if named else None
+    counts = None
+    if not many and _may_write_alone(session, plan):
+        counts = session.executor.write_alone(_insert_context(session, plan, many=False), plan, tail)
     if counts is None:
-        if named:
-            _lock(session, transaction, plan, ())
-        run = run_of(session, transaction, context)
-        if plan.locks:
-            run = locking_reads.with_parts_locked(session, run, plan.locks, tail)
-        with reading.leaving_snapshot_provisional(session, transaction) if plan.selected is not None else _NO_CONTEXT:
-            counts = written(session, plan, run, lambda run: session.executor.insert(run, plans, tail))
+        counts = _insert_in_transaction(session, plans, tail, many=many)
+    context = session.diagnostics.context
     if counts.generated_id:
         session.diagnostics.last_insert_id = counts.generated_id
     elif context.insert_id is not None:
@@ -410,6 +389,47 @@ def insert(session: State, plans: Sequence[tuple[InsertPlan, Iterable[Args]]]) -
     if many or context.warnings_count and session.variables.values["sql_warnings"]:
         info = f"Records: {counts.records}  Duplicates: {counts.duplicates}  Warnings: {context.warnings_count}"
     return finished(session, counts, info, plan.returning)
+
+
+def _may_write_alone(session: State, plan: InsertPlan | ChangePlan) -> bool:
+    """Tell whether the statement may try the autocommit fast path, which needs no transaction."""
+    return is_alone(session) and session.storage.gate is None and session.remote is None and is_one_statement(plan)
+
+
+def _insert_context(session: State, plan: InsertPlan, *, many: bool) -> StatementContext:
+    context = session.new_context(storing=True)
+    if plan.ignore:
+        context.strict = False
+    context.null_fails = context.strict or not (many or plan.ignore)
+    for condition, *parts in plan.notes:
+        context.warn(condition, *parts)
+    return context
+
+
+def _insert_in_transaction(
+    session: State, plans: Sequence[tuple[InsertPlan, Iterable[Args]]], tail: Args, *, many: bool
+) -> Counts:
+    plan = plans[0][0]
+    transaction = writable(session, plan)
+    named = not many and plan.point is not None and session.transactions.explicit
+    # A single row's shard is locked once the row is known.  A statement that needs other shards locks all, in order.
+    others = bool(plan.parents or plan.late_keys or plan.spread_keys and transaction.has_written)
+    spreads = bool(many or plan.triggered or plan.requirements.calls)  # what these write may be on any shard
+    if not named and (spreads or plan.place is None or others or not plan.is_plain):
+        _lock(session, transaction, plan, ())
+    context = _insert_context(session, plan, many=many)
+    if plan.sequences:
+        session.sequences_ready(plan.sequences)
+    counts = session.executor.write_row(transaction, context, plan, tail) if named else None
+    if counts is None:
+        if named:
+            _lock(session, transaction, plan, ())
+        run = run_of(session, transaction, context)
+        if plan.locks:
+            run = locking_reads.with_parts_locked(session, run, plan.locks, tail)
+        with reading.leaving_snapshot_provisional(session, transaction) if plan.selected is not None else _NO_CONTEXT:
+            counts = written(session, plan, run, lambda run: session.executor.insert(run, plans, tail))
+    return counts
 
 
 def written(session: State, plan: Plan, run: Run, write: Callable[[Run], Counts]) -> Counts:
@@ -437,29 +457,14 @@ def change(session: State, plan: ChangePlan, args: Args) -> Result:
         must_not_be_used(session, plan)
     if plan.requirements.calls:
         begin_calls(session, plan)
+    counts = None
     if session.transactions.moved is not None:
         plan = _after_move(session, plan, args)
-    transaction = writable(session, plan)
-    named = session.transactions.explicit and isinstance(plan, (UpdatePlan, DeletePlan)) and plan.point is not None
-    step = None if named else _lock(session, transaction, plan, args)
-    updates = isinstance(plan, (UpdatePlan, RowwiseUpdatePlan))
-    context = session.new_context(storing=updates)
-    if isinstance(plan, (UpdatePlan, RowwiseUpdatePlan)):
-        for condition, *parts in plan.notes:
-            context.warn(condition, *parts)
-    if plan.sequences:
-        session.sequences_ready(plan.sequences)
-    if updates:
-        if plan.ignore:
-            context.strict = False
-        context.null_fails = context.strict
-    counts = session.executor.write_row(transaction, context, plan, args) if step is None else None
+    elif isinstance(plan, (UpdatePlan, DeletePlan)) and _may_write_alone(session, plan):
+        counts = session.executor.write_alone(_change_context(session, plan), plan, args)
     if counts is None:
-        step = step or _lock(session, transaction, plan, args)
-        run, on_shards = run_of(session, transaction, context), step
-        if plan.locks:
-            run = locking_reads.with_parts_locked(session, run, plan.locks, args)
-        counts = written(session, plan, run, lambda run: session.executor.change(run, plan, args, on_shards))
+        counts = _change_in_transaction(session, plan, args)
+    context, updates = session.diagnostics.context, isinstance(plan, (UpdatePlan, RowwiseUpdatePlan))
     session.status_counters.changed(change_of(plan), counts.changed if updates else counts.affected)
     if not updates:
         return finished(session, counts, "", plan.returning if isinstance(plan, (DeletePlan, RowwiseDeletePlan)) else None)
@@ -467,6 +472,35 @@ def change(session: State, plan: ChangePlan, args: Args) -> Result:
     if context.insert_id is not None:
         session.diagnostics.last_insert_id = counts.insert_id = context.insert_id
     return finished(session, counts, info, None)
+
+
+def _change_context(session: State, plan: ChangePlan) -> StatementContext:
+    if not isinstance(plan, (UpdatePlan, RowwiseUpdatePlan)):
+        return session.new_context(storing=False)
+    context = session.new_context(storing=True)
+    for condition, *parts in plan.notes:
+        context.warn(condition, *parts)
+    if plan.ignore:
+        context.strict = False
+    context.null_fails = context.strict
+    return context
+
+
+def _change_in_transaction(session: State, plan: ChangePlan, args: Args) -> Counts:
+    transaction = writable(session, plan)
+    named = session.transactions.explicit and isinstance(plan, (UpdatePlan, DeletePlan)) and plan.point is not None
+    step = None if named else _lock(session, transaction, plan, args)
+    context = _change_context(session, plan)
+    if plan.sequences:
+        session.sequences_ready(plan.sequences)
+    counts = session.executor.write_row(transaction, context, plan, args) if step is None else None
+    if counts is None:
+        step = step or _lock(session, transaction, plan, args)
+        run, on_shards = run_of(session, transaction, context), step
+        if plan.locks:
+            run = locking_reads.with_parts_locked(session, run, plan.locks, args)
+        counts = written(session, plan, run, lambda run: session.executor.change(run, plan, args, on_shards))
+    return counts
 
 
 def _after_move(session: State, plan: ChangePlan, args: Args) -> ChangePlan:
@@ -524,7 +558,11 @@ def finished(session: State, counts: Counts, info: str, returning: tuple[ResultC
         session.sequences_moved()
     if session.statement.note is not None:
         hooks.sealed(session)
-    durable = session.transactions.end_statement()
+    durable = counts.durable
+    if durable is None:
+        durable = session.transactions.end_statement()
+    else:
+        session.transactions.end_autocommit_write(durable)
     if returning is not None:
         result = Result(returning, iter(counts.rows), warnings, session.status, durable, ready=True)
         return result.after(counts.affected, counts.insert_id)

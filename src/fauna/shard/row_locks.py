@@ -252,6 +252,10 @@ class RowLocks:
             for table in tables:
                 self._barred[table] = owner
 
+    def has_holders(self, table: str) -> bool:
+        """Return whether any owner holds a key of the table. The answer may be outdated at once."""
+        return table in self._holders
+
     def bar_if_free(self, owner: Owner, table: str) -> bool:
         """Bar a table unless another owner holds one of its keys."""
         mutex = self._mutex

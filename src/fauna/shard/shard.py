@@ -124,6 +124,33 @@ class Counted(NamedTuple):
     params: Params
 
 
+class AutocommitWrites(Protocol):
+    """The fast path for a write that is a transaction by itself and meets no lock: `begin`, a write with its commit, `end`.
+
+    After False or None, the caller runs the statement in a transaction.  A commit is durable when its ticket is done.
+    """
+
+    def begin(self, table: str) -> bool:
+        """Take the write lock for a write to this table, if that needs no wait.  After True, `end` must follow."""
+        ...
+
+    def write(self, sql: str, params: Params, watch: Watch | None, *, inline: bool) -> Written | None:
+        """Run the statement, with its constraints and cascades.  Return None if it would have to wait for a row."""
+        ...
+
+    def commit(self, user: str, counter: Counted | None) -> Ticket | None:
+        """Commit what `write` has done, together with `counter`."""
+        ...
+
+    def commit_row(self, rowid: int, sql: str, params: Params, user: str, counter: Counted | None) -> Ticket | None:
+        """Insert a row and commit, in place of `write` and `commit`.  `sql` is as for `Statements.write_row`."""
+        ...
+
+    def end(self) -> None:
+        """Undo what is not committed, and release the write lock."""
+        ...
+
+
 class RowOwnership(Protocol):
     """The assignment of rows to shards during resharding. `version` increases with each move."""
 
@@ -761,17 +788,8 @@ class Shard(Protocol):
         """Run a query like `packets`, for a long result that is streamed and not inline."""
         ...
 
-    def insert_row(
-        self, table: str, rowid: int, sql: str, params: Params, user: str, must_be_current: Callable[[], None],
-        counter: Counted | None = None,
-    ) -> Ticket | None:  # fmt: skip
-        """Insert one row and commit: the autocommit fast path. `sql` is as for `Statements.write_row`.
-
-        `must_be_current` is called while no other transaction writes; `counter` is committed with the row. Return None,
-        having done nothing, if the caller must use a transaction. An engine may always do that.
-        """
-        ...
-
+    @property
+    def autocommit(self) -> AutocommitWrites: ...
     def locks_count(self, owner: Owner) -> int:
         """Return how many rows and values of unique keys `owner` has locked here."""
         ...

@@ -1,4 +1,4 @@
-"""The fast path for a single-row autocommit INSERT: written, sealed and committed in one step."""
+"""The fast path for a repeated autocommit INSERT in an embedded database, from its Python values to the commit."""
 
 from __future__ import annotations
 
@@ -10,7 +10,6 @@ from fauna.catalog.schema import Table
 from fauna.errors import SqlError
 from fauna.execute.auto_increment import AutoIncrement
 from fauna.plan.writing import InsertPlan
-from fauna.result import Result
 from fauna.session.fastpath.guard import may_run
 from fauna.session.fastpath.point_write import keyed_write
 from fauna.session.lifecycle import begin, end
@@ -21,26 +20,6 @@ from fauna.sqltypes import Stored, Ticket
 
 if TYPE_CHECKING:
     from fauna.session.state import State
-
-
-def insert_alone(session: State, plan: InsertPlan, args: Sequence[Stored]) -> Result | None:
-    """Run a single-row plan; return None, having done nothing, to fall back to the general executor."""
-    if plan.point is None or plan.returning is not None or plan.ignore or plan.notes or plan.sequences:
-        return None
-    if not _is_alone(session):
-        return None
-    context = session.new_context(storing=True)
-    context.null_fails = True
-    done = session.executor.insert_alone(context, plan, args)
-    if done is None:
-        return None
-    counts, durable = done
-    diagnostics = session.diagnostics
-    if context.insert_id is not None:
-        diagnostics.last_insert_id = counts.insert_id = context.insert_id
-    diagnostics.row_count = counts.affected
-    session.transactions.end_autocommit_write(durable)
-    return Result(None, None, context.warnings_count, session.status, durable).after(counts.affected, counts.insert_id, "")
 
 
 def cached_insert(session: State, statement: PreparedStatement) -> KeyedWrite | None:
@@ -70,7 +49,7 @@ def insert_again(session: State, kept: KeyedWrite, values: Any) -> tuple[int, Ti
     statement = begin(session, kept.text, (), True, time())
     done: tuple[int, Ticket] | None = None
     try:
-        if _is_alone(session):
+        if is_alone(session):
             session.new_context(storing=True)
             rowid = row[kept.key_at]
             if kept.counted is not None and not rowid:
@@ -117,10 +96,16 @@ def _numbers(session: State) -> AutoIncrement:
     return session.instance.numbers.auto_increments
 
 
-def _is_alone(session: State) -> bool:
+def is_alone(session: State) -> bool:
     """Return whether the statement is a transaction by itself."""
     transactions, statement = session.transactions, session.statement
-    if transactions.explicit or transactions.current is not None or transactions.is_xa or transactions.within:
+    if (
+        transactions.explicit
+        or transactions.current is not None
+        or transactions.is_xa
+        or transactions.within
+        or transactions.gathering
+    ):
         return False
     if transactions.next.is_read_only:
         return False

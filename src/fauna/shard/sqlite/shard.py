@@ -26,9 +26,10 @@ from fauna.shard.interrupt import Watch
 from fauna.shard.lock_report import LockWait
 from fauna.shard.row_locks import RowLocks
 from fauna.shard.shadow import FilledShadow, Shadow, ShadowPlan
-from fauna.shard.shard import Counted, Params, RowChange, RowOwnership, Siblings, TransactionOptions, locked
+from fauna.shard.shard import Params, RowChange, RowOwnership, Siblings, TransactionOptions, locked
+from fauna.shard.sqlite.autocommit import SqliteAutocommit
 from fauna.shard.sqlite.branch import SqliteBranch
-from fauna.shard.sqlite.chain.block_sealer import Sealer, Stamp
+from fauna.shard.sqlite.chain.block_sealer import Sealer
 from fauna.shard.sqlite.chain.pruning import Pruning
 from fauna.shard.sqlite.chain.shard_chain import ShardChain
 from fauna.shard.sqlite.connection import Configure, Handle, open_connection, open_for_thread
@@ -41,7 +42,7 @@ from fauna.shard.sqlite.history.versions_file import versions_file
 from fauna.shard.sqlite.mvcc.private_views import PrivateViews
 from fauna.shard.sqlite.mvcc.recent_commits import CommitWatch, RecentCommits
 from fauna.shard.sqlite.mvcc.view_self_test import tested_vfs
-from fauna.shard.sqlite.mvcc.write_set import Change, EqualKey, binary_equal_key
+from fauna.shard.sqlite.mvcc.write_set import EqualKey, binary_equal_key
 from fauna.shard.sqlite.page_caches import PageCache, PageCaches
 from fauna.shard.sqlite.read_transactions import ReadTransactions
 from fauna.shard.sqlite.reader_pool import AnyRows, ReaderPool, StreamRows, run_inline, run_streamed
@@ -58,10 +59,8 @@ from fauna.shard.sqlite.wal.preallocate import WalPreallocator
 from fauna.shard.sqlite.writer import Writer
 from fauna.shard.start_gate import StartGate
 from fauna.shard.write_lock import WriteQueue
-from fauna.sqltypes import Row, Ticket
+from fauna.sqltypes import Row
 
-_AUTOCOMMIT: Final = "a row that is a transaction by itself"
-"""The lock owner that bars a table during an autocommit insert."""
 _NOTED: Final = "SELECT value FROM fauna_meta WHERE key = ?1"
 _NOTE: Final = "INSERT INTO fauna_meta VALUES (?1, ?2) ON CONFLICT DO NOTHING"
 _SEALED_AT: Final = (
@@ -144,6 +143,7 @@ class SqliteShard(ShardParts):
             writer, self.recent_commits, self._group, self._checkpointer, self.settings, callbacks.equal_key, self._sealer
         )
         self.writer.grown = node.grown
+        self.autocommit = SqliteAutocommit(self.writer, self.queue, self.row_locks, self.check_writable)
         self.past = ShardHistory(
             self.writer, lambda: self.height, self._open_versions, is_there=versions_file(self.path).exists()
         )
@@ -245,28 +245,6 @@ class SqliteShard(ShardParts):
             return self.writer.read(sql, params, watch, inline=inline)
         finally:
             queue.release()
-
-    def insert_row(
-        self, table: str, rowid: int, sql: str, params: Params, user: str, must_be_current: Callable[[], None],
-        counter: Counted | None = None,
-    ) -> Ticket | None:  # fmt: skip
-        self.check_writable()
-        if not self.queue.try_acquire():
-            return None
-        locks = self.row_locks
-        try:
-            must_be_current()
-            if not locks.bar_if_free(_AUTOCOMMIT, table):
-                return None
-            try:
-                changes: list[Change] = [(table, "INSERT", rowid, rowid, sql, params)]
-                if counter is not None:
-                    changes.append((counter.table, "UPDATE", counter.rowid, counter.rowid, counter.sql, counter.params))
-                return self.writer.commit_rows(changes, Stamp(0, user))
-            finally:
-                locks.unbar_table(table)
-        finally:
-            self.queue.release()
 
     def locks_count(self, owner: Owner) -> int:
         return self.row_locks.count(owner)

@@ -171,6 +171,16 @@ class Writer:
             self.change_capture.repeating = guard.replaying = False
         self.change_capture.changes += changes
 
+    def apply(self, change: Change) -> bool:
+        """Apply a frozen change that needs no lock and is never replayed. Return False if its row does not exist."""
+        self.handle.guard.start(None, inline=False)
+        try:
+            if self._rows is not None and self._repeat_in_c([change]):
+                return True
+        except apsw.Error as raised:
+            raise translate(raised) from None
+        return self.write(change[4], change[5], None, inline=False, mode=Mode.LATER_WRITE).changes == 1
+
     def _repeat_in_c(self, changes: Sequence[Change]) -> int:
         """Replay as many changes as C can. The rows themselves serve as block images, so no hook is needed."""
         sealer, connection = self.sealer, self._connection

@@ -1,0 +1,113 @@
+"""Autocommit writes without a transaction object: the results of the general path, and its waits."""
+
+from __future__ import annotations
+
+import random
+
+import pytest
+
+from fauna.sqltypes import MustWait
+from tests.generators.interleavings import answer, database
+
+SCHEMA = (
+    "CREATE TABLE p (id INT AUTO_INCREMENT PRIMARY KEY, u VARCHAR(3) UNIQUE, n TINYINT NOT NULL DEFAULT 0 CHECK (n <> 7))",
+    "CREATE TABLE c (id BIGINT UNSIGNED AUTO_INCREMENT PRIMARY KEY, p INT, d DECIMAL(4,1), v INT AS (p * 2) VIRTUAL, "
+    "FOREIGN KEY (p) REFERENCES p (id) ON DELETE CASCADE)",
+    "CREATE TABLE k (name VARCHAR(5) PRIMARY KEY, p INT, n INT, FOREIGN KEY (p) REFERENCES p (id) ON DELETE SET NULL)",
+    "CREATE TABLE plain (id INT AUTO_INCREMENT PRIMARY KEY, n INT NOT NULL)",
+)
+WRITES = (
+    "INSERT INTO p (u, n) VALUES ('{a}', {n})", "INSERT INTO p VALUES ({a}, NULL, {n}) RETURNING id, n + 1",
+    "INSERT INTO p VALUES (0, 'long {a}', {n})", "INSERT INTO c (p, d) VALUES ({a}, {n}.25)", "INSERT INTO plain VALUES ({a}, {n})",
+    "INSERT INTO c (p) VALUES ({n}) RETURNING id, v", "INSERT INTO plain (n) VALUES ({n})", "INSERT INTO plain VALUES ({a}.5, 1)",
+    "INSERT INTO k VALUES ('{b}', {a}, {b}) ON DUPLICATE KEY UPDATE n = VALUES(n) + {b} % 2",
+    "UPDATE p SET n = n + {n} WHERE id <= {a}", "UPDATE p SET u = '{b}' WHERE id = {a}", "UPDATE c SET p = {n} WHERE id > {a}",
+    "UPDATE k SET n = (SELECT COUNT(*) FROM c), p = {n} WHERE name = '{b}'", "UPDATE c SET d = d * 1.11 WHERE p = '{b}x'",
+    "UPDATE plain SET n = LAST_INSERT_ID(n + 1) WHERE id = {a}", "DELETE FROM p WHERE id = {a}", "DELETE FROM plain WHERE id > {a}",
+)  # fmt: skip
+SETTINGS = (
+    "sql_mode = DEFAULT", "sql_mode = DEFAULT", "sql_mode = ''", "sql_mode = 'NO_AUTO_VALUE_ON_ZERO'", "insert_id = 70",
+    "auto_increment_increment = 3", "auto_increment_increment = 1", "auto_increment_increment = 1",
+)  # fmt: skip
+
+
+def outcome(session, sql):
+    try:
+        result = session.execute(sql, inline=False)
+    except Exception as problem:  # noqa: BLE001
+        found = repr(problem)
+    else:
+        found = (list(result.rows or ()), result.affected_rows, result.insert_id, result.info, result.warnings)
+    return sql, found, answer(session, "SHOW WARNINGS"), answer(session, "SELECT LAST_INSERT_ID()")
+
+
+def story(*, is_explicit: bool):
+    """Run random writes.  A transaction of one statement, begun explicitly, takes the general path."""
+    dice, told = random.Random(1), []
+    with database(1, 1) as (session,):
+        for sql in SCHEMA:
+            answer(session, sql)
+        for _ in range(300):
+            if dice.random() < 0.06:
+                answer(session, f"SET {dice.choice(SETTINGS)}")
+            n = dice.choice((1, 2, 3, 4, 7, 200, "NULL")) if dice.random() < 0.5 else 1
+            sql = dice.choice(WRITES).format(a=dice.randrange(-1, 30), b=dice.randrange(5), n=n).replace("NULL.25", "NULL")
+            answer(session, "BEGIN" if is_explicit else "DO 0")
+            told.append(outcome(session, sql))
+            answer(session, "COMMIT")
+        told += [answer(session, f"SELECT * FROM {table} ORDER BY 1") for table in ("p", "c", "k", "plain")]
+        assert {row[0] for row in answer(session, "CALL fauna.verify()")} == {"ok"}
+    return told
+
+
+def test_random_writes_agree_with_the_general_path():
+    for fast, general in zip(story(is_explicit=False), story(is_explicit=True), strict=True):
+        assert fast == general
+
+
+@pytest.fixture
+def pair():
+    with database(1, 2) as sessions:
+        for sql in (*SCHEMA, "INSERT INTO p (id) VALUES (1), (2)", "INSERT INTO c (p) VALUES (1)"):
+            answer(sessions[0], sql)
+        yield sessions
+
+
+def opens_transaction(session, sql):
+    before = session.transactions.opened.number
+    assert not isinstance(answer(session, sql), str)
+    return session.transactions.opened.number != before
+
+
+def test_ordinary_writes_open_no_transaction_and_save_their_counter(pair):
+    first, second = pair
+    answer(second, "BEGIN")
+    answer(second, "SELECT * FROM p WHERE id = 1 LOCK IN SHARE MODE")
+    for sql in ("INSERT INTO c (p) VALUES (1)", "INSERT INTO c (p) VALUES (2)", "UPDATE c SET d = 1", "DELETE FROM c"):
+        assert not opens_transaction(first, sql)
+    number = first.catalog.relation(first.database, "c").id
+    saved = first.storage.shards[0].autocommit_query(
+        "SELECT next FROM auto_increment WHERE table_id = ?", (number,), inline=False
+    )
+    assert list(saved) == [(4,)]
+
+
+@pytest.mark.parametrize(
+    ("held", "write"),
+    [
+        ("DELETE FROM p WHERE id = 2", "INSERT INTO c (p) VALUES (2)"),
+        ("SELECT * FROM p WHERE id = 2 FOR UPDATE", "UPDATE c SET p = 2"),
+        ("UPDATE c SET d = 1", "DELETE FROM p WHERE id = 1"),
+        ("INSERT INTO k VALUES ('a', 2, 0)", "DELETE FROM p WHERE id = 2"),
+        ("INSERT INTO p (u) VALUES ('x')", "INSERT INTO p (u) VALUES ('X')"),
+    ],
+)
+def test_a_write_waits_for_the_rows_of_a_transaction(pair, held, write):
+    first, second = pair
+    answer(second, "BEGIN")
+    answer(second, held)
+    with pytest.raises(MustWait):
+        first.execute(write, inline=False)
+    answer(second, "ROLLBACK")
+    assert not isinstance(answer(first, write), str)
+    assert {row[0] for row in answer(first, "CALL fauna.verify()")} == {"ok"}
