@@ -249,3 +249,19 @@ def test_serializable_refuses_write_skew_across_shards():
                 refused = "COMMIT"
             script(first, "COMMIT")
             assert answer(second, refused) == "ERROR 1213"
+
+
+def test_interleaved_inserts_into_a_keyed_table_are_renumbered_once(pair):
+    script(pair[0], "CREATE TABLE keyed (a INT, b INT, PRIMARY KEY (a, b))", "CREATE TABLE heap (a INT, b INT)")
+    for session in pair:
+        script(session, "BEGIN")
+    for b in range(3):
+        for a, session in enumerate(pair):
+            script(session, f"INSERT INTO keyed VALUES ({a}, {b})", f"INSERT INTO heap VALUES ({a}, {b})")
+    for session in pair:
+        script(session, "COMMIT")
+    keyed = pair[0].catalog.relation(pair[0].database, "keyed").physical
+    rowids = pair[0].storage.shards[0].autocommit_query(f"SELECT rowid FROM {keyed} ORDER BY c1, c2", (), inline=False)
+    assert [rowid for (rowid,) in rowids] == [1, 2, 3, 65, 66, 67]
+    assert answer(pair[0], "SELECT GROUP_CONCAT(b, a) FROM heap") == [("00,01,10,11,20,21",)]
+    assert_intact(pair[0])

@@ -19,6 +19,7 @@ from fauna.shard.sqlite.mvcc.write_set import STATEMENT, Change
 
 OWNED_KEYS_MAX: Final = 10_000
 """The most keys that a transaction locks; beyond that it keeps the write lock instead."""
+_ROWID_GAP: Final = 64
 
 
 class GiveWay(Protocol):
@@ -218,10 +219,12 @@ class TransactionRowLocks:
         """Renumber a new row whose hidden rowid identifies another row: an uncommitted one, or one in the snapshot."""
         locks, writer = self.locks, self._work.writer
         table, _, given = writer.change_capture.changes[index][:3]
-        if not writer.shapes.of(table).hidden:
+        shape = writer.shapes.of(table)
+        if not shape.hidden:
             return
-        rowid = given
+        # A gap keeps the next rows of two transactions from colliding again. Without a key, rowids give the order of insertion.
+        rowid, step = given, _ROWID_GAP if shape.keys else 1
         while locks.blocked(self.owner, [(table, rowid)]) == (table, rowid) or was_used(table, rowid):
-            rowid += 1
+            rowid += step
         if rowid != given:
             writer.give_new_rowid(table, index, rowid)
