@@ -64,3 +64,16 @@ def test_commits_in_another_thread_of_the_server(server, reader):
         finally:
             enough.set()
         writer.result()
+
+
+@pytest.mark.parametrize("level", ["READ COMMITTED", "REPEATABLE READ"])
+def test_a_writing_transaction_reads_its_own_rows_and_its_snapshot(server, reader, level):
+    connection, read = reader
+    connection.cmd_query(f"SET SESSION TRANSACTION ISOLATION LEVEL {level}")
+    assert read(1) == 0
+    for turn in range(1, 4):
+        connection.cmd_query("UPDATE t SET n = n + 1 WHERE id BETWEEN 10 AND 19")
+        assert [read(10), read(19), read(20)] == [turn, turn, 0]
+        server.query("UPDATE snapshots.t SET n = n + 1 WHERE id = 1")
+        assert [read(1), read(10), read(2)] == [turn * (level == "READ COMMITTED"), turn, 0]
+    connection.rollback()

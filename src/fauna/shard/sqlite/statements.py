@@ -72,7 +72,7 @@ class SqliteStatements:
         if branch.reads_lock and reads:
             branch.read_locked(reads)
             return branch.results.query(work.writer.handle, sql, params, inline=inline)
-        if not work.locked and (work.has_written(reads) or work.unseen and work.reads_unseen(reads)):
+        if not work.locked and work.is_needed_by(reads):
             branch.lock()
         if branch.reads_latest or work.locked and not reads:  # a write's own lookups do not open the snapshot
             if work.locked:
@@ -92,7 +92,7 @@ class SqliteStatements:
 
     def packets(self, sql: str, params: Params, reads: Sequence[TableAccess], form: PacketForm) -> Packets | None:
         branch = self.branch
-        if not self._reads_alone():
+        if not self._reads_alone(reads):
             return None
         if branch.reads_latest:
             return self._shard.packets(sql, params, form, branch.terms.watch)
@@ -108,7 +108,7 @@ class SqliteStatements:
 
     def answer(self, query: PacketQuery, packet: bytes) -> Packets | None:
         branch = self.branch
-        if not self._reads_alone():
+        if not self._reads_alone(None):
             return None
         if branch.reads_latest:
             return self._shard.answer(query, packet, branch.terms.watch)
@@ -130,7 +130,7 @@ class SqliteStatements:
 
     def packet_source(self, sql: str, params: Params, reads: Sequence[TableAccess], form: PacketForm) -> PacketStream | None:
         branch = self.branch
-        if not self._reads_alone():
+        if not self._reads_alone(None):
             return None
         if branch.reads_latest:
             return self._shard.packet_source(sql, params, form, branch.terms.watch)
@@ -138,15 +138,17 @@ class SqliteStatements:
         branch.snapshot.remember(reads)
         return branch.results.stream(reader, sql, params, form)
 
-    def _reads_alone(self) -> bool:
-        """Return whether the transaction has no writes of its own that a read must see."""
+    def _reads_alone(self, reads: Sequence[TableAccess] | None) -> bool:
+        """Return whether the transaction has no writes of its own that these reads, or with None any read, must see."""
         branch = self.branch
         if not branch.is_open:
             raise has_ended()
         work = branch.work
-        if work.locked or work.offered or work.changes or work.unseen:
+        if work.locked or branch.reads_lock or branch.snapshot.mixed is not None:
             return False
-        return not branch.reads_lock and branch.snapshot.mixed is None
+        if not (work.offered or work.changes or work.unseen):
+            return True
+        return reads is not None and not work.is_needed_by(reads)
 
     def _mixed(self, mixed: MixedMode, sql: str, params: Params, reads: Sequence[TableAccess], *, inline: bool) -> AnyRows:
         branch = self.branch

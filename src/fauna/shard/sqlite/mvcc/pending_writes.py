@@ -350,8 +350,9 @@ class PendingWrites:
                 return found
         return bool(self.changes) and self._overlaps(self.changes, reads)
 
-    def reads_unseen(self, reads: Sequence[TableAccess]) -> bool:
-        return any(access.table in self.unseen for access in reads)
+    def is_needed_by(self, reads: Sequence[TableAccess]) -> bool:
+        """Return whether `reads` must run where the transaction's writes are. Valid only while the write lock is not held."""
+        return self.has_written(reads) or bool(self.unseen) and any(access.table in self.unseen for access in reads)
 
     def _overlaps(self, changes: list[Change], reads: Sequence[TableAccess]) -> bool:
         if len(changes) > _SEARCHED_ROWS_MAX:
