@@ -62,11 +62,12 @@ def test_both_paths_agree(both, statements, is_online):
     for number, rest in enumerate(statements):
         before = both.counts["created"]
         both.meanwhile[:] = [lambda: both.same(f"INSERT INTO other VALUES ({number})", writes=True)]  # noqa: B023
-        both.same(f"CREATE OR REPLACE TABLE {rest}")
+        both.same(f"CREATE TABLE {rest}")
         assert both.counts["created"] - before == is_online, rest
         for sql in ("SELECT * FROM c", "SHOW CREATE TABLE c", "SELECT * FROM c FOR SYSTEM_TIME ALL", "SELECT @n"):
             both.same(sql)
         both.same("DELETE FROM c LIMIT 3", writes=True)
+        both.same("DROP TABLE c")
     both.check_chain()
 
 

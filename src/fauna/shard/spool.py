@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Generator, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from os import SEEK_CUR
 from typing import Final
 
+from fauna import native
 from fauna.chain.encoding import varint
 from fauna.encryption.sealed_files import temporary_file
 
@@ -80,13 +81,16 @@ class Spool:
         file.seek(0)
         left = b""
         while piece := file.read(_PIECE_BYTES):
-            left = yield from _changes(left + piece)
+            left += piece
+            changes, rest = split_changes(left)
+            left = left[rest:]
+            yield from changes
             length, start = _head(left)
             if length >= _PIECE_BYTES:  # it is entirely in the file, so read it directly
                 file.seek(start - len(left), SEEK_CUR)
                 yield self._read(length)
                 left = b""
-        yield from _changes(left + self._tail)
+        yield from split_changes(left + self._tail)[0]
 
     def _read(self, size: int) -> bytes:
         found = self._file.read(size)
@@ -109,8 +113,13 @@ def _head(data: bytes) -> tuple[int, int]:
     return 0, 0
 
 
-def _changes(data: bytes) -> Generator[bytes, None, bytes]:
-    """Yield the complete changes in `data` and return the remainder."""
+def split_changes(data: bytes) -> tuple[list[bytes], int]:
+    """Return the complete length-prefixed changes at the start of `data`, and the offset of the rest."""
+    library = native.compiled()
+    if library is not None:
+        found: tuple[list[bytes], int] = library.split_changes(data)
+        return found
+    changes: list[bytes] = []
     at, end = 0, len(data)
     while True:
         start, length, shift = at, 0, 0
@@ -119,10 +128,10 @@ def _changes(data: bytes) -> Generator[bytes, None, bytes]:
             shift += 7
             at += 1
         if at == end:
-            return data[start:]
+            return changes, start
         length |= data[at] << shift
         at += 1
         if at + length > end:
-            return data[start:]
-        yield data[at : at + length]
+            return changes, start
+        changes.append(data[at : at + length])
         at += length

@@ -4,10 +4,15 @@ from __future__ import annotations
 
 import random
 import tracemalloc
+from collections.abc import Callable
+from functools import partial
 from typing import Any
 
+from fauna import native
+from fauna.chain.encoding import DELETE, INSERT, REWRITE, varint
 from fauna.chain.packing import RAW, Packer
-from fauna.shard.spool import Spool
+from fauna.shard.spool import Spool, split_changes
+from fauna.shard.sqlite.chain.block_prefix import encode_changes
 
 
 class Counting:
@@ -71,3 +76,27 @@ def test_what_does_not_get_smaller_is_packed_without_another_copy() -> None:
         tracemalloc.stop()
     assert packed[:1] == RAW
     assert packed[1:] == b"length" + change
+
+
+def _with_and_without_c(call: Callable[[], object]) -> tuple[object, object]:
+    try:
+        native.turn(False)
+        without = call()
+    finally:
+        native.turn(True)
+    return call(), without
+
+
+def test_c_splits_changes_as_python_does() -> None:
+    data = b"".join([varint(size) + bytes(size) for size in (0, 1, 127, 128, 0, 300)])
+    for end in range(len(data) + 1):
+        with_c, without = _with_and_without_c(partial(split_changes, data[:end]))
+        assert with_c == without
+    assert split_changes(b"\x01a" + b"\xff" * 12 + b"\x01") == ([b"a"], 2)
+
+
+def test_c_encodes_changes_as_python_does() -> None:
+    rows = [(1, None), (-(1 << 63), "é", b"\0", -0.0, 1 << 62), ((1 << 63) - 1, "", b"", "x" * 70_000)]
+    for kind in (INSERT, DELETE, REWRITE):
+        with_c, without = _with_and_without_c(partial(encode_changes, kind, "t7", rows))
+        assert with_c == without

@@ -6,6 +6,7 @@ of it, the statement runs again under the write lock, which reports the row's nu
 
 from __future__ import annotations
 
+import marshal
 from collections.abc import Iterator
 from contextlib import closing
 from typing import TYPE_CHECKING, Final
@@ -30,6 +31,7 @@ from fauna.sqltypes import Row
 if TYPE_CHECKING:
     from fauna.session.state import State
 
+_FETCHED_ROWS: Final = 256
 _BATCH_ROWS: Final = 4096
 _BATCH_BYTES: Final = 2 << 20
 
@@ -132,14 +134,14 @@ class OnlineCreate(OnlineDdl[FilledShadow]):
 
 
 def _batches(rows: Rows) -> Iterator[list[Row]]:
-    """Yield the values to write, at least once.  The rows before an error of the query come first, as they may be refused."""
+    """Yield the values to write, at least once.  Rows fetched before an error of the query come first, as they may be refused."""
     batch: list[Row] = []
     size = 0
     try:
-        for row in rows:
-            batch.append(row[1:])
-            size += sum([len(value) for value in row if isinstance(value, (str, bytes))])
-            if len(batch) == _BATCH_ROWS or size >= _BATCH_BYTES:
+        while found := rows.fetch(min(_FETCHED_ROWS, _BATCH_ROWS)):
+            batch += [row[1:] for row in found]
+            size += len(marshal.dumps(found))  # much faster than adding up the lengths
+            if len(batch) >= _BATCH_ROWS or size >= _BATCH_BYTES:
                 yield batch
                 batch, size = [], 0
     except SqlError:

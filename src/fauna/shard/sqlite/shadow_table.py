@@ -23,14 +23,13 @@ from typing import Any, Final
 import apsw
 
 from fauna.catalog.sqlite import store
-from fauna.chain.encoding import DELETE, INSERT, REWRITE, SCHEMA, encode_change, text
+from fauna.chain.encoding import DELETE, INSERT, REWRITE, SCHEMA
 from fauna.errors import FaunaError, SqlError
 from fauna.shard.engine_errors import EngineError
 from fauna.shard.full_disk import means_full
 from fauna.shard.shadow import RowRejected, ShadowOutdated, ShadowPlan
 from fauna.shard.shard import Params, TransactionOptions, lock_now
-from fauna.shard.sqlite.chain.block_prefix import BlockPrefix
-from fauna.shard.sqlite.chain.captured import encoded_row
+from fauna.shard.sqlite.chain.block_prefix import BlockPrefix, encode_changes
 from fauna.shard.sqlite.chain.netting import encode_ddl
 from fauna.shard.sqlite.chain.sealed_tables import read_layout
 from fauna.shard.sqlite.connection import Handle, Mode
@@ -86,12 +85,6 @@ class _Shadow:
         if self._prefix is None:
             return []
         return self._run(f"SELECT rowid, {self._columns} FROM {self._name} WHERE {condition}", params)
-
-    def _encoded(self, kind: int, rows: _Rows) -> list[bytes]:
-        name = text(self._final_name)
-        if kind == DELETE:
-            return [encode_change(kind, name, row[0], encoded_row(row[1:]), b"") for row in rows]
-        return [encode_change(kind, name, row[0], b"", encoded_row(row[1:])) for row in rows]
 
     # -- the cutover
 
@@ -159,7 +152,8 @@ class _Shadow:
         writer.handle.guard.start(self._terms.watch, inline=False, mode=Mode.FIRST_WRITE)
         connection.preupdate_hook(None)
         try:
-            return connection.executemany(sql, bindings, can_cache=False).fetchall()
+            # Without the cache, apsw prepares the statement again for each row.
+            return connection.executemany(sql, bindings, can_cache=len(bindings) > 1).fetchall()
         except apsw.Error as raised:
             raise translate(raised) from None
         finally:
@@ -180,14 +174,21 @@ class FilledTable(_Shadow):
                 until_s = time.monotonic() + BATCH_S
                 while done < len(rows):
                     chunk = rows[done : done + min(_CHUNK_ROWS, BATCH_ROWS[1])]
-                    rowids = self._run_each(f"{self._plan.copy} RETURNING rowid", chunk)
-                    added += self._read(LISTED, _listed([rowid for (rowid,) in rowids]))
+                    added += self._insert(chunk)
                     done += len(chunk)
                     if time.monotonic() >= until_s:
                         break
             if self._prefix is not None:
-                self._prefix.add(self._encoded(INSERT, added))
+                self._prefix.add(encode_changes(INSERT, self._final_name, added))
         self.copied += done
+
+    def _insert(self, rows: Sequence[Params]) -> _Rows:
+        """Insert rows, and return them as stored if the block needs them."""
+        if not self._writer.shapes.of(self._name).hidden:
+            rowids = self._run_each(f"{self._plan.copy} RETURNING rowid", rows)
+            return self._read(LISTED, _listed([rowid for (rowid,) in rowids]))
+        self._run_each(self._plan.copy, rows)  # twice as fast, and SQLite numbers the rows consecutively
+        return self._read("rowid > ?1", (self._writer.last_rowid() - len(rows),))
 
 
 class ShadowTable(_Shadow):
@@ -343,7 +344,7 @@ class ShadowTable(_Shadow):
             raise RowRejected
 
     def _changes(self, removed: _Rows, added: _Rows) -> list[bytes]:
-        return self._encoded(DELETE, removed) + self._encoded(REWRITE, added)
+        return encode_changes(DELETE, self._final_name, removed) + encode_changes(REWRITE, self._final_name, added)
 
     def _cut_over(self) -> None:
         """Copy the last changes first."""

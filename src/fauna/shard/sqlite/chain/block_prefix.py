@@ -4,11 +4,21 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from itertools import chain
+from typing import Any
 
+from fauna import native
+from fauna.chain.encoding import encode_change, encode_row, text
 from fauna.chain.merkle import Frontier
 from fauna.chain.packing import Packer
 from fauna.shard.spool import Spool
 from fauna.shard.sqlite.chain.block_sealer import pack_parts
+
+
+def encode_changes(kind: int, table: str, rows: list[tuple[Any, ...]]) -> list[bytes]:
+    """Encode rows, each after its rowid, as changes of a kind that has one image."""
+    name, library = text(table), native.compiled()
+    changes: list[bytes] | None = library.encode_changes(bytes((kind,)) + name, rows) if library is not None else None
+    return changes if changes is not None else [encode_change(kind, name, row[0], encode_row(row[1:]), b"") for row in rows]
 
 
 class BlockPrefix:

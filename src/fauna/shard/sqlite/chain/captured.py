@@ -30,8 +30,8 @@ DDL: Final = re.compile(
 )
 
 
-def encoded_row(values: Any, before: Any = None) -> bytes:
-    """Encode a row. For the new row of an UPDATE in the hook, `before` supplies the values that are `no_change`."""
+def _encoded(values: Any, before: Any = None) -> bytes:
+    """Encode a row from the hook. For the new row of an UPDATE, `before` supplies the values that are `no_change`."""
     library = native.compiled()
     row: bytes | None = library.encode_row(values, before, no_change) if library is not None else None
     if row is not None:
@@ -93,14 +93,14 @@ class Captured:
                 kind = UPDATE
                 new = update.update
                 old = self._tables.true_old(table, update.old)
-                before, after = encoded_row(old), encoded_row(new, old)
+                before, after = _encoded(old), _encoded(new, old)
             elif op == "INSERT":
                 kind = REWRITE if self.defining and table[0] == "t" else INSERT
                 new = update.new
-                after = encoded_row(new)
+                after = _encoded(new)
             else:
                 kind = DELETE
-                before = encoded_row(self._tables.true_old(table, update.old))
+                before = _encoded(self._tables.true_old(table, update.old))
         except apsw.RangeError:  # SQLite miscounts the columns of a table that has VIRTUAL ones
             kind = UNSEEN
             new = NOT_FETCHED

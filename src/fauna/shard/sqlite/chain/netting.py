@@ -18,6 +18,7 @@ from fauna.chain.encoding import (
     encode_schema,
     split_payload,
 )
+from fauna.shard.spool import split_changes
 from fauna.shard.sqlite.chain.rows_to_read import RowsToRead
 from fauna.shard.sqlite.chain.sealed_tables import SealedTables
 
@@ -65,7 +66,7 @@ def netted(images: Sequence[Image], tables: SealedTables, to_read: RowsToRead) -
     for kind, table, key, key_after, before, after in images:
         if kind < 0:
             if table in apart:
-                changes += split_payload(after)
+                changes += split_changes(after)[0]
             else:
                 _net_many(net, table, after)
         elif kind == UNSEEN:
