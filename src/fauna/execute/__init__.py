@@ -1,8 +1,9 @@
 """The executor: runs plans on the branches of a transaction.
 
 For      the engine-independent interface through which a session runs plans (`executor`); rows from a QueryPlan and counts
-         from write plans; queries over several shards (`scatter_gather`); and whatever no single shard can enforce: unique
-         keys, foreign keys, AUTO_INCREMENT and hidden row ids.
+         from write plans; autocommit writes that need no transaction (`autocommit_writes`); queries over several shards
+         (`scatter_gather`); and whatever no single shard can enforce: unique keys, foreign keys, AUTO_INCREMENT and hidden
+         row ids.
 Not for  planning decisions, or beginning and ending transactions (session).
 
 Invariants

@@ -7,6 +7,7 @@
     read_transactions.py                reuse of read transactions; open_results.py: results that are still being read
     branch.py, statements.py            a transaction's life cycle; its reads, locking reads, writes and DDL
     writer.py, bulk_insert.py           the single write connection; multi-row INSERT in C
+    autocommit.py                       writes that are a transaction by themselves, without a branch
     fastpath_reader.py                  queries that C runs; fastpath_stream.py: long ones; reader_threads.py: offloaded ones
     narrowed_writes.py                  restriction of an UPDATE or DELETE to rows that were found beforehand
     statistics.py                       planner statistics

@@ -220,4 +220,4 @@ class Captured:
         if self.spool is not None:
             self.spool.close()
             self.spool = None
-        self._offsets = array("q")
+            self._offsets = array("q")
