@@ -1,4 +1,4 @@
-"""The CPU time of ALTER TABLE on a million rows, blocking and online: python -m tests.server.online_ddl_cost"""
+"""The CPU time of DDL on a million rows, blocking and online: python -m tests.server.online_ddl_cost"""
 
 import tempfile
 import time
@@ -15,6 +15,14 @@ LOAD = (
     "CREATE TABLE beside.big (id INT PRIMARY KEY, k INT, name VARCHAR(40), price DECIMAL(10,2), at DATETIME)",
     "INSERT INTO beside.big SELECT seq, seq * 7919 % 1000000, LEFT(MD5(seq), 24), seq % 9999, '2025-01-11' FROM beside.seq_1_to_1000000",
 )
+STATEMENTS = (
+    *[
+        f"ALTER TABLE beside.big {each}"
+        for each in ("ADD INDEX n (name)", "DROP INDEX n", "ADD x INT NOT NULL DEFAULT 0", "DROP x")
+    ],
+    "CREATE TABLE beside.copy SELECT * FROM beside.big",
+    "DROP TABLE beside.copy",
+)
 
 
 def measure(path: Path, least: int, setup: tuple[str, ...]) -> None:
@@ -30,11 +38,11 @@ def measure(path: Path, least: int, setup: tuple[str, ...]) -> None:
     with closing(dbapi.connect(path=path, settings=settings, autocommit=True)) as db, patch.object(run_ddl, "_run_locked", timed):
         for sql in setup:
             db.cursor().execute(sql)
-        for actions in ("ADD INDEX n (name)", "DROP INDEX n", "ADD x INT NOT NULL DEFAULT 0", "DROP x"):
+        for sql in STATEMENTS:
             start_s = time.process_time()
-            db.cursor().execute(f"ALTER TABLE beside.big {actions}")
+            db.cursor().execute(sql)
             total_s = time.process_time() - start_s
-            print(f"{'blocking' if least else 'online'}, {actions}: {total_s:.2f} s, {locked_s[-1]:.2f} s in its transaction")
+            print(f"{'blocking' if least else 'online'}, {sql}: {total_s:.2f} s, {locked_s[-1]:.2f} s in its transaction")
 
 
 if __name__ == "__main__":

@@ -122,7 +122,7 @@ class State:
             instance.accounts, client, lambda: instance.audit.rules.asks_of_rows(client.user)
         )
         self.asked: native.Generation = native.generation()
-        self.watch = Watch(instance.settings.max_statement_memory)
+        self.watch: Watch = Watch(instance.settings.max_statement_memory)
         self.status_counters: StatusCounters = StatusCounters()
         self.digests: Digests | None = instance.sessions.digests if client.account is not None or client.timed else None
         self.watch.waited = self.status_counters.waited_for_row
