@@ -24,6 +24,7 @@ if TYPE_CHECKING:
     from fauna.session.state import State
 
 _ONE: Final = ast.Limit(ast.Literal(ast.LiteralKind.INTEGER, 1))  # explicit, so that sql_select_limit does not apply
+_BITS: Final = SqlType(Kind.VARBINARY, 8, collation="binary")
 _SHOWN: Final = varchar(64)
 _CONVERSIONS_MAX: Final = 1024  # bounded, because a function result's label includes its arguments
 _AS_IT_IS: Final = BYTES | CHARS
@@ -99,8 +100,8 @@ class Linked:
         word = word_of_variable(target)
         if word:
             return checked(word, StoreLabel("", "", name))(value if source.kind in _AS_IT_IS else text_of(source)(value))
-        if source.kind is Kind.FLOAT and is_stored_as_shown(source, target):
-            source, value = _SHOWN, text_of(source)(value)
+        if is_stored_as_shown(source, target):
+            source, value = _BITS if source.kind is Kind.BIT else _SHOWN, text_of(source)(value)
         key = source, target, name
         cached = self._conversions.get(key)
         if cached is None:

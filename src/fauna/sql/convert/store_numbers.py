@@ -193,9 +193,9 @@ def _decimal_putter(target: SqlType, reporter: Reporter) -> Callable[[int, int],
 
     def put(scaled: int, source_scale: int) -> Any:
         number = rescale(scaled, source_scale, scale)
-        if not low <= number <= high:
+        if not low <= number <= high or target.unsigned and scaled < 0:
             reporter.out_of_range()
-            number = low if number < low else high
+            number = low if scaled < 0 else high
         elif source_scale > scale and number * int(10 ** (source_scale - scale)) != scaled:
             reporter.truncated_note()
         return to_wide(number) if wide else number
