@@ -513,6 +513,9 @@ def compare(b: BindContext, op: str, left: Typed, right: Typed) -> Typed:
 
 
 def between(b: BindContext, operand: Typed, low: Typed, high: Typed, negate: bool) -> Typed:
+    if operand.type.kind is Kind.TIME and (low.type.kind in CHARS) != (high.type.kind in CHARS):
+        within = all_of([compare(b, ">=", operand, low), compare(b, "<=", operand, high)])  # a string stays a time
+        return not_(within) if negate else within
     (operand, low, high), collation = comparable(b, [operand, low, high], "BETWEEN")
     word = "NOT BETWEEN" if negate else "BETWEEN"
     nullable = operand.nullable or low.nullable or high.nullable
