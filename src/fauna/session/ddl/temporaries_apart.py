@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING
 from fauna.catalog.placement import SINGLE_SHARD
 from fauna.catalog.sqlite.store import save_statements
 from fauna.parser import ast
+from fauna.shard.engine_errors import EngineError
 
 if TYPE_CHECKING:
     from fauna.catalog.schema import Table
@@ -35,6 +36,8 @@ def define(session: State, statement: ast.Statement, plan: DdlPlan, transaction:
     unused = [table.physical for table in left]
     try:
         return transaction.writer(SINGLE_SHARD).define_apart(script, [each.physical for each in _new(session, plan)], unused)
+    except EngineError as problem:
+        raise problem.sql_error() from None
     finally:
         sessions.temporaries_left += [table for table in left if table.physical in unused]
 
