@@ -27,7 +27,7 @@ from fauna.result import Result
 from fauna.session import locking_reads, run_plans
 from fauna.session.audit import hooks
 from fauna.session.binding import bind_context
-from fauna.session.ddl import cross_shard_keys, lost_temporary_tables, temporaries_apart
+from fauna.session.ddl import cross_shard_keys, lost_temporary_tables
 from fauna.session.ddl.ddl_context import ddl_context, view_columns
 from fauna.session.ddl.on_shards import run_on_shards
 from fauna.session.ddl.stored_expressions import independent_of_session
@@ -123,6 +123,8 @@ def _run_locked(
     session: State, statement: ast.Statement, online: OnlineDdl[Any] | None, *, temporary: bool, ends_transaction: bool
 ) -> Result:
     """Lock the shards, then plan, run and commit the statement."""
+    from fauna.session.ddl import temporaries_apart  # on first use, which keeps it out of an idle server's memory
+
     transaction = session.transactions.for_writing() if temporary else session.transactions.for_statement()
     transaction.lock_wait_timeout_s = min(transaction.lock_wait_timeout_s, float(session.variables.values["lock_wait_timeout"]))
     may_be_reading = session.transactions.within > 0 and transaction.holds_lock
