@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from fauna.catalog.schema import Column, Table
 from fauna.catalog.sqlite.columns import ROWID
 from fauna.ir.expressions import ParamSource, Slot, Typed
+from fauna.ir.statements import Delete, Update
 from fauna.plan.distribution import Distribution, Route
 from fauna.plan.parameters import BuildOne, Parameters, ShardStatement, Supply
 from fauna.plan.placement import CrossShardKey, RowMove, RowPlace, Spread
@@ -222,6 +223,7 @@ class UpdatePlan:
     auto      position of the AUTO_INCREMENT column among the assignments, or -1
     preview   selects rowid and new values of `preview_columns` (lower case), to find what broke a unique key
     is_row_local  subqueries aside, a row's match depends on that row alone, and the statement has no other effects
+    typed     on a cluster, the typed form of `statement`, from which the row store may write it for MariaDB
     """
 
     table: Table
@@ -240,6 +242,7 @@ class UpdatePlan:
     notes: tuple[tuple[str, ...], ...] = ()
     locks: tuple[InnerLock, ...] = ()
     is_row_local: bool = False
+    typed: Update | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -327,6 +330,7 @@ class DeletePlan:
     locks: tuple[InnerLock, ...] = ()
     is_row_local: bool = False  # as in `UpdatePlan`
     reads_others: bool = False  # as in `RowwiseUpdatePlan`
+    typed: Delete | None = None  # as in `UpdatePlan`
 
 
 @dataclass(frozen=True, slots=True)

@@ -320,6 +320,7 @@ def _direct_update(
         route=route_to(context, source, where),
         notes=tuple(context.notes),
         is_row_local=locks_found_alone(context, [source]) and not any_volatile([where, *[value for _, value in sets]]),
+        typed=Update(source, sets, where) if context.remote else None,
     )
 
 
