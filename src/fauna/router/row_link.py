@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
-from typing import Final, NamedTuple
+from typing import Final, NamedTuple, TypeVar
 
 from fauna.errors import SqlError, error
 from fauna.router.backend.catalog_version import CHECKED_ATTEMPTS, StaleCatalog
@@ -13,9 +13,10 @@ from fauna.router.backend.pool import Pool
 from fauna.router.backend.replies import replies_of
 from fauna.router.backend.session import COMMIT, DDL, READ, ROLLBACK, BackendSession, Command
 from fauna.router.backend.settings import SharedSettings
-from fauna.router.loop_bridge import Call, LoopBridge
+from fauna.router.loop_bridge import Call, LoopBridge, raise_
 from fauna.router.metadata.kills import Kills
 from fauna.rowstore.server import Effect, Pending, Reply
+from fauna.rowstore.steps import Steps
 from fauna.session.state import State
 from fauna.wire.protocol import CLIENT_DEPRECATE_EOF, CLIENT_MULTI_RESULTS, CLIENT_MULTI_STATEMENTS
 
@@ -26,8 +27,10 @@ _COMMANDS: Final = {
     Effect.COMMITS: COMMIT,
     Effect.ROLLS_BACK: ROLLBACK,
     Effect.AUTOCOMMITS: DDL,
+    Effect.WRITES_AND_COMMITS: DDL,
 }
 _NO_PRIMARY: Final = 1429
+_Result = TypeVar("_Result")
 
 
 class Target(NamedTuple):
@@ -37,6 +40,96 @@ class Target(NamedTuple):
     pool: Pool
     kills: Kills
     name: Callable[[], int | None]
+
+
+class _Exchange(Call[list[Reply]]):
+    """One request of a link, and the `backend.session.Client` that receives its reply."""
+
+    def __init__(
+        self, link: Link, target: Target, statements: Sequence[str], effect: Effect, check: Callable[[], None] | None
+    ) -> None:
+        super().__init__(target.bridge.loop, link.on_wait)
+        self._link = link
+        self._backend = link.backend
+        self._target = target
+        self._statements = statements
+        self._effect = effect
+        self._check = check
+        self._attempt = 0
+        self._changes: dict[str, str] = {}
+        self._own = 0  # the number of statements that precede the caller's
+        self._payload = b""
+        self._pieces: list[bytes] = []
+
+    def send(self, awaited: Callable[[], object] | None = None) -> None:
+        """Send the request, unless the work that had to precede this attempt has failed."""
+        backend = self._backend
+        try:
+            if awaited is not None:
+                awaited()
+            self._payload = self._payload or self._with_own_statements()
+            if backend.ended:
+                raise error("SERVER_SHUTDOWN")
+            if self._check is not None:
+                self._check()
+            backend.begin_routing(self._attempt if self._check is not None else CHECKED_ATTEMPTS)
+            backend.run(self._payload, _COMMANDS[self._effect], self)
+        except Exception as problem:  # noqa: BLE001 (raised by `result`)
+            self._fail(problem)
+
+    def _with_own_statements(self) -> bytes:
+        current, wanted = self._backend.remembered.settings, self._link.wanted_settings()
+        changes = self._changes = {name: assignment for name, assignment in wanted.items() if current.get(name) != assignment}
+        stamp = self._backend.take_stamp() if self._effect is Effect.COMMITS else ""
+        own = [f"SET {', '.join(changes.values())}"] * bool(changes) + [stamp] * bool(stamp)
+        self._own = len(own)
+        return b"\x03" + ";".join([*own, *self._statements]).encode("utf-8", "surrogateescape")
+
+    def answer(self, data: bytes, *, last: bool) -> None:
+        self._pieces.append(data)
+        if not last:
+            return
+        backend, data, self._pieces = self._backend, b"".join(self._pieces), []
+        if data[4] != 0xFF:
+            backend.remembered.settings.update(self._changes)
+        replies = partial(_replies_after, self._own, data, bool(backend.capabilities & CLIENT_DEPRECATE_EOF))
+        if backend.killed:  # the statement may have committed without a replica's acknowledgement
+            backend.killed = False
+            self.after(self._target.kills.acknowledged(), partial(self._end_after, replies))
+        else:
+            self.end(replies)
+
+    def _end_after(self, replies: Callable[[], list[Reply]], awaited: Callable[[], object]) -> None:
+        try:
+            awaited()
+        except Exception as problem:  # noqa: BLE001 (raised by `result`)
+            self._fail(problem)
+        else:
+            self.end(replies)
+
+    def wants_file(self, data: bytes) -> None:
+        raise AssertionError("a row store's statements never read a file")
+
+    def break_off(self) -> None:
+        self._fail(error("OUTCOME_UNKNOWN"))
+
+    def fail(self, problem: Exception) -> None:
+        if isinstance(problem, StaleCatalog):
+            self._attempt += 1
+            self.after(self._backend.catalog.catch_up(problem.version), self.send)
+        else:
+            self._fail(problem)
+
+    def _fail(self, problem: Exception) -> None:
+        if not self.is_done:
+            self.end(partial(raise_, naming_shard(problem, self._target.name()) if isinstance(problem, SqlError) else problem))
+
+
+def _replies_after(own: int, data: bytes, deprecate_eof: bool) -> list[Reply]:
+    replies = replies_of(data, deprecate_eof)
+    if len(replies) <= own and replies[-1].error is not None:
+        raise replies[-1].error
+    return replies[own:]
 
 
 class Link:
@@ -57,50 +150,33 @@ class Link:
         return self.start(statements, effect, check)()
 
     def start(self, statements: Sequence[str], effect: Effect, check: Callable[[], None] | None = None) -> Pending:
-        return partial(self._replies, self._bridge.start(partial(self._exchange, statements, effect, check)), effect)
+        self._bridge.must_be_in_thread()
+        return partial(self._replies, self._send(statements, effect, check), effect)
 
-    def _replies(self, call: Call[tuple[bytes, bool, int]], effect: Effect) -> list[Reply]:
-        try:
-            data, deprecate_eof, own = call.result(self.on_wait)
-        except SqlError as problem:
-            raise naming_shard(problem, self._target.name()) from None
-        replies = replies_of(data, deprecate_eof)
-        if len(replies) <= own and replies[-1].error is not None:
-            raise replies[-1].error
-        return replies[own:]
+    def requesting(
+        self, statements: Sequence[str], effect: Effect, check: Callable[[], None] | None = None
+    ) -> Steps[list[Reply]]:
+        exchange = self._send(statements, effect, check)
+        self._awaiting(effect)
+        yield exchange
+        return self._replies(exchange, effect)
 
-    def _wanted_settings(self) -> Mapping[str, str]:
+    def complete(self, steps: Steps[_Result]) -> _Result:
+        return self._bridge.complete(steps)
+
+    def _send(self, statements: Sequence[str], effect: Effect, check: Callable[[], None] | None) -> _Exchange:
+        exchange = _Exchange(self, self._target, statements, effect, check)
+        self._bridge.soon(exchange.send)
+        return exchange
+
+    def _awaiting(self, effect: Effect) -> None:
+        """Note that the caller waits for a reply."""
+
+    def _replies(self, exchange: _Exchange, effect: Effect) -> list[Reply]:
+        return exchange.result()
+
+    def wanted_settings(self) -> Mapping[str, str]:
         return self._fixed
-
-    async def _exchange(
-        self, statements: Sequence[str], effect: Effect, check: Callable[[], None] | None
-    ) -> tuple[bytes, bool, int]:
-        backend, attempt = self.backend, 0
-        current = backend.remembered.settings
-        changes = {name: assignment for name, assignment in self._wanted_settings().items() if current.get(name) != assignment}
-        stamp = backend.take_stamp() if effect is Effect.COMMITS else ""
-        own = [f"SET {', '.join(changes.values())}"] * bool(changes) + [stamp] * bool(stamp)
-        texts = [*own, *statements]
-        payload = b"\x03" + ";".join(texts).encode("utf-8", "surrogateescape")
-        while True:
-            if backend.ended:
-                raise error("SERVER_SHUTDOWN")
-            if check is not None:
-                check()
-            backend.begin_routing(attempt if check is not None else CHECKED_ATTEMPTS)
-            try:
-                data = await backend.whole(payload, _COMMANDS[effect])
-                break
-            except StaleCatalog as stale:
-                await backend.catalog.catch_up(stale.version)
-            attempt += 1
-        deprecate_eof = bool(backend.capabilities & CLIENT_DEPRECATE_EOF)
-        if data[4] != 0xFF:
-            current.update(changes)
-        if backend.killed:  # the statement may have committed without a replica's acknowledgement
-            backend.killed = False
-            await self._target.kills.acknowledged()
-        return data, deprecate_eof, len(own)
 
     def detach(self) -> Link:
         other = Link(self._target, {})
@@ -166,16 +242,19 @@ class RowLink(Link):
         self.has_written = False
         self._watch = session.watch
 
-    def _replies(self, call: Call[tuple[bytes, bool, int]], effect: Effect) -> list[Reply]:
+    def _awaiting(self, effect: Effect) -> None:
         if effect not in (Effect.COMMITS, Effect.ROLLS_BACK):
             self._watch.stop_waiting = self.stop
-        self.has_written |= effect is Effect.WRITES
+
+    def _replies(self, exchange: _Exchange, effect: Effect) -> list[Reply]:
+        self._awaiting(effect)
+        self.has_written |= effect in (Effect.WRITES, Effect.WRITES_AND_COMMITS)
         try:
-            return super()._replies(call, effect)
+            return exchange.result()
         finally:
             self._watch.stop_waiting = None
 
-    def _wanted_settings(self) -> Mapping[str, str]:
+    def wanted_settings(self) -> Mapping[str, str]:
         return self.settings.for_row_store(self.backend.remembered.settings, in_transaction=self.backend.in_transaction)
 
 

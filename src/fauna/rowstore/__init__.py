@@ -8,6 +8,7 @@ For      planned statements, temporary tables, and the transaction that they sha
 Not for  routing, connections or failover (`router`), and DDL.
 
     server.py        the interface to the session's MariaDB connection
+    steps.py         requests that the event loop or a worker thread may run
     store.py         a session's row store
     engines.py       the SQLite connections and their pool
     transaction.py   transactions and savepoints, on MariaDB and on the temporary tables

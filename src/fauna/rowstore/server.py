@@ -4,9 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from enum import Enum
-from typing import Final, NamedTuple, Protocol, TypeVar
+from typing import TYPE_CHECKING, Final, NamedTuple, Protocol, TypeVar
 
 from fauna.errors import SqlError
+
+if TYPE_CHECKING:  # a standalone server imports this module, but never needs that one
+    from fauna.rowstore.steps import Steps
 
 RawRow = Sequence[bytes | None]
 TABLE_LOCKS: Final = "locks of LOCK TABLES"
@@ -24,6 +27,7 @@ class Effect(Enum):
     COMMITS = "commits"
     ROLLS_BACK = "rolls back"
     AUTOCOMMITS = "autocommits"  # it may change data outside a transaction, as DDL does
+    WRITES_AND_COMMITS = "writes and commits"  # a whole transaction
 
 
 class CannotPeek(Exception):
@@ -31,11 +35,12 @@ class CannotPeek(Exception):
 
 
 class Reply(NamedTuple):
-    """The reply to one statement. Rows may precede an error."""
+    """The reply to one statement. Rows may precede an error.  `info` is the text of an OK packet."""
 
     rows: Sequence[RawRow] = ()
     affected: int = 0
     error: SqlError | None = None
+    info: bytes = b""
 
 
 Pending = Callable[[], list[Reply]]
@@ -54,6 +59,16 @@ class Server(Protocol):
 
     def start(self, statements: Sequence[str], effect: Effect, check: Callable[[], None] | None = None) -> Pending:
         """Do what `run` does, without waiting for the replies."""
+        ...
+
+    def requesting(
+        self, statements: Sequence[str], effect: Effect, check: Callable[[], None] | None = None
+    ) -> Steps[list[Reply]]:
+        """Do what `run` does, as steps, which the event loop may run too."""
+        ...
+
+    def complete(self, steps: Steps[_Result]) -> _Result:
+        """Run steps on any connections, and block until they end. Raise MustMove on the event loop."""
         ...
 
     def abandon(self) -> None:
@@ -117,6 +132,11 @@ class ShardServer(Server, Protocol):
 def ask(server: Server, *statements: str, effect: Effect = Effect.READS) -> list[Reply]:
     """Run statements in one round trip, and raise the first error."""
     return checked(server.run(statements, effect))
+
+
+def asking(server: Server, *statements: str, effect: Effect = Effect.READS) -> Steps[list[Reply]]:
+    """Do what `ask` does, as steps."""
+    return checked((yield from server.requesting(statements, effect)))
 
 
 def checked(replies: list[Reply]) -> list[Reply]:

@@ -9,14 +9,14 @@ import itertools
 from collections.abc import Callable, Collection, Sequence
 from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass
-from functools import partial
 from typing import Final, Protocol
 
 import apsw
 
 from fauna.errors import SqlError, error
 from fauna.rowstore.row_numbers import RowNumbers
-from fauna.rowstore.server import COMMIT, ROLLBACK, TABLE_LOCKS, Effect, Pending, Reply, Server, checked
+from fauna.rowstore.server import COMMIT, ROLLBACK, TABLE_LOCKS, Effect, Pending, Reply, Server, asking
+from fauna.rowstore.steps import MAY_BLOCK, Steps
 from fauna.shard.shard import Isolation
 from fauna.sqltypes import MustMove, Ticket
 from fauna.ticket import done_ticket
@@ -123,15 +123,23 @@ class RemoteTransaction:
 
     def start(self, statements: Sequence[str], effect: Effect, check: Callable[[], None] | None) -> Pending:
         """Do what `request` does, without waiting for the replies."""
+        unsent = self._before_request(effect)
+        pending = self._server.start([*unsent, *statements], effect, check)
+        return lambda: self._after_request(pending(), unsent, effect)
+
+    def requesting(self, statements: Sequence[str], effect: Effect, check: Callable[[], None] | None) -> Steps[list[Reply]]:
+        """Do what `request` does, as steps."""
+        unsent = self._before_request(effect)
+        return self._after_request((yield from self._server.requesting([*unsent, *statements], effect, check)), unsent, effect)
+
+    def _before_request(self, effect: Effect) -> list[str]:
         if not self.is_open:
             raise error("TRANSACTION_LOST")
-        unsent = self.unsent(with_savepoints=effect is Effect.WRITES)
         self.writes += effect is Effect.WRITES
         self._applied += effect is Effect.WRITES
-        return partial(self._replies, self._server.start([*unsent, *statements], effect, check), unsent, effect)
+        return self.unsent(with_savepoints=effect is Effect.WRITES)
 
-    def _replies(self, pending: Pending, unsent: Sequence[str], effect: Effect) -> list[Reply]:
-        replies = pending()
+    def _after_request(self, replies: list[Reply], unsent: Sequence[str], effect: Effect) -> list[Reply]:
         if effect is Effect.WRITES and len(replies) == len(unsent) + 1 and replies[-1].error is not None:
             self._applied -= 1  # MariaDB has undone the failed statement, and has kept its locks
         self.sent(replies[: len(unsent)], with_savepoints=effect is Effect.WRITES)
@@ -210,41 +218,36 @@ class RemoteTransaction:
 
     def commit(self) -> Ticket:
         if self.begun and self.is_open:
-            self._commit_on_server()
+            self._server.complete(self._committing())
         self._end_local("COMMIT")
         return done_ticket()
 
-    def _commit_on_server(self) -> None:
+    def _committing(self) -> Steps[None]:
         try:
-            problem = self._server.run([COMMIT, *self._restoring], Effect.COMMITS)[-1].error
-        except SqlError as lost:
-            problem = lost
-        if problem is not None:
+            yield from asking(self._server, COMMIT, *self._restoring, effect=Effect.COMMITS)
+        except SqlError:
+            yield MAY_BLOCK
             self.rollback()
-            raise problem
+            raise
         self.begun = False
 
     def rollback(self) -> None:
-        self.start_rollback()()
+        if self.is_open and self.begun:
+            try:
+                self._server.complete(self.rolling_back())
+            except (MustMove, SqlError):
+                self.begun = False
+                self._server.abandon()
+        self._end_local("ROLLBACK")
 
-    def start_rollback(self) -> Callable[[], None]:
-        """Send ROLLBACK, and return the function that waits for it."""
-        pending = None
+    def rolling_back(self) -> Steps[None]:
+        """Roll back on MariaDB. `rollback` must follow, and then does not block."""
         if self.is_open and self.begun:
             self.begun = False
             try:
-                pending = self._server.start([ROLLBACK, *self._restoring], Effect.ROLLS_BACK)
-            except MustMove:
+                yield from asking(self._server, ROLLBACK, *self._restoring, effect=Effect.ROLLS_BACK)
+            except SqlError:
                 self._server.abandon()
-        return partial(self._rolled_back, pending)
-
-    def _rolled_back(self, pending: Pending | None) -> None:
-        try:
-            if pending is not None:
-                checked(pending())
-        except SqlError:
-            self._server.abandon()
-        self._end_local("ROLLBACK")
 
     def _end_local(self, statement: str) -> None:
         local = None if self._ended else self._owner.local

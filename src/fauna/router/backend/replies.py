@@ -10,6 +10,7 @@ from fauna.rowstore.server import RawRow, Reply
 from fauna.wire.framing import Reader
 
 _LENGTH_BYTES: Final = {0xFC: 2, 0xFD: 3, 0xFE: 8}
+_SHORTEST_OK_BYTES: Final = 7
 
 
 def replies_of(data: bytes, deprecate_eof: bool) -> list[Reply]:
@@ -18,13 +19,22 @@ def replies_of(data: bytes, deprecate_eof: bool) -> list[Reply]:
         if first[0] == 0xFF:
             replies.append(Reply(error=error_in(first)))
         elif first[0] == 0:
-            replies.append(Reply(affected=Reader(first[1:10]).lenenc_int()))
+            replies.append(_ok(first))
         else:
             for _ in range(Reader(first).lenenc_int() + (not deprecate_eof)):
                 if (definition := next(packets))[0] == 0xFF:
                     return [*replies, Reply(error=error_in(definition))]
             replies.append(_result(packets, 0xFFFFFF if deprecate_eof else 9))
     return replies
+
+
+def _ok(packet: bytes) -> Reply:
+    if len(packet) == _SHORTEST_OK_BYTES:
+        return Reply(affected=packet[1])
+    reader = Reader(packet[1:])
+    affected, _ = reader.lenenc_int(), reader.lenenc_int()
+    reader.position += 4  # the status and the number of warnings
+    return Reply(affected=affected, info=reader.lenenc() if reader.position < len(reader.data) else b"")
 
 
 def _result(packets: Iterator[bytes], end_bytes: int) -> Reply:

@@ -170,6 +170,10 @@ class ShardGroups:
     def count(self) -> int:
         return self._instance.storage.catalog.slots.shards
 
+    @property
+    def version(self) -> int:
+        return self.cache.loaded.header.version
+
     def dedicated(self, shard: int) -> Link:
         if shard >= len(self.groups):
             raise error("SHARD_DOWN", shard, "It has been removed")
@@ -205,7 +209,7 @@ class ShardGroups:
         return shard < len(self.groups) and self.groups[shard].pool.is_connected
 
     def catch_up(self, version: int) -> None:
-        if version > self.cache.loaded.header.version:
+        if version > self.version:
             self.cache.refresh()
 
     # ── background work ──

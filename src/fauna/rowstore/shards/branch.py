@@ -25,6 +25,7 @@ from fauna.rowstore.shards.parallel_reads import Page, ParallelReads, estimated_
 from fauna.rowstore.shards.pinned_tables import PinnedTables
 from fauna.rowstore.shards.redo_log import RedoLog
 from fauna.rowstore.statements import EXCLUSIVE, SHARED_LOCK, RemoteStatements, Transaction
+from fauna.rowstore.steps import Steps
 from fauna.shard.shard import Isolation, MatchCheck, Params
 
 _SET: Final = "SET STATEMENT "
@@ -259,11 +260,13 @@ class Branch(LoggedTransaction):
         self._locked.clear()
         super().rollback_to(name)
 
-    def commit_or_fail(self) -> None:
+    def committing(self) -> Steps[None]:
         """Commit, or raise the reason why that has failed or may have failed."""
         if not self.is_open:
             raise error("TRANSACTION_LOST")
-        self.commit()
+        if self.begun:
+            yield from self._committing()
+        self._end_local("COMMIT")
 
     def _end_local(self, statement: str) -> None:
         """Leave the temporary tables to the whole transaction, whose outcome may differ from this branch's."""

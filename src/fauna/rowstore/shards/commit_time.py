@@ -15,9 +15,10 @@ from fauna.cluster.chain.schema import CLOCK, SKEW_US_MAX
 from fauna.cluster.chain.stamp import CommitStamp
 from fauna.cluster.failover.gtid import position_of
 from fauna.errors import SqlError
-from fauna.rowstore.server import COMMIT, Effect, Reply, ask
+from fauna.rowstore.server import COMMIT, Effect, Reply, ask, asking
 from fauna.rowstore.shards.node import Shards
 from fauna.rowstore.shards.schema import REDO
+from fauna.rowstore.steps import Steps, finish
 
 # The chain has not started yet, or the session holds table locks. If a tick then overtakes the commit, the ledgers record a gap.
 _WITHOUT_CLOCK: Final = (1146, 1100)
@@ -25,16 +26,18 @@ _POSITION: Final = "SET STATEMENT time_zone = '+00:00' FOR SELECT @@gtid_binlog_
 _LOCK: Final = f"SELECT closed FROM {CLOCK} WHERE id = 1 LIMIT 1 LOCK IN SHARE MODE WAIT 10"
 
 
-def common_stamps(gtrid: str, user: str, branches: Mapping[int, Callable[..., Sequence[Reply]]]) -> dict[int, CommitStamp]:
+def common_stamps(
+    gtrid: str, user: str, branches: Mapping[int, Callable[..., Steps[list[Reply]]]]
+) -> Steps[dict[int, CommitStamp]]:
     """Return each shard's stamp. A branch, which must hold all its row locks, is given as a function that runs statements."""
     closed_us, server_us, positions = 0, 0, {}
     for shard in sorted(branches):
         try:
-            clock, logged = branches[shard](_LOCK, _POSITION)
+            clock, logged = yield from branches[shard](_LOCK, _POSITION)
         except SqlError as problem:
             if problem.errno not in _WITHOUT_CLOCK:
                 raise
-            clock, (logged,) = Reply(), branches[shard](_POSITION)
+            clock, (logged,) = Reply(), (yield from branches[shard](_POSITION))
         closed_us = max([closed_us, *[int(row[0] or 0) for row in clock.rows]])
         positions[shard] = position_of((logged.rows[0][0] or b"").decode())
         server_us = max(server_us, int(float(logged.rows[0][1] or 0) * 1e6))
@@ -51,7 +54,8 @@ def announce_commit(shards: Shards, gtrid: str, user: str, numbers: Sequence[int
         servers = {shard: stack.enter_context(shards.aside(shard)) for shard in numbers}
         for server in servers.values():
             ask(server, "START TRANSACTION")
-        for shard, stamp in common_stamps(gtrid, user, {shard: partial(ask, each) for shard, each in servers.items()}).items():
+        stamps = finish(common_stamps(gtrid, user, {shard: partial(asking, each) for shard, each in servers.items()}))
+        for shard, stamp in stamps.items():
             row = f"FROM {REDO} WHERE gtrid = '{gtrid}' AND part"
             insert = f"INSERT INTO {REDO} SELECT gtrid, -1, '' {row} = 0 LOCK IN SHARE MODE"
             ask(servers[shard], insert, f"DELETE {row} = -1", stamp.savepoint(), effect=Effect.WRITES)

@@ -6,10 +6,11 @@ from collections.abc import Sequence
 from typing import Final
 
 from fauna.rowstore.layout import Layout
-from fauna.rowstore.server import Effect, Pending, Reply, ShardServer, checked
+from fauna.rowstore.server import Effect, Reply, ShardServer, checked
 from fauna.rowstore.shards.redo_log import Batch, RedoLog
 from fauna.rowstore.shards.redo_rows import CONTROL
 from fauna.rowstore.statements import Transaction
+from fauna.rowstore.steps import Steps
 
 _FOR_RECOVERY: Final = {"max_statement_time": 0, "innodb_snapshot_isolation": 0, "innodb_lock_wait_timeout": 50}
 
@@ -32,8 +33,9 @@ class LoggedTransaction(Transaction):
 
     def control(self, *statements: str, effect: Effect = Effect.READS) -> list[Reply]:
         """Run statements on the shard's internal tables, inside the transaction, and raise the first error."""
-        return self.start_control(*statements, effect=effect)()
+        return self.server.complete(self.controlling(*statements, effect=effect))
 
-    def start_control(self, *statements: str, effect: Effect = Effect.READS) -> Pending:
-        pending = self.start([each if each.startswith("SET ") else CONTROL + each for each in statements], effect, None)
-        return lambda: checked(pending())
+    def controlling(self, *statements: str, effect: Effect = Effect.READS) -> Steps[list[Reply]]:
+        """Do what `control` does, as steps."""
+        texts = [each if each.startswith("SET ") else CONTROL + each for each in statements]
+        return checked((yield from self.requesting(texts, effect, None)))

@@ -9,10 +9,15 @@ from fauna.rowstore.server import ShardServer
 
 
 class Shards(Protocol):
-    """A query node's access to all shards. Its methods block, and any worker thread may call them."""
+    """A query node's access to all shards. Any worker thread may call its methods, most of which block."""
 
     @property
     def count(self) -> int: ...
+
+    @property
+    def version(self) -> int:
+        """Return the catalog version that is loaded. This does not block."""
+        ...
 
     def aside(self, shard: int) -> AbstractContextManager[ShardServer]:
         """Provide a connection that belongs to no session. It is in autocommit mode, at READ UNCOMMITTED.

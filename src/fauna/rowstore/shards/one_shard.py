@@ -47,7 +47,7 @@ class OneShardTransaction(LoggedTransaction):
     def commit(self) -> Ticket:
         if self._generation is not None and self.begun and self.is_open:
             try:
-                self._store.node.recovery.must_be_intact({0: self._generation}, self.rollback)
+                self.server.complete(self._store.node.recovery.checking({0: self._generation}, self.rollback))
             except SqlError:
                 self.rollback()
                 raise
@@ -65,7 +65,7 @@ class OneShardTransaction(LoggedTransaction):
         """Check that the transaction has read the committed state, and that no DDL statement is waiting for its tables."""
         store, recovery = self._store, self._store.node.recovery
         generation = self._generation if self._generation is not None else recovery.generation(0)
-        recovery.must_be_intact({0: generation}, self.rollback)
+        self.server.complete(recovery.checking({0: generation}, self.rollback))
         if any(map(store.is_changing, _with_related(store.catalog, self._written.values()).values())):
             raise error("ROLLED_BACK_ON_SHARDS", "a table that it uses is being altered")
         self.control("DO 0")

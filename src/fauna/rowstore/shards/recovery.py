@@ -1,25 +1,26 @@
 """The detection and completion of orphans: prepared branches that have lost their connection, and with it their locks.
 
 An orphan's transaction may be committed, and its shard then lacks rows that the other shards show. Nothing keeps clients away
-from those rows. Instead, every transaction checks each shard that it has used before it commits (`Recovery.must_be_intact`).
+from those rows. Instead, every transaction checks each shard that it has used before it commits (`Recovery.checking`).
 """
 
 from __future__ import annotations
 
 import logging
 import secrets
-from collections.abc import Callable, Collection, Mapping, Sequence
-from contextlib import ExitStack, suppress
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from functools import partial
 from typing import Final, NamedTuple, Protocol
 
 from fauna.errors import SqlError, error
-from fauna.rowstore.server import COMMIT, Effect, RawRow, Reply, ShardServer, ask, checked, together
+from fauna.rowstore.server import COMMIT, Effect, RawRow, ShardServer, ask, asking
 from fauna.rowstore.shards import redo_rows
 from fauna.rowstore.shards.deadlocks import waits_on
 from fauna.rowstore.shards.node import Shards
 from fauna.rowstore.shards.redo_log import batches_of
 from fauna.rowstore.shards.schema import BARRIER, DECISIONS, LIVE_BRANCHES, REDO, SHARD_STATE, VERSION
+from fauna.rowstore.steps import MAY_BLOCK, Steps, all_of, finish
 from fauna.rowstore.xa.gtrids import PREFIX, is_xa
 
 log = logging.getLogger("fauna")
@@ -72,16 +73,11 @@ class Recovery:
         self._shards = shards
 
     def status(self, shard: int) -> ShardStatus:
-        return self._statuses([shard])[0]
+        return finish(self._reading_status(shard))
 
-    def _statuses(self, shards: Collection[int]) -> list[ShardStatus]:
-        queries = ORPHANS, _STATE  # in this order: recovery changes the generation first
-        with ExitStack() as stack:
-            servers = [stack.enter_context(self._shards.aside(shard)) for shard in shards]
-            found = together([partial(server.start, queries, Effect.READS) for server in servers])
-        return [self._status_in(shard, *checked(replies)) for shard, replies in zip(shards, found, strict=True)]
-
-    def _status_in(self, shard: int, orphans: Reply, state: Reply) -> ShardStatus:
+    def _reading_status(self, shard: int) -> Steps[ShardStatus]:
+        with self._shards.aside(shard) as server:
+            orphans, state = yield from asking(server, ORPHANS, _STATE)  # in this order: recovery changes the generation first
         generation, version = [int(number or 0) for number in state.rows[0]]
         self.generations[shard] = generation
         return ShardStatus(gtrids_in(orphans.rows), generation, version)
@@ -91,9 +87,13 @@ class Recovery:
         known = self.generations.get(shard)
         return known if known is not None else self.status(shard).generation
 
-    def must_be_intact(self, generations: Mapping[int, int], rollback: Callable[[], None]) -> None:
+    def checking(self, generations: Mapping[int, int], rollback: Callable[[], None]) -> Steps[None]:
         """Roll a transaction back with error 1213 unless all shards that it has used since these generations are intact."""
-        for (shard, generation), status in zip(generations.items(), self._statuses(generations), strict=True):
+        statuses = yield from all_of([self._reading_status(shard) for shard in generations])
+        for (shard, generation), status in zip(generations.items(), statuses, strict=True):
+            if not status.orphans and status.generation == generation and status.version <= self._shards.version:
+                continue
+            yield MAY_BLOCK
             if not self._is_intact(shard, generation, status):
                 rollback()
                 with suppress(SqlError):  # so that the next attempt succeeds

@@ -5,9 +5,10 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import Final
 
-from fauna.rowstore.server import COMMIT, Effect, ask
+from fauna.rowstore.server import COMMIT, Effect, asking
 from fauna.rowstore.shards.node import Shards
 from fauna.rowstore.shards.schema import BARRIER, LIVE_BRANCHES, REDO
+from fauna.rowstore.steps import Steps
 
 CONTROL: Final = "SET STATEMENT innodb_snapshot_isolation=0, max_statement_time=0, sql_safe_updates=0 FOR "
 """The prefix that makes a statement on an internal table independent of a client's settings."""
@@ -19,14 +20,14 @@ def marker(gtrid: str) -> str:
     return f"INSERT INTO {LIVE_BRANCHES} VALUES ('{gtrid}')"
 
 
-def store(shards: Shards, shard: int, gtrid: str, parts: Sequence[bytes], comment: str = "") -> None:
+def storing(shards: Shards, shard: int, gtrid: str, parts: Sequence[bytes], comment: str = "") -> Steps[None]:
     """Commit the redo rows on a connection of their own."""
     inserts = [f"{comment}INSERT INTO {REDO} VALUES ('{gtrid}', {number}, X'{part.hex()}')" for number, part in enumerate(parts)]
     with shards.aside(shard) as server:
         if len(inserts) > 1:
             for statement in ["START TRANSACTION", *inserts]:
-                ask(server, statement, effect=Effect.WRITES)
-        ask(server, COMMIT if len(inserts) > 1 else inserts[0], effect=Effect.AUTOCOMMITS)
+                yield from asking(server, statement, effect=Effect.WRITES)
+        yield from asking(server, COMMIT if len(inserts) > 1 else inserts[0], effect=Effect.AUTOCOMMITS)
 
 
 def select(gtrid: str) -> str:

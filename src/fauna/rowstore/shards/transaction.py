@@ -6,14 +6,12 @@ import itertools
 import secrets
 import time
 from collections.abc import Callable, Collection, Iterator, Sequence
-from contextlib import AbstractContextManager, contextmanager, nullcontext
-from functools import partial
+from contextlib import AbstractContextManager, contextmanager, nullcontext, suppress
 from typing import Final
 
 from fauna.catalog.schema import Column, Table
 from fauna.errors import SqlError, error
 from fauna.rowstore.row_numbers import RowNumbers
-from fauna.rowstore.server import together
 from fauna.rowstore.shards import barrier
 from fauna.rowstore.shards.branch import Branch, BranchStatements
 from fauna.rowstore.shards.commit import TwoPhaseCommit
@@ -24,6 +22,7 @@ from fauna.rowstore.shards.pinned_tables import PinnedTables
 from fauna.rowstore.shards.redo_log import CHARACTERS_MAX
 from fauna.rowstore.shards.schema import BARRIER
 from fauna.rowstore.statements import lacks_value
+from fauna.rowstore.steps import MAY_BLOCK, Steps, all_of, finish
 from fauna.shard.engine_errors import NoSuchObject
 from fauna.shard.shard import Isolation, Params
 from fauna.sqltypes import MustMove, Stored, Ticket
@@ -90,6 +89,9 @@ class ShardedTransaction:
 
     def writer(self, shard: int) -> BranchStatements:
         return self._branch(shard).writer(shard)
+
+    def _complete(self, steps: Steps[object]) -> None:
+        self.store.server.complete(steps)
 
     def use(self, shard: int) -> None:
         """Note that the transaction is about to depend on the latest state of a shard."""
@@ -158,10 +160,10 @@ class ShardedTransaction:
         if len(shards) > 1 or needed is None:
             branches = [self._branch(shard) for shard in shards]
             # Getting a connection may take long, which it must not under the barrier.
-            together([partial(each.start_control, "DO 0") for each in branches if not each.begun])
+            self._complete(all_of([each.controlling("DO 0") for each in branches if not each.begun]))
             try:
                 with self.barrier(shards):
-                    together([partial(each.start_control, f"SELECT id FROM {BARRIER} LIMIT 1") for each in branches])
+                    self._complete(all_of([each.controlling(f"SELECT id FROM {BARRIER} LIMIT 1") for each in branches]))
             except SqlError as problem:  # some shards may have their snapshot, and would keep it
                 raise self.abort(problem) from None
         self._snapshot = shards
@@ -286,27 +288,31 @@ class ShardedTransaction:
     # ── the end ──
 
     def commit(self) -> Ticket:
-        if not self.is_open:
-            return done_ticket()
+        if self.is_open and self.is_large:
+            self._complete(self.committing())
+        elif self.is_open:  # it needs no request
+            finish(self.committing())
+        return done_ticket()
+
+    def committing(self) -> Steps[None]:
+        """Commit the open transaction, or roll it back and raise the reason."""
         writers = self.writers()
         commit = TwoPhaseCommit(self.node.shards, self.node.recovery, writers) if len(writers) > 1 else None
         try:
-            self.validate()
-            problem = commit.run() if commit is not None else None
-            if problem is not None:
-                raise problem
-            if len(writers) == 1:
-                writers[0].commit_or_fail()
-            self._end("COMMIT")
-        except MustMove:  # from the first request: the commit is repeated in a worker thread
-            raise
-        except BaseException:
-            self.rollback()
-            raise
-        finally:
+            yield from self._validating()
             if commit is not None:
-                commit.complete_orphans()
-        return done_ticket()
+                yield from commit.running()
+            elif writers:
+                yield from writers[0].committing()
+            yield from self._ending("COMMIT")
+        except Exception:
+            yield MAY_BLOCK
+            self.rollback()
+            if commit is not None:
+                yield from commit.completing_orphans()
+            raise
+        if commit is not None:
+            yield from commit.completing_orphans()
 
     def writers(self) -> Sequence[Branch]:
         return [branch for _, branch in sorted(self._branches.items()) if not branch.redo.is_empty]
@@ -315,13 +321,16 @@ class ShardedTransaction:
         return self.pinned.ids
 
     def validate(self) -> None:
+        self._complete(self._validating())
+
+    def _validating(self) -> Steps[None]:
         """Check, while all locks are held, that what the transaction has read with them was the committed state."""
-        self.node.recovery.must_be_intact(self._used, self.rollback)
+        yield from self.node.recovery.checking(self._used, self.rollback)
         if self._used and not self.pinned.may_commit():
             raise error("ROLLED_BACK_ON_SHARDS", "a table that it uses is being altered")
-        for shard, branch in self._branches.items():
-            if shard in self._used and branch.begun and branch.redo.is_empty:
-                branch.control("DO 0")  # a lost connection has lost its locks
+        locking = [branch for shard, branch in self._branches.items() if shard in self._used and branch.begun]
+        # A lost connection has lost its locks.
+        yield from all_of([branch.controlling("DO 0") for branch in locking if branch.redo.is_empty])
 
     def abort(self, reason: SqlError) -> SqlError:
         """Roll back in the middle of a statement, and return the error to raise."""
@@ -330,7 +339,19 @@ class ShardedTransaction:
         return reason
 
     def rollback(self) -> None:
+        if not self._ended and any(branch.begun for branch in self._branches.values()):
+            with suppress(MustMove, SqlError):  # the branches then give up their connections
+                self._complete(self._rolling_back())
         self._end("ROLLBACK")
+
+    def _rolling_back(self) -> Steps[object]:
+        return all_of([branch.rolling_back() for branch in self._branches.values() if branch.begun])
+
+    def _ending(self, statement: str) -> Steps[None]:
+        yield from self._rolling_back()
+        if self.store.local is not None:
+            yield MAY_BLOCK
+        self._end(statement)
 
     def _end(self, statement: str) -> None:
         """End the temporary tables' transaction, and roll back the branches that are still open."""
@@ -338,7 +359,8 @@ class ShardedTransaction:
             return
         self._ended, local = True, self.store.local
         self._savepoints.clear()
-        together([branch.start_rollback for branch in self._branches.values()])
+        for branch in self._branches.values():
+            branch.rollback()
         if local is not None and local.in_transaction:
             local.execute(statement)
 

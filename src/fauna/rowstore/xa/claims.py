@@ -22,6 +22,7 @@ from fauna.rowstore.shards.logged import LoggedTransaction
 from fauna.rowstore.shards.one_shard import OneShardTransaction
 from fauna.rowstore.shards.redo_log import CHARACTERS_MAX
 from fauna.rowstore.shards.transaction import ShardedTransaction
+from fauna.rowstore.steps import finish
 from fauna.rowstore.xa.gtrids import new_gtrid, shards_of
 from fauna.rowstore.xa.holder import takes_lock
 from fauna.rowstore.xa.mode import await_end
@@ -135,7 +136,7 @@ class Claim:
         branch.control(f"SET idle_transaction_timeout = {_STALLED_S}", redo_rows.marker(gtrid), effect=Effect.WRITES)
         if not takes_lock(branch.server, f"'{gtrid}'"):
             raise error("TRANSACTION_LOST")
-        redo_rows.store(self._store.node.shards, branch.shard, gtrid, parts)
+        finish(redo_rows.storing(self._store.node.shards, branch.shard, gtrid, parts))
         branch.control("DO 0")  # proves that the branch has kept its locks until its redo rows were visible
         branch.begun = False
         self._holder.keep(branch.shard, gtrid, branch.server.detach(), len(parts))
