@@ -376,7 +376,11 @@ def insert(session: State, plans: Sequence[tuple[InsertPlan, Iterable[Args]]]) -
         counts = session.executor.write_alone(_insert_context(session, plan, many=False), plan, tail)
     if counts is None:
         counts = _insert_in_transaction(session, plans, tail, many=many)
-    context = session.diagnostics.context
+    return inserted(session, plan, session.diagnostics.context, counts, many)
+
+
+def inserted(session: State, plan: InsertPlan, context: StatementContext, counts: Counts, many: bool) -> Result:
+    """Finish an INSERT whose rows are written.  many: it is not a single row of VALUES."""
     if counts.generated_id:
         session.diagnostics.last_insert_id = counts.generated_id
     elif context.insert_id is not None:
@@ -464,7 +468,12 @@ def change(session: State, plan: ChangePlan, args: Args) -> Result:
         counts = session.executor.write_alone(_change_context(session, plan), plan, args)
     if counts is None:
         counts = _change_in_transaction(session, plan, args)
-    context, updates = session.diagnostics.context, isinstance(plan, (UpdatePlan, RowwiseUpdatePlan))
+    return changed(session, plan, session.diagnostics.context, counts)
+
+
+def changed(session: State, plan: ChangePlan, context: StatementContext, counts: Counts) -> Result:
+    """Finish an UPDATE or DELETE whose rows are written."""
+    updates = isinstance(plan, (UpdatePlan, RowwiseUpdatePlan))
     session.status_counters.changed(change_of(plan), counts.changed if updates else counts.affected)
     if not updates:
         return finished(session, counts, "", plan.returning if isinstance(plan, (DeletePlan, RowwiseDeletePlan)) else None)
