@@ -62,22 +62,27 @@ class LoopDriver(Driver):
 
     def work(self, call: Callable[[], Any], then: Callable[[Any], None]) -> None:
         """Run `call` in a worker thread, then `then(value)` on the loop."""
+        self.begin_work()
+        self.workers.submit(self._in_thread, call, then)
+
+    def begin_work(self) -> None:
+        """Suspend the command, and keep the session open until `end_work` even if the client disconnects."""
         self.begin_wait()
         self.working = True
-        self.workers.submit(self._in_thread, call, then)
 
     def _in_thread(self, call: Callable[[], Any], then: Callable[[Any], None]) -> None:
         post = self.workers.post
         try:
             value = call()
         except MustWait as wait:
-            post(partial(self._back, self.wait_for, wait.ticket, self.work, call, then))
+            post(partial(self.end_work, self.wait_for, wait.ticket, self.work, call, then))
         except BaseException as problem:  # noqa: BLE001 (raised again on the loop)
-            post(partial(self._back, raise_, problem))
+            post(partial(self.end_work, raise_, problem))
         else:
-            post(partial(self._back, then, value))
+            post(partial(self.end_work, then, value))
 
-    def _back(self, then: Callable[..., None], *args: Any) -> None:
+    def end_work(self, then: Callable[..., None], *args: Any) -> None:
+        """Resume the command with `then(*args)`, or end the session of a client that is gone."""
         self.working = False
         if self.lost():
             close_results(args)

@@ -82,6 +82,11 @@ class TextStatements:
             if type(result) is Result and result.packets is not None and result.columns and not result.warnings:
                 self._offloaded.queried(whole, result.columns, result.status)
 
+    def tell(self, result: Result) -> None:
+        """Send the result of a write or a commit that has run elsewhere."""
+        self._execution.may_set = False
+        self._execution.tell(result)
+
     def _read_long(self, payload: bytes) -> list[str]:
         """Decode and split a long text. This runs in a worker thread."""
         text = self._session.read(payload, 1, self._charsets.client)
