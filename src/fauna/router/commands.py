@@ -11,14 +11,19 @@ from dataclasses import replace
 from functools import partial
 from typing import Any, Final
 
+from fauna.errors import SqlError
+from fauna.result import Result
 from fauna.router.backend.catalog_version import StaleCatalog
 from fauna.router.backend.session import BackendSession
 from fauna.router.classify import LOCAL, Route
 from fauna.router.dispatch import dispatch
+from fauna.router.loop_bridge import LoopSteps
 from fauna.router.offload import CommandOffloader
 from fauna.router.prepared import NOT_UNDERSTOOD, RouterPrepared, Then
 from fauna.router.session import Forward, RouterSession
+from fauna.router.shards.writes import Start
 from fauna.session.charset import LONG_BYTES
+from fauna.session.statement import Statement
 from fauna.session.status.session_counters import ASKED
 from fauna.wire import commands, protocol
 from fauna.wire.backend import Session
@@ -43,7 +48,13 @@ class RouterCommands(CommandPhase):
         self._server: BackendSession = statements.server
         self._answering = self._server
         self._relayed_prepared = RouterPrepared(
-            self._prepared, statements, self._charsets, self._when_ready_on_primary, self.forward, self._reply_with
+            self._prepared,
+            statements,
+            self._charsets,
+            self._when_ready_on_primary,
+            self.forward,
+            self._reply_with,
+            self._direct,
         )
         self._offloaded = CommandOffloader(connection, statements, self._relayed_prepared, self._charsets, self._adopt)
         self._attempt: tuple[_Handler, bytes, int] | None = None  # the current command, should it have to be routed again
@@ -160,7 +171,48 @@ class RouterCommands(CommandPhase):
 
     def _go(self, payload: bytes, routed: tuple[Route, str, str]) -> None:
         route, text, sent = routed
-        self._when_ready(route, text, partial(self._send_text, payload, route, sent))
+        then = partial(self._send_text, payload, route, sent)
+        if len(payload) <= LONG_BYTES and self._statements.direct.is_candidate(route):
+            self._direct(route, payload, partial(self._statements.direct.of_text, sent, self._texts.multi_statements), then)
+        else:
+            self._when_ready(route, text, then)
+
+    # --- direct writes (`shards.writes`) ---
+
+    def _direct(self, route: Route, payload: bytes, start: Start, planned: Then) -> None:
+        """Run a statement on the event loop if `start` returns its steps.  Otherwise, or if they give up, call `planned`."""
+        statements = self._statements
+        if statements.has_unread_outcome:
+            self._await(statements.take_outcome(), lambda _: self._direct(route, payload, start, planned))
+            return
+        routed = statements.session.routed
+        statements.hand_to_session(route)
+        otherwise = partial(self._route, partial(self._plan, route, planned, routed), payload)
+        steps = start()
+        if steps is None:
+            otherwise()
+        else:
+            self.reply.begin_work()
+            LoopSteps(self.reply.workers.loop, steps, partial(self._after_steps, otherwise)).advance()
+
+    def _plan(self, route: Route, planned: Then, routed: Statement | None, payload: bytes) -> None:
+        self._statements.session.routed = routed
+        self._when_ready(route, "", planned)
+
+    def _after_steps(self, otherwise: Callable[[], None], rest: Callable[[], Result | None], blocks: bool) -> None:
+        def tell(result: Result | None) -> None:
+            if result is None:
+                otherwise()
+            else:
+                self._texts.tell(result)
+
+        if not blocks:
+            self.reply.end_work(lambda: tell(rest()))
+            return
+        try:
+            self.reply.work(rest, tell)
+        except SqlError as problem:  # the node is shutting down
+            self.reply.end_work(self.reply.fail, problem)
 
     def _send_text(self, payload: bytes, route: Route, sent: str, found: Forward | None) -> None:
         if found is None:

@@ -19,6 +19,7 @@ from fauna.router.backend.session_state import Prepared
 from fauna.router.classify import LOCAL, Route
 from fauna.router.prepared_on_shards import ShardPrepared
 from fauna.router.session import Forward, RouterSession
+from fauna.router.shards.writes import Start
 from fauna.session.long_planning import preparing
 from fauna.session.prepared_statement import Home, PreparedStatement
 from fauna.wire import protocol
@@ -56,6 +57,7 @@ class RouterPrepared:
 
     when_ready  dispatches a route, and then calls a function with the result
     reply_with  awaits a coroutine that returns a reply, or None for which it calls a function
+    direct      tries to run an execution on the event loop, and otherwise does what `when_ready` does
     """
 
     def __init__(
@@ -66,6 +68,7 @@ class RouterPrepared:
         when_ready: Callable[[Route, str, Then], None],
         forward: Callable[[Route, bytes, BackendSession | None], None],
         reply_with: Callable[[Coroutine[Any, Any, bytes | None], Callable[[], None]], None],
+        direct: Callable[[Route, bytes, Start, Then], None],
     ) -> None:
         self._here = here
         self._statements = statements
@@ -74,6 +77,7 @@ class RouterPrepared:
         self._when_ready = when_ready
         self._forward = forward
         self._reply_with = reply_with
+        self._direct = direct
         self._prepared: dict[int, Prepared] = statements.server.remembered.prepared
         self._on_server: dict[int, _OnServer] = {}
         self._local_routes: dict[int, Route] = {}
@@ -140,6 +144,9 @@ class RouterPrepared:
         if statement is None:
             route = self._local_routes.get(number, LOCAL)
             locally = partial(self._locally, route, here, payload)
+            if self._statements.direct.is_candidate(route):
+                self._direct(route, payload, partial(self._on_shards.direct, number, payload), locally)
+                return
             to_shard = self._on_shards.routed(number, payload, self._context(route))
             if to_shard is None:
                 self._when_ready(route, "", locally)

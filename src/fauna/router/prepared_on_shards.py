@@ -10,12 +10,15 @@ from functools import partial
 from typing import Any
 
 from fauna.errors import SqlError
+from fauna.result import Result
 from fauna.router.backend.response_parser import PREPARED
 from fauna.router.backend.session import BackendSession, Command
 from fauna.router.classify import Route
 from fauna.router.session import RouterSession
 from fauna.router.shards.reads import only_shard_of_prepared
+from fauna.rowstore.steps import Steps
 from fauna.session.charset import LONG_BYTES
+from fauna.session.statement import Params
 from fauna.wire import commands, protocol
 from fauna.wire.client_charsets import ClientCharsets
 from fauna.wire.prepared_statements import PreparedStatements
@@ -35,18 +38,36 @@ class ShardPrepared:
         self._contexts[number] = context
 
     def routed(self, number: int, payload: bytes, context: tuple[Any, ...]) -> tuple[Route, str] | None:
-        """Return the route and the text for the shard if the execution can pass through: it has no cursor and no long data."""
-        statement, session, charset = self._here.find(number), self._statements.session, self._charsets.client
-        if statement is None or self._contexts.get(number) != context or session.storage.catalog.slots.shards == 1:
+        """Return the route and the text for the shard if the execution can pass through."""
+        session = self._statements.session
+        if self._contexts.get(number) != context or session.storage.catalog.slots.shards == 1:
             return None
-        if payload[0] != protocol.COM_STMT_EXECUTE or len(payload) > LONG_BYTES or commands.execute_head(payload)[1]:
+        params = self._plain_arguments(number, payload)
+        if params is None:
             return None
-        if statement.has_long_data or statement.cursor is not None:
-            return None
-        params = statement.params(payload, charset, 0) if statement.param_count else []
         prepared = session.prepared.must_get(number, "mysqld_stmt_execute")
         route, text = self._statements.routed_to(prepared.text, partial(only_shard_of_prepared, session, prepared, params))
         return (route, text) if route.passes else None
+
+    def direct(self, number: int, payload: bytes) -> Steps[Result | None] | None:
+        """Return the steps of an execution that is a direct write or a COMMIT."""
+        try:
+            params = self._plain_arguments(number, payload)
+        except SqlError:  # the local session reports it
+            return None
+        if params is None:
+            return None
+        statements = self._statements
+        return statements.direct.of_prepared(statements.session.prepared.must_get(number, "mysqld_stmt_execute"), params)
+
+    def _plain_arguments(self, number: int, payload: bytes) -> Params | None:
+        """Return the arguments of a short execution without a cursor and without long data."""
+        statement = self._here.find(number)
+        if statement is None or statement.has_long_data or statement.cursor is not None:
+            return None
+        if payload[0] != protocol.COM_STMT_EXECUTE or len(payload) > LONG_BYTES or commands.execute_head(payload)[1]:
+            return None
+        return statement.params(payload, self._charsets.client, 0) if statement.param_count else []
 
     def is_ready_on(self, server: BackendSession, number: int) -> bool:
         """Tell whether the shard has the statement. If so, its next execution there carries the client's latest types."""

@@ -103,7 +103,7 @@ class _Exchange(Call[list[Reply]]):
         try:
             awaited()
         except Exception as problem:  # noqa: BLE001 (raised by `result`)
-            self._fail(problem)
+            self._fail(error("OUTCOME_UNKNOWN") if _COMMANDS[self._effect].commits else problem)
         else:
             self.end(replies)
 

@@ -36,6 +36,8 @@ from fauna.router.route_cache import Routes
 from fauna.router.row_link import RowLink
 from fauna.router.shards.groups import ShardGroups
 from fauna.router.shards.reads import ShardReaders, only_shard
+from fauna.router.shards.writes import DirectWrites
+from fauna.rowstore.direct_writes import DirectPlans
 from fauna.rowstore.statements import Transaction
 from fauna.session import lifecycle
 from fauna.session.charset import LONG_BYTES, UTF8MB4, charset_named
@@ -67,6 +69,7 @@ class Shared(NamedTuple):
     status: PrimaryStatus
     accepted: set[str]
     shards: ShardGroups
+    direct_plans: DirectPlans
 
 
 class RouterSession:
@@ -85,6 +88,7 @@ class RouterSession:
         self.server = server = link.backend
         self.kills = shared.kills
         self.status = shared.status
+        self.direct = DirectWrites(session, shared.shards, shared.direct_plans)
         self._shared = shared
         self._loop = link.loop
         self._permission = PrivilegeChecker(session)

@@ -19,6 +19,8 @@ Not for  routing, connections or failover (`router`), and DDL.
     tables.py        the virtual tables
     scans.py         scan planning and the text of scans (pure)
     aggregates.py    grouping queries that MariaDB computes (pure)
+    direct_writes.py writes that MariaDB runs as one statement (pure)
+    expressions.py   the expressions that may be part of those two (pure)
     layout.py        a table's names, keys and write statements on MariaDB (pure)
     table_names.py   the tables that an engine statement names (pure)
     values.py        conversion between stored values and MariaDB's text (pure)

@@ -20,8 +20,9 @@ from fauna.execute.row_buffer import RowBuffer
 from fauna.ir.expressions import BoundSelect, Typed
 from fauna.plan.context import current
 from fauna.plan.parameters import Grouping
-from fauna.rowstore.aggregates import NotPushable, PushedQuery
+from fauna.rowstore.aggregates import PushedQuery
 from fauna.rowstore.engines import Engine
+from fauna.rowstore.expressions import NotPushable
 from fauna.rowstore.fetching import FIRST_PAGE_ROWS, PAGE_ROWS_MAX, Fetcher
 from fauna.rowstore.layout import Key, Layout
 from fauna.rowstore.row_writes import RowWriter

@@ -22,6 +22,7 @@ from fauna.sqltypes import MustMove, Ticket
 from fauna.ticket import done_ticket
 
 _savepoints: Final = itertools.count(1)
+_WRITING: Final = (Effect.WRITES, Effect.WRITES_AND_COMMITS)
 
 
 class Owner(Protocol):
@@ -135,14 +136,14 @@ class RemoteTransaction:
     def _before_request(self, effect: Effect) -> list[str]:
         if not self.is_open:
             raise error("TRANSACTION_LOST")
-        self.writes += effect is Effect.WRITES
-        self._applied += effect is Effect.WRITES
-        return self.unsent(with_savepoints=effect is Effect.WRITES)
+        self.writes += effect in _WRITING
+        self._applied += effect in _WRITING
+        return self.unsent(with_savepoints=effect in _WRITING)
 
     def _after_request(self, replies: list[Reply], unsent: Sequence[str], effect: Effect) -> list[Reply]:
-        if effect is Effect.WRITES and len(replies) == len(unsent) + 1 and replies[-1].error is not None:
+        if effect in _WRITING and len(replies) == len(unsent) + 1 and replies[-1].error is not None:
             self._applied -= 1  # MariaDB has undone the failed statement, and has kept its locks
-        self.sent(replies[: len(unsent)], with_savepoints=effect is Effect.WRITES)
+        self.sent(replies[: len(unsent)], with_savepoints=effect in _WRITING)
         return replies[len(unsent) :]
 
     def unsent(self, *, with_savepoints: bool = True) -> list[str]:

@@ -39,6 +39,7 @@ from fauna.router.route_cache import Routes
 from fauna.router.session import RouterSession, Shared
 from fauna.router.shards.groups import ShardGroups
 from fauna.router.shards.mover import ClusterMover
+from fauna.rowstore.direct_writes import DirectPlans
 from fauna.server.initial_sql import InitialSql, scripts_in
 from fauna.server.initial_sql_mark import ClusterMark
 from fauna.server.monitors import QueryNodeMonitor
@@ -145,7 +146,7 @@ async def _serve(
     await kills.start(name)
     replicas = Replicas(primary, pool, control, name, tls)
     status = PrimaryStatus(control, instance.sessions.counters)
-    shared = Shared(Routes(), PassThrough(), kills, replicas, status, set(), shards)
+    shared = Shared(Routes(), PassThrough(), kills, replicas, status, set(), shards, DirectPlans())
     mover = ClusterMover(shards, catalog.changing_slots)
     instance.node = services = NodeServices(instance, shards, globals_, mover)
     catalog.publisher.await_copies = services.chain.await_copies

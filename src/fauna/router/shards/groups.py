@@ -132,7 +132,9 @@ class ShardGroups:
             self._instance.storage.catalogs.rise()  # relay threads must stop forwarding writes
 
     async def on_load(self, version: int) -> None:
-        """Announce a version to the shards that are up, so that they refuse a query node that is cut off from shard 0."""
+        """Announce a version to the other shards, whose proxies then refuse the statements that were routed without it.
+
+        Waiting for a shard that cannot be told gives every query node the time to poll."""
         self.coordination.counters.forget()
         for group in self.groups[1:]:
             group.pool.catalog.loaded = version
@@ -143,7 +145,7 @@ class ShardGroups:
             group.is_tended = True
             group.run(self._tend(group))
             group.run(self._hold_xa(group))
-        raising = [group.pool.catalog.raise_to(version) for group in self.groups[1:count] if group.pool.is_connected]
+        raising = [group.pool.catalog.raise_to(version) for group in self.groups[1:count]]
         await asyncio.gather(*[asyncio.wait_for(each, _ANNOUNCE_S) for each in raising], return_exceptions=True)
 
     async def create_tables(self, count: int, definitions: Mapping[str, str] = schema.DEFINITIONS) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import itertools
+import time
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
 from contextlib import AbstractContextManager, contextmanager
 from functools import partial
@@ -11,12 +12,15 @@ from typing import Any, Final, Protocol
 import apsw
 
 from fauna.catalog.schema import Catalog, Table
+from fauna.cluster.chain.stamp import CommitStamp
 from fauna.errors import SqlError, error
+from fauna.execute.run import Counts
+from fauna.rowstore.direct_writes import DirectWrite
 from fauna.rowstore.engines import Engine
 from fauna.rowstore.fetching import UNPAGED
 from fauna.rowstore.layout import Key, Layout
 from fauna.rowstore.row_numbers import RowNumbers
-from fauna.rowstore.server import TABLE_LOCKS, CannotPeek, Effect, RawRow, Reply
+from fauna.rowstore.server import COMMIT, TABLE_LOCKS, CannotPeek, Effect, RawRow, Reply, checked
 from fauna.rowstore.shards import moving_rows
 from fauna.rowstore.shards.connections import Coordination, ShardConnections
 from fauna.rowstore.shards.deadlocks import Connection, Label, is_victim
@@ -31,6 +35,7 @@ from fauna.shard.shard import Isolation, MatchCheck, Params
 _SET: Final = "SET STATEMENT "
 _LOCKS_BY_KEY: Final = tuple([f" LIMIT {UNPAGED}{lock}" for lock in (SHARED_LOCK, EXCLUSIVE)])
 _LOCKED_BYTES_MAX: Final = 1 << 20
+_NOT_TO_REPEAT: Final = (1205, 1317)  # a lock wait has timed out, or the statement was killed on the server
 _requests: Final = itertools.count(1)
 
 
@@ -106,6 +111,7 @@ class Branch(LoggedTransaction):
 
     redo     its writes
     probing  scans run on another connection, and neither wait nor keep locks
+    has_committed  it has committed in the request of a direct write
     """
 
     def __init__(self, whole: Whole, shard: int) -> None:
@@ -116,7 +122,7 @@ class Branch(LoggedTransaction):
         self.server = host.server
         self.numbers = whole.numbers[shard]
         self.redo = RedoLog()
-        self.probing = False
+        self.probing = self.has_committed = False
         self._locked: dict[int, dict[str, Page]] = {}  # by table and query
         self._locked_bytes = 0
         self._has_locks_in: set[int] = set()  # the tables in which it may have locked rows
@@ -213,7 +219,7 @@ class Branch(LoggedTransaction):
         self.whole.use(self.shard)
         self._locked.pop(layout.table.id, None)
         replies = super().send(layout, statements, strict=strict)
-        self.log(layout, statements, replies, strict=strict)
+        self.log(layout, statements, sum([reply.affected for reply in replies]), strict=strict)
         self.whole.must_fit()
         return replies
 
@@ -226,16 +232,49 @@ class Branch(LoggedTransaction):
         return self.whole.store.planned_catalog.slots.moving
 
     def run_on(self, layout: Layout, statements: Sequence[str], effect: Effect, prefix: str) -> list[Reply]:
-        """Run statements, labelled so that a deadlock with the transaction's other branches can be found."""
+        if effect is Effect.WRITES or statements[-1].endswith((SHARED_LOCK, EXCLUSIVE, "SKIP LOCKED")):
+            self._has_locks_in.add(layout.table.id)
+        with self._labelled(prefix) as labelled:
+            return super().run_on(layout, statements, effect, labelled)
+
+    def writing_directly(self, write: DirectWrite, check: Callable[[], None], guard: str) -> Steps[Counts | None]:
+        """Run a direct write. Return None if MariaDB has refused it and has undone only the statement.
+
+        guard  if not empty, a query after whose success the branch commits in the same request"""
+        layout, author = write.layout, self.server.author
+        stamp = [CommitStamp(time.time_ns() // 1000, author).savepoint()] if guard and author is not None else []
+        ending = [guard, *stamp, COMMIT] if guard else []
+        self._must_go_on()
+        self._locked.pop(layout.table.id, None)
+        self._has_locks_in.add(layout.table.id)
+        with self._labelled(self.prefix(layout, strict=True)) as prefix:
+            effect = Effect.WRITES_AND_COMMITS if guard else Effect.WRITES
+            reply, *ended = yield from self.requesting([prefix + write.text, *ending], effect, check)
+        self.whole.pinned.pin(layout.table)
+        if reply.error is not None:
+            self._must_go_on()
+            if reply.error.errno in _NOT_TO_REPEAT or not self.is_open:
+                raise reply.error
+            return None
+        counts = write.counts(reply)
+        if ending and len(ended) == len(ending):
+            checked(ended)
+            self.begun, self.has_committed = False, True
+        elif counts.changed:  # a row that the statement has not changed may be unlocked, and differ when recovery runs
+            self.changes_count += counts.changed
+            self.log(layout, [write.text], counts.changed, strict=True)
+        return counts
+
+    @contextmanager
+    def _labelled(self, prefix: str) -> Iterator[str]:
+        """Provide a request's prefix, with a label by which a deadlock with the transaction's other branches can be found."""
         others = self.whole.locking_connections(besides=self.shard)
         if others:
             self._label = Label(self.whole.age, next(_requests), others)
             self.server.on_wait = self._look_for_deadlock
             prefix = f"{_SET}{self._label.comment()} {prefix.removeprefix(_SET)}"
-        if effect is Effect.WRITES or statements[-1].endswith((SHARED_LOCK, EXCLUSIVE, "SKIP LOCKED")):
-            self._has_locks_in.add(layout.table.id)
         try:
-            return super().run_on(layout, statements, effect, prefix)
+            yield prefix
         finally:
             self.server.on_wait = None
             if self._is_victim:

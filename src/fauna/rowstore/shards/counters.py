@@ -54,8 +54,12 @@ class Counters:
 
     def raise_past(self, table: Table, value: int) -> None:
         """Make sure that a value which a row has brought is not generated later."""
-        if value >= self._seen.get(table.id, 1):
+        if not self.is_past(table, value):
             self._change(table, str(value), str(value + 1))
+
+    def is_past(self, table: Table, value: int) -> bool:
+        """Tell whether the counter is known to be above a value. This does not block."""
+        return value < self._seen.get(table.id, 1)
 
     def _change(self, table: Table, first: str, following: str) -> int:
         seen = self._seen

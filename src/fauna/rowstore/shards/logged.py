@@ -22,8 +22,8 @@ class LoggedTransaction(Transaction):
     server: ShardServer
     redo: RedoLog
 
-    def log(self, layout: Layout, statements: Sequence[str], replies: Sequence[Reply], *, strict: bool) -> None:
-        prefix, affected = self.prefix(layout, strict=strict, **_FOR_RECOVERY), sum([reply.affected for reply in replies])
+    def log(self, layout: Layout, statements: Sequence[str], affected: int, *, strict: bool) -> None:
+        prefix = self.prefix(layout, strict=strict, **_FOR_RECOVERY)
         self.redo.add(self._applied, Batch(prefix, [*statements], affected))
 
     def rollback_to(self, name: str | None) -> None:

@@ -43,7 +43,7 @@ class PinnedTables:
             except _DdlIsRunning:
                 self.await_ddl(table)
             else:
-                self._pin(table)
+                self.pin(table)
                 return reply
 
     def start_using(
@@ -57,12 +57,13 @@ class PinnedTables:
                 reply = pending()
             except _DdlIsRunning:
                 return None
-            self._pin(table)
+            self.pin(table)
             return reply
 
         return result
 
-    def _pin(self, table: Table) -> None:
+    def pin(self, table: Table) -> None:
+        """Note that a request has taken the table's metadata lock."""
         self._tables.setdefault(table.id, (table, self._store.planned_catalog))
 
     def _must_be_usable(self, table: Table) -> None:

@@ -53,6 +53,17 @@ def _new_generation() -> str:
     return f"UPDATE {SHARD_STATE} SET generation = {secrets.randbits(62)}"
 
 
+def intact_or_error(generation: int, version: int) -> str:
+    """Return a query that fails unless the shard is plainly intact: it has no redo rows, this generation and no newer catalog.
+
+    It must be its transaction's first consistent read, and follow all its locks. Redo rows that its snapshot lacks are those of
+    branches that have kept their locks until then. After a failure, `Recovery.checking` decides."""
+    is_plain = f"NOT EXISTS (SELECT 1 FROM {REDO}) AND NOT EXISTS (SELECT 1 FROM {VERSION} WHERE version > {version})"
+    return (
+        f"{redo_rows.CONTROL}SELECT ~0 + (COUNT(*) = 0) FROM {SHARD_STATE} WHERE generation = {generation} AND {is_plain} LIMIT 1"
+    )
+
+
 def new_gtrid(commit_shard: int) -> str:
     return f"{commit_shard}.{secrets.token_hex(16)}"
 

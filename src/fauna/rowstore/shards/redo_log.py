@@ -1,6 +1,7 @@
 """The writes of a branch, in the form in which recovery repeats them. Pure.
 
-Each write names its rows by key and has only literal values, so it has the same effect when it runs again on the same rows.
+Each write names its rows by a unique key and computes with nothing but literals and their own columns, so it has the same
+effect when it runs again on the same rows.
 """
 
 from __future__ import annotations

@@ -11,6 +11,8 @@ from typing import Final
 
 from fauna.catalog.schema import Column, Table
 from fauna.errors import SqlError, error
+from fauna.execute.run import Counts
+from fauna.rowstore.direct_writes import DirectWrite
 from fauna.rowstore.row_numbers import RowNumbers
 from fauna.rowstore.shards import barrier
 from fauna.rowstore.shards.branch import Branch, BranchStatements
@@ -19,6 +21,7 @@ from fauna.rowstore.shards.connections import ShardConnections
 from fauna.rowstore.shards.deadlocks import Connection
 from fauna.rowstore.shards.parallel_reads import SHARDS_AT_ONCE, ParallelReads
 from fauna.rowstore.shards.pinned_tables import PinnedTables
+from fauna.rowstore.shards.recovery import intact_or_error
 from fauna.rowstore.shards.redo_log import CHARACTERS_MAX
 from fauna.rowstore.shards.schema import BARRIER
 from fauna.rowstore.statements import lacks_value
@@ -29,6 +32,7 @@ from fauna.sqltypes import MustMove, Stored, Ticket
 from fauna.ticket import done_ticket
 
 _UNCHECKED_MAX: Final = 4096
+_READING_CONSISTENTLY: Final = (Isolation.READ_COMMITTED, Isolation.REPEATABLE_READ)
 _Lookup = tuple[str, tuple[Stored, ...]]
 
 
@@ -210,6 +214,27 @@ class ShardedTransaction:
             self._targets, self._unchecked = outer
             for branch in self._branches.values():
                 branch.targets = self._targets
+
+    def writing_directly(self, write: DirectWrite, check: Callable[[], None]) -> Steps[Counts | None]:
+        """Run a direct write as a whole statement, and commit if the transaction is that statement's own.
+
+        Return None if MariaDB has refused it; nothing is changed then. `check` is as in `Server.run`."""
+        recovery, branch = self.node.recovery, self._branch(write.shard)
+        if write.shard not in recovery.generations:
+            yield MAY_BLOCK
+        self.use(write.shard)
+        is_guarded = self.alone and self.isolation in _READING_CONSISTENTLY
+        guard = intact_or_error(self._used[write.shard], self.node.shards.version) if is_guarded else ""
+        counts = yield from branch.writing_directly(write, check, guard)
+        if not self.alone:
+            if not branch.redo.is_complete:
+                yield MAY_BLOCK
+                self.must_fit()
+        elif counts is None or branch.has_committed:
+            yield from self._ending("ROLLBACK" if counts is None else "COMMIT")
+        else:
+            yield from self.committing()
+        return counts
 
     def check_again(self, shard: int, sql: str, params: Params) -> None:
         """Have the statement look a unique value up again once it has written it.

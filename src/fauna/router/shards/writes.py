@@ -1,0 +1,222 @@
+"""The fast path for writes on a cluster with several shards: direct writes (`rowstore.direct_writes`) and COMMIT.
+
+Both run on the event loop as `rowstore.steps`, in the local session's own transaction. The first execution of a write is planned,
+and leaves the plan from which later ones are written. A direct write does not ask shard 0 for the catalog version: its shard's
+proxy checks that, as it does for a query that passes through.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Sequence
+from functools import partial
+from typing import Final, cast
+
+from fauna.errors import FaunaError, SqlError
+from fauna.execute.run import Counts
+from fauna.parser import ast
+from fauna.parser.normalize import normalize
+from fauna.plan.parameters import ConstantRefused, ShardStatement
+from fauna.plan.plan import Plan
+from fauna.plan.writing import DeletePlan, InsertPlan
+from fauna.result import Result
+from fauna.router.backend.session import COMMIT, WRITE
+from fauna.router.classify import Route
+from fauna.router.shards.groups import ShardGroups
+from fauna.rowstore.direct_writes import DirectPlan, DirectPlans, DirectWrite, Execution, WritePlan
+from fauna.rowstore.expressions import NotPushable
+from fauna.rowstore.shards.connections import ShardConnections
+from fauna.rowstore.shards.transaction import ShardedTransaction
+from fauna.rowstore.steps import MAY_BLOCK, Steps
+from fauna.session import lifecycle, run_plans, table_access
+from fauna.session.failures import failed
+from fauna.session.fastpath.guard import may_run
+from fauna.session.fastpath.transaction_control import WORDS_CHARACTERS_MAX, of_words
+from fauna.session.prepared_statement import PreparedStatement
+from fauna.session.privileges.check import must_hold_all
+from fauna.session.session import PLANNED_INLINE_CHARACTERS_MAX, Session
+from fauna.session.statement import Params, Statement
+from fauna.session.statements import dispatch
+from fauna.session.status.session_counters import DIRECT_WRITES
+from fauna.sqltypes import MustMove, Stored
+
+Start = Callable[[], Steps[Result | None] | None]
+"""A function that begins a statement and returns its steps, or None.  If the steps return None, nothing was done either."""
+_COMMIT: Final = ast.Commit()
+_DEADLOCK: Final = 1213
+# UnicodeEncodeError: a text with invalid bytes is a binary string, for which the plan was not made.
+_LEFT_TO_SESSION: Final = (NotPushable, FaunaError, ConstantRefused, MustMove, OverflowError, UnicodeEncodeError)
+
+
+class _Outdated(Exception):
+    """The signal that a write was not sent, because the catalog or the accounts have changed since it was checked."""
+
+
+class DirectWrites:
+    """The fast path of one client."""
+
+    def __init__(self, session: Session, shards: ShardGroups, plans: DirectPlans) -> None:
+        self._session = session
+        self._store = cast(ShardConnections, session.remote)
+        self._shards = shards
+        self._plans = plans
+
+    def is_candidate(self, route: Route) -> bool:
+        """Tell whether a statement of this route is worth trying."""
+        is_listed = route.command is WRITE or route.command is COMMIT and self._session.transactions.current is not None
+        return is_listed and not route.passes and self._shards.count > 1
+
+    def of_text(self, text: str, several: bool) -> Steps[Result | None] | None:
+        """Begin a text, as a `Start` does.  several: the client may send more than one statement in a text."""
+        session = self._session
+        if len(text) <= WORDS_CHARACTERS_MAX and of_words(text) == _COMMIT:
+            return self._commit(text, prepared=False)
+        texts = session.split(text) if several and ";" in text else [text]
+        if len(texts) != 1 or len(text) > PLANNED_INLINE_CHARACTERS_MAX:
+            return None
+        scope = session.current_scope()
+        normalized = normalize(texts[0], scope.flags)
+        if normalized is None or normalized.rows > 1 or normalized.more:
+            return None
+        plan = session.instance.plans.find(normalized.digest, scope.key, normalized)
+        return self._write(plan, texts[0], None, normalized.literals, normalized.digest)
+
+    def of_prepared(self, statement: PreparedStatement, params: Params) -> Steps[Result | None] | None:
+        """Begin an execution, as a `Start` does."""
+        if statement.statement == _COMMIT:
+            return self._commit(statement.text, prepared=True)
+        scope = self._session.current_scope()
+        if statement.home not in (None, scope.home) or len(statement.text) > PLANNED_INLINE_CHARACTERS_MAX:
+            return None
+        plan = statement.plans.get((scope.key, tuple([sql_type for sql_type, _ in params])))
+        return self._write(plan, statement.text, params, [value for _, value in params], "")
+
+    @property
+    def _is_ordinary(self) -> bool:
+        """Tell whether the session would add no check and no work to a write or a commit."""
+        session = self._session
+        transactions = session.transactions
+        current: object = transactions.current
+        if current is not None and not (isinstance(current, ShardedTransaction) and transactions.explicit and current.is_open):
+            return False
+        if transactions.is_xa or transactions.besides.lines or session.instance.audit.rules.on or session.security.restricted:
+            return False
+        values = session.variables.values
+        is_unusual = values["plan_all_statements"] or values["max_statement_time"] or self._store.holds_table_locks
+        return not (is_unusual or table_access.is_restricted(session) or session.storage.read_only)
+
+    # ── the statement ──
+
+    def _begin(self, text: str, params: Params) -> Statement:
+        session = self._session
+        running = lifecycle.begin(session, text, params, True, session.storage.clock.statement_s())
+        running.is_unsent = True
+        return running
+
+    def _running(self, running: Statement, steps: Steps[Result | None], *, prepared: bool) -> Steps[Result | None]:
+        session = self._session
+        try:
+            result = yield from steps
+            running.retried = result is None
+            return result
+        except Exception as problem:  # noqa: BLE001 (raised again)
+            yield MAY_BLOCK
+            raise lifecycle.failing(running, failed(session, problem)) from None
+        finally:
+            if prepared and not running.retried:
+                session.status_counters.count("Com_stmt_execute")
+                session.instance.sessions.counters.questions += 1
+            lifecycle.end(session, running, 1)
+            session.transactions.pause()
+
+    # ── COMMIT ──
+
+    def _commit(self, text: str, *, prepared: bool) -> Steps[Result | None] | None:
+        session = self._session
+        transaction: object = session.transactions.current
+        if not (self._is_ordinary and isinstance(transaction, ShardedTransaction)):
+            return None
+        if session.variables.values["completion_type"] != "NO_CHAIN":
+            return None
+        return self._running(self._begin(text, ()), self._committing(transaction), prepared=prepared)
+
+    def _committing(self, transaction: ShardedTransaction) -> Steps[Result | None]:
+        yield from transaction.committing()
+        self._session.statement.inline = False  # nothing is left that could block
+        return cast(Result, dispatch.run(self._session, _COMMIT))
+
+    # ── writes ──
+
+    def _write(
+        self, plan: Plan | None, text: str, params: Params | None, args: Sequence[Stored], digest: str
+    ) -> Steps[Result | None] | None:
+        """Begin a write.  params: None for the text protocol."""
+        session = self._session
+        direct = self._plans.find(plan) if plan is not None else None
+        if direct is None or not self._is_ordinary or session.transactions.is_read_only:
+            return None
+        running = self._begin(text, params or ())
+        running.digest = digest
+        try:
+            write = self._checked(direct, args)
+        except BaseException as problem:
+            running.retried = True
+            lifecycle.end(session, running, 1)
+            if isinstance(problem, _LEFT_TO_SESSION):
+                return None
+            raise
+        return self._running(running, self._writing(direct.plan, write), prepared=params is not None)
+
+    def _checked(self, direct: DirectPlan, args: Sequence[Stored]) -> DirectWrite:
+        """Return the statement for MariaDB; raise one of `_LEFT_TO_SESSION` if the session has to run the plan."""
+        session, plan = self._session, direct.plan
+        if plan.requirements.held_by is not session.security.granted_privileges:
+            must_hold_all(session, plan.requirements)
+        if not may_run(session, session.scope.key, plan.requirements) or self._store.is_changing(plan.table):
+            raise NotPushable
+        for text in args:
+            if isinstance(text, str) and not text.isascii():
+                text.encode()
+        context, transactions = session.new_context(storing=not isinstance(plan, DeletePlan)), session.transactions
+        alone, slots = transactions.autocommit and not transactions.explicit, session.scope.catalog.slots
+        compute = partial(self._computed, args)
+        write = direct.write(Execution(args, session.supply, compute, slots.shards, alone, session.client.found_rows))
+        if context.warnings_count or context.insert_id is not None or not self._shards.is_up(write.shard):
+            raise NotPushable
+        if isinstance(plan, InsertPlan) and slots.moving:  # the mover must learn of the new key
+            raise NotPushable
+        if write.insert_id and not self._shards.coordination.counters.is_past(plan.table, write.insert_id):
+            raise NotPushable
+        return write
+
+    def _computed(self, args: Sequence[Stored], query: ShardStatement) -> Stored:
+        session = self._session
+        params = query.params.build(args, session.supply)
+        ((value,),) = session.instance.means.without_tables.query(query.sql, params, inline=True, watch=session.watch)
+        return value
+
+    def _writing(self, plan: WritePlan, write: DirectWrite) -> Steps[Result | None]:
+        session, cache = self._session, self._shards.cache
+        loaded, transaction = cache.loaded, cast(ShardedTransaction, session.transactions.for_writing())
+
+        def check() -> None:
+            if cache.loaded is not loaded:
+                raise _Outdated
+
+        counts: Counts | None = None
+        try:
+            counts = yield from transaction.writing_directly(write, check)
+        except _Outdated:
+            pass
+        except SqlError as problem:
+            if not (transaction.alone and problem.errno == _DEADLOCK):  # the planned statement is its next attempt
+                raise
+        if counts is None:
+            if transaction.alone:
+                yield MAY_BLOCK
+                session.transactions.statement_failed()
+            return None
+        session.status_counters.count(DIRECT_WRITES)
+        context = session.diagnostics.context
+        if isinstance(plan, InsertPlan):
+            return run_plans.inserted(session, plan, context, counts, False)
+        return run_plans.changed(session, plan, context, counts)

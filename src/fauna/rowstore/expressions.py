@@ -1,0 +1,170 @@
+"""Typed expressions in MariaDB's dialect, for the statements that the row store pushes down. Pure.
+
+This is an allow-list: comparisons of columns, exact arithmetic and CASE. The engine computes the constants.
+Numbers are computed as the scaled integers of stored values, so MariaDB's rules for rounding never apply.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from typing import Final, NamedTuple
+
+from fauna.ir import operations as ops
+from fauna.ir.expressions import (
+    AggregateOp,
+    ColumnRef,
+    Const,
+    Op,
+    SessionValue,
+    Slot,
+    Typed,
+    ValueList,
+)
+from fauna.rowstore.layout import Layout
+from fauna.rowstore.values import Codec
+from fauna.sqltypes import CHARS, DATETIMES, INTEGERS, Kind, Stored
+
+_KEY_CHARACTERS_MAX: Final = 255
+_SUMMED_DIGITS_MAX: Final = 30  # leaves room for a sum within DECIMAL's 65 digits
+EXACT_KINDS: Final = INTEGERS | {Kind.DECIMAL}
+_KINDS: Final = EXACT_KINDS | DATETIMES | {Kind.CHAR, Kind.VARCHAR, Kind.ENUM}
+_IN_64_BITS: Final = ("FITTING", "NARROW")
+
+
+class NotPushable(Exception):
+    """The signal that the query, its arguments or its result are outside the allow-list."""
+
+
+def require(condition: object) -> None:
+    if not condition:
+        raise NotPushable
+
+
+class _Column(NamedTuple):
+    text: str
+    codec: Codec
+
+
+class ExpressionWriter:
+    """The base class of a statement that is being written.  Its methods raise NotPushable.
+
+    layouts  its tables by alias
+    kinds    the types of the columns that it may name
+    """
+
+    kinds = _KINDS
+
+    def __init__(self) -> None:
+        self.layouts: dict[str, Layout] = {}
+
+    def _value(self, node: Typed) -> Stored:
+        """Return the value of a constant."""
+        raise NotImplementedError
+
+    def _name(self, alias: str, codec: Codec) -> str:
+        raise NotImplementedError
+
+    # ── operands ──
+
+    def _column(self, node: Typed, collation: str = "") -> _Column:
+        """Return a column that MariaDB compares and sorts as the engine does in this collation."""
+        if not isinstance(node, ColumnRef) or node.source not in self.layouts:
+            raise NotPushable
+        layout = self.layouts[node.source]
+        if node.physical == "_rowid_":
+            at = layout.width if layout.stores_rowid else layout.rowid
+        else:
+            at = next((at for at, each in enumerate(layout.table.columns) if each.physical == node.physical), -1)
+        codec = layout.codecs[at]
+        held, text = codec.column.sql_type, self._name(node.source, codec)
+        require(at >= 0 and codec.ordered and held.kind in self.kinds)
+        if held.kind in CHARS:
+            require(collation in ("", held.collation) and held.length <= _KEY_CHARACTERS_MAX and codec.selected == codec.name)
+        return _Column(text, codec)
+
+    def _is_constant(self, node: Typed) -> bool:
+        if isinstance(node, Op):
+            return node.deterministic and bool(node.args) and all(map(self._is_constant, node.args))
+        return isinstance(node, (Const, Slot, SessionValue))
+
+    def _integer(self, node: Typed) -> int:
+        value = self._value(node)
+        if not isinstance(value, int):
+            raise NotPushable
+        return value
+
+    def _number(self, node: Typed, *, any_width: bool = False) -> str:
+        """Return an expression for the scaled integer of an exact number."""
+        if isinstance(node, ColumnRef):
+            text, codec = self._column(node)
+            held = codec.column.sql_type
+            require(held.kind in EXACT_KINDS and (held.length <= _SUMMED_DIGITS_MAX if any_width else _is_narrow(codec)))
+            return f"({text} * {10**held.scale})" if held.scale else text
+        if isinstance(node, Op) and isinstance(node.operation, ops.Case):
+            return self._case(node.args)
+        if not isinstance(node, Op):
+            return f"({self._integer(node)})"
+        match node.operation, [self._number(arg) for arg in node.args]:
+            case ops.Same(), [value]:
+                return value
+            case ops.Rescaled(at, scale, numbers), [value] if at <= scale and numbers in _IN_64_BITS:
+                return f"({value} * {10 ** (scale - at)})"
+            case ops.Arithmetic("+" | "-" | "*" as operator, numbers), [left, right] if numbers in _IN_64_BITS:
+                return f"({left} {operator} {right})"
+        raise NotPushable
+
+    def _case(self, args: Sequence[Typed]) -> str:
+        count = len(args) // 2
+        whens = [f"WHEN {self._condition(args[at])} THEN {self._number(args[count + at])}" for at in range(count)]
+        return f"(CASE {' '.join(whens)} ELSE {self._number(args[-1]) if len(args) % 2 else 'NULL'} END)"
+
+    # ── conditions ──
+
+    def _condition(self, node: Typed) -> str:
+        if not isinstance(node, Op):
+            raise NotPushable
+        match node.operation, node.args:
+            case ops.Logic("AND" | "OR" as operator), args:
+                return f"({f' {operator} '.join([self._condition(arg) for arg in args])})"
+            case ops.Logic("NOT"), [arg]:
+                return f"(NOT {self._condition(arg)})"
+            case ops.Is("NULL", negated), [arg]:  # IS NULL would also match a zero date
+                return f"({'NOT ' * negated}({self._column(arg).text} <=> NULL))"
+            case ops.Comparison(operator, collation), [_, _] as args:
+                return f"({f' {operator} '.join(self._compared(args, collation))})"
+            case ops.Between(collation, negated), args:
+                value, low, high = self._compared(args, collation)
+                return f"({value} {'NOT ' * negated}BETWEEN {low} AND {high})"
+            case ops.Among([collation], negated), [_, _, *_] as args:
+                value, *listed = self._compared(args, collation)
+                return f"({value} {'NOT ' * negated}IN ({', '.join(listed)}))"
+        raise NotPushable
+
+    def _compared(self, args: Sequence[Typed], collation: str) -> list[str]:
+        """Return the operands of a comparison. Columns stay bare where they can, so that their indexes are used."""
+        is_computed = any(isinstance(arg, (Op, AggregateOp)) and not self._is_constant(arg) for arg in args)
+        if not isinstance(args[0], ColumnRef) or is_computed:
+            return [self._number(arg) for arg in args]
+        text, codec = self._column(args[0], collation)
+        operands = [text]
+        for arg in args[1:]:
+            if isinstance(arg, ColumnRef):
+                other = self._column(arg, collation)
+                require(_are_alike(codec, other.codec))
+                operands.append(other.text)
+            else:
+                require(not isinstance(arg, ValueList) and codec.accepts(value := self._value(arg)))
+                operands.append(codec.literal(value))
+        return operands
+
+
+def _is_narrow(codec: Codec) -> bool:
+    return not (codec.column.sql_type.wide or codec.column.sql_type.is_big_unsigned)
+
+
+def _are_alike(one: Codec, other: Codec) -> bool:
+    """Tell whether two columns compare on MariaDB as their stored values do."""
+    a, b = one.column.sql_type, other.column.sql_type
+    if a.kind in INTEGERS and b.kind in INTEGERS:
+        return True
+    return a.kind is not Kind.ENUM and (a.kind, a.scale, a.wide, a.collation) == (b.kind, b.scale, b.wide, b.collation)

@@ -1,0 +1,207 @@
+"""Direct writes: which statements run as one, and that they are as safe as planned ones."""
+
+from __future__ import annotations
+
+from concurrent.futures import ThreadPoolExecutor
+
+import pymysql
+import pytest
+
+from fauna.rowstore.shards.redo_log import Batch, RedoLog
+from fauna.session.status.session_counters import DIRECT_WRITES
+from tests.generators import direct_writes
+from tests.router.cluster import sharded_cluster
+from tests.router.shards.support import ON, errno, is_settled, on_each, run, until, waits_for_lock
+
+A, B, C = [keys[0] for keys in ON]
+ADD = "UPDATE t SET n = n + 1 WHERE id = {}".format
+
+
+def count(client):
+    return int(run(client, f"SHOW SESSION STATUS LIKE '{DIRECT_WRITES}'")[0][1])
+
+
+def is_direct(client, first, second):
+    """Run two statements of one digest, and tell whether the second is a direct write."""
+    run(client, first)
+    before = count(client)
+    run(client, second)
+    return count(client) > before
+
+
+@pytest.fixture
+def table(client):
+    """Provide a row on each shard, and a plan for `ADD`."""
+    run(client, "CREATE TABLE t (id INT PRIMARY KEY, n INT)", f"INSERT INTO t VALUES ({A}, 0), ({B}, 0), ({C}, 0)")
+    assert is_direct(client, ADD(0), ADD(0))
+
+
+@pytest.fixture
+def thread():
+    with ThreadPoolExecutor(2) as threads:
+        yield threads.submit
+
+
+def values(client):
+    return [n for key in (A, B, C) for (n,) in run(client, f"SELECT n FROM t WHERE id = {key}")]
+
+
+def test_only_writes_that_concern_one_shard_are_direct(client):
+    run(
+        client,
+        "CREATE TABLE p (id INT AUTO_INCREMENT PRIMARY KEY, n INT, email INT UNIQUE, at TIMESTAMP NULL)",
+        "CREATE TABLE c (p INT, id INT, n INT, PRIMARY KEY (p, id), FOREIGN KEY (p) REFERENCES p (id)) PARTITION BY KEY (p)",
+        "CREATE TABLE a (id INT AUTO_INCREMENT PRIMARY KEY, n INT)",
+        "CREATE TABLE b (id INT PRIMARY KEY, n INT) BROADCAST",
+        "CREATE TABLE guarded (id INT PRIMARY KEY, n INT)",
+        "ALTER TABLE guarded ENABLE ROW LEVEL SECURITY",
+        "CREATE TRIGGER logs AFTER DELETE ON a FOR EACH ROW INSERT INTO b VALUES (OLD.id, 0)",
+        "CREATE VIEW v AS SELECT * FROM a",
+    )
+    expected = {
+        "INSERT INTO p (id, email) VALUES ({0}, {0})": False,
+        "INSERT INTO c VALUES ({0}, 1, 0)": False,
+        "INSERT INTO a VALUES ({0}0, 0)": False,  # it raises the counter
+        "INSERT INTO a VALUES ({0}, 0)": True,
+        "INSERT INTO a (n) VALUES ({0})": False,
+        "INSERT INTO guarded VALUES ({0}, 0)": False,
+        "UPDATE p SET n = 5, at = NOW() WHERE id = {0}": True,
+        "UPDATE p SET n = RAND() WHERE id = {0}": False,
+        "UPDATE p SET email = 1{0} WHERE id = {0}": False,
+        "UPDATE p SET n = 6 WHERE email = 1{0}": False,
+        "UPDATE c SET n = n + 1 WHERE p = {0}": True,
+        "UPDATE c SET id = 2 WHERE p = {0}": False,
+        "UPDATE v SET n = 1 WHERE id = {0}": False,
+        "DELETE FROM a WHERE id = {0}": False,
+        "UPDATE b SET n = 1 WHERE id = {0}": False,
+        "DELETE FROM c WHERE p = {0}": True,
+        "DELETE FROM p WHERE id = {0}": False,
+    }
+    assert {text: is_direct(client, text.format(1), text.format(2)) for text in expected} == expected
+    run(client, "BEGIN")
+    assert is_direct(client, *["UPDATE c SET n = 1 WHERE p = 1 AND id = 1"] * 2)
+    assert not is_direct(client, *["UPDATE c SET n = n + 1 WHERE p = 1"] * 2)  # recovery might find other rows
+
+
+def test_random_statements_agree_with_planned_ones_and_mariadb(shards):
+    assert sum([direct_writes.run_seed(shards, seed, 50) for seed in (1, 2)])
+
+
+@pytest.mark.long
+@pytest.mark.parametrize("count", [2, 3])
+def test_many_random_statements(count):
+    with sharded_cluster(count) as cluster:
+        assert sum([direct_writes.run_seed(cluster, seed, 150) for seed in range(100 * count, 100 * count + 30)]) > 500
+
+
+@pytest.mark.parametrize("level", ["READ UNCOMMITTED", "READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE"])
+def test_an_autocommit_write_does_not_commit_over_an_orphan_that_arises_while_it_waits(shards, client, table, thread, level):
+    log, gtrid = RedoLog(), "0.orphan"
+    log.add(1, Batch("", [f"UPDATE relay.t SET n = 100 WHERE id = {B}"], 1))
+    run(client, f"SET SESSION TRANSACTION ISOLATION LEVEL {level}")
+    with shards.shards[1].server.connect() as holder, shards.server.connect() as decider:
+        run(holder, "BEGIN", f"SELECT * FROM relay.t WHERE id = {B} FOR UPDATE")
+        writing = thread(run, client, ADD(B))
+        waits_for_lock(shards.shards[1])
+        run(decider, "BEGIN", f"INSERT INTO fauna_cluster.decisions VALUES ('{gtrid}')")
+        run(holder, f"INSERT INTO fauna_cluster.redo VALUES ('{gtrid}', 0, X'{log.parts()[0].hex()}')", "COMMIT")
+        run(decider, "COMMIT")
+    problem = writing.exception()
+    assert problem is None or problem.args[0] == 1213
+    until(lambda: is_settled(shards))
+    assert values(client) == [0, 100 if problem else 101, 0]
+
+
+def test_recovery_repeats_the_writes_that_have_changed_a_row(shards, client, table, thread):
+    """Shard 0's connection has the client's flags, so its counts are of matched rows."""
+    late, new = ON[0][1:3]
+    with shards.node.connect(database="relay", client_flag=pymysql.constants.CLIENT.FOUND_ROWS) as writer:
+        same, insert = "UPDATE t SET n = n * 1 WHERE id = {}".format, "INSERT INTO t VALUES ({}, 7)".format
+        run(writer, "SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED", "BEGIN", ADD(0), same(0), insert(0), "ROLLBACK")
+        before = count(writer)
+        run(writer, "BEGIN", ADD(A), same(A), ADD(late), insert(new), "SAVEPOINT s", ADD(new), "ROLLBACK TO s", ADD(A), ADD(C))
+        run(writer, *[ADD(B)] * 5)  # shard 1 decides
+        assert count(writer) == before + 12
+        run(client, f"INSERT INTO t VALUES ({late}, 0)")
+        with shards.shards[2].server.connect() as reader:
+            run(reader, "BEGIN", "SELECT * FROM fauna_cluster.barrier FOR UPDATE")
+            committing = thread(run, writer, "COMMIT")
+            waits_for_lock(shards.shards[2])
+            shards.slam()
+            shards.open_again()
+        committing.result()
+    assert sorted(on_each(shards, "SELECT id, n FROM relay.t")[0]) == [(A, 2), (late, 0), (new, 7)]
+    assert values(client) == [2, 5, 1]
+
+
+def test_a_deadlock_across_shards_ends_one_transaction(shards, client, table, thread):
+    with shards.node.connect(database="relay") as other:
+        run(client, "BEGIN", ADD(A))
+        run(other, "BEGIN", ADD(B))
+        older = thread(run, client, ADD(B), "COMMIT")
+        assert errno(other, ADD(A)) == 1213
+        older.result()
+    assert values(client) == [1, 1, 0] and count(client) == 3
+
+
+@pytest.mark.parametrize("start", [(), ("BEGIN", ADD(A))])
+def test_a_waiting_write_ends_by_kill_or_with_its_client(shards, client, table, thread, start):
+    with shards.node.connect(database="relay") as waiter:
+        run(client, "BEGIN", ADD(B))
+        for kill, errors in (("KILL QUERY", {1317}), ("KILL", {1317, 1927, 2013})):
+            waiting = thread(run, waiter, *start, ADD(B))
+            waits_for_lock(shards.shards[1])
+            shards.node.query(f"{kill} {waiter.thread_id()}")
+            assert waiting.exception().args[0] in errors
+            if kill == "KILL QUERY":
+                run(waiter, "COMMIT")
+    run(client, ADD(A), "COMMIT")
+    assert values(client) == [1 + bool(start), 1, 0]
+
+
+def test_a_lock_wait_timeout_ends_only_the_statement(shards, client, table):
+    with shards.node.connect(database="relay") as holder:
+        run(holder, "BEGIN", ADD(B))
+        run(client, "SET innodb_lock_wait_timeout = 0")
+        assert errno(client, ADD(B)) == 1205
+        run(client, "BEGIN", ADD(A))
+        assert errno(client, ADD(B)) == 1205
+        run(client, "COMMIT")
+    assert values(client) == [1, 0, 0]
+
+
+def test_changes_at_another_query_node_apply_at_once(shards, client, table):
+    run(client, "CREATE OR REPLACE USER writer IDENTIFIED BY 'x'", "GRANT ALL ON relay.* TO writer")
+    other = shards.start_node("query2")
+    try:
+        with other.connect(database="relay", user="writer", password="x") as writer:
+            assert is_direct(writer, ADD(B), ADD(B))
+            run(client, "CREATE TRIGGER more BEFORE UPDATE ON t FOR EACH ROW SET NEW.n = NEW.n + 10")
+            run(writer, ADD(B))
+            run(client, "DROP TRIGGER more")
+            assert is_direct(writer, ADD(B), ADD(B))
+            run(client, "ALTER TABLE t RENAME COLUMN n TO old, ADD n INT DEFAULT 0")
+            assert is_direct(writer, ADD(B), ADD(B))
+            run(client, "REVOKE UPDATE ON relay.* FROM writer")
+            assert errno(writer, ADD(B)) == 1142
+    finally:
+        other.stop()
+        shards.forget_other_nodes()
+    assert run(client, f"SELECT old, n FROM t WHERE id = {B}") == [(15, 2)]
+
+
+def test_ddl_waits_for_a_transaction_of_direct_writes(shards, client, table, thread):
+    with shards.node.connect(database="relay") as other:
+        run(client, "BEGIN", ADD(B))
+        altering = thread(run, other, "ALTER TABLE t MODIFY n DECIMAL(5,1)")
+        until(lambda: "LOCK TABLES" in str(shards.shards[1].server.query("SHOW PROCESSLIST")))
+        run(client, ADD(C), "COMMIT")
+        altering.result()
+    assert values(client) == [0, 1, 1]
+
+
+def test_a_literal_with_invalid_bytes_is_left_to_the_session(client):
+    run(client, "CREATE TABLE s (id INT PRIMARY KEY, b VARBINARY(9))", "INSERT INTO s VALUES (1, '')")
+    assert is_direct(client, *["UPDATE s SET b = 'é' WHERE id = 1"] * 2)
+    assert not is_direct(client, "DO 0", b"UPDATE s SET b = '\xff' WHERE id = 1")
+    assert run(client, "SELECT b FROM s") == [(b"\xff",)]
