@@ -9,7 +9,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 from itertools import product
-from typing import Final
+from typing import Final, NamedTuple
 
 from fauna.catalog.placement import SINGLE_SHARD, placement_of
 from fauna.catalog.schema import Catalog, Column, Table
@@ -28,6 +28,18 @@ KEYS_MAX: Final = 64
 _FIRST: Final = frozenset({SINGLE_SHARD})
 _NONE: Final[frozenset[int]] = frozenset()
 Place = tuple[str, str]  # SQL alias, physical column
+
+
+class IntegerKey(NamedTuple):
+    """The rule of a route that depends on one argument alone: an integer's shard is the owner of its slot."""
+
+    argument: int
+    owners: Sequence[int]
+
+
+def integer_key(route: Route) -> IntegerKey | None:
+    """Return the route's rule, if it is of that kind."""
+    return getattr(route, "integer_key", None)
 
 
 def everywhere(args: Sequence[Stored], supply: Supply) -> frozenset[int] | None:
@@ -54,16 +66,21 @@ def route_of(catalog: Catalog, table: Table, alias: str, terms: Sequence[Typed])
         return nowhere
     if not placement.columns:
         return everywhere
-    alternatives: list[list[BuildOne]] = []
+    sources: list[Sequence[ParamSource]] = []
     for column in placement.columns:
         values = _values(terms, (alias, column.physical), column)
         if values is None:
             return everywhere
-        alternatives.append([value_of(value) for value in values])
+        sources.append(values)
+    alternatives = [[value_of(value) for value in values] for values in sources]
     fits = [_fits(column) for column in placement.columns]
     owners, slot = catalog.slots.owners, slot_function(placement.columns, casefold_key)
     if all(len(values) == 1 for values in alternatives):
-        return _one_key([values[0] for values in alternatives], fits, owners, slot)
+        route = _one_key([values[0] for values in alternatives], fits, owners, slot)
+        only = sources[0][0]
+        if len(sources) == 1 and placement.columns[0].sql_type.kind in INTEGERS and isinstance(only, Slot) and not only.convert:
+            route.__dict__["integer_key"] = IntegerKey(only.index, owners)
+        return route
     return _keys(alternatives, fits, owners, slot)
 
 
@@ -137,10 +154,11 @@ def _keys(
 
 def together(routes: Iterable[Route]) -> Route:
     """Return the union of the routes."""
-    routes = tuple(routes)
+    routes = tuple([route for route in routes if route is not nowhere]) or (nowhere,)
     if everywhere in routes:
         return everywhere
-    if len(routes) == 1:
+    key = integer_key(routes[0])
+    if len(routes) == 1 or key is not None and all(integer_key(route) == key for route in routes):
         return routes[0]
 
     def route(args: Sequence[Stored], supply: Supply) -> frozenset[int] | None:
