@@ -13,6 +13,8 @@ from functools import partial
 import pytest
 
 from fauna import native
+from fauna.catalog.shard_slots import slot_function
+from fauna.catalog.slot_map import SLOTS
 from fauna.cluster.tls import client_context, server_context
 from fauna.result.offload import OffloadedSocket
 from fauna.router.backend.response_parser import DONE, FIRST, ResponseParser
@@ -60,7 +62,7 @@ class Line:
         self.thread.allow_until(time.monotonic() + allowed_s)
         self.offload = self.thread.offload_socket(
             OffloadedSocket(self.offloaded_client.fileno(), None, self.notifier, 1 << 20), ((self.generation_check, 0),), self.offloaded_server.fileno(),
-            tls and tls.records, deprecate_eof, 2, 0, STATEMENTS,
+            tls and tls.records, deprecate_eof, 2, 0, STATEMENTS, b"", (),
         )  # fmt: skip
 
     def __enter__(self):
@@ -153,6 +155,74 @@ def test_damaged_replies():
             assert end.feed(told) == DONE and not end.error
             assert (left.status, left.warnings, left.insert_id) == (end.status, end.warnings, end.insert_id)
     assert 500 < given < 2_000
+
+
+class TestShards:
+    """Four shards, of which the second has no connection and the last has not prepared the statement."""
+
+    OWNERS = bytes(random.Random(4).choices(range(4), k=SLOTS))
+    TYPES = b"\xfe\0\x08\0"
+    STATEMENTS = (
+        Relayed(0, 0, b"", b"SELECT \x07, \x01", True, 1), Relayed(0, 0, b"", b"DO \x01", True),
+        Relayed(5, 10, TYPES, b"", True, 1, b"tq", b"".join([id_.to_bytes(4, "little") for id_ in (11, 12, 0)])),
+    )  # fmt: skip
+
+    @pytest.fixture
+    def route(self):
+        """Provide a function that returns the shard that gets a command and the bytes that it gets, or None."""
+        library, (client, offloaded) = native.compiled(), socket.socketpair()
+        pairs = {shard: socket.socketpair() for shard in (0, 2, 3)}
+        lines = [(pairs[shard][1].fileno() if shard in pairs else -1, None) for shard in range(4)]
+        thread = library.RelayThread()
+        thread.allow_until(time.monotonic() + WAIT_S)
+
+        def routed(command):
+            notifier = library.Notifier()
+            offload = thread.offload_socket(
+                OffloadedSocket(offloaded.fileno(), None, notifier, 1 << 20), (), *lines[0], True, 2, 0, self.STATEMENTS, self.OWNERS,
+                tuple(lines[1:]),
+            )  # fmt: skip
+            client.sendall(command)
+            [ready] = select.select([notifier, *[far for far, _ in pairs.values()]], [], [], WAIT_S)[0]
+            if ready is notifier:
+                assert Left(*offload.take_back()).unanswered == command
+                return None
+            there = ready.recv(1 << 20)
+            ready.sendall(reply := packets(ok()))
+            assert client.recv(1 << 20) == reply
+            shard = Left(*offload.take_back()).shard
+            assert ready is pairs[shard][0]
+            return shard, there
+
+        yield routed
+        thread.close()
+        for each in (client, offloaded, *[end for pair in pairs.values() for end in pair]):
+            each.close()
+
+    def execution(self, number, key, types=b"", nulls=b"\0"):
+        head = b"\x17" + bytes([number]) + b"\0\0\0\0\1\0\0\0" + nulls + (b"\1" + types if types else b"\0")
+        return packets(head + b"\2ab" + key.to_bytes(8, "little", signed=True), first=0)
+
+    def test_a_key_goes_to_the_owner_of_its_slot(self, route):
+        rng, slot = random.Random(5), slot_function((), str)
+        for _ in range(400):
+            key, types = rng.getrandbits(rng.choice([8, 31])), rng.choice([b"", self.TYPES])
+            query, shard = packets(f"\x03SELECT '7', {key}".encode(), first=0), self.OWNERS[slot((key,))]
+            assert route(query) == ((shard, query) if shard != 1 else None)
+            key = rng.getrandbits(64) - 2**63
+            shard = self.OWNERS[slot((key,))]
+            assert route(self.execution(5, key, types)) == (
+                (shard, self.execution(10 + shard, key, types)) if shard in (0, 2) else None
+            )
+        assert route(packets(b"\x03DO 77", first=0))[0] == 0
+
+    def test_other_types_and_null_are_left_to_the_loop(self, route):
+        key = next(key for key in range(99) if route(self.execution(5, key)))
+        assert route(self.execution(5, key, b"\xfe\0\x05\0")) is None
+        assert route(self.execution(5, key, nulls=b"\2")) is None
+        rng = random.Random(6)
+        for _ in range(500):
+            route(damaged(rng, self.execution(5, key, self.TYPES)))
 
 
 class TestTls:

@@ -184,7 +184,7 @@ class RelayOffload:
 
     def is_over(self) -> bool: ...
     def take_durations(self) -> list[list[tuple[int, int]]]: ...
-    def take_back(self) -> tuple[bytes, bytes, tuple[bytes, ...], int, int, int, int, bytes, bytes, bytes]: ...
+    def take_back(self) -> tuple[bytes, bytes, tuple[bytes, ...], int, int, int, int, bytes, bytes, bytes, int]: ...
 
 class RelayThread:
     def offload_socket(
@@ -196,7 +196,9 @@ class RelayThread:
         deprecate_eof: bool,
         status: int,
         warnings: int,
-        statements: tuple[tuple[int, int, bytes, bytes, bool], ...],
+        statements: tuple[tuple[int, int, bytes, bytes, bool, int, bytes, bytes], ...],
+        owners: bytes,
+        other_servers: tuple[tuple[int, TlsRecords | None], ...],
         /,
     ) -> RelayOffload | None: ...
     def offloads(self) -> int: ...

@@ -9,6 +9,7 @@
 
 enum {
   GENERATIONS_MAX = 4,
+  SERVERS_MAX = 16,
   COMMAND_BYTES_MAX = 16 * 1024, /* the event loop handles longer commands */
   RECEIVED_BYTES_MAX = 64 * 1024,
   COM_QUERY = 3,
@@ -39,6 +40,8 @@ typedef struct {
   PyObject *worker; /* NULL once it is taken back */
   int slot;           /* its index among that worker's offloads */
   Line client, server; /* server: an optional second connection; its socket is -1 if there is none */
+  Line *more;          /* further server connections, which the subtype owns; they too may have no socket */
+  int more_count;
   int notifier;
   size_t payload_bytes_max;
   GenerationCheck generations[GENERATIONS_MAX];
@@ -50,6 +53,11 @@ typedef struct {
 static inline uint32_t four_bytes(const unsigned char *at) {
   return at[0] | (uint32_t)at[1] << 8 | (uint32_t)at[2] << 16 | (uint32_t)at[3] << 24;
 }
+
+/* Return a connection by its number: 0 is the client's, and those of the servers follow. */
+static inline Line *line_at(Offload *self, int number) { return number == 0 ? &self->client : number == 1 ? &self->server : &self->more[number - 2]; }
+
+static inline int line_count(const Offload *self) { return 2 + self->more_count; }
 
 /* Set a ValueError and return 0. */
 int is_wrong(const char *what);

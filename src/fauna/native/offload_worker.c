@@ -4,7 +4,8 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-enum { EVENTS_MAX = 32, KNOCK = 2 * OFFLOADS_MAX }; /* an event's id is twice its slot, plus one for a server socket */
+/* An event's id is its offload's slot times LINES_MAX, plus the number of its line. */
+enum { EVENTS_MAX = 32, LINES_MAX = 1 + SERVERS_MAX, KNOCK = LINES_MAX * OFFLOADS_MAX };
 
 static int is_polled(OffloadWorker *self, int descriptor, int known_by) {
   struct epoll_event event = {EPOLLIN, {.u32 = (uint32_t)known_by}};
@@ -12,26 +13,27 @@ static int is_polled(OffloadWorker *self, int descriptor, int known_by) {
 }
 
 int poll_for(OffloadWorker *self, const Offload *offload, const Line *line, uint32_t events) {
-  struct epoll_event event = {events, {.u32 = (uint32_t)(2 * offload->slot + (line == &offload->server))}};
+  struct epoll_event event = {events, {.u32 = (uint32_t)(LINES_MAX * offload->slot + (line == &offload->server))}};
   return epoll_ctl(self->poll, EPOLL_CTL_MOD, line->socket, &event) == 0;
 }
 
 /* Requires the lock. */
 static void end_offload(OffloadWorker *self, Offload *offload) {
   if (offload->is_over) return;
-  epoll_ctl(self->poll, EPOLL_CTL_DEL, offload->client.socket, NULL);
-  if (offload->server.socket >= 0) epoll_ctl(self->poll, EPOLL_CTL_DEL, offload->server.socket, NULL);
+  for (int number = 0; number < line_count(offload); number++)
+    if (line_at(offload, number)->socket >= 0) epoll_ctl(self->poll, EPOLL_CTL_DEL, line_at(offload, number)->socket, NULL);
   offload->is_over = 1;
 }
 
 /* Requires the lock, and releases it while serving. The slot may have been reused since the poll; the new offload then just
    has nothing to read. */
 static void serve_polled(OffloadWorker *self, uint32_t known_by) {
-  Offload *offload = known_by < KNOCK ? self->offloads[known_by / 2] : NULL;
-  if (offload == NULL || offload->is_over) return;
+  Offload *offload = known_by < KNOCK ? self->offloads[known_by / LINES_MAX] : NULL;
+  int number = (int)(known_by % LINES_MAX);
+  if (offload == NULL || offload->is_over || number >= line_count(offload) || line_at(offload, number)->socket < 0) return;
   self->serving = offload;
   pthread_mutex_unlock(&self->lock);
-  int goes_on = self->serve(self, offload, known_by % 2 ? &offload->server : &offload->client);
+  int goes_on = self->serve(self, offload, line_at(offload, number));
   if (!goes_on) self->leave(offload); /* done here so that the event loop need not wait for it */
   pthread_mutex_lock(&self->lock);
   self->serving = NULL;
@@ -69,9 +71,11 @@ int begin_worker(OffloadWorker *self, Serve serve, Leave leave) {
 PyObject *accept_socket(OffloadWorker *self, Offload *offload) {
   pthread_mutex_lock(&self->lock);
   while (offload->slot < OFFLOADS_MAX && self->offloads[offload->slot] != NULL) offload->slot++;
-  int offloaded = !self->closed && offload->slot < OFFLOADS_MAX && thread_runs(&self->thread, run, self) &&
-             is_polled(self, offload->client.socket, 2 * offload->slot) &&
-             (offload->server.socket < 0 || is_polled(self, offload->server.socket, 2 * offload->slot + 1));
+  int offloaded = !self->closed && offload->slot < OFFLOADS_MAX && thread_runs(&self->thread, run, self);
+  for (int number = 0; offloaded && number < line_count(offload); number++) {
+    int socket = line_at(offload, number)->socket;
+    offloaded = (number && socket < 0) || is_polled(self, socket, LINES_MAX * offload->slot + number);
+  }
   if (offloaded) {
     self->offloads[offload->slot] = (Offload *)Py_NewRef((PyObject *)offload);
     self->offload_count++;

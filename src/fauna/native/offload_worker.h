@@ -41,7 +41,8 @@ int begin_worker(OffloadWorker *self, Serve serve, Leave leave);
 /* Steal the reference to the offload and return it, or None if the thread accepts no more. */
 PyObject *accept_socket(OffloadWorker *self, Offload *offload);
 
-/* Change the epoll events for which a line is served, initially EPOLLIN. Only `serve` may call this. Return 0 on failure, as
+/* Change the epoll events for which a line is served, initially EPOLLIN. Only `serve` may call this, for `client` or `server`.
+   Return 0 on failure, as
    when the offload is being taken back. */
 int poll_for(OffloadWorker *self, const Offload *offload, const Line *line, uint32_t events);
 

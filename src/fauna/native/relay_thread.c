@@ -1,4 +1,5 @@
 /* A query node's worker thread, which relays commands and replies between an offloaded client socket and server socket.
+   On a cluster with several shards there is a server socket for each, and a command's integer shard key chooses one.
 
    The client gets nothing of a reply until it is complete and plain. Whenever an offload ends, the event loop can thus
    continue as if it had sent the command itself and only now read the start of the reply. */
@@ -7,11 +8,13 @@
 #include "plain_reply.h"
 #include "text_arguments.h"
 
-enum { REPLY_BYTES_MAX = 256 * 1024, KEPT_BYTES_MAX = 32 * 1024, PARAMETERS_MAX = 0xFFFF };
+enum { REPLY_BYTES_MAX = 256 * 1024, KEPT_BYTES_MAX = 32 * 1024, PARAMETERS_MAX = 0xFFFF, SLOT_BITS = 14 };
 
-/* A prepared statement, whose id on the server is `there`, or the texts that fit a template. */
+/* A prepared statement, whose id on each server is in `there` (0 if it has none), or the texts that fit a template. */
 typedef struct {
-  uint32_t id, there;
+  uint32_t id, there[SERVERS_MAX];
+  int key;           /* the argument that is the shard key, or -1 for the first server */
+  const char *codes; /* with several shards, those of a prepared statement's arguments; points into `terms` */
   const char *template; /* points into the offload's `terms` */
   Py_ssize_t template_size;
   Buffer types; /* the parameter types that the client sent last */
@@ -24,6 +27,9 @@ typedef struct {
   Relayed *statements;
   Py_ssize_t count;
   int deprecate_eof;
+  const unsigned char *owners; /* the shard of each slot, or NULL for a single server; points into `terms` */
+  Line more[SERVERS_MAX - 1];
+  int shard; /* the server that got the last command, or -1 */
   /* The command that awaits its reply: */
   Relayed *under_way;
   uint64_t began_us;
@@ -62,10 +68,40 @@ static Relayed *statement_of(RelayOffload *self, const unsigned char *payload, s
   return NULL;
 }
 
-static void make_it_the_servers(Relayed *statement, unsigned char *payload) {
+/* As `fauna.catalog.shard_slots` computes it. */
+static size_t slot_of_integer(int64_t value) {
+  uint64_t mixed = (uint64_t)value * 0x9E3779B97F4A7C15u;
+  return (size_t)(((mixed ^ mixed >> 32) * 0xBF58476D1CE4E5B9u) >> (64 - SLOT_BITS));
+}
+
+/* Read the shard key of a command. Return 0 if it is not available, or if the parameter types are not those of all servers. */
+static int read_key(const Relayed *statement, const unsigned char *payload, size_t size, Argument *key) {
+  const char *bytes = (const char *)payload;
+  TextArguments text = {statement->template, statement->template + statement->template_size, bytes + 1, bytes + size};
+  Arguments packet;
+  if (statement->id && !begin_arguments(&packet, bytes, size, statement->codes, (const char *)statement->types.data, statement->types.size / 2))
+    return 0;
+  for (int place = 0; place <= statement->key; place++)
+    if (statement->id ? !next_argument(&packet, key) : next_text_argument(&text, key) != HAS_ARGUMENT) return 0;
+  return 1;
+}
+
+/* Return the server for a command, or -1 to leave the command to the event loop. */
+static int shard_of(RelayOffload *self, const Relayed *statement, const unsigned char *payload, size_t size) {
+  if (self->owners == NULL) return 0;
+  Argument key = {.kind = IS_NULL};
+  if (!read_key(statement, payload, size, &key) || (statement->key >= 0 && key.kind != IS_INTEGER)) return -1;
+  int shard = statement->key < 0 ? 0 : self->owners[slot_of_integer(key.integer)];
+  if (shard > self->offload.more_count || line_at(&self->offload, 1 + shard)->socket < 0) return -1;
+  return !statement->id || statement->there[shard] ? shard : -1;
+}
+
+static Line *server_of(RelayOffload *self) { return line_at(&self->offload, self->shard < 0 ? 1 : 1 + self->shard); }
+
+static void make_it_the_servers(Relayed *statement, int shard, unsigned char *payload) {
   size_t at = types_told_at(statement);
   if (statement->types.size && payload[at]) memcpy(statement->types.data, payload + at + 1, statement->types.size);
-  for (int i = 0; i < 4; i++) payload[1 + i] = (unsigned char)(statement->there >> 8 * i);
+  for (int i = 0; i < 4; i++) payload[1 + i] = (unsigned char)(statement->there[shard] >> 8 * i);
 }
 
 static int hand_on(RelayThread *thread, RelayOffload *self) {
@@ -76,13 +112,15 @@ static int hand_on(RelayThread *thread, RelayOffload *self) {
   size_t size = room->command.size - HEADER_BYTES;
   self->began_us = monotonic_us();
   Relayed *statement = (double)self->began_us / 1e6 < thread->until_s ? statement_of(self, payload, size) : NULL;
+  int shard = statement != NULL ? shard_of(self, statement, payload, size) : -1;
   self->payload.size = 0;
-  if (statement != NULL) buffer_put(&self->payload, payload, size);
-  if (statement == NULL || self->payload.failed) return leave_command(&self->offload, room);
-  if (!statement->template_size) make_it_the_servers(statement, payload);
+  if (shard >= 0) buffer_put(&self->payload, payload, size);
+  if (shard < 0 || self->payload.failed) return leave_command(&self->offload, room);
+  if (!statement->template_size) make_it_the_servers(statement, shard, payload);
+  self->shard = shard;
   self->under_way = statement;
   self->following = (PlainReply){.deprecate_eof = self->deprecate_eof};
-  return is_sent(&self->offload.server, room, room->command.data, room->command.size);
+  return is_sent(server_of(self), room, room->command.data, room->command.size);
 }
 
 static int hand_back(RelayThread *thread, RelayOffload *self) {
@@ -99,7 +137,7 @@ static int hand_back(RelayThread *thread, RelayOffload *self) {
 }
 
 static int follow(RelayThread *thread, RelayOffload *self) {
-  Received received = receive(&self->offload.server, &thread->worker.room, RECEIVED_BYTES_MAX, &self->reply);
+  Received received = receive(server_of(self), &thread->worker.room, RECEIVED_BYTES_MAX, &self->reply);
   if (received != HAS_COME) return received == NOTHING_YET;
   ReplyOutcome outcome = follow_reply(&self->following, self->reply.data, self->reply.size);
   return outcome == IS_WHOLE ? hand_back(thread, self) : outcome == GOES_ON && self->reply.size < REPLY_BYTES_MAX;
@@ -109,7 +147,7 @@ static int follow(RelayThread *thread, RelayOffload *self) {
 static int serve(OffloadWorker *worker, Offload *offload, Line *line) {
   RelayOffload *self = (RelayOffload *)offload;
   if (self->under_way == NULL) return line == &offload->client && hand_on((RelayThread *)worker, self);
-  return line == &offload->server && follow((RelayThread *)worker, self);
+  return line == server_of(self) && follow((RelayThread *)worker, self);
 }
 
 static void leave(Offload *offload) { (void)offload; }
@@ -117,24 +155,42 @@ static void leave(Offload *offload) { (void)offload; }
 /* --- RelayOffload ----------------------------------------------------------------------------------------------------------- */
 
 static int read_statement(Relayed *self, PyObject *given) {
-  const char *types;
-  Py_ssize_t types_size;
+  const char *types, *others;
+  Py_ssize_t types_size, codes_size, others_size;
   if (!PyTuple_Check(given)) return is_wrong("a statement is a tuple");
-  if (!PyArg_ParseTuple(given, "IIy#y#p", &self->id, &self->there, &types, &types_size, &self->template, &self->template_size, &self->is_read))
+  if (!PyArg_ParseTuple(given, "IIy#y#piy#y#", &self->id, &self->there[0], &types, &types_size, &self->template, &self->template_size,
+                        &self->is_read, &self->key, &self->codes, &codes_size, &others, &others_size))
     return 0;
+  if (others_size % 4 || others_size >= 4 * SERVERS_MAX) return is_wrong("four bytes of id for each further server");
+  for (Py_ssize_t i = 0; i < others_size / 4; i++) self->there[1 + i] = four_bytes((const unsigned char *)others + 4 * i);
+  if (self->id && self->key >= 0 && (2 * codes_size != types_size || self->key >= codes_size)) return is_wrong("the key needs a code for each parameter");
   if (types_size % 2 || types_size > 2 * PARAMETERS_MAX || !self->id == !self->template_size)
     return is_wrong("two bytes of type for each parameter, and either a number or a template");
   if (types_size) buffer_put(&self->types, types, (size_t)types_size);
   return !self->types.failed || PyErr_NoMemory() != NULL;
 }
 
+static int read_shards(RelayOffload *self, PyObject *owners, PyObject *servers) {
+  if (PyBytes_Size(owners) == 0) return self->offload.server.socket >= 0 || is_wrong("the server has no socket");
+  if (PyBytes_Size(owners) != 1 << SLOT_BITS || PyTuple_Size(servers) >= SERVERS_MAX) return is_wrong("an owner for each slot, and few servers");
+  self->owners = (const unsigned char *)PyBytes_AsString(owners);
+  self->offload.more = self->more;
+  for (; self->offload.more_count < PyTuple_Size(servers); self->offload.more_count++) {
+    PyObject *given = PyTuple_GetItem(servers, self->offload.more_count), *tls;
+    Line *line = &self->more[self->offload.more_count];
+    if (!PyTuple_Check(given)) return is_wrong("a server is a tuple");
+    if (!PyArg_ParseTuple(given, "iO", &line->socket, &tls) || !read_tls(&line->tls, tls)) return 0;
+  }
+  return 1;
+}
+
 static int read_own_terms(RelayOffload *self) {
-  PyObject *socket, *generations, *tls, *statements;
-  if (!PyArg_ParseTuple(self->offload.terms, "OOiOpIIO!", &socket, &generations, &self->offload.server.socket, &tls, &self->deprecate_eof,
-                        &self->status, &self->warnings, &PyTuple_Type, &statements))
+  PyObject *socket, *generations, *tls, *statements, *owners, *servers;
+  self->shard = -1;
+  if (!PyArg_ParseTuple(self->offload.terms, "OOiOpIIO!SO!", &socket, &generations, &self->offload.server.socket, &tls, &self->deprecate_eof,
+                        &self->status, &self->warnings, &PyTuple_Type, &statements, &owners, &PyTuple_Type, &servers))
     return 0;
-  if (self->offload.server.socket < 0) return is_wrong("the server has no socket");
-  if (!read_tls(&self->offload.server.tls, tls)) return 0;
+  if (!read_tls(&self->offload.server.tls, tls) || !read_shards(self, owners, servers)) return 0;
   self->statements = calloc((size_t)PyTuple_Size(statements) + 1, sizeof *self->statements);
   if (self->statements == NULL) return PyErr_NoMemory() != NULL;
   for (; self->count < PyTuple_Size(statements); self->count++)
@@ -156,9 +212,9 @@ static PyObject *RelayOffload_take_back(PyObject *object, PyObject *nothing) {
   RelayOffload *self = (RelayOffload *)object;
   if (!take_back(&self->offload)) return NULL;
   Py_ssize_t under_way = self->under_way == NULL ? -1 : self->under_way - self->statements;
-  return Py_BuildValue("NNNIIKnNNN", bytes_of(&self->offload.client.unsent), bytes_of(&self->offload.unanswered), all_types(self), self->status,
+  return Py_BuildValue("NNNIIKnNNNi", bytes_of(&self->offload.client.unsent), bytes_of(&self->offload.unanswered), all_types(self), self->status,
                        self->warnings, (unsigned long long)self->insert_id, under_way, bytes_of(&self->payload),
-                       bytes_of(&self->offload.server.unsent), bytes_of(&self->reply));
+                       bytes_of(&server_of(self)->unsent), bytes_of(&self->reply), self->shard);
 }
 
 static PyObject *RelayOffload_take_durations(PyObject *object, PyObject *nothing) {
@@ -176,6 +232,7 @@ static void RelayOffload_dealloc(PyObject *object) {
   RelayOffload *self = (RelayOffload *)object;
   for (Py_ssize_t i = 0; i < self->count; i++) buffer_free(&self->statements[i].types);
   free(self->statements);
+  for (int i = 0; i < SERVERS_MAX - 1; i++) buffer_free(&self->more[i].unsent);
   buffer_free(&self->payload);
   buffer_free(&self->reply);
   free_offload(&self->offload);

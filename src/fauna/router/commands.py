@@ -236,13 +236,13 @@ class RouterCommands(CommandPhase):
 
     def forward(self, route: Route, payload: bytes, server: BackendSession | None = None, as_sent: bool = True) -> None:
         """Forward a command; `answer` receives the reply.  as_sent: the payload is the client's own."""
-        if as_sent and route.shard < 0:
+        if as_sent:
             self._offloaded.forwarded(payload)
         self.reply.begin_wait()
         self._answering = server or self._server
         self._answering.run(payload, route.command, self, route.is_repeatable)
 
-    def _adopt(self, payload: bytes, route: Route) -> None:
+    def _adopt(self, payload: bytes, route: Route, server: BackendSession) -> None:
         """Take over a command that a relay thread has sent."""
         is_text = payload[0] == protocol.COM_QUERY
         text = self._charsets.decoded(payload[1:]) if is_text else self._relayed_prepared.text_of(payload)
@@ -250,10 +250,10 @@ class RouterCommands(CommandPhase):
         self._incoming.commands += 1
         self.reply.sequence = 1
         self.reply.begin_wait()
-        self._answering = self._server
+        self._answering = server
         self._attempt = self._com_query if is_text else self._relayed_prepared.com_stmt_execute, payload, 0
         self._fallback = (route, payload) if is_text else None
-        self._server.adopt(payload, route.command, self, route.is_repeatable)
+        server.adopt(payload, route.command, self, route.is_repeatable)
 
     # --- replies from the data node (`backend.session.Client`) ---
 

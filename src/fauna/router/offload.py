@@ -2,22 +2,27 @@
 
 An offload begins between transactions and lasts across them.  It may end during a command, which the event loop then
 continues: only the loop handles errors, long replies, KILL and a lost primary.
+
+With several shards, the thread forwards the queries whose shard follows from one integer argument, or is always the first.
 """
 
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Final
 
+from fauna.bounded_cache import BoundedCache
+from fauna.catalog.slot_map import SlotMap
 from fauna.parser.normalize import normalize
 from fauna.parser.text_template import text_template
 from fauna.result.offload import OffloadedSocket
-from fauna.router.backend.session import READ
+from fauna.router.backend.session import READ, BackendSession
 from fauna.router.classify import Route
 from fauna.router.prepared import RouterPrepared
-from fauna.router.relay_threads import NOT_UNDER_WAY, Left, Relayed
+from fauna.router.relay_threads import NOT_UNDER_WAY, SHARDS_MAX, Left, Relayed
 from fauna.router.session import RouterSession
+from fauna.router.shards.reads import key_of
 from fauna.session.lifecycle import end_batch
 from fauna.session.statement import Batch
 from fauna.session.status.session_counters import ASKED, RELAYED
@@ -32,7 +37,8 @@ OFFLOADED_MAX: Final = 64
 """The limit on offloaded prepared statements, and separately on text digests."""
 RECENT_MAX: Final = 32
 PAYLOAD_BYTES_MAX: Final = 4096
-Adopt = Callable[[bytes, Route], None]
+_OWNERS: Final[BoundedCache[int, tuple[SlotMap, bytes]]] = BoundedCache(2)  # keeping a map keeps its id unique
+Adopt = Callable[[bytes, Route, BackendSession], None]
 """A callback that continues a command sent by a relay thread."""
 
 
@@ -76,19 +82,29 @@ class CommandOffloader:
             statements.is_synced and not session.transactions.explicit and session.variables.values["read_from"] != "replica"
         )
         is_plain = is_plain and not session.variables.values["idle_transaction_timeout"]  # only the loop enforces it
-        if session.security.restricted or not is_plain or not server.can_offload:
+        slots = session.current_scope().slots
+        if session.security.restricted or not is_plain or slots.shards > SHARDS_MAX:
+            return None
+        sessions = statements.for_offload()
+        if len(sessions) != slots.shards or not any(sessions):
             return None
         self._learn()
-        found = [*map(self._of_prepared, self._numbers), *map(self._of_text, self._texts.values())]
+        if slots.shards > 1:
+            found = [self._prepared.relayed_to_shards(number, sessions) for number in self._numbers]
+            found += map(self._of_text_to_shards, self._texts.values())
+        else:
+            found = [*map(self._of_prepared, self._numbers), *map(self._of_text, self._texts.values())]
         if server.backend is not None and server.backend.keeps_chain:  # a relay thread stamps no commits
             found = [None if each is None or each[1].command.writes else each for each in found]
         offloaded = [each for each in found if each is not None]
+        if not offloaded:
+            return None
         texts = [self._prepared.text_by_number(each[0].number) for each in offloaded if each[0].number]
         texts += [text for text, each in zip(self._texts.values(), found[len(self._numbers) :], strict=True) if each]
-        statements.let_kill_reach()  # checking the privileges above may have reset it
-        relayed = [statement for statement, _ in offloaded]
-        offload = server.offload_socket(socket, generations, relayed, self._connection.offloader.recall) if offloaded else None
-        return _Offload(offload, statements, offloaded, texts, self._adopt) if offload is not None else None
+        statements.let_kill_reach_all_shards()  # checking the privileges above may have reset it
+        relayed, owners = [statement for statement, _ in offloaded], _owners(slots)
+        offload = server.offload_socket(socket, generations, relayed, self._connection.offloader.recall, sessions, owners)
+        return _Offload(offload, statements, sessions, offloaded, texts, self._adopt) if offload is not None else None
 
     def _learn(self) -> None:
         """Add the recent commands, evicting the oldest."""
@@ -120,29 +136,55 @@ class CommandOffloader:
             return None
         return Relayed(0, 0, b"", template.encode("utf-8", "surrogateescape"), route.command is READ), route
 
+    def _of_text_to_shards(self, text: str) -> tuple[Relayed, Route] | None:
+        """Do the same with several shards.  The template keeps the literals on whose values the plan depends."""
+        session = self._statements.session
+        scope = session.scope
+        normalized = normalize(text, scope.flags) if self._charsets.client_utf8 else None
+        cached = session.instance.plans.kept(normalized.digest, scope.key, normalized) if normalized is not None else None
+        if normalized is None or cached is None:
+            return None
+        count = len(normalized.literals)
+        holes, key = next((at for at in range(count) if cached.depends_on(at)), count), key_of(session, cached.plan)
+        template = _template(text, scope.flags, holes)
+        route = self._statements.plain_route_to_shards(text) if template is not None else None
+        if key is None or key >= holes or template is None or route is None:
+            return None
+        return Relayed(0, 0, b"", template.encode("utf-8", "surrogateescape"), True, key), route
 
-def _template(text: str, flags: int) -> str | None:
-    """Return the template of a single statement, with a placeholder for each literal."""
+
+def _template(text: str, flags: int, holes: int = -1) -> str | None:
+    """Return the template of a single statement, with a placeholder for its first literals, or for all."""
     normalized = normalize(text, flags)
     if normalized is None or not normalized.digest or ";" in normalized.digest or normalized.rows > 1 or normalized.more:
         return None
-    return text_template(text, normalized, len(normalized.literals), flags)
+    return text_template(text, normalized, holes if holes >= 0 else len(normalized.literals), flags)
+
+
+def _owners(slots: SlotMap) -> bytes:
+    """Return the shard of each slot, or nothing for one shard."""
+    if slots.shards == 1:
+        return b""
+    found = _OWNERS.get(id(slots))
+    return (found or _OWNERS.put(id(slots), (slots, bytes(slots.owners))))[1]
 
 
 class _Offload:
-    """A `result.offload.Offload` that also gives the backend connection back."""
+    """A `result.offload.Offload` that also gives the backend connections back."""
 
     def __init__(
         self,
         offload: RelayOffload,
         statements: RouterSession,
+        sessions: Sequence[BackendSession | None],
         offloaded: list[tuple[Relayed, Route]],
         texts: list[str],
         adopt: Adopt,
     ) -> None:
         self._offload = offload
         self._statements = statements
-        self._server = statements.server
+        self._sessions = sessions
+        self._server = statements.answered  # the one that has the outcome
         self._offloaded = offloaded
         self._texts = texts
         self._adopt = adopt
@@ -165,15 +207,21 @@ class _Offload:
     def _count(self, place: int, times: int) -> None:
         statement, route = self._offloaded[place]
         self._statements.asked("Com_stmt_execute" if statement.number else ASKED, times)
-        self._statements.count(route, times)
+        self._statements.count(route, times, self._server)
 
     def take_back(self) -> tuple[bytes, bytes]:
         left = Left(*self._offload.take_back())
+        last = self._sessions[left.shard] if left.shard >= 0 else None
+        if last is not None:
+            self._server = last
+            self._statements.move_outcome(last)
         for (statement, _), types in zip(self._offloaded, left.types, strict=True):
-            if statement.number:
-                self._server.remembered.prepared[statement.number].types = types
+            if statement.number and len(self._sessions) == 1:
+                self._statements.server.remembered.prepared[statement.number].types = types
         if left.under_way != NOT_UNDER_WAY:
             self._count(left.under_way, 1)
-            self._adopt(left.payload, self._offloaded[left.under_way][1])
-        self._server.taken_back(left)
+            self._adopt(left.payload, self._offloaded[left.under_way][1], self._server)
+        for each in self._sessions:
+            if each is not None:
+                each.taken_back(left if each is last else None)
         return left.unsent, left.unanswered

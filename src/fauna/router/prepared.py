@@ -7,7 +7,7 @@ https://mariadb.com/kb/en/com_stmt_prepare/
 
 from __future__ import annotations
 
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable, Coroutine, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
 from typing import Any, Final
@@ -18,6 +18,7 @@ from fauna.router.backend.session import BackendSession, Command
 from fauna.router.backend.session_state import Prepared
 from fauna.router.classify import LOCAL, Route
 from fauna.router.prepared_on_shards import ShardPrepared
+from fauna.router.relay_threads import Relayed
 from fauna.router.session import Forward, RouterSession
 from fauna.router.shards.writes import Start
 from fauna.session.long_planning import preparing
@@ -211,12 +212,19 @@ class RouterPrepared:
         statement = self._on_server.get(number)
         return statement.route if statement is not None and not statement.ran_locally and self._passes(statement) else None
 
+    def relayed_to_shards(self, number: int, sessions: Sequence[BackendSession | None]) -> tuple[Relayed, Route] | None:
+        """Return the form and the route of a query whose shard a relay thread may choose."""
+        return self._on_shards.relayed(number, self._context(self._local_routes.get(number, LOCAL)), sessions)
+
     def text_of(self, payload: bytes) -> str:
         """Return the client's text of the statement being executed."""
         return self.text_by_number(self._number(payload))
 
     def text_by_number(self, number: int) -> str:
-        return self._on_server[number].text
+        statement = self._on_server.get(number)
+        if statement is not None:
+            return statement.text
+        return self._statements.session.prepared.must_get(number, "mysqld_stmt_execute").text
 
     # --- the other commands ---
 

@@ -6,6 +6,7 @@ one shard for its arguments. The query is prepared on a shard when an execution 
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from functools import partial
 from typing import Any
 
@@ -14,13 +15,15 @@ from fauna.result import Result
 from fauna.router.backend.response_parser import PREPARED
 from fauna.router.backend.session import BackendSession, Command
 from fauna.router.classify import Route
+from fauna.router.relay_threads import Relayed
 from fauna.router.session import RouterSession
-from fauna.router.shards.reads import only_shard_of_prepared
+from fauna.router.shards.reads import key_of, only_shard_of_prepared, plan_for
 from fauna.rowstore.steps import Steps
 from fauna.session.charset import LONG_BYTES
 from fauna.session.statement import Params
 from fauna.wire import commands, protocol
 from fauna.wire.client_charsets import ClientCharsets
+from fauna.wire.native_format import argument_codes
 from fauna.wire.prepared_statements import PreparedStatements
 
 
@@ -32,6 +35,7 @@ class ShardPrepared:
         self._statements = statements
         self._charsets = charsets
         self._contexts: dict[int, tuple[Any, ...]] = {}
+        self._passed: dict[int, tuple[bytes, Params]] = {}  # the types of the last execution that passed through
 
     def add(self, number: int, context: tuple[Any, ...]) -> None:
         """Register a statement with the session state in which its text was read."""
@@ -47,7 +51,31 @@ class ShardPrepared:
             return None
         prepared = session.prepared.must_get(number, "mysqld_stmt_execute")
         route, text = self._statements.routed_to(prepared.text, partial(only_shard_of_prepared, session, prepared, params))
-        return (route, text) if route.passes else None
+        statement = self._here.find(number)
+        if not route.passes or statement is None:
+            return None
+        self._passed[number] = statement.types, [(sql_type, None) for sql_type, _ in params]
+        return route, text
+
+    def relayed(
+        self, number: int, context: tuple[Any, ...], sessions: Sequence[BackendSession | None]
+    ) -> tuple[Relayed, Route] | None:
+        """Return the form in which a relay thread routes executions like the last one to these sessions."""
+        statement, session = self._here.find(number), self._statements.session
+        if statement is None or number not in self._passed or self._contexts.get(number) != context:
+            return None
+        (types, params), prepared = self._passed[number], session.prepared.must_get(number, "mysqld_stmt_execute")
+        if types != statement.types or statement.has_long_data or statement.cursor is not None:
+            return None
+        key, codes = key_of(session, plan_for(session, prepared, params)), argument_codes(types, self._charsets.client)
+        route = self._statements.plain_route_to_shards(prepared.text)
+        if key is None or codes is None or route is None:
+            return None
+        copies = [each.remembered.prepared.get(number) if each is not None else None for each in sessions]
+        there, *others = [each.there if each is not None and each.is_ready and each.types == types else 0 for each in copies]
+        return Relayed(
+            number, there, types, b"", True, key, codes, b"".join([each.to_bytes(4, "little") for each in others])
+        ), route
 
     def direct(self, number: int, payload: bytes) -> Steps[Result | None] | None:
         """Return the steps of an execution that is a direct write or a COMMIT."""
@@ -94,6 +122,7 @@ class ShardPrepared:
 
     def close(self, number: int) -> None:
         """Close the statement on all shards. It no longer passes through."""
+        self._passed.pop(number, None)
         if self._contexts.pop(number, None) is not None:
             for server in self._statements.on_all_shards():
                 if number in server.remembered.prepared:
@@ -101,3 +130,4 @@ class ShardPrepared:
 
     def forget(self) -> None:
         self._contexts.clear()
+        self._passed.clear()

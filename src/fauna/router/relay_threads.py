@@ -17,16 +17,27 @@ if TYPE_CHECKING:
     from fauna.native.library import RelayOffload, RelayThread
 
 NOT_UNDER_WAY: Final = -1
+NO_KEY: Final = -1
+SHARDS_MAX: Final = 16
+"""The number of shards up to which a thread routes queries; an offloaded client occupies a connection to each."""
 
 
 class Relayed(NamedTuple):
-    """A prepared statement as in `session_state.Prepared` or, with a `template`, the texts that match it."""
+    """A prepared statement as in `session_state.Prepared` or, with a `template`, the texts that match it.
+
+    key     with several shards, the argument whose slot decides the shard; without one, the statement goes to the first
+    codes   the `argument_codes` of `types`, if there is a key
+    others  its id on each further shard in four bytes, or 0 if it is not prepared there
+    """
 
     number: int
     there: int
     types: bytes
     template: bytes
     is_read: bool
+    key: int = NO_KEY
+    codes: bytes = b""
+    others: bytes = b""
 
 
 class Left(NamedTuple):
@@ -39,6 +50,7 @@ class Left(NamedTuple):
     payload                        the command as the client sent it
     unsent_there                   unsent bytes of the backend socket
     reply                          the part of the reply received so far
+    shard                          the server that got the last command, and that all this is about; -1 if none did
     """
 
     unsent: bytes
@@ -51,6 +63,7 @@ class Left(NamedTuple):
     payload: bytes
     unsent_there: bytes
     reply: bytes
+    shard: int
 
 
 class RelayThreads:
@@ -72,19 +85,25 @@ class RelayThreads:
         self,
         socket: OffloadedSocket,
         generations: Sequence[native.GenerationCheck],
-        backend: BackendConnection,
+        backends: Sequence[BackendConnection | None],
         statements: Sequence[Relayed],
+        owners: bytes,
     ) -> RelayOffload | None:
-        """Offload to the least busy thread; return None if no thread accepts."""
-        line = backend.idle_socket()
-        if line is None:
-            return None
-        thread = least_busy(self._threads, self._threads_max, self._start)
+        """Offload to the least busy thread; return None if no thread accepts.
+
+        backends  the client's connection to each shard, if it has one
+        owners    the shard of each slot; empty for a cluster with one shard"""
+        found = [backend.idle_socket() if backend is not None else (-1, None) for backend in backends]
+        lines = [line for line in found if line is not None]
+        thread = least_busy(self._threads, self._threads_max, self._start) if len(lines) == len(found) else None
         if thread is None:
             return None
+        first = next(backend for backend in backends if backend is not None)
+        (descriptor, tls), *others = lines
         return thread.offload_socket(
-            socket, tuple(generations), *line, backend.deprecate_eof, backend.end.status, backend.end.warnings, tuple(statements)
-        )
+            socket, tuple(generations), descriptor, tls, first.deprecate_eof, first.end.status, first.end.warnings,
+            tuple(statements), owners, tuple(others),
+        )  # fmt: skip
 
     def _start(self) -> None:
         """Start a thread.  If file descriptors have run out, the existing threads and the loop carry on."""

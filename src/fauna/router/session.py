@@ -72,6 +72,10 @@ class Shared(NamedTuple):
     direct_plans: DirectPlans
 
 
+def _first_shard() -> int:
+    return 0
+
+
 class RouterSession:
     """The routing state of one client. Only the event loop uses it, except that a long text is routed in a thread.
 
@@ -224,6 +228,15 @@ class RouterSession:
             return None
         return route if route.passes and sent is text else None
 
+    def plain_route_to_shards(self, text: str) -> Route | None:
+        """Do the same for a query whose shard the thread chooses."""
+        self.server.begin_routing()
+        try:
+            route, sent = self._routed(text, True, _first_shard)
+        except SqlError:
+            return None
+        return route if route.passes and route.shard >= 0 and sent is text else None
+
     @property
     def codec(self) -> str:
         """Return the codec of the client's character set, in which the data node reads statements."""
@@ -269,6 +282,13 @@ class RouterSession:
     def let_kill_reach(self, shard: int = 0) -> None:
         """Direct KILL to the statements that are sent to a shard's primary from now on."""
         self.session.watch.stop_waiting = self._on_shards.stopper(shard) if shard > 0 else self._stop
+
+    def let_kill_reach_all_shards(self) -> None:
+        self.session.watch.stop_waiting = self._stop_everywhere
+
+    def _stop_everywhere(self) -> None:
+        self._stop()
+        self._on_shards.stop()
 
     def _stop(self) -> None:
         """Stop the running statement on the primary or on a replica.  Any thread may call this."""
@@ -356,6 +376,20 @@ class RouterSession:
         if self._answered is not reader:
             self._answered.unread = 0
         return reader
+
+    def move_outcome(self, reader: BackendSession) -> None:
+        """Note that a relay thread has sent its last statement on this session."""
+        flags, self._answered.unread = self._answered.unread, 0
+        self._answered, reader.unread = reader, flags
+
+    @property
+    def answered(self) -> BackendSession:
+        """Return the session on which the last statement has passed through."""
+        return self._answered
+
+    def for_offload(self) -> list[BackendSession | None]:
+        """Return the sessions that a relay thread may use, by shard."""
+        return self._on_shards.for_offload()
 
     def on_all_shards(self) -> list[BackendSession]:
         return [self.server, *self._on_shards.sessions()]

@@ -464,14 +464,21 @@ class BackendSession:
         generations: Sequence[native.GenerationCheck],
         statements: Sequence[Relayed],
         recall: Callable[[], None],
+        sessions: Sequence[BackendSession | None],
+        owners: bytes,
     ) -> RelayOffload | None:
-        """Offload the connection and the client's socket to a relay thread.  `recall` ends the offload."""
-        assert self.backend is not None
-        self.backend.tie_to(self.catalog.for_attempt(0))  # the last command may have been unchecked, as ROLLBACK is
-        offload = self._backends.threads.offload_socket(socket, generations, self.backend, statements)
+        """Offload the client's socket, and the connections of its `sessions` by shard, to one of this pool's relay threads.
+
+        `recall` ends the offload.  `owners` is as in `RelayThreads.offload_socket`."""
+        taken = [(each, each.backend) for each in sessions if each is not None and each.backend is not None]
+        for each, backend in taken:
+            backend.tie_to(each.catalog.for_attempt(0))  # the last command may have been unchecked, as ROLLBACK is
+        backends = [each.backend if each is not None else None for each in sessions]
+        offload = self._backends.threads.offload_socket(socket, generations, backends, statements, owners)
         if offload is not None:
-            self.backend.transport.pause_reading()
-            self._recall = recall
+            for each, backend in taken:
+                backend.transport.pause_reading()
+                each._recall = recall
         return offload
 
     def recall(self) -> None:
@@ -487,14 +494,16 @@ class BackendSession:
         self._may_route_again = True
         self.backend.expect(self, command.kind)
 
-    def taken_back(self, left: Left) -> None:
+    def taken_back(self, left: Left | None) -> None:
+        """Resume after an offload.  `left` is None unless this session has got the offload's last command."""
         backend = self.backend
         assert backend is not None
         self._recall = None
         self.recent = True
-        backend.end.status, backend.end.warnings = left.status, left.warnings
-        backend.end.insert_id = left.insert_id or backend.end.insert_id
-        if self.running:  # deliver the reply from the loop as usual, not inside the caller of `recall`
+        if left is not None:
+            backend.end.status, backend.end.warnings = left.status, left.warnings
+            backend.end.insert_id = left.insert_id or backend.end.insert_id
+        if left is not None and self.running:  # deliver the reply from the loop as usual, not inside the caller of `recall`
             asyncio.get_running_loop().call_soon(backend.go_on, left.unsent_there, left.reply)
         else:
             backend.go_on(b"", b"")

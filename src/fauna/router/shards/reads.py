@@ -15,10 +15,12 @@ from fauna.plan.query import QueryPlan
 from fauna.plan.steps import OnOneShard, to_read
 from fauna.router.backend.session import BackendSession
 from fauna.router.backend.session_state import BackendSessionState
+from fauna.router.relay_threads import NO_KEY
 from fauna.router.row_link import Link
 from fauna.router.shards.groups import ShardGroups
 from fauna.session.prepared_statement import PreparedStatement
 from fauna.session.state import State
+from fauna.sql.distribute.shard_pruning import first, integer_key, nowhere
 from fauna.sqltypes import MustMove, SqlType, Stored
 
 
@@ -32,8 +34,22 @@ def only_shard(session: State, text: str) -> int | None:
 
 def only_shard_of_prepared(session: State, statement: PreparedStatement, params: Sequence[tuple[SqlType, Stored]]) -> int | None:
     """Do the same for an execution, by the statement's plan for arguments of these types."""
-    plan = statement.plans.get((session.current_scope().key, tuple([sql_type for sql_type, _ in params])))
-    return _shard_of(session, plan, [value for _, value in params])
+    return _shard_of(session, plan_for(session, statement, params), [value for _, value in params])
+
+
+def plan_for(session: State, statement: PreparedStatement, params: Sequence[tuple[SqlType, Stored]]) -> Plan | None:
+    """Return the statement's cached plan for arguments of these types."""
+    return statement.plans.get((session.current_scope().key, tuple([sql_type for sql_type, _ in params])))
+
+
+def key_of(session: State, plan: Plan | None) -> int | None:
+    """Return the argument whose slot alone decides a query's shard, or NO_KEY if that is always the first; otherwise None."""
+    if not isinstance(plan, QueryPlan) or plan.count is not None or plan.past:
+        return None
+    if plan.distribution is None or plan.distribution.home in (first, nowhere):
+        return NO_KEY
+    key = integer_key(plan.distribution.home)
+    return key.argument if key is not None and key.owners is session.scope.slots.owners else None
 
 
 def _shard_of(session: State, plan: Plan | None, args: Sequence[Stored]) -> int | None:
@@ -70,6 +86,19 @@ class ShardReaders:
 
     def sessions(self) -> list[BackendSession]:
         return [link.backend for link in self._links.values()]
+
+    def for_offload(self) -> list[BackendSession | None]:
+        """Return, for each shard, the session that a relay thread may use: it is idle, and has the client's state."""
+        links, mine = [self._links.get(shard) for shard in range(1, self._shards.count)], self._first.remembered
+        sessions = [self._first, *[link.backend if link is not None and not link.is_retired else None for link in links]]
+        return [
+            each if each is not None and each.can_offload and _has_state(each.remembered, mine) else None for each in sessions
+        ]
+
+    def stop(self) -> None:
+        """Stop the running statement on any of these shards.  Any thread may call this."""
+        for link in [*self._links.values()]:
+            link.stop()
 
     def stopper(self, shard: int) -> Callable[[], None]:
         return self._links[shard].stop

@@ -22,6 +22,7 @@ from fauna.result import Result
 from fauna.router.backend.session import COMMIT, WRITE
 from fauna.router.classify import Route
 from fauna.router.shards.groups import ShardGroups
+from fauna.router.shards.reads import plan_for
 from fauna.rowstore.direct_writes import DirectPlan, DirectPlans, DirectWrite, Execution, WritePlan
 from fauna.rowstore.expressions import NotPushable
 from fauna.rowstore.shards.connections import ShardConnections
@@ -87,7 +88,7 @@ class DirectWrites:
         scope = self._session.current_scope()
         if statement.home not in (None, scope.home) or len(statement.text) > PLANNED_INLINE_CHARACTERS_MAX:
             return None
-        plan = statement.plans.get((scope.key, tuple([sql_type for sql_type, _ in params])))
+        plan = plan_for(self._session, statement, params)
         return self._write(plan, statement.text, params, [value for _, value in params], "")
 
     @property
