@@ -211,9 +211,15 @@ class BackendConnection(asyncio.Protocol):
 
     def tie_to(self, version: int) -> None:
         """Have the proxy check the following commands, which may be a relay thread's, against this catalog version."""
-        if version != self._version and self._takes_commands:
-            self._version = version
-            self.transport.write(protocol.command(protocol.USE_VERSION, version))
+        if command := self._tying(version):
+            self.transport.write(command)
+
+    def _tying(self, version: int) -> bytes:
+        """Return the proxy command, if any, that the caller must send for this version."""
+        if version == self._version or not self._takes_commands:
+            return b""
+        self._version = version
+        return protocol.command(protocol.USE_VERSION, version)
 
     def idle_socket(self) -> tuple[int, TlsRecords | None] | None:
         """Return the socket and its TLS state if a relay thread can take them and no output is pending."""
@@ -276,8 +282,7 @@ class BackendConnection(asyncio.Protocol):
     def send(self, payload: bytes, reader: Reader, kind: int, version: int = UNCHECKED) -> None:
         """Send a command that is tied to a catalog version.  `kind` is as in `ResponseParser.begin`."""
         self.expect(reader, kind)
-        self.tie_to(version)
-        self.tell(payload)
+        self.tell(payload, self._tying(version))
 
     def expect(self, reader: Reader, kind: int) -> None:
         """Register the reader of the next reply.  An unread earlier reply ends the connection, as the two would be confused."""
@@ -289,13 +294,13 @@ class BackendConnection(asyncio.Protocol):
         self.proxy_version = 0
         self._reply_start = b"" if self._takes_commands else None
 
-    def tell(self, payload: bytes) -> None:
-        """Send a command without expecting a reply."""
+    def tell(self, payload: bytes, before: bytes = b"") -> None:
+        """Send a command without expecting a reply.  `before` is sent in the same write."""
         size = len(payload)
         if size < PACKET_BYTES_MAX:
-            self.transport.write(size.to_bytes(4, "little") + payload)
+            self.transport.write(before + size.to_bytes(4, "little") + payload)
         else:
-            self.transport.writelines(_pieces(payload))
+            self.transport.writelines([before, *_pieces(payload)])
 
 
 def _pieces(payload: bytes) -> Iterator[bytes]:
