@@ -141,6 +141,7 @@ class Link:
     def __init__(self, target: Target, settings: Mapping[str, str]) -> None:
         self.backend = BackendSession(target.pool, _CAPABILITIES)
         self.on_wait: Callable[[], None] | None = None
+        self.requests = 0
         self._target = target
         self._bridge = target.bridge
         self._fixed = settings
@@ -165,6 +166,7 @@ class Link:
         return self._bridge.complete(steps)
 
     def _send(self, statements: Sequence[str], effect: Effect, check: Callable[[], None] | None) -> _Exchange:
+        self.requests += 1
         exchange = _Exchange(self, self._target, statements, effect, check)
         self._bridge.soon(exchange.send)
         return exchange

@@ -100,10 +100,12 @@ class Server(Protocol):
 class ShardServer(Server, Protocol):
     """A connection to the primary of one of several shards.
 
-    on_wait  is called in the requesting thread, a few times per second, while a request has no reply
+    on_wait   is called in the requesting thread, a few times per second, while a request has no reply
+    requests  the number of requests so far
     """
 
     on_wait: Callable[[], None] | None
+    requests: int
 
     @property
     def author(self) -> str | None:

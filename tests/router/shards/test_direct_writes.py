@@ -94,14 +94,22 @@ def test_many_random_statements(count):
         assert sum([direct_writes.run_seed(cluster, seed, 150) for seed in range(100 * count, 100 * count + 30)]) > 500
 
 
-@pytest.mark.parametrize("level", ["READ UNCOMMITTED", "READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE"])
-def test_an_autocommit_write_does_not_commit_over_an_orphan_that_arises_while_it_waits(shards, client, table, thread, level):
+@pytest.mark.parametrize(
+    ("level", "start"),
+    [
+        *[(level, ()) for level in ("READ UNCOMMITTED", "READ COMMITTED", "REPEATABLE READ", "SERIALIZABLE")],
+        ("REPEATABLE READ", ("BEGIN",)),
+        ("REPEATABLE READ", ("BEGIN", ADD(ON[1][1]))),
+        ("REPEATABLE READ", ("SET innodb_snapshot_isolation = OFF", "BEGIN", f"SELECT * FROM t WHERE id = {B}")),
+    ],
+)
+def test_a_write_does_not_commit_over_an_orphan_that_arises_while_it_waits(shards, client, table, thread, level, start):
     log, gtrid = RedoLog(), "0.orphan"
     log.add(1, Batch("", [f"UPDATE relay.t SET n = 100 WHERE id = {B}"], 1))
     run(client, f"SET SESSION TRANSACTION ISOLATION LEVEL {level}")
     with shards.shards[1].server.connect() as holder, shards.server.connect() as decider:
         run(holder, "BEGIN", f"SELECT * FROM relay.t WHERE id = {B} FOR UPDATE")
-        writing = thread(run, client, ADD(B))
+        writing = thread(run, client, *start, ADD(B), "COMMIT")
         waits_for_lock(shards.shards[1])
         run(decider, "BEGIN", f"INSERT INTO fauna_cluster.decisions VALUES ('{gtrid}')")
         run(holder, f"INSERT INTO fauna_cluster.redo VALUES ('{gtrid}', 0, X'{log.parts()[0].hex()}')", "COMMIT")

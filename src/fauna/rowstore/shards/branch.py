@@ -111,7 +111,7 @@ class Branch(LoggedTransaction):
 
     redo     its writes
     probing  scans run on another connection, and neither wait nor keep locks
-    has_committed  it has committed in the request of a direct write
+    has_committed  it has committed in the request of a guard
     """
 
     def __init__(self, whole: Whole, shard: int) -> None:
@@ -126,6 +126,7 @@ class Branch(LoggedTransaction):
         self._locked: dict[int, dict[str, Page]] = {}  # by table and query
         self._locked_bytes = 0
         self._has_locks_in: set[int] = set()  # the tables in which it may have locked rows
+        self._direct_requests = -1  # the server's count of requests, as long as direct writes are all that the branch has run
         self._label: Label | None = None
         self._is_victim = False
 
@@ -244,6 +245,7 @@ class Branch(LoggedTransaction):
         layout, author = write.layout, self.server.author
         stamp = [CommitStamp(time.time_ns() // 1000, author).savepoint()] if guard and author is not None else []
         ending = [guard, *stamp, COMMIT] if guard else []
+        self._direct_requests = self.server.requests + 1 if self.has_read_nothing else -1
         self._must_go_on()
         self._locked.pop(layout.table.id, None)
         self._has_locks_in.add(layout.table.id)
@@ -257,13 +259,28 @@ class Branch(LoggedTransaction):
                 raise reply.error
             return None
         counts = write.counts(reply)
-        if ending and len(ended) == len(ending):
-            checked(ended)
-            self.begun, self.has_committed = False, True
-        elif counts.changed:  # a row that the statement has not changed may be unlocked, and differ when recovery runs
+        self._note_commit(ending, ended)
+        # A row that the statement has not changed may be unlocked, and differ when recovery runs.
+        if counts.changed and not self.has_committed:
             self.changes_count += counts.changed
             self.log(layout, [write.text], counts.changed, strict=True)
         return counts
+
+    @property
+    def has_read_nothing(self) -> bool:
+        """Tell whether a consistent read would be the first on the connection since the branch began."""
+        return not self.whole.has_snapshot and (not self.begun or self.server.requests == self._direct_requests)
+
+    def committing_after(self, guard: str) -> Steps[None]:
+        """Commit if a query succeeds, in one request."""
+        ending = [guard, COMMIT]
+        self._note_commit(ending, (yield from self.requesting(ending, Effect.COMMITS, None)))
+
+    def _note_commit(self, ending: Sequence[str], replies: list[Reply]) -> None:
+        """Evaluate the replies to statements that end with COMMIT; an error of an earlier one leaves the branch open."""
+        if ending and len(replies) == len(ending):
+            checked(replies)
+            self.begun, self.has_committed = False, True
 
     @contextmanager
     def _labelled(self, prefix: str) -> Iterator[str]:

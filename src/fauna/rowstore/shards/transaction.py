@@ -223,9 +223,7 @@ class ShardedTransaction:
         if write.shard not in recovery.generations:
             yield MAY_BLOCK
         self.use(write.shard)
-        is_guarded = self.alone and self.isolation in _READING_CONSISTENTLY
-        guard = intact_or_error(self._used[write.shard], self.node.shards.version) if is_guarded else ""
-        counts = yield from branch.writing_directly(write, check, guard)
+        counts = yield from branch.writing_directly(write, check, self._guard(branch) if self.alone else "")
         if not self.alone:
             if not branch.redo.is_complete:
                 yield MAY_BLOCK
@@ -235,6 +233,14 @@ class ShardedTransaction:
         else:
             yield from self.committing()
         return counts
+
+    def _guard(self, branch: Branch) -> str:
+        """Return the query that can replace `_validating` in the request that commits this branch, or "" if there is none."""
+        if self.isolation not in _READING_CONSISTENTLY or [*self._used] != [branch.shard] or not branch.has_read_nothing:
+            return ""
+        version = self.node.shards.version  # no newer than the catalog that `may_commit` sees
+        is_plain = self.pinned.may_commit() and not self.store.holds_table_locks
+        return intact_or_error(self._used[branch.shard], version) if is_plain else ""
 
     def check_again(self, shard: int, sql: str, params: Params) -> None:
         """Have the statement look a unique value up again once it has written it.
@@ -324,11 +330,14 @@ class ShardedTransaction:
         writers = self.writers()
         commit = TwoPhaseCommit(self.node.shards, self.node.recovery, writers) if len(writers) > 1 else None
         try:
-            yield from self._validating()
-            if commit is not None:
-                yield from commit.running()
-            elif writers:
-                yield from writers[0].committing()
+            if len(writers) == 1 and not self.alone and (guard := self._guard(writers[0])):
+                yield from writers[0].committing_after(guard)
+            if not any(branch.has_committed for branch in writers):
+                yield from self._validating()
+                if commit is not None:
+                    yield from commit.running()
+                elif writers:
+                    yield from writers[0].committing()
             yield from self._ending("COMMIT")
         except Exception:
             yield MAY_BLOCK
