@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from functools import lru_cache
 from typing import Any, Final
 
 from fauna.catalog.mariadb import server_collation, server_zone
@@ -57,20 +58,19 @@ class SharedSettings:
                 self._assignments["max_join_size"] += f", {self._assignments.pop('sql_big_selects')}"
         return {NAMES: self._charsets(), **self._assignments}
 
-    def for_row_store(self, current: Mapping[str, str], *, in_transaction: bool) -> dict[str, str]:
+    def for_row_store(self, current: Mapping[str, str], *, in_transaction: bool) -> Mapping[str, str]:
         """Return the assignments that the row store's statements depend on, which are always valid."""
         names = current.get(NAMES, "")
         is_utf8 = names.startswith("NAMES utf8mb4 ") and "character_set_results" not in names
-        wanted = self._assigned(() if in_transaction else ("autocommit", "transaction_isolation"))
+        values = self._session.variables.values
+        wanted = {} if in_transaction else _between_transactions(values["autocommit"], values["transaction_isolation"])
         return wanted if is_utf8 else {NAMES: UTF8MB4, **wanted}
 
     def _assigned(self, names: Iterable[str]) -> dict[str, str]:
         values = self._session.variables.values
         zone = server_zone(self._session.zone())
         there = checked_system_zone() if zone == "SYSTEM" else _written(zone)
-        return {
-            name: f"{_NAMES_THERE.get(name, name)}={there if name == 'time_zone' else _written(values[name])}" for name in names
-        }
+        return {name: _assignment(name, there if name == "time_zone" else _written(values[name])) for name in names}
 
     def _charsets(self) -> str:
         variables = self._session.variables
@@ -82,6 +82,16 @@ class SharedSettings:
         parts += [f"character_set_results={results or 'NULL'}"] * (results != client)
         parts += [f"collation_connection={connection}"] * (not is_own or connection != collation)
         return ", ".join(parts)
+
+
+@lru_cache(maxsize=16)
+def _between_transactions(autocommit: object, isolation: object) -> Mapping[str, str]:
+    values = {"autocommit": autocommit, "transaction_isolation": isolation}
+    return {name: _assignment(name, _written(value)) for name, value in values.items()}
+
+
+def _assignment(name: str, value: str) -> str:
+    return f"{_NAMES_THERE.get(name, name)}={value}"
 
 
 def _written(value: object) -> str:
