@@ -373,7 +373,10 @@ class ShardedTransaction:
         return reason
 
     def rollback(self) -> None:
-        if not self._ended and any(branch.begun for branch in self._branches.values()):
+        if self._ended:
+            return
+        self._ended = True
+        if any(branch.begun for branch in self._branches.values()):
             with suppress(MustMove, SqlError):  # the branches then give up their connections
                 self._complete(self._rolling_back())
         self._end("ROLLBACK")
@@ -382,6 +385,7 @@ class ShardedTransaction:
         return all_of([branch.rolling_back() for branch in self._branches.values() if branch.begun])
 
     def _ending(self, statement: str) -> Steps[None]:
+        self._ended = True
         yield from self._rolling_back()
         if self.store.local is not None:
             yield MAY_BLOCK
@@ -389,9 +393,7 @@ class ShardedTransaction:
 
     def _end(self, statement: str) -> None:
         """End the temporary tables' transaction, and roll back the branches that are still open."""
-        if self._ended:
-            return
-        self._ended, local = True, self.store.local
+        local = self.store.local
         self._savepoints.clear()
         for branch in self._branches.values():
             branch.rollback()
