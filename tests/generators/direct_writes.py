@@ -28,6 +28,7 @@ _INTEGERS = [*_SMALL, *_SMALL, 127, 255, 2**31 - 1, -(2**31), 2**32, 2**63 - 1, 
 _DECIMALS = [*_SMALL, *map(Decimal, ["1.5", "1.50", "-0.25", "0.005", "99.99", "2.00", "99999999.99"]), None]
 _TEXTS = ["a", "A", "a ", "b", "", "é", "it's", "a\\b", "😀", "much too long a text", 5, None]
 _MOMENTS = ["2024-01-01 10:00:00", "2024-01-01 10:00:00", "2024-06-30 23:59:59.5", "2024-01-01", "2024-13-01", None]
+# The first three values of each type are valid, and serve in conditions.
 NUMBERS = {
     "TINYINT": _INTEGERS, "INT": _INTEGERS, "INT UNSIGNED": _INTEGERS, "BIGINT": _INTEGERS, "BIGINT UNSIGNED": _INTEGERS,
     "DECIMAL(10,2)": _DECIMALS, "DECIMAL(4,0)": _DECIMALS, "DECIMAL(30,4)": _DECIMALS, "DECIMAL(6,2) UNSIGNED": _DECIMALS,
@@ -37,7 +38,7 @@ OTHERS = {
     "TEXT": _TEXTS, "VARBINARY(4)": _TEXTS, "BINARY(2)": _TEXTS, "ENUM('a','b')": _TEXTS, "SET('a','b')": [*_TEXTS, "a,b"],
     "DOUBLE": [*_SMALL, 0.1, 1e300, None], "FLOAT": [*_SMALL, 0.1, 1e30, None], "BIT(3)": [0, 1, 7, 8, None],
     "DATETIME": _MOMENTS, "DATETIME(3)": _MOMENTS, "DATE": _MOMENTS, "TIMESTAMP": _MOMENTS, "YEAR": [2024, 1999, 5, None],
-    "TIME": ["10:00:00", "-01:02:03", "900:00:00", None], "JSON": ['{"a": 1}', '{"a":1}', "[]", "{", None],
+    "TIME": ["10:00:00", "-01:02:03", "100:00:00", "900:00:00", None], "JSON": ['{"a": 1}', '{"a":1}', "[]", "{", None],
 }  # fmt: skip
 KEYS = {"INT": [1, 2, 3, 4, 5, 6, -1], "VARCHAR(8)": ["a", "A", "b", "c ", "c", "é", "k"], "BINARY(1)": ["a", "A", "b", "c", "d"]}
 _SETTINGS = [
