@@ -37,7 +37,7 @@ OTHERS = {
     "VARCHAR(8)": _TEXTS, "CHAR(4)": _TEXTS, "VARCHAR(8) COLLATE utf8mb4_bin": _TEXTS, "VARCHAR(8) CHARSET latin1": _TEXTS,
     "TEXT": _TEXTS, "VARBINARY(4)": _TEXTS, "BINARY(2)": _TEXTS, "ENUM('a','b')": _TEXTS, "SET('a','b')": [*_TEXTS, "a,b"],
     "DOUBLE": [*_SMALL, 0.1, 1e300, None], "FLOAT": [*_SMALL, 0.1, 1e30, None], "BIT(3)": [0, 1, 7, 8, None],
-    "DATETIME": _MOMENTS, "DATETIME(3)": _MOMENTS, "DATE": _MOMENTS, "TIMESTAMP": _MOMENTS, "YEAR": [2024, 1999, 5, None],
+    "DATETIME": _MOMENTS, "DATETIME(3)": _MOMENTS, "DATE": _MOMENTS, "TIMESTAMP": _MOMENTS, "YEAR": [2024, 1999, 2005, 5, None],
     "TIME": ["10:00:00", "-01:02:03", "100:00:00", "900:00:00", None], "JSON": ['{"a": 1}', '{"a":1}', "[]", "{", None],
 }  # fmt: skip
 KEYS = {"INT": [1, 2, 3, 4, 5, 6, -1], "VARCHAR(8)": ["a", "A", "b", "c ", "c", "é", "k"], "BINARY(1)": ["a", "A", "b", "c", "d"]}
