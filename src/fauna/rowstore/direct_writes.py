@@ -69,7 +69,7 @@ class DirectWrite(NamedTuple):
         """Return the counts in MariaDB's reply.  For UPDATE, `affected` depends on the flags of the connection."""
         if not self.updates:
             return Counts(reply.affected, 0, reply.affected, reply.affected, self.insert_id)
-        matched, changed, _ = map(int, _NUMBER.findall(reply.info))
+        matched, changed, _ = map(int, _NUMBER.findall(reply.info or b"0 0 0"))  # an impossible condition gives no text
         return Counts(matched if self.found_rows else changed, matched, changed)
 
 
