@@ -11,7 +11,7 @@ from fauna.errors import SqlError, error
 from fauna.router.backend.catalog_version import CHECKED_ATTEMPTS, StaleCatalog
 from fauna.router.backend.pool import Pool
 from fauna.router.backend.replies import replies_of
-from fauna.router.backend.session import COMMIT, DDL, READ, ROLLBACK, BackendSession, Command
+from fauna.router.backend.session import COMMIT, DDL, READ, ROLLBACK, BackendSession, Collector, Command
 from fauna.router.backend.settings import SharedSettings
 from fauna.router.loop_bridge import Call, LoopBridge, raise_
 from fauna.router.metadata.kills import Kills
@@ -42,7 +42,7 @@ class Target(NamedTuple):
     name: Callable[[], int | None]
 
 
-class _Exchange(Call[list[Reply]]):
+class _Exchange(Call[list[Reply]], Collector):
     """One request of a link, and the `backend.session.Client` that receives its reply."""
 
     def __init__(
@@ -110,8 +110,11 @@ class _Exchange(Call[list[Reply]]):
     def wants_file(self, data: bytes) -> None:
         raise AssertionError("a row store's statements never read a file")
 
+    def discard(self) -> None:
+        self._pieces = []
+
     def break_off(self) -> None:
-        self._fail(error("OUTCOME_UNKNOWN"))
+        raise AssertionError("a collector's reply is discarded instead")
 
     def fail(self, problem: Exception) -> None:
         if isinstance(problem, StaleCatalog):

@@ -178,6 +178,24 @@ def test_a_lock_wait_timeout_ends_only_the_statement(shards, client, table):
     assert values(client) == [1, 0, 0]
 
 
+@pytest.mark.parametrize("impossible", ["id = 3000000000", "id = 1 AND 0 = 1"])
+def test_an_impossible_condition_matches_no_row(client, table, impossible):
+    assert [client.cursor().execute(f"UPDATE t SET n = n + 1 WHERE {impossible}") for _ in range(3)] == [0, 0, 0]
+
+
+@pytest.mark.parametrize("earlier", [(), (ADD(ON[1][1]), "SAVEPOINT s")], ids=["first on its shard", "later"])
+def test_a_failover_during_a_waiting_write_leaves_no_half_transaction(shards, client, table, thread, earlier):
+    with shards.node.connect(database="relay") as holder:
+        run(holder, "BEGIN", ADD(B))
+        waiting = thread(run, client, "BEGIN", ADD(A), *earlier, ADD(B))
+        waits_for_lock(shards.shards[1])
+        shards.shards[1].slam()
+        shards.shards[1].open_again()
+        problem = waiting.exception()
+    run(client, "COMMIT")
+    assert (problem and problem.args[0], values(client)) in ((1213, [0, 0, 0]), (None, [1, 1, 0]))
+
+
 def test_changes_at_another_query_node_apply_at_once(shards, client, table):
     run(client, "CREATE OR REPLACE USER writer IDENTIFIED BY 'x'", "GRANT ALL ON relay.* TO writer")
     other = shards.start_node("query2")

@@ -63,6 +63,14 @@ ROLLBACK: Final = Command(undoes=True)
 DDL: Final = Command(writes=True, commits=True)
 
 
+class Collector:
+    """The base of a client that uses no part of a reply before all of it has arrived."""
+
+    def discard(self) -> None:
+        """Forget the packets received so far, because the connection was lost."""
+        raise NotImplementedError
+
+
 class Client(Protocol):
     """The receiver of a session's replies."""
 
@@ -570,6 +578,9 @@ class BackendSession:
             return
         command = self._command
         kept_at_once = command.writes and not (in_transaction or command.uncommitted) and bool(backend.end.status & AUTOCOMMIT)
+        if self._begun and isinstance(self._client, Collector):
+            self._client.discard()
+            self._begun = False
         if self._stale is not None:
             self._fail_as_stale()
         elif self._begun:
