@@ -93,7 +93,7 @@ def test_the_copy_is_a_snapshot_and_is_invisible_until_it_is_complete(both):
 @pytest.mark.parametrize(
     ("create", "meanwhile"),
     [
-        ("TABLE", "TRUNCATE t"), ("TABLE", "DROP TABLE t"), ("TABLE", "ALTER TABLE t ADD z INT DEFAULT 3"),
+        ("TABLE", "DROP TABLE t"), ("TABLE", "ALTER TABLE t ADD z INT DEFAULT 3"),
         ("TABLE", "CREATE TABLE c (z INT)"), ("TABLE IF NOT EXISTS", "CREATE TABLE c (z INT)"),
         ("OR REPLACE TABLE", "CREATE TABLE c (z INT)"),
     ],
@@ -104,6 +104,18 @@ def test_ddl_during_the_copy_comes_first(both, create, meanwhile):
     both.same("SELECT * FROM c")
     both.check_chain()
     assert not both.meanwhile
+
+
+@pytest.mark.parametrize(
+    ("meanwhile", "is_copied"),
+    [("TRUNCATE t", True), ("RENAME TABLE t TO former, twin TO t", True), ("RENAME TABLE t TO former, other TO t", False)],
+)
+def test_a_replaced_source_never_gives_an_empty_copy(both, meanwhile, is_copied):
+    both.same("CREATE TABLE twin LIKE t")
+    both.meanwhile[:] = [lambda: outcome(both.writer, meanwhile)]
+    created = outcome(both.online, "CREATE TABLE c SELECT * FROM t")
+    copied = outcome(both.online, "SELECT COUNT(*) FROM c")
+    assert (created, copied) == ((45, []), [(45,)]) if is_copied else (created[1], copied[1]) == (1412, 1146)
 
 
 @pytest.mark.parametrize("setting", ["innodb_snapshot_isolation = OFF", "tx_isolation = 'SERIALIZABLE'"])

@@ -4,7 +4,7 @@ from contextlib import ExitStack
 
 import pytest
 
-from tests.generators.online_ddl import Comparison, compare
+from tests.generators.online_ddl import Comparison, compare, outcome
 
 LONG = [pytest.param(seed, 40, marks=pytest.mark.long) for seed in (2, 3)]
 
@@ -39,3 +39,15 @@ def test_a_statement_after_the_first_batch(tmp_path, actions, meanwhile, cutover
         both.same("SELECT id, MD5(b) FROM t FOR SYSTEM_TIME ALL")
         both.check_chain()
         assert not pending and both.counts["cutovers"] == cutovers
+
+
+def test_a_table_that_takes_the_name_is_not_altered(tmp_path):
+    with ExitStack() as stack:
+        both, pending = Comparison(stack, tmp_path, 1, 1), ["RENAME TABLE t TO former, twin TO t"]
+        both.between_batches = lambda: pending and outcome(both.writer, pending.pop())
+        for sql in ("CREATE DATABASE d", "USE d", "CREATE TABLE t (id INT PRIMARY KEY, a INT)", "CREATE TABLE twin LIKE t"):
+            both.same(sql)
+        both.same("USE d", writes=True)
+        both.same("INSERT INTO t SELECT seq, seq FROM seq_1_to_20")
+        assert outcome(both.online, "ALTER TABLE t DROP a")[1] == 1412
+        assert outcome(both.online, "SELECT COUNT(t.a), COUNT(former.a) FROM former LEFT JOIN t USING (id)") == [(0, 20)]

@@ -11,7 +11,10 @@ from contextlib import suppress
 from functools import partial
 from typing import TYPE_CHECKING, Final
 
+from fauna.catalog.lineage import lineage
+from fauna.catalog.schema import Table
 from fauna.ddl.planned import DdlPlan, OnlineCopy
+from fauna.errors import error
 from fauna.parser import ast
 from fauna.plan.context import current
 from fauna.session import table_access
@@ -37,6 +40,7 @@ class OnlineAlter(OnlineDdl[Shadow]):
     def __init__(self, session: State, statement: ast.AlterTable) -> None:
         super().__init__(session, "ALTER TABLE")
         self._statement = statement
+        self._source: Table | None = None  # the table that the copy reads
         self._rounds = 0
         self._rows = 0
         self._warnings = 0  # those of planning
@@ -46,7 +50,11 @@ class OnlineAlter(OnlineDdl[Shadow]):
         table_access.check_statement(self._session, self._statement, required.alter_table(self._session, self._statement))
 
     def prepare(self, plan: DdlPlan, transaction: Transaction) -> None:
-        online = plan.online
+        online, source = plan.online, self._source
+        if source is not None:
+            named = self._session.storage.catalog.relation(source.schema, source.name)
+            if not isinstance(named, Table) or lineage(named) != lineage(source):
+                raise error("TABLE_DEF_CHANGED")  # another start would alter the table that has taken the name
         self._warnings = current().warnings_count
         if self._plan is None:
             if online is not None and self._starts < STARTS_MAX:
@@ -68,7 +76,7 @@ class OnlineAlter(OnlineDdl[Shadow]):
         if not set(shadow.built) <= {sql for sql, _ in plan.script}:
             return
         terms, self._rounds = self._begin(shadow, plan, transaction), 0
-        self._catalogs = (storage.catalog, plan.catalog)
+        self._source, self._catalogs = online.source, (storage.catalog, plan.catalog)
         copies = len(storage.shards) if spread_of(storage.catalog, online.source) == "BROADCAST" else 1
         self._rows = estimated_rows(session, online.source) * copies * (1 + len(shadow.indexes))
         for shard in storage.shards:

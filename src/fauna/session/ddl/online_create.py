@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Final
 from fauna.catalog.placement import SINGLE_SHARD
 from fauna.ddl.planned import DdlPlan
 from fauna.ddl.sqlite.shadows import of_new_table
-from fauna.errors import STOPPED, SqlError
+from fauna.errors import STOPPED, SqlError, error
 from fauna.parser import ast
 from fauna.plan.context import current
 from fauna.plan.writing import InsertPlan, SelectedRows
@@ -43,6 +43,7 @@ class OnlineCreate(OnlineDdl[FilledShadow]):
         super().__init__(session, "CREATE TABLE")
         self._statement = statement
         self._selected: SelectedRows | None = None
+        self._sources: set[str] = set()  # the physical tables that the copy reads
         self._context = session.diagnostics.context  # that of the copy, which has its warnings
 
     def _check_table_access(self) -> None:
@@ -66,12 +67,12 @@ class OnlineCreate(OnlineDdl[FilledShadow]):
         selected, context = insert.selected, current()
         assert selected is not None
         if self._plan is None:
+            if self._starts and self._sources != self._sources_of(selected):
+                raise error("TABLE_DEF_CHANGED")  # another start would copy what TRUNCATE or RENAME has left
             if self._starts < STARTS_MAX and self._needs_no_lock(insert, selected):
                 self._start(plan, insert, selected, transaction)
             return None
-        assert self._selected is not None
-        shadow = of_new_table(ddl_context(self._session), insert.table, insert.insert, self._plan.id)
-        if shadow != self._plan or selected.statement.sql != self._selected.statement.sql:
+        if of_new_table(ddl_context(self._session), insert.table, insert.insert, self._plan.id) != self._plan:
             raise ShadowOutdated
         context.warnings, context.warnings_count = list(self._context.warnings), self._context.warnings_count
         return self._shadows[0].copied
@@ -85,19 +86,22 @@ class OnlineCreate(OnlineDdl[FilledShadow]):
         is_plain = insert.into is not None and not insert.ignore and insert.replacement is None and insert.auto < 0
         return is_plain and not selected.has_effects
 
-    def _start(self, plan: DdlPlan, insert: InsertPlan, selected: SelectedRows, transaction: Transaction) -> None:
-        session, context = self._session, current()
+    def _sources_of(self, selected: SelectedRows) -> set[str]:
+        context = current()
         muted, context.muted = context.muted, True  # the query converts the same constants
         try:
-            sources = {access.table for access in selected.reads((), session.supply)}
+            return {access.table for access in selected.reads((), self._session.supply)}
         finally:
             context.muted = muted
+
+    def _start(self, plan: DdlPlan, insert: InsertPlan, selected: SelectedRows, transaction: Transaction) -> None:
+        session, sources = self._session, self._sources_of(selected)
         if not any(self._is_large(table, 1, transaction) for table in sources):
             return
         shadow = of_new_table(ddl_context(session), insert.table, insert.insert, shadow_id())
         if shadow is None or not set(shadow.built) <= {sql for sql, _ in plan.script}:
             return
-        self._selected, self._context = selected, context
+        self._selected, self._sources, self._context = selected, sources, current()
         terms = self._begin(shadow, plan, transaction)
         self._shadows.append(session.storage.shards[SINGLE_SHARD].filled_shadow(shadow, terms))
         raise NotReady
