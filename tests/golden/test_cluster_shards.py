@@ -10,14 +10,19 @@ from tests.harness import NotAvailable
 from tests.router.cluster import sharded_cluster
 
 _GAPS = "refused rows leave other gaps in AUTO_INCREMENT"
+_DDL_UNDER_LOCKS = "DDL under LOCK TABLES is error 1235"
 _ROW_ORDER = "without ORDER BY, a write visits the rows shard by shard"
 _LOCKS_MORE = "FOR UPDATE with LIMIT locks that many rows on each shard"
 
 # (script, line) -> why
 DIFFERENT = {
     ("ddl/alter_table", 64): "cardinalities are estimates",
+    ("ddl/defaults_beside_other_columns", 40): "the test cluster keeps no history",
+    ("functions/large_quotients", 4): "a planned write does not report the notes of generated columns",
+    ("functions/signs_years_and_case_on_json", 36): "warnings come shard by shard",
     ("programs/prices", 33): _ROW_ORDER,
-    **{("transactions/lock_tables", line): "DDL under LOCK TABLES is error 1235" for line in (41, 43)},
+    **{("transactions/lock_tables", line): _DDL_UNDER_LOCKS for line in (41, 43)},
+    ("transactions/refused_ddl_commits", 12): _DDL_UNDER_LOCKS,
     ("transactions/lock_tables", 138): "a query takes its snapshot before it waits for a table lock",
     ("triggers/before_insert", 14): _GAPS,
     ("triggers/on_duplicate", 28): _ROW_ORDER,
@@ -29,6 +34,7 @@ DIFFERENT = {
 }
 NOT_COMPARED = {
     "partitions/moving": "moving a partition to or from another table is error 1235",
+    "session/alter_under_lock_tables": _DDL_UNDER_LOCKS,
     "transactions/xa_deadlock": "the victim of a deadlock that spans shards is its youngest transaction",
     "programs/who_waits": _LOCKS_MORE,
     **{f"transactions/{name}": _LOCKS_MORE for name in ("queue_batches", "queue_joins", "queue_parts", "skip_locked")},
