@@ -14,6 +14,7 @@ from fauna.cluster.proxy.protocol import UNCHECKED
 from fauna.errors import SqlError, error
 from fauna.result.offload import OffloadedSocket
 from fauna.router.backend.catalog_version import CatalogVersion, StaleCatalog
+from fauna.router.backend.collector import Collector
 from fauna.router.backend.connection import NOT_FORWARDED, BackendConnection
 from fauna.router.backend.key_errors import OF_KEYS, with_last
 from fauna.router.backend.response_parser import DONE, FILE_WANTED, FIRST, PREPARED
@@ -61,14 +62,6 @@ WRITE: Final = Command(writes=True)
 COMMIT: Final = Command(commits=True)
 ROLLBACK: Final = Command(undoes=True)
 DDL: Final = Command(writes=True, commits=True)
-
-
-class Collector:
-    """The base of a client that uses no part of a reply before all of it has arrived."""
-
-    def discard(self) -> None:
-        """Forget the packets received so far, because the connection was lost."""
-        raise NotImplementedError
 
 
 class Client(Protocol):
@@ -578,8 +571,9 @@ class BackendSession:
             return
         command = self._command
         kept_at_once = command.writes and not (in_transaction or command.uncommitted) and bool(backend.end.status & AUTOCOMMIT)
-        if self._begun and isinstance(self._client, Collector):
-            self._client.discard()
+        client: object = self._client
+        if self._begun and isinstance(client, Collector):
+            client.discard()
             self._begun = False
         if self._stale is not None:
             self._fail_as_stale()
