@@ -59,7 +59,7 @@ class AtomicCalls:
 
 
 def atomically(session: State, evaluate: Callable[[], Found]) -> Found:
-    """Call `evaluate` under `AtomicCalls`, and again if one of its queries must be planned anew."""
+    """Call `evaluate` under `AtomicCalls`, and again if one of its queries must be replanned."""
 
     def attempt() -> Found:
         with AtomicCalls(session):

@@ -27,8 +27,8 @@ from fauna.result.offload import OffloadedCounts
 OFFLOADED: Final = "Fauna_reader_thread_selects"
 """The counter of SELECTs that worker threads have served.  They are added to the statement counters only for display."""
 RELAYED: Final = "Fauna_relay_thread_statements"
-DIRECT_WRITES: Final = "Fauna_direct_writes"
 """The counter of statements that a query node's relay threads have forwarded; it lags by up to a second."""
+DIRECT_WRITES: Final = "Fauna_direct_writes"
 ASKED: Final = "texts that were sent"
 _PREPARED_OFFLOADED: Final = "of these prepared"
 
