@@ -1,28 +1,50 @@
-"""Release of the classes that `dataclass(frozen=True, slots=True)` leaves behind.
+"""Shared methods for frozen dataclasses, to keep a server small.
 
-The decorator replaces the class with a copy that has slots. The generated `__setattr__` and `__delattr__` still refer to the
-original, which keeps it alive. A server has hundreds of such classes, and their originals take over a megabyte.
+The decorator compiles `__repr__`, `__setattr__` and `__delattr__` anew for every class. With `slots=True` the last two also
+keep the class alive that the decorator has replaced. A server has hundreds of such classes, so one shared function for each
+method saves megabytes.
 """
 
 from __future__ import annotations
 
+import dataclasses
 import gc
 import sys
+from typing import Any, NoReturn
 
 
-def release_replaced_classes() -> None:
-    """Free the originals of the dataclasses that FaunaDB has imported so far."""
+def compact_dataclasses() -> None:
+    """Give the shared methods to the frozen dataclasses that FaunaDB has imported so far."""
     for name, module in list(sys.modules.items()):
         if name.startswith("fauna.") and module is not None:  # None marks a module whose import is blocked
             for value in list(vars(module).values()):
                 if isinstance(value, type) and value.__module__ == name and "__dataclass_fields__" in vars(value):
-                    forget_original(value)
+                    compact(value)
     gc.collect()
 
 
-def forget_original(cls: type) -> None:
-    """Make the generated methods of a frozen dataclass refer to the class itself."""
-    for method in ("__setattr__", "__delattr__"):
-        for cell in getattr(vars(cls).get(method), "__closure__", None) or ():
-            if isinstance(cell.cell_contents, type) and cell.cell_contents.__name__ == cls.__name__:
-                cell.cell_contents = cls
+def compact(cls: Any) -> None:
+    """Replace the generated methods of a frozen dataclass with slots by shared ones that behave the same."""
+    if not cls.__dataclass_params__.frozen or "__slots__" not in vars(cls):
+        return
+    cls.__setattr__, cls.__delattr__ = _refuse_assignment, _refuse_deletion
+    if _is_generated(vars(cls).get("__repr__")):
+        cls.__repr__ = _describe
+
+
+def _is_generated(method: Any) -> bool:
+    return hasattr(method, "__wrapped__") and method.__wrapped__.__code__.co_filename == "<string>"
+
+
+def _refuse_assignment(self: object, name: str, value: object) -> NoReturn:
+    raise dataclasses.FrozenInstanceError(f"cannot assign to field {name!r}")
+
+
+def _refuse_deletion(self: object, name: str) -> NoReturn:
+    raise dataclasses.FrozenInstanceError(f"cannot delete field {name!r}")
+
+
+def _describe(self: Any) -> str:
+    """Return the same text as the generated `__repr__`; stored checksums depend on it."""
+    shown = ", ".join([f"{field.name}={getattr(self, field.name)!r}" for field in dataclasses.fields(self) if field.repr])
+    return f"{type(self).__qualname__}({shown})"

@@ -31,7 +31,7 @@ from fauna.execute.engine import open_directory
 from fauna.link.address import Address
 from fauna.operating_system import raise_open_files_limit
 from fauna.printable import start_logging
-from fauna.server.dataclass_memory import release_replaced_classes
+from fauna.server.dataclass_memory import compact_dataclasses
 from fauna.server.initial_sql import FileMark, InitialSql, scripts_in
 from fauna.server.monitors import ServerMonitor
 from fauna.server.secret_files import check_secret_files, environment_warnings
@@ -222,7 +222,7 @@ def prepare_process(settings: Settings) -> None:
     start_logging(settings.log_level.upper(), "%(asctime)s %(levelname)s %(name)s: %(message)s", settings.log_format)
     for warning in environment_warnings(os.environ):
         log.warning(warning)
-    release_replaced_classes()
+    compact_dataclasses()
     background.supervise()
     if statement_timing.observe not in OBSERVERS:
         OBSERVERS.append(statement_timing.observe)
