@@ -132,7 +132,7 @@ class Inserter:
         # LOAD DATA does not count a row that breaks a CHECK: whether it does is known before the next one is read.
         checked = plan.table.checks or any(column.declared_json for column in plan.table.columns)
         reserves = plan.auto >= 0 and not self.run.counts_ids(plan.table)  # a retried batch could not take its ids again
-        if home is None or each or plan.ignore and (self.rows_known or checked or reserves):
+        if home is None or each or plan.ignore and (self.rows_known or checked or reserves or self.in_turn):
             for row in rows:
                 self._number_and_write(row)
             return
@@ -655,7 +655,7 @@ def insert(run: Run, plans: Sequence[tuple[InsertPlan, Iterable[Args]]], tail: A
         raise MustMove  # the writes below cannot leave the event loop once they have begun
     if plan.ignore and (plan.selected is not None or any(row.evaluate for each, _ in plans for row in each.rows)):
         run.context.scratch[IGNORING] = None
-    if plan.place is not None:
+    if plan.place is not None or plan.selected is not None:
         inserter.in_turn = any(each.requirements.calls or any(row.reads_target for row in each.rows) for each, _ in plans)
     run.transaction.begin_statement()
     kept = False

@@ -403,11 +403,16 @@ def is_random_call(node: object) -> bool:
     return isinstance(node, Op) and not node.deterministic and node.name in _RANDOM and _callback(node) != "recall_"
 
 
+def is_stored_call(node: object) -> bool:
+    """Tell whether the node itself is a call of a stored function."""
+    return isinstance(node, Op) and _callback(node) == "routine_"
+
+
 def is_volatile_call(node: object) -> bool:
     """Tell whether it matters how often the node itself is evaluated: it is random, has an effect, or is a stored function."""
     if not isinstance(node, Op) or node.deterministic:
         return False
-    return _callback(node) == "routine_" or node.name in _WITH_EFFECT or is_random_call(node)
+    return is_stored_call(node) or node.name in _WITH_EFFECT or is_random_call(node)
 
 
 def is_constant(node: Typed) -> bool:

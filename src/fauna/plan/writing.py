@@ -64,6 +64,7 @@ class SelectedRows:
     reads_target   the query reads the table that is written
     is_repeatable  it does, and running it twice gives the same rows and has no other effect
     has_effects    running it does more than give rows: it may set a variable, take a named lock or call a stored function
+    per_row        computes that row from one of `statement`, just before it is written, because a stored function reads tables
     """
 
     statement: ShardStatement
@@ -72,6 +73,7 @@ class SelectedRows:
     distribution: Distribution | None
     is_repeatable: bool
     has_effects: bool
+    per_row: RowQuery | None = None
 
 
 @dataclass(frozen=True, slots=True)

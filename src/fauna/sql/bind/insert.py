@@ -41,6 +41,7 @@ from fauna.sql.bind.access import access_rules
 from fauna.sql.bind.assignment import as_selected, assigned, holds_numbers, stored, with_on_update
 from fauna.sql.bind.bound_trees import everything, reads_table, rewritten
 from fauna.sql.bind.call_effects import calls_have_effects
+from fauna.sql.bind.calls_per_row import split_calls
 from fauna.sql.bind.coerce import hex_to_store, is_hex
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.expressions import ExpressionBinder
@@ -364,12 +365,23 @@ class InsertBinder:
             OutputColumn("", "k0", Op(NULL_TYPE, True, "TICK", (), CallbackFunction("tick"), deterministic=False)),
             *[OutputColumn("", f"k{i + 1}", node) for i, node in enumerate(nodes)],
         )
-        outer = self._checked(written, BoundSelect(outputs, DerivedSource(query, alias)), 1)
-        rules = access_rules(query)
+        return self._selected(query, written, BoundSelect(outputs, DerivedSource(query, alias)))
+
+    def _selected(self, query: BoundQuery, written: list[Column], converted: BoundSelect) -> SelectedRows:
+        """Plan the reading of the rows.  converted: selects the values to write from `query`."""
+        context, rules = self.context, access_rules(query)
         reads_target = any(rule.table == self.table.physical for rule in rules)
-        distribution = distribute(self.context, outer)
+        split = None if reads_target else split_calls(context, query)
+        if split is not None:
+            assert isinstance(converted.source, DerivedSource)
+            row = self._checked(written, replace(converted, source=replace(converted.source, query=split.completed)), 1)
+            per_row = RowQuery(context.compiler.statement(row), distribute(context, row))
+            found = context.compiler.statement(split.found)
+            return SelectedRows(found, accesses(rules), False, distribute(context, split.found), False, True, per_row)
+        outer = self._checked(written, converted, 1)
+        distribution = distribute(context, outer)
         volatile = [node for node in everything(outer) if is_volatile_call(node)]
-        statement, has_effects = self.context.compiler.statement(outer), not all(map(is_random_call, volatile))
+        statement, has_effects = context.compiler.statement(outer), not all(map(is_random_call, volatile))
         return SelectedRows(statement, accesses(rules), reads_target, distribution, reads_target and not volatile, has_effects)
 
     def _as_extra(self, value: Typed, output: OutputColumn) -> Typed:

@@ -29,11 +29,11 @@ from fauna.ir.expressions import (
     Typed,
     ValueList,
     has_query,
+    is_stored_call,
 )
 from fauna.ir.operations import (
     Among,
     Between,
-    CallbackFunction,
     Case,
     Collated,
     Comparison,
@@ -64,7 +64,7 @@ def behind(allowed: Sequence[Typed], condition: Typed) -> Typed:
     if not allowed:
         return condition
     first = all_of(list(allowed))
-    is_late = has_query(first) or any(map(_calls_routine, _nodes(first)))  # any other policy is tested first
+    is_late = has_query(first) or any(map(is_stored_call, _nodes(first)))  # any other policy is tested first
     terms = [
         (term, is_leakproof(term) and not ((is_late or _has_alternatives(term)) and _reads_virtual(term)))
         for term in conjuncts(condition)
@@ -74,10 +74,6 @@ def behind(allowed: Sequence[Typed], condition: Typed) -> Typed:
     return all_of([
         term if is_safe else Op(BOOL_TYPE, True, "CASE", (first, term), Case(is_barrier=True)) for term, is_safe in terms
     ])  # fmt: skip
-
-
-def _calls_routine(node: object) -> bool:
-    return isinstance(node, Op) and isinstance(node.operation, CallbackFunction) and node.operation.name == "routine_"
 
 
 def _has_alternatives(term: Typed) -> bool:

@@ -41,8 +41,8 @@ def sorted_first(context: BindContext, select: BoundSelect, *, always: bool = Fa
         return select
     carried: dict[Typed, OutputColumn] = {}
     alias = context.new_alias()
-    own = set(_aliases(select.source))
-    outputs = rewritten(select.outputs, lambda node: _carry(node, own, alias, carried))
+    own = set(aliases_in(select.source))
+    outputs = rewritten(select.outputs, lambda node: carry(node, own, alias, carried, "k"))
     columns = tuple(carried.values()) or (OutputColumn("", "k1", Const(BOOL_TYPE, False, 1)),)
     order_by = tuple(replace(key, position=0) for key in select.order_by)
     inner = ordered_by_instants(context, replace(select, outputs=columns, order_by=order_by))
@@ -71,19 +71,21 @@ def _assigns(node: Typed) -> bool:
     return isinstance(node, Op) and (node.name in (":=", "NEXTVAL", "LAST_INSERT_ID") or any(_assigns(a) for a in node.args))
 
 
-def _aliases(source: Source) -> list[str]:
-    return [*_aliases(source.left), *_aliases(source.right)] if isinstance(source, JoinSource) else [source.alias]
+def aliases_in(source: Source) -> list[str]:
+    return [*aliases_in(source.left), *aliases_in(source.right)] if isinstance(source, JoinSource) else [source.alias]
 
 
-def _carry(node: object, own: set[str], alias: str, carried: dict[Typed, OutputColumn]) -> Typed | None:
-    """Add a column of the sources `own` to `carried`, and return what reads it from the derived table.  None: another node."""
+def carry(node: object, own: set[str], alias: str, carried: dict[Typed, OutputColumn], prefix: str) -> Typed | None:
+    """Add a column of the sources `own` to `carried`, and return what reads it from the derived table.  None: another node.
+
+    prefix  begins the names of the derived table's columns"""
     if isinstance(node, ColumnRef) and node.source in own:
         column = replace(node, outer=False)
-        output = carried.setdefault(column, OutputColumn(node.name, f"k{len(carried) + 1}", column))
+        output = carried.setdefault(column, OutputColumn(node.name, f"{prefix}{len(carried) + 1}", column))
         return replace(already_decrypted(node), source=alias, physical=output.alias)
     if isinstance(node, Op) and compares_ciphertext(node):
         if all(part.source in own and not part.outer for part in everything(node) if isinstance(part, ColumnRef)):
-            output = carried.setdefault(node, OutputColumn(node.name, f"k{len(carried) + 1}", node))
+            output = carried.setdefault(node, OutputColumn(node.name, f"{prefix}{len(carried) + 1}", node))
             return ColumnRef(node.type, node.nullable, alias, output.alias, node.name)
     return None
 
