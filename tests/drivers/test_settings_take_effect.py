@@ -10,7 +10,7 @@ import pymysql
 import pytest
 from pymysql.constants import CLIENT
 
-from fauna.session.variables import INERT, SYNONYMS, VARIABLES
+from fauna.session.variable_definitions import INERT, SYNONYMS, VARIABLES
 from fauna.sql.sql_modes import SQL_MODES
 from tests.harness import faunadb
 

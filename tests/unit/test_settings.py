@@ -109,7 +109,7 @@ def test_variables_have_mysqls_names_and_no_secret() -> None:
 
 
 def test_every_variable_named_here_exists() -> None:
-    from fauna.session.variables import VARIABLES
+    from fauna.session.variable_definitions import VARIABLES
 
     assert [name for name in variables(load_clean()) if name not in VARIABLES] == []
 

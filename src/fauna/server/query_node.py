@@ -54,7 +54,7 @@ from fauna.session.instance.instance import Instance, start_auditing, started_wi
 from fauna.session.long_planning import supervise_planning
 from fauna.session.privileges.visible_changes import VisibleChanges
 from fauna.session.session import Session
-from fauna.session.variables import SERVER_VERSION
+from fauna.session.variable_definitions import SERVER_VERSION
 from fauna.settings import Settings
 from fauna.wire.connection import Connection
 from fauna.wire.protocol import (

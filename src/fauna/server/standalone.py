@@ -48,7 +48,7 @@ from fauna.session.session import Session
 from fauna.session.state import status_of
 from fauna.session.status import statement_timing
 from fauna.session.status.global_counters import Counters
-from fauna.session.variables import SERVER_VERSION
+from fauna.session.variable_definitions import SERVER_VERSION
 from fauna.settings import Settings
 from fauna.shard.data_directory import LOCK_FILE
 from fauna.shard.full_disk import report_full_disk

@@ -13,7 +13,7 @@ from fauna.plan.query import TAKEN
 from fauna.session.privileges.definers import as_definer
 from fauna.session.status import information
 from fauna.session.table_readers import table_estimate
-from fauna.session.variables import SERVER_VERSION
+from fauna.session.variable_definitions import SERVER_VERSION
 from fauna.sql.user_variables import kept
 from fauna.sqltypes import Stored, to_unsigned
 

@@ -11,7 +11,7 @@ from fauna.ddl.mariadb.system_zone import checked_system_zone
 from fauna.parser.deparse import quote_string
 from fauna.session.remote.limits import STEERING
 from fauna.session.state import State
-from fauna.session.variables import VARIABLES
+from fauna.session.variable_definitions import VARIABLES
 
 NAMES: Final = "names"
 """The pseudo-variable for the client's character sets and collation, which are set together."""

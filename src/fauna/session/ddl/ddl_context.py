@@ -26,7 +26,7 @@ from fauna.session.privileges.check import may_name, must_hold
 from fauna.session.privileges.definers import definer_of
 from fauna.session.state import State
 from fauna.session.statements.stop_words import rules_of_new_keys
-from fauna.session.variables import must_variable
+from fauna.session.variable_definitions import must_variable
 from fauna.shard.sqlite.compile.table import expression
 from fauna.sql.bind.query import QueryBinder
 from fauna.sql.bind.secret_values import secrets_of

@@ -20,7 +20,8 @@ from fauna.session.remote.limits import must_be_settable
 from fauna.session.routines.execution_context import OWN
 from fauna.session.state import State
 from fauna.session.statements import stop_words
-from fauna.session.variables import checked, must_variable
+from fauna.session.variable_definitions import must_variable
+from fauna.session.variables import checked
 from fauna.sql import user_variables
 from fauna.sql.user_variables import kept
 from fauna.sqltypes import Kind, MustMove

@@ -35,7 +35,7 @@ from fauna.session.state import State
 from fauna.session.status.open_transactions import open_transactions, with_waits
 from fauna.session.status.show_status import status_rows
 from fauna.session.table_readers import readers_of
-from fauna.session.variables import SERVER_VERSION
+from fauna.session.variable_definitions import SERVER_VERSION
 from fauna.shard.engine_errors import NoSuchObject
 from fauna.sql import fauna_schema
 from fauna.sql.information_schema import InfoContext, Process, TableStatistics
