@@ -50,6 +50,8 @@ def create_table(work: DdlWork, statement: ast.CreateTable) -> None:
     else:
         table, first = _defined(work, statement, schema)
     table = with_time_zone(work.context, table)
+    if statement.or_replace:  # tells it from the identical table that an older release's TRUNCATE left: see `continues`
+        table = replace(table, origin=table.id)
     work.put(table)
     work.script += tables.create_whole(table, work.context, first)
 

@@ -87,6 +87,14 @@ def test_random_changes_go_back(node: Instance, session: Session) -> None:
         assert rows(session) == state
 
 
+def test_an_identical_replacement_in_the_same_second_has_no_history(session: Session) -> None:
+    ask(session, "SET timestamp = UNIX_TIMESTAMP()")
+    for number in (1, 2, 3):
+        ask(session, "CREATE OR REPLACE TABLE same (id INT PRIMARY KEY)")
+        ask(session, f"INSERT INTO same VALUES ({number})")
+        assert ask(session, "SELECT id FROM same FOR SYSTEM_TIME ALL") == [(number,)]
+
+
 def test_a_truncated_table_comes_back(node: Instance, session: Session) -> None:
     ask(session, "INSERT INTO t VALUES (1, 'a', 1), (2, 'b', 2)")
     before, then = rows(session), now(node)
