@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 from fauna.errors import error
 from fauna.ir.expressions import BoundSelect, DerivedSource, OutputColumn, Source, TableSource, Typed, has_query
 from fauna.ir.row_statements import DeleteRow
@@ -86,6 +88,16 @@ def bind_delete(context: BindContext, statement: ast.Delete) -> Plan:
     order, limit = turns(queries, scope, statement)
     order = views.substituted(order) or chosen[0].order(limited=limit is not None)
     check_conditions(context, BoundSelect((), source, order_by=order, limit=limit, ctes=ctes))
+    rows = BoundSelect((), source, where, order_by=order, limit=limit, ctes=ctes)
+    return replace(_rowwise_delete(context, statement, rows, targets, returned), returning=returning)
+
+
+def _rowwise_delete(
+    context: BindContext, statement: ast.Delete, rows: BoundSelect, targets: list[TableSource], returned: tuple[Typed, ...]
+) -> RowwiseDeletePlan:
+    """Plan a row-by-row DELETE.  rows: selects the rows to delete, without outputs.  returned: the values of RETURNING."""
+    source, where, limit = rows.source, rows.where, rows.limit
+    assert source is not None
     outputs: list[OutputColumn] = []
     deletes = []
     for target in targets:
@@ -105,7 +117,7 @@ def bind_delete(context: BindContext, statement: ast.Delete) -> Plan:
     if context.guards and where is not None and not is_leakproof_over(where, source):
         source = fenced(source)
     wanted = matching_alone(context, source, where, statement)
-    select = BoundSelect(tuple(outputs), source, where, order_by=order, limit=limit, ctes=ctes)
+    select = replace(rows, outputs=tuple(outputs), source=source, limit=limit)
     found_alone, reads_more = locks_found_alone(context, targets), reads_others(context, select, targets)
     searched = conditions_of_write(context, select, targets[0]) if found_alone and not reads_more else ()
     if returned:
@@ -117,7 +129,6 @@ def bind_delete(context: BindContext, statement: ast.Delete) -> Plan:
         statement.ignore,
         distribution=distribute(context, select),
         match=wanted,
-        returning=returning,
         is_multi=bool(statement.targets),
         returned_from=returned_from,
         limit_at=limit_at,
