@@ -17,9 +17,10 @@ SAID_S: Final = 3600
 
 
 def files_about_it() -> list[str]:
-    """The files that use the compiled module by itself, and those of this package but this one."""
+    """Return the test files that use the C extension directly or through relay threads, and the others of this package."""
     found = [path for path in (ROOT / "tests" / "unit").rglob("test_*.py") if "fauna import native" in path.read_text("utf-8")]
     found += [path for path in Path(__file__).parent.glob("test_*.py") if path != Path(__file__)]
+    found += (ROOT / "tests" / "router").rglob("test_relay*.py")
     return [str(path.relative_to(ROOT)) for path in sorted(found)]
 
 

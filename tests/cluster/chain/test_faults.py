@@ -7,6 +7,7 @@ import shutil
 import signal
 from collections import Counter
 from contextlib import closing, suppress
+from functools import partial
 from itertools import accumulate
 from random import Random
 
@@ -73,7 +74,8 @@ def test_no_sum_is_wrong_at_any_instant_and_heads_are_equal(shards):
             for round_ in range(int(os.environ.get("FAUNA_CHAIN_FAILOVERS", "6"))):
                 _await_transfers(clients)
                 assert _sum(client, "NOW(6)") == _WHOLE
-                os.kill(_ledger(cluster, f"node{random.randint(1, 3 * shards)}")["pid"], signal.SIGKILL)
+                ledger = partial(_ledger, cluster, f"node{random.randint(1, 3 * shards)}")
+                os.kill(until(ledger, "the ledger does not answer")["pid"], signal.SIGKILL)
                 victim = cluster.primary(round_ % shards)
                 cluster.run("kill", victim, *["--machine"] * (round_ % 3 == 2))
                 _await_transfers(clients)

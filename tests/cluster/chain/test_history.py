@@ -4,10 +4,8 @@ from __future__ import annotations
 
 import json
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
 
 import mysql.connector
-import pymysql
 import pytest
 
 from fauna.chain import proof
@@ -254,9 +252,11 @@ def test_a_query_node_with_a_wrong_clock_does_not_move_the_chain_into_the_future
 
 
 def test_an_unsupported_collation_affects_only_its_table(client):
-    run(client, "CREATE TABLE thai (id INT PRIMARY KEY, s VARCHAR(9) COLLATE utf8mb4_thai_520_w2)")
-    with suppress(pymysql.NotSupportedError):  # on several shards, the query node would have to compare the texts
-        run(client, "INSERT INTO thai VALUES (1, 'x')")
+    create = "CREATE TABLE thai (id INT PRIMARY KEY, s VARCHAR(9) COLLATE utf8mb4_thai_520_w2)"
+    if len(run(client, "SELECT * FROM fauna.shards")) > 1:  # the query node would have to compare the texts
+        assert errno(client, create) == 1235
+        return
+    run(client, create, "INSERT INTO thai VALUES (1, 'x')")
     run(client, "CREATE TABLE t (id INT PRIMARY KEY)", "INSERT INTO t VALUES (1)")
     assert len(run(client, "SELECT * FROM t FOR SYSTEM_TIME ALL")) == 1
     assert errno(client, "SELECT id FROM thai FOR SYSTEM_TIME ALL") == 1235
