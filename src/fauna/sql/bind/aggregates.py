@@ -72,10 +72,9 @@ def _collation(node: Typed) -> str:
 
 
 def _sum(context: BindContext, node: ast.AggregateCall, arg: Typed) -> Typed:
-    arg = numeric_operand(arg) if arg.type.kind is not Kind.NULL else arg
-    if arg.type.kind in FLOATS or arg.type.kind is Kind.NULL:
-        scale = arg.type.scale if arg.type.kind in FLOATS else 31
-        real = SqlType(Kind.DOUBLE, 23, scale)
+    arg = numeric_operand(arg)
+    if arg.type.kind in FLOATS:
+        real = SqlType(Kind.DOUBLE, 23, arg.type.scale)
         return AggregateOp(real, True, "SUM", (to_real(arg),), Sum("REAL", node.distinct), node.distinct)
     scale = arg.type.scale if arg.type.kind is Kind.DECIMAL else 0
     wide = arg.type.wide or arg.type.is_big_unsigned or context.again.wide
@@ -86,10 +85,10 @@ def _sum(context: BindContext, node: ast.AggregateCall, arg: Typed) -> Typed:
 
 
 def _average(context: BindContext, node: ast.AggregateCall, arg: Typed) -> Typed:
-    arg = numeric_operand(arg) if arg.type.kind is not Kind.NULL else arg
-    if arg.type.kind in FLOATS or arg.type.kind is Kind.NULL:
+    arg = numeric_operand(arg)
+    if arg.type.kind in FLOATS:
         average = Average("REAL", None, node.distinct)
-        real = real_type(arg, increment=context.scope.div_precision_increment if arg.type.kind in FLOATS else 31)
+        real = real_type(arg, increment=context.scope.div_precision_increment)
         return AggregateOp(real, True, "AVG", (to_real(arg),), average, node.distinct)
     increment = context.scope.div_precision_increment
     scale = min((arg.type.scale if arg.type.kind is Kind.DECIMAL else 0) + increment, 38)

@@ -357,7 +357,7 @@ def _bytes_number(value: Stored) -> Stored:
 def numeric_operand(node: Typed) -> Typed:
     """Convert an operand of arithmetic: exact types stay exact, and others, including strings, become doubles."""
     if node.type.kind is Kind.NULL:
-        return Const(DOUBLE_TYPE, True, None)
+        return Const(SqlType(Kind.DOUBLE, 17, 0), True, None)  # the other operand decides the decimals
     sql_type = value_type(node)
     return exact_number(node) if sql_type is node.type else Op(sql_type, node.nullable, "WIDTH", (node,), SAME)
 
