@@ -89,7 +89,7 @@ from fauna.sql.bind.ties import with_ties
 from fauna.sql.bind.times import Period
 from fauna.sql.bind.unify import unified
 from fauna.sql.bind.union_types import as_member, union_type
-from fauna.sql.bind.volatile import has_random_column
+from fauna.sql.bind.volatile import any_volatile, has_random_column
 from fauna.sql.bind.windows import named_windows
 from fauna.sql.functions.letters import is_merged_boolean
 from fauna.sql.information_schema.performance_schema import no_rows
@@ -228,11 +228,7 @@ class QueryBinder:
         order = ExpressionBinder(self.context, scope, self.subquery, aliases=columns, aggregates=aggregates, windows=windows)
         order_by = tuple(self._order_key(item, order, outputs, columns) for item in select.order_by)
         if group_by and not order_by and not select.rollup:
-            # Groups come in the order of their keys, which SQLite gives only ascending, as text and without windows.
-            is_windowed = not select.distinct and any(has_window_call(output.expr) for output in outputs)
-            ordered = tuple([sorted_by(replace(key, position=_position(key.expr, outputs))) for key in group_by])
-            if is_windowed or any(key.descending or key.expr is not own.expr for key, own in zip(ordered, group_by, strict=True)):
-                order_by = ordered
+            order_by = _order_of_groups(group_by, outputs)
         limit, offset = self._limit(select.limit, scope)
         aggregate = bool(aggregates) or bool(group_by)
         self._check_group_mode(select, outputs, group_by, aggregates)
@@ -816,6 +812,13 @@ def _grouped(node: ast.Expr, binder: ExpressionBinder) -> Typed:
         if shown is None:
             raise
         return shown
+
+
+def _order_of_groups(group_by: tuple[OrderKey, ...], outputs: list[OutputColumn]) -> tuple[OrderKey, ...]:
+    """Return the ORDER BY that GROUP BY implies in MariaDB.  An index or a shard may deliver groups in any other order."""
+    if any_volatile([key.expr for key in group_by if not _position(key.expr, outputs)]):  # sorting would evaluate it again
+        return ()
+    return tuple([sorted_by(replace(key, position=_position(key.expr, outputs))) for key in group_by])
 
 
 def _position(expr: Typed | None, outputs: list[OutputColumn]) -> int:
