@@ -197,14 +197,34 @@ class _Search:
 
 
 def correlated_columns(query: BoundQuery) -> Iterator[tuple[str, str]]:
-    """Yield the columns, as (SQL alias, physical name), that a subquery's WHERE equates with a value of an outer query."""
+    """Yield the columns, as (SQL alias, physical name), that a subquery's WHERE equates with a value of an outer query.
+
+    A column of a derived table or CTE that only passes on another column counts as that one."""
+    passed = _passed_columns(query)
     for part in everything(query):
         for term in terms_in(part.where) if isinstance(part, BoundSelect) else ():
             if isinstance(term, Op) and term.name == "=" and len(term.args) == 2:
                 for column, value in (term.args, term.args[::-1]):
                     is_outer = [node.outer for node in nodes_of(value) if isinstance(node, ColumnRef)]
                     if isinstance(column, ColumnRef) and not column.outer and is_outer and all(is_outer):
-                        yield column.source, column.physical
+                        found = column.source, column.physical
+                        while found in passed:
+                            found = passed[found]
+                        yield found
+
+
+def _passed_columns(query: BoundQuery) -> dict[tuple[str, str], tuple[str, str]]:
+    """Map the columns of derived tables and CTEs that are bare columns of a SELECT to those columns."""
+    parts = [part for part in everything(query) if isinstance(part, (BoundCte, DerivedSource, CteSource))]
+    ctes = {part.name: part.query for part in parts if isinstance(part, BoundCte)}
+    bodies = {part.alias: ctes.get(part.cte) for part in parts if isinstance(part, CteSource)}
+    bodies |= {part.alias: part.query for part in parts if isinstance(part, DerivedSource)}
+    return {
+        (alias, output.alias): (output.expr.source, output.expr.physical)
+        for alias, body in bodies.items()
+        for output in (body.outputs if isinstance(body, BoundSelect) else ())
+        if isinstance(output.expr, ColumnRef)
+    }
 
 
 def searched_columns(query: BoundQuery) -> Iterator[tuple[str, str]]:

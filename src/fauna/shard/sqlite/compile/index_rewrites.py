@@ -32,15 +32,15 @@ _CONSTANTS = (Const, Slot, SessionValue, ValueList)
 def for_indexes(select: BoundSelect) -> BoundSelect:
     """Return `select` itself if no rewrite applies."""
     if isinstance(select.source, JoinSource) and select.where is not None:
-        terms = _terms(select.where)
+        terms = terms_of(select.where)
         source, where = _with_narrowed_groups(select.source, terms), _with_selectivities(select.where, terms)
         return select if source is select.source and where is select.where else replace(select, source=source, where=where)
     return _extremes_apart(select) if select.aggregate else select
 
 
-def _terms(condition: Typed | None) -> list[Typed]:
+def terms_of(condition: Typed | None) -> list[Typed]:
     if isinstance(condition, Op) and condition.name == "AND":
-        return [term for arg in condition.args for term in _terms(arg)]
+        return [term for arg in condition.args for term in terms_of(arg)]
     return [] if condition is None else [condition]
 
 
@@ -51,14 +51,14 @@ def _searched_column(term: Typed) -> ColumnRef | None:
     operation, (column, *values) = term.operation, term.args
     serves = isinstance(operation, Comparison) and operation.operator not in ("<>", "<=>")
     serves = serves or isinstance(operation, (Among, Between)) and not operation.negated
-    return column if serves and isinstance(column, ColumnRef) and all(map(_is_constant, values)) else None
+    return column if serves and isinstance(column, ColumnRef) and all(map(is_constant_value, values)) else None
 
 
-def _is_constant(node: Typed) -> bool:
+def is_constant_value(node: Typed) -> bool:
     if not isinstance(node, Op):
         return isinstance(node, _CONSTANTS)
     is_now = any(isinstance(arg, SessionValue) and arg.name in ("now", "utc_now") for arg in node.args)
-    return bool(node.args) and (node.deterministic or is_now) and all(map(_is_constant, node.args))
+    return bool(node.args) and (node.deterministic or is_now) and all(map(is_constant_value, node.args))
 
 
 def _follows_in_index(column: ColumnRef, fixed: set[str]) -> bool:
@@ -81,15 +81,15 @@ def _with_selectivities(where: Typed, terms: list[Typed]) -> Typed:
     columns = [_searched_column(term) for term in terms]
     hinted = list(terms)
     for place, (term, column) in enumerate(zip(terms, columns, strict=True)):
-        if not isinstance(term, Op) or column is None or column.table is None or _is_in_index(column):
+        if not isinstance(term, Op) or column is None or column.table is None or is_in_index(column):
             continue
         is_narrow = term.name in ("=", "IN", "BETWEEN") or columns.count(column) > 1
         hint = "SELECTIVE" if is_narrow else "HALF OPEN"
         hinted[place] = Op(term.type, term.nullable, hint, (term,), Native(hint))
-    return where if all(new is old for new, old in zip(hinted, terms, strict=True)) else _all(hinted)
+    return where if all(new is old for new, old in zip(hinted, terms, strict=True)) else all_of(hinted)
 
 
-def _is_in_index(column: ColumnRef) -> bool:
+def is_in_index(column: ColumnRef) -> bool:
     indexes = column.table.indexes if column.table is not None else ()
     return any(part.column.lower() == column.name.lower() for index in indexes for part in index.parts)
 
@@ -105,7 +105,7 @@ def _extremes_apart(select: BoundSelect) -> BoundSelect:
     if select.group_by or select.having is not None or select.order_by:
         return select
     fixed: set[str] = set()
-    for term in _terms(select.where):
+    for term in terms_of(select.where):
         column = _searched_column(term)
         if column is None or not isinstance(term, Op) or term.name != "=" or column.source != source.alias:
             return select
@@ -147,7 +147,7 @@ def _with_narrowed_groups(join: JoinSource, where: list[Typed]) -> JoinSource:
     left, right = join.left, join.right
     if isinstance(left, JoinSource):
         left = _with_narrowed_groups(left, where)
-    terms = [*_terms(join.on), *(where if join.kind == "INNER" else ())]
+    terms = [*terms_of(join.on), *(where if join.kind == "INNER" else ())]
     if isinstance(right, DerivedSource) and join.kind != "RIGHT":
         right = _narrowed(right, left, terms, where)
     if isinstance(left, DerivedSource) and join.kind != "LEFT":
@@ -161,7 +161,7 @@ def _narrowed(derived: DerivedSource, others: Source, terms: list[Typed], where:
         return derived
     if query.limit is not None or query.rollup or has_window(query):
         return derived
-    for own, other in _joined_columns(terms, derived.alias):
+    for own, other in joined_columns(terms, derived.alias):
         key = next((output.expr for output in query.outputs if output.alias == own.physical), None)
         table = next((each for each in _tables(others) if each.alias == other.source), None)
         if table is None or not isinstance(key, ColumnRef) or not _follows_in_index(key, set()):
@@ -169,13 +169,13 @@ def _narrowed(derived: DerivedSource, others: Source, terms: list[Typed], where:
         searches = [(term, c) for term in where if (c := _searched_column(term)) is not None and c.source == table.alias]
         if all(group.expr != key for group in query.group_by) or not any(_follows_in_index(c, set()) for _, c in searches):
             continue
-        keys = BoundSelect((OutputColumn("", "k1", other),), table, _all([term for term, _ in searches]))
+        keys = BoundSelect((OutputColumn("", "k1", other),), table, all_of([term for term, _ in searches]))
         test = QueryOp(BOOL_TYPE, True, "IN", (key,), InSubquery(Among()), keys)
-        return replace(derived, query=replace(query, where=_all([*_terms(query.where), test])))
+        return replace(derived, query=replace(query, where=all_of([*terms_of(query.where), test])))
     return derived
 
 
-def _joined_columns(terms: list[Typed], alias: str) -> Iterator[tuple[ColumnRef, ColumnRef]]:
+def joined_columns(terms: list[Typed], alias: str) -> Iterator[tuple[ColumnRef, ColumnRef]]:
     """Yield the pairs of equal columns of which the first belongs to `alias`.  Texts must have the same collation."""
     for term in terms:
         if isinstance(term, Op) and isinstance(term.operation, Comparison) and term.operation.operator == "=":
@@ -194,5 +194,5 @@ def _tables(source: Source) -> Iterator[TableSource]:
         yield source
 
 
-def _all(terms: list[Typed]) -> Typed:
+def all_of(terms: list[Typed]) -> Typed:
     return terms[0] if len(terms) == 1 else Op(BOOL_TYPE, True, "AND", tuple(terms), AND)

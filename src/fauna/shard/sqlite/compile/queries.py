@@ -69,6 +69,7 @@ from fauna.ir.operations import (
 )
 from fauna.shard.sqlite.compile.conditions import logic, with_column_collation
 from fauna.shard.sqlite.compile.distinct import counts_texts, prefilter_duplicates
+from fauna.shard.sqlite.compile.exists_as_in import exists_as_in, hides_indexes
 from fauna.shard.sqlite.compile.index_rewrites import for_indexes
 from fauna.shard.sqlite.compile.merged_copies import MergedCopies
 from fauna.shard.sqlite.compile.past_rows import past_rows
@@ -144,6 +145,7 @@ class Emitter:
         self.given = 0
         self._numbers: dict[ParamSource, int] = {}
         self._copies = MergedCopies()
+        self._unindexed_ctes: set[str] = set()
         self._has_sorted = False  # a query with ORDER BY has been written
         self._volatile = 0  # how many volatile calls have been written
 
@@ -230,7 +232,8 @@ class Emitter:
         if isinstance(node, WindowOp):
             return self.expr(node.function, " OVER (" + self._window(node) + ")")
         if isinstance(node, QueryOp):
-            return self._query_op(node)
+            lookup = exists_as_in(node, self._unindexed_ctes)
+            return self._query_op(node) if lookup is None else self._expr(lookup, "")
         raise AssertionError(type(node).__name__)
 
     def _once(self, node: Op, operation: Operation, args: list[str]) -> str:
@@ -392,6 +395,8 @@ class Emitter:
         texts = []
         for cte in ctes:
             text = self.query(cte.query)
+            if hides_indexes(cte.query):
+                self._unindexed_ctes.add(cte.name)
             hint = "" if self._copies.may_merge(cte.name, text) else "MATERIALIZED "
             texts.append(f"{cte.name}({', '.join(cte.columns)}) AS {hint}({text})")
         return "WITH RECURSIVE " + ", ".join(texts) + " "
