@@ -299,6 +299,8 @@ class InsertBinder:
 
     def _is_updated(self, column: Column) -> bool:
         """Return whether ON DUPLICATE KEY UPDATE sets the column.  MariaDB then lets VALUES leave it out."""
+        if as_given(self.table, column, "UPDATE") is not column:  # but not in a table with a BEFORE trigger
+            return False
         names = [assignment.column.parts[-1] for assignment in self.statement.on_duplicate]
         return self.statement.query is None and any(self.target.column(name) is column for name in names)
 

@@ -7,7 +7,7 @@ from collections.abc import Callable
 from typing import Any, Final
 
 from fauna.sql.convert.modes import report
-from fauna.sql.convert.temporal import SECOND_US, cut_time, message_text, with_digits
+from fauna.sql.convert.temporal import SECOND_US, cut_time, message_text, with_digits, zero_datetime
 from fauna.sql.functions.temporal_parse import HALF_A_MICROSECOND, TIME_MAX_US, fields_of
 from fauna.sqltypes import Kind, SqlType
 
@@ -61,6 +61,8 @@ def rounding(source: SqlType, target: SqlType, to_microseconds: Converter | None
         more = int(HALF_A_MICROSECOND.search(written if isinstance(written, str) else written.decode("latin-1")) is not None)
         if target.kind is Kind.TIME:
             return round_time(exact - more if exact < 0 else exact + more, digits)
+        if exact == zero_datetime(6):  # it may stand for an invalid value, whose fraction is lost with it
+            more = 0
         result = round_datetime(exact, digits, more=more)
         return with_digits(exact, digits) if result is None and storing else result
 

@@ -100,19 +100,22 @@ def _time_of_number(scaled: int, scale: int) -> TimeFields | None:
     whole, micros, _ = split_number(scaled, scale)
     if abs(whole) > TIMESTAMP_NUMBER_MAX:
         return TimeFields(-TIME_MAX_US if scaled < 0 else TIME_MAX_US, out_of_range=True)
-    if TIME_NUMBER_MAX < abs(whole) < TIMESTAMP_NUMBER_MIN:
-        return _time_of_date(whole)
+    if TIME_NUMBER_MAX < abs(whole) and whole < 10**7:  # negative, or too few digits for a date
+        is_time = abs(whole) % 100 < 60 and abs(whole) // 100 % 100 < 60
+        return TimeFields(-TIME_MAX_US if scaled < 0 else TIME_MAX_US, out_of_range=True) if is_time else None
+    if TIME_NUMBER_MAX < whole < TIMESTAMP_NUMBER_MIN:
+        return _time_of_date(whole, micros)
     if scaled < 0 and whole == 0:
         return TimeFields(-micros)
     return time_from_number(whole, micros)
 
 
-def _time_of_date(whole: int) -> TimeFields | None:
+def _time_of_date(whole: int, micros: int) -> TimeFields | None:
     """A number too large for a time may still be a date, whose time is midnight; days are not checked against the month."""
     month, day = whole // 100 % 100, whole % 100
     if DATE_NUMBER_MIN <= whole <= DATE_NUMBER_MAX and month <= 12 and day <= 31:
         return TimeFields(0)
-    fields = fields_from_number(whole) if whole > DATE_NUMBER_MAX else None
+    fields = fields_from_number(whole, micros) if whole > DATE_NUMBER_MAX else None
     return None if fields is None else TimeFields(fields.time_us())
 
 
