@@ -318,3 +318,21 @@ def test_index_use(mariadb_server: Server, faunadb_server: Server, name: str, co
             if (problem := problem_of(oracle, ours, case))
         ]
     assert not found, f"{len(found)} cases fail with FAUNA_SEED={SEED}:\n\n" + "\n\n".join(found[:10])
+
+
+@pytest.mark.parametrize(
+    "subquery",
+    [
+        "SELECT 1 FROM t p WHERE p.n = o.id",
+        "SELECT 1 FROM (SELECT n, MAX(id) m FROM t GROUP BY n) g WHERE g.m = o.id",
+        "WITH g AS (SELECT DISTINCT n FROM t) SELECT 1 FROM g WHERE g.n = o.id",
+    ],
+)
+def test_exists_without_an_index_is_linear(faunadb_server: Server, subquery: str) -> None:
+    with faunadb_server.database(DATABASE):
+        client = Client(faunadb_server, "+00:00")
+        with contextlib.closing(client.connection):
+            client.run(f"CREATE TABLE t (id INT PRIMARY KEY, n INT) SELECT seq id, -seq n FROM seq_1_to_{LARGE}")
+            before = client._work_so_far()
+            client.run(f"SELECT COUNT(*) FROM t o WHERE EXISTS ({subquery})")
+            assert client._work_so_far() - before < 20 * LARGE
