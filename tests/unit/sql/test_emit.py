@@ -59,11 +59,11 @@ CASES = [
     ),
     (
         "SELECT name, COUNT(*), SUM(price) FROM item GROUP BY name HAVING COUNT(*) > 1",
-        "SELECT a1.name AS k1, count(*) AS k2, sum(a1.price) AS k3 FROM item AS a1 GROUP BY sk('utf8mb4_general_ci', a1.name) HAVING (count(*) > 1)",
+        "SELECT a1.name AS k1, count(*) AS k2, sum(a1.price) AS k3 FROM item AS a1 GROUP BY sk('utf8mb4_general_ci', a1.name) HAVING (count(*) > 1) ORDER BY sk('utf8mb4_general_ci', a1.name)",
     ),
     (
         "SELECT name, MAX(n) FROM item GROUP BY name",
-        "SELECT first_(a1.name) AS k1, max(a1.n) AS k2 FROM item AS a1 GROUP BY sk('utf8mb4_general_ci', a1.name)",
+        "SELECT first_(a1.name) AS k1, max(a1.n) AS k2 FROM item AS a1 GROUP BY sk('utf8mb4_general_ci', a1.name) ORDER BY sk('utf8mb4_general_ci', a1.name)",
     ),
     (
         "SELECT name, SUM(n) FROM item GROUP BY name WITH ROLLUP",
@@ -95,7 +95,11 @@ CASES = [
     ),
     (
         "SELECT name FROM item WHERE EXISTS (SELECT 1 FROM part WHERE item = item.id)",
-        "SELECT a1.name AS k1 FROM item AS a1 WHERE EXISTS (SELECT 1 AS k1 FROM part AS a2 WHERE (a2.item = a1.id))",
+        "SELECT a1.name AS k1 FROM item AS a1 WHERE ((a1.id IN (SELECT a2.item AS k1 FROM part AS a2)) IS TRUE)",
+    ),
+    (
+        "SELECT name FROM item WHERE EXISTS (SELECT 1 FROM part WHERE id = item.id)",
+        "SELECT a1.name AS k1 FROM item AS a1 WHERE EXISTS (SELECT 1 AS k1 FROM part AS a2 WHERE (a2.id = a1.id))",
     ),
     (
         "SELECT (SELECT w FROM part WHERE item = i.id) FROM item i",
