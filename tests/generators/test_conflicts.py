@@ -94,3 +94,23 @@ def test_a_row_that_matches_only_in_the_snapshot_is_a_conflict(mariadb_server, t
                     pytest.fail(write)
                 assert refused.value.args[0] == errno, write
                 found["a"].rollback()
+
+
+@pytest.mark.parametrize("key", ["1", "3"], ids=["new rowid", "reused rowid"])
+@pytest.mark.parametrize(
+    "later",
+    [
+        ["DELETE FROM tag WHERE id = '{}'"],
+        ["UPDATE tag SET id = '8' WHERE id = '{}'"],
+        ["UPDATE tag SET n = 7 WHERE id = '{}'"],
+        ["ROLLBACK TO s", "INSERT INTO tag VALUES ('9', 9)"],
+        ["ROLLBACK TO s", "UPDATE post SET n = 1 WHERE id = 1", "UPDATE tag SET n = 1 WHERE id = '2'"],
+    ],
+)
+def test_a_key_that_another_client_deleted_is_written_again(mariadb_server, tested, key, later):
+    read = ("a", "SELECT id, n FROM tag ORDER BY id")
+    steps = [read, ("b", f"DELETE FROM tag WHERE id = '{key}'"), ("a", "SAVEPOINT s")]
+    steps += [("a", f"INSERT INTO tag VALUES ('{key}', 60)"), read, *[("a", sql.format(key)) for sql in later], read]
+    off = {"snapshot_isolation": False}
+    with conflicts.clients(mariadb_server, **off) as theirs, conflicts.clients(tested, **off) as ours:
+        assert conflicts.difference(theirs, ours, steps, **off) is None

@@ -96,6 +96,8 @@ class BulkInserter:
                 branch.rows.lock_relied_on()
             if branch.pausable and branch.snapshot.checks_writes:
                 branch.snapshot.check_written(mark)
+            elif branch.snapshot.overwrites:
+                branch.snapshot.note_overwritten(mark)
             self.last_rowid = found[-1][2]
         return count, ended
 

@@ -455,8 +455,9 @@ class SqliteStatements:
         written.last_rowid = writer.last_rowid()  # locking may have renumbered a new row
         if branch.pausable and snapshot.checks_writes:
             snapshot.check_written(mark)
-        elif snapshot.overwrites_across_shards:
-            for change in writer.change_capture.changes[mark:]:
+        elif snapshot.reader is not None and snapshot.overwrites:
+            snapshot.note_overwritten(mark)
+            for change in writer.change_capture.changes[mark:] if snapshot.overwrites_across_shards else ():
                 snapshot.check_arrived(change[0], change[2])
         return written
 

@@ -37,19 +37,22 @@ _INLINE_ROWS_MAX = 256  # that are restored on the event loop
 
 
 class MixedMode:
-    __slots__ = ("_changed", "_reader", "_reused", "_shard", "_work", "_written")
+    __slots__ = ("_changed", "_reader", "_refilled", "_reused", "_shard", "_work", "_written")
 
     def __init__(
         self, shard: ShardParts, work: PendingWrites, reader: Handle, changed: dict[str, set[int] | None],
-        reused: Callable[[str], set[int]], written: set[str] | None = None,
+        reused: Callable[[str], set[int]], refilled: Callable[[str], set[int]], written: set[str],
     ) -> None:  # fmt: skip
-        """`reused` returns the hidden rowids of a table that may now belong to other rows than in the snapshot."""
+        """`reused` returns the hidden rowids of a table that may now belong to other rows than in the snapshot, and `refilled`
+        those of the snapshot's rows whose keys this transaction has written again.
+        """
+        self._refilled = refilled
         self._reused = reused
         self._shard = shard
         self._work = work
         self._reader = reader
         self._changed = changed
-        self._written = written if written is not None else set()
+        self._written = written
 
     def query(
         self, results: OpenResults, sql: str, params: Params, reads: Sequence[TableAccess], *, inline: bool
@@ -150,7 +153,7 @@ class MixedMode:
         assert changed is not None
         written = changed & {rowid for change in writer.change_capture.changes if change[0] == table for rowid in change[2:4]}
         unwritten = changed - written
-        overwritten = self._snapshot_rowids(table, written) if written else written
+        overwritten = self._refilled(table) | (self._snapshot_rowids(table, written) if written else written)
         replace_rows(self._reader, writer, table, unwritten, unwritten - overwritten)
         if written <= overwritten:
             return

@@ -63,7 +63,7 @@ class Snapshot:
     __slots__ = (
         "_changed", "_changed_to", "_pinned", "_position", "_results", "_abort", "_shard", "_siblings", "found_rows", "mixed",
         "_overwrites", "conditions", "provisional", "queues", "reader", "_reads", "_read_later", "_starts", "_work", "retired",
-        "_deleted_from", "_skipped_phantoms", "_conditions_kept", "_unreadable", "_guards_gaps",
+        "_deleted_from", "_skipped_phantoms", "_conditions_kept", "_unreadable", "_guards_gaps", "_refilled",
     )  # fmt: skip
 
     def __init__(
@@ -98,6 +98,7 @@ class Snapshot:
         self._changed: dict[str, set[int] | None] = {}  # by others, from `_position` up to `_changed_to`
         self._changed_to = 0
         self._deleted_from: set[str] = set()  # the tables among them that have lost rows
+        self._refilled: list[tuple[int, str, int]] = []  # see `_refilled_rows`
         self._pinned = False  # it does not move any more
         self._skipped_phantoms: Changed = _UNCHANGED  # the phantoms that it has moved past, which still count as changed
 
@@ -117,6 +118,7 @@ class Snapshot:
             self._starts.snapshot_opened()
         self._changed = merge((self._skipped_phantoms,)) if self._skipped_phantoms else {}
         self._deleted_from.clear()
+        self._refilled.clear()
         self._unreadable = _NO_TABLES
         self._changed_to = self._position
         return reader
@@ -386,8 +388,7 @@ class Snapshot:
                 self._deadlock()
             self.close()
         else:
-            assert self.reader is not None
-            self.mixed = MixedMode(self._shard, self._work, self.reader, changed, self._reused_rowids, set(self._work.unseen))
+            self.mixed = self._mixed_mode(changed, set(self._work.unseen))
 
     def mix(self, reads: Sequence[TableAccess]) -> MixedMode | None:
         """Return the mixed mode for reading the snapshot under the write lock, or None if the latest state is equivalent."""
@@ -402,8 +403,11 @@ class Snapshot:
             stays = self.overwrites and all(_are_few(changed.get(table, set())) for table in tables)
             if not stays and self._moved():
                 return None
+        return self._mixed_mode(changed, written)
+
+    def _mixed_mode(self, changed: dict[str, set[int] | None], written: set[str]) -> MixedMode:
         assert self.reader is not None
-        return MixedMode(self._shard, self._work, self.reader, changed, self._reused_rowids, written)
+        return MixedMode(self._shard, self._work, self.reader, changed, self._reused_rowids, self._refilled_rowids, written)
 
     # -- rows that are written or locked, while the snapshot may move
 
@@ -411,8 +415,7 @@ class Snapshot:
         """Check that others have not changed a row that matches in the snapshot, even if it no longer matches."""
         changed = self.changed_by_others()
         if match.table in changed:
-            assert self.reader is not None
-            mixed = MixedMode(self._shard, self._work, self.reader, changed, self._reused_rowids)
+            mixed = self._mixed_mode(changed, set())
             try:
                 is_unchanged = mixed.may_write(self._results, match, inline=inline) or self._have_left_index(match)
             except NoSuchObject:  # the table or a column is newer than the snapshot
@@ -470,29 +473,40 @@ class Snapshot:
         left = writer.left_alone
         tables.update([table for table, rowid in left.rows if is_changed(table, rowid, changed)])
         tables.update([table for table in changed if table in left.tables or table in writer.change_capture.whole])
-        if tables or self._refills_deleted_key(mark):
+        if tables or self._refilled_rows(mark):
             self.must_move(tables)
 
-    def _refills_deleted_key(self, mark: int) -> bool:
-        """Tell whether a row written from `mark` on has the primary key, but not the rowid, of one that others have deleted."""
-        writer, reader = self._work.writer, self.reader
-        if not self._deleted_from or reader is None or self.provisional:
-            return False
-        written: dict[str, list[int]] = {}
-        for change in writer.change_capture.changes[mark:]:
+    def note_overwritten(self, mark: int) -> None:
+        """Record the snapshot's rows that the writes from `mark` on replace; they stay hidden if the new rows are deleted."""
+        if self._refilled:  # later ones belong to writes that were undone
+            self._refilled = [each for each in self._refilled if each[0] < mark]
+        if self.reader is not None and self._catch_up():
+            self._refilled += self._refilled_rows(mark)
+
+    def _refilled_rowids(self, table: str) -> set[int]:
+        changes = self._work.writer.change_capture.changes
+        return {rowid for at, name, rowid in self._refilled if name == table and at < len(changes) and changes[at][0] == table}
+
+    def _refilled_rows(self, mark: int) -> list[tuple[int, str, int]]:
+        """Find the rows that others have deleted, and whose primary keys are in rows written from `mark` on under other rowids.
+
+        Return the index of the change, the table and the rowid in the snapshot for each."""
+        writer, found = self._work.writer, list[tuple[int, str, int]]()
+        if not self._deleted_from or self.reader is None or self.provisional:
+            return found
+        written: dict[str, list[tuple[int, int]]] = {}
+        for at, change in enumerate(writer.change_capture.changes[mark:], mark):
             if change[0] in self._deleted_from and change[1] != "DELETE":
-                written.setdefault(change[0], []).append(change[3])
-        for table, rowids in written.items():
+                written.setdefault(change[0], []).append((at, change[3]))
+        for table, rows in written.items():
             writer.handle.guard.start(None, inline=False)
             key = visible_key(writer.handle.connection, table)
             key_of, same = _key_queries(table, key)
-            for rowid in rowids if key else ():
+            for at, rowid in rows if key else ():
                 for values in writer.handle.execute(key_of, (rowid,)).fetchall():
-                    if any(
-                        is_changed(table, row[0], self._changed) for row in self._first_found(MatchCheck(same, values, table))
-                    ):
-                        return True
-        return False
+                    earlier = self._first_found(MatchCheck(same, values, table))
+                    found += [(at, table, row[0]) for row in earlier if is_changed(table, row[0], self._changed)]
+        return found
 
 
 def _key_queries(table: str, names: Sequence[str]) -> tuple[str, str]:
