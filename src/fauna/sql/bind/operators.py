@@ -257,6 +257,8 @@ def negated(b: BindContext, node: Typed) -> Typed:
         signed = node.type.with_(unsigned=False, length=node.type.length + 1)
         return mapped(node, signed, _negate_integer, "NEG", Arithmetic("NEG", "INTEGER"))
     if node.type.is_big_unsigned:
+        if isinstance(node, Slot):  # a parameter is a constant, whose negation MariaDB makes a DECIMAL
+            return negated(b, wide_of(node))
         return Op(BIGINT_TYPE, node.nullable, "NEG", (node,), Arithmetic("NEG", "UNSIGNED"))
     if kind in SMALL_INTS:
         return Op(integer_of(operand_length(node) + 1, False), node.nullable, "NEG", (node,), Arithmetic("NEG", "FITTING"))

@@ -199,7 +199,7 @@ def datetime_fields(text: str) -> Fields | None:
     fast = _plain(text)
     if fast is not None:
         return fast
-    text = shortened(text)
+    text = shortened(text).rstrip(_SPACES)
     reader = _Reader(text)
     reader.spaces()
     if text.startswith("+", reader.pos):

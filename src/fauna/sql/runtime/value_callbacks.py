@@ -35,7 +35,7 @@ from fauna.sqltypes import from_unsigned
 
 _SEPARATORS: Final = re.compile(r"(?<=\d)[-: ]")
 _LEADING_YEAR: Final = re.compile(r"\s*+\+?0*([0-9]{1,5})")
-_TWO_DIGITS: Final = re.compile(r" *[0-9]{1,2} *")
+_TWO_DIGITS: Final = re.compile(r"(?!0000$) *\+?0{0,20}[0-9]{1,2} *")  # only exactly '0000' is the year zero
 _FIRST_OF_1900: Final = 70
 
 
