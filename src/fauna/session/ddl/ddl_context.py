@@ -106,7 +106,9 @@ def grantee(session: State, name: AccountName) -> Name:
 
 def select_columns(session: State, query: ast.Query) -> list[SelectedColumn]:
     """Return the columns of a table that is created from a query."""
-    columns = columns_of_plan(session, planned(session, fresh_context(session), ast.QueryStatement(query)))
+    context = fresh_context(session)
+    context.users.define_columns = True
+    columns = columns_of_plan(session, planned(session, context, ast.QueryStatement(query)))
     found = secrets_of(QueryBinder(fresh_context(session)).bind(query))
     return [
         column._replace(secret=column.secret or "ENCRYPTED") if secrets else column

@@ -40,6 +40,7 @@ from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.forms import HASH, output_form
 from fauna.sql.bind.hashed import must_not_have
 from fauna.sql.bind.instants import INSTANT, as_instant, with_instants
+from fauna.sql.bind.merge import NOT_FIXED
 from fauna.sql.bind.operators import all_of
 from fauna.sql.bind.quotients import before_rounding
 from fauna.sql.bind.scope import Scope
@@ -90,7 +91,10 @@ def bind_recursive(
     if not all(recursive[anchors:]):  # the members that do not read it come first
         operators = [_one_operator(operators)] * len(operators)
         members = [member for _, member in sorted(zip(recursive, members, strict=True), key=lambda pair: pair[0])]
+    users = binder.context.users
+    defined, users.define_columns = users.define_columns, True
     seed = with_instants(binder.context, binder.bind(_chained(members[:anchors], operators), parent))
+    users.define_columns = defined
     outputs = binder.see_recursive(cte, sql_name, seed.outputs)
     rows = tuple(replace(o, expr=Op(o.expr.type, o.expr.nullable, "UNION", (), Named(o.alias))) for o in outputs)
     operator = _one_operator(operators[anchors - 1 :])
@@ -258,7 +262,8 @@ def _of_seed(context: BindContext, node: Typed, seed: OutputColumn) -> Typed:
         node = unrounded(before_rounding(node) or node)
     if seed.form == INSTANT:
         return as_instant(context, unify(node, target), seed.name)
-    if target.kind is Kind.DECIMAL and node.type.kind is not Kind.NULL and node.type != target:  # rounded, and checked
+    has_decimals = target.kind is Kind.DECIMAL or target.kind in FLOATS and target.scale < NOT_FIXED
+    if has_decimals and node.type.kind is not Kind.NULL and node.type != target:  # rounded, and checked
         rule = spec(node.type, target, Mode.STORE, StoreLabel("", "", seed.name))
         return Op(target, node.nullable, "STORE", (node,), Converted(rule))
     return node if target.kind is Kind.NULL else _in_range(unify(node, target), seed.name)

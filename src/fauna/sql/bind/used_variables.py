@@ -23,12 +23,14 @@ class UserVariables:
     widened     filled while binding: those that are read with more digits than they start with
     starters    filled while binding: SQL aliases of derived tables such as `(SELECT @n := 0)`
     may_change  filled while binding: a stored function may set any of them
+    define_columns  the query being bound gives a table or a recursion its column types, so a DECIMAL must hold later values too
     """
 
     type_now: Callable[[str], SqlType]
     assigned: dict[str, SqlType] = field(default_factory=dict)
     assignments: int = 0
     may_change: bool = False
+    define_columns: bool = False
     given_back: set[int | str] = field(default_factory=set)
     widened: set[str] = field(default_factory=set)
     starters: set[str] = field(default_factory=set)

@@ -12,13 +12,23 @@ from fauna.parser import ast
 from fauna.parser.trees import walk
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.bound_trees import contains
-from fauna.sql.bind.coerce import shown, to_text, unrounded
+from fauna.sql.bind.coerce import converted, shown, to_text, unrounded
 from fauna.sql.bind.instants import in_session_zone
 from fauna.sql.bind.literals import marker
 from fauna.sql.bind.merge import with_implicit_collation
 from fauna.sql.bind.secret_values import check_assigned
 from fauna.sql.user_variables import UNDEFINED, assignment_type, type_in_variable
-from fauna.sqltypes import BIGINT_TYPE, DECIMAL_DIGITS_MAX, FLOATS, UBIGINT_TYPE, Kind, SqlType, decimal_type, to_unsigned
+from fauna.sqltypes import (
+    BIGINT_TYPE,
+    DECIMAL_DIGITS_MAX,
+    DECIMAL_SCALE_MAX,
+    FLOATS,
+    UBIGINT_TYPE,
+    Kind,
+    SqlType,
+    decimal_type,
+    to_unsigned,
+)
 
 _GROWING_SCALE: Final = 20
 _COUNTS: Final = ("warning_count", "error_count")
@@ -31,6 +41,13 @@ _MOVING = frozenset(
 
 
 def user_variable(binder: Binder, node: ast.UserVariable) -> Typed:
+    value = _read(binder, node)
+    if not binder.context.users.define_columns or value.type.kind is not Kind.DECIMAL:
+        return value
+    return converted(value, decimal_type(DECIMAL_DIGITS_MAX, DECIMAL_SCALE_MAX))
+
+
+def _read(binder: Binder, node: ast.UserVariable) -> Typed:
     context, users = binder.context, binder.context.users
     context.volatile = True
     name = node.name.lower()
