@@ -230,16 +230,16 @@ def _passed_columns(query: BoundQuery) -> dict[tuple[str, str], tuple[str, str]]
 def searched_columns(query: BoundQuery) -> Iterator[tuple[str, str]]:
     """Yield the columns that are compared with other sources in a way for which the engine makes no index by itself.
 
-    These are ranges, the branches of an OR, and the joins of a recursion, each step of which has a single row.
+    These are ranges, the branches of an OR, a RIGHT JOIN, and the joins of a recursion, each step of which has a single row.
     """
     for part in everything(query):
         if not isinstance(part, BoundSelect) or part.source is None:
             continue
         sources = list(sources_in(part.source))
-        has_cte = any(isinstance(each, CteSource) for each in sources)
+        any_term = any(isinstance(each, CteSource) or isinstance(each, JoinSource) and each.kind == "RIGHT" for each in sources)
         conditions = [part.where, *[each.on for each in sources if isinstance(each, JoinSource)]]
         terms = [
-            term for each in conditions for term in terms_in(each) if has_cte or not (isinstance(term, Op) and term.name == "=")
+            term for each in conditions for term in terms_in(each) if any_term or not (isinstance(term, Op) and term.name == "=")
         ]
         for node in [node for term in terms for node in nodes_of(term)]:
             if (
