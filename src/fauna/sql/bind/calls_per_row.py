@@ -15,6 +15,7 @@ from fauna.ir.expressions import (
     ColumnRef,
     Const,
     DerivedSource,
+    Op,
     OutputColumn,
     Typed,
     has_window_call,
@@ -46,11 +47,13 @@ def split_calls(context: BindContext, query: BoundQuery) -> Split | None:
         return None
     if any(key.expr is None or contains(key.expr, is_volatile_call) for key in query.order_by):
         return None
+    if context.users.assignments and contains(query.where, _may_vary):  # the select list may decide about later rows
+        return None
     alias, own = context.new_alias(), set(aliases_in(query.source))
     carried: dict[Typed, OutputColumn] = {}
     found, completed = [], []
     for output in query.outputs:
-        if contains(output.expr, is_volatile_call):  # side effects keep their order
+        if contains(output.expr, _may_vary):  # side effects, and reads of what they set, keep their order
             found.append(OutputColumn("", output.alias, Const(NULL_TYPE, True, None)))
             completed.append(rewritten(output, lambda node: carry(node, own, alias, carried, "carried")))
         else:
@@ -60,3 +63,7 @@ def split_calls(context: BindContext, query: BoundQuery) -> Split | None:
     found += carried.values()
     row = BoundSelect(tuple([OutputColumn("", each.alias, row_value(each.expr.type, i)) for i, each in enumerate(found)]))
     return Split(replace(query, outputs=tuple(found)), BoundSelect(tuple(completed), DerivedSource(row, alias), ctes=query.ctes))
+
+
+def _may_vary(node: object) -> bool:
+    return isinstance(node, Op) and not node.deterministic
