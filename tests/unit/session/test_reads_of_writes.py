@@ -46,6 +46,21 @@ def test_numbers_are_not_given_twice(sessions, definition, insert):
     assert ask(sessions[0], "SELECT n FROM t ORDER BY n") == [(n,) for n in range(1, 31)]
 
 
+@pytest.mark.parametrize("event", ["BEFORE INSERT", "AFTER UPDATE"])
+def test_a_subquery_in_set_locks_its_table_beside_a_trigger(sessions, event):
+    first, second, _ = sessions
+    ask(first, "INSERT INTO t VALUES (1, 100), (2, NULL), (3, NULL)")
+    ask(first, f"CREATE TRIGGER g {event} ON t FOR EACH ROW SET @x = 1")
+    for text in ("BEGIN", f"UPDATE t SET n = {NEXT} WHERE id = 2"):
+        ask(first, text)
+    ask(second, "SET innodb_lock_wait_timeout = 0")
+    with pytest.raises(SqlError, match="1205"):
+        ask(second, f"UPDATE t SET n = {NEXT} WHERE id = 3")
+    ask(first, "COMMIT")
+    ask(second, f"UPDATE t SET n = {NEXT} WHERE id = 3")
+    assert ask(second, "SELECT n FROM t ORDER BY id") == [(100,), (101,), (102,)]
+
+
 def test_insert_select_refuses_an_outdated_number(sessions):
     first, second, _ = sessions
     insert = "INSERT INTO t (n) SELECT COALESCE(MAX(n), 0) + 1 FROM t"

@@ -116,7 +116,7 @@ def _rowwise_delete(
     outputs += [OutputColumn("", f"r{number}", value) for number, value in enumerate(returned)]
     if context.guards and where is not None and not is_leakproof_over(where, source):
         source = fenced(source)
-    wanted = matching_alone(context, source, where, statement)
+    wanted = matching_alone(context, source, where, statement, returned)
     select = replace(rows, outputs=tuple(outputs), source=source, limit=limit)
     found_alone, reads_more = locks_found_alone(context, targets), reads_others(context, select, targets)
     searched = conditions_of_write(context, select, targets[0]) if found_alone and not reads_more else ()

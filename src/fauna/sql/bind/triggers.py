@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
 
 from fauna.catalog.schema import Column, Table
@@ -22,16 +23,18 @@ def meets_triggers(table: Table, *events: RowEvent) -> bool:
 
 
 def matching_alone(
-    context: BindContext, source: Source, where: Typed | None, statement: ast.Update | ast.Delete, *, volatile: bool = False
+    context: BindContext, source: Source, where: Typed | None, statement: ast.Update | ast.Delete, values: Sequence[Typed],
+    *, volatile: bool = False,
 ) -> ShardStatement | None:
     """Return the query for the rows that a row-by-row write must lock, if each shard can tell them; else None.
 
-    It applies to a table with triggers, and to an UPDATE with `volatile` values."""
+    It applies to a table with triggers, and to an UPDATE with `volatile` values.  `values` are those of SET or RETURNING:
+    a subquery there, as in WHERE, must lock the tables that it reads."""
     if not isinstance(source, TableSource) or not (volatile or source.table.triggers):
         return None
     if statement.order_by or statement.limit is not None or contains(where, is_random_call):
         return None
-    if context.guards or context.users.assignments or context.times.moments or where is not None and has_query(where):
+    if context.guards or context.users.assignments or context.times.moments or any(map(has_query, (where, *values))):
         return None
     return context.compiler.statement(Matching(source, where))
 

@@ -128,7 +128,7 @@ def bind_update(context: BindContext, statement: ast.Update) -> Plan:
     if single and not has_query(where) and not any(map(has_query, values)) and not statement.ignore:
         assert isinstance(source, TableSource)
         return _direct_update(context, source, tuple(sets[source.alias]), where, statement)
-    match = matching_alone(context, source, where, statement, volatile=volatile and not any(map(has_query, values)))
+    match = matching_alone(context, source, where, statement, values, volatile=volatile)
     order, limit = turns(queries, scope, statement)
     order = views.substituted(order) or next(iter(written.values())).order(limited=limit is not None) or key_order
     if context.guards and where is not None and not is_leakproof_over(where, source):
