@@ -15,7 +15,21 @@ from typing import Final
 
 from fauna.catalog.charsets import charset_of, string_codec
 from fauna.errors import SqlError
-from fauna.ir.expressions import Const, Convert, Op, QueryOp, RawText, SessionValue, Slot, Typed, extra_scale, runtime_scale
+from fauna.ir.expressions import (
+    AggregateOp,
+    ColumnRef,
+    Const,
+    Convert,
+    Op,
+    QueryOp,
+    RawText,
+    SessionValue,
+    Slot,
+    Typed,
+    WindowOp,
+    extra_scale,
+    runtime_scale,
+)
 from fauna.ir.operations import (
     SAME,
     CallbackFunction,
@@ -153,6 +167,8 @@ def converted(node: Typed, target: SqlType, mode: Mode = Mode.IMPLICIT) -> Typed
     native = _native(source, target, mode)
     function = conversion(source, target, mode)
     if function is None:
+        if source.kind in TEMPORAL and target.kind in STRINGS and isinstance(node, (ColumnRef, AggregateOp, WindowOp)):
+            return Op(target, node.nullable, "TEXT", (node,), SAME)  # it has neither the index order nor the collation of text
         return retyped(node, target)
     operation = native or Converted(spec(source, target, mode))
     return mapped(node, target, _null_safe(function), "CONVERT", operation)

@@ -295,7 +295,10 @@ def _text_column(node: Typed) -> ColumnRef | None:
         if not keeps_bytes and not isinstance(node.operation, Collated) and node.operation != Cast("BLOB"):
             return None
         node = node.args[0]
-    return node if isinstance(node, ColumnRef) and node.type.kind in CHARS and _is_indexed(node) else None
+    if not isinstance(node, ColumnRef) or node.type.kind not in CHARS or not _is_indexed(node):
+        return None
+    stored = node.column.sql_type if node.column is not None else node.type
+    return node if stored.kind in CHARS and stored.collation == node.type.collation else None  # the index has that order
 
 
 def _compared_more_strictly(side: Typed, collation: str) -> ColumnRef | None:

@@ -12,7 +12,19 @@ from typing import Final
 from fauna.catalog.charsets import charset_of
 from fauna.catalog.collation_revisions import is_outdated, public_name
 from fauna.errors import SqlError, error
-from fauna.ir.expressions import AggregateOp, ColumnRef, Const, Op, OutputColumn, QueryOp, SessionValue, Slot, Typed, WindowOp
+from fauna.ir.expressions import (
+    AggregateOp,
+    ColumnRef,
+    Const,
+    Op,
+    OutputColumn,
+    QueryOp,
+    SessionValue,
+    Slot,
+    Typed,
+    WindowOp,
+    is_stored_call,
+)
 from fauna.ir.operations import CallbackFunction, Named
 from fauna.sql.bind.forms import is_column
 from fauna.sqltypes import (
@@ -275,9 +287,7 @@ def coercibility(node: Typed, *, lenient: bool = False) -> int:
             return EXPLICIT
         if node.name in OWN_LETTERS or node.name in ("JSON_QUOTE", "JSON_UNQUOTE"):
             return LITERAL
-        if (
-            isinstance(node.operation, CallbackFunction) and node.operation.name == "routine_"
-        ):  # its return type decides, not its arguments
+        if is_stored_call(node):  # its return type decides, not its arguments
             return LITERAL
         if node.name == AS_BINARY:
             return IMPLICIT
@@ -289,7 +299,7 @@ def coercibility(node: Typed, *, lenient: bool = False) -> int:
         return coercibility(node.function, lenient=lenient)
     if isinstance(node, AggregateOp):
         strings = [coercibility(a, lenient=lenient) for a in node.args if a.type.kind in STRINGS]
-        return min(strings) if strings else IMPLICIT
+        return min(strings) if strings else LITERAL
     if isinstance(node, QueryOp):
         output = node.query.outputs[0]
         if is_explicit(output):

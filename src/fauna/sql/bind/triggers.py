@@ -23,8 +23,13 @@ def meets_triggers(table: Table, *events: RowEvent) -> bool:
 
 
 def matching_alone(
-    context: BindContext, source: Source, where: Typed | None, statement: ast.Update | ast.Delete, values: Sequence[Typed],
-    *, volatile: bool = False,
+    context: BindContext,
+    source: Source,
+    where: Typed | None,
+    statement: ast.Update | ast.Delete,
+    values: Sequence[Typed],
+    *,
+    volatile: bool = False,
 ) -> ShardStatement | None:
     """Return the query for the rows that a row-by-row write must lock, if each shard can tell them; else None.
 

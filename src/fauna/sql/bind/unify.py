@@ -14,7 +14,6 @@ from fauna.sqltypes import (
     BYTES,
     BYTES_MAX,
     CHARS,
-    DATETIMES,
     DECIMAL_SCALE_MAX,
     FLOATS,
     INTEGERS,
@@ -94,8 +93,6 @@ def unify(value: Typed, target: SqlType) -> Typed:
     ):
         return retyped(value, target)
     if target.kind in (Kind.VARCHAR, Kind.CHAR) or target.kind in TEXTS or target.kind is Kind.JSON:
-        if source.kind in DATETIMES:
-            return retyped(value, target)
         return retyped(to_text(value, target.collation), target)
     if target.kind in BYTES:
         return retyped(to_bytes(value), target)
