@@ -51,6 +51,7 @@ class Column:
     zone: str = "+00:00"
     forms: tuple[str, ...] = ()
     key: str = "c"
+    connection_collation: str = "utf8mb4_general_ci"
 
 
 def _numbers(*texts: str) -> tuple[object, ...]:
@@ -110,6 +111,10 @@ COLUMNS = {
     "double": Column("DOUBLE", lambda n: 1000 + n, ("-7.5", "0", "7", "7.125", "99999.5"), _numbers(*_SMALL_NUMBERS)),
     "date": Column("DATE", _day, _quoted("2001-01-01", "2001-01-02", "2035-06-01"), _TIMES),
     "datetime": Column("DATETIME", _day, _INSTANTS, _TIMES),
+    "datetime_as_text": Column(
+        "DATETIME", _day, _INSTANTS, (), ("2001%", "2001-01-0%", "2001-01-01 1%", "2035-%", "2%0"),
+        connection_collation="utf8mb4_unicode_ci",
+    ),
     "datetime_3": Column("DATETIME(3)", _day, (*_INSTANTS, "'2001-01-01 12:30:00.5'"), _TIMES),
     "timestamp": Column("TIMESTAMP NULL", _day, _INSTANTS, _TIMES),
     "timestamp_east": Column("TIMESTAMP(1) NULL", _day, (*_INSTANTS, "'2001-01-01 12:30:00.5'"), _TIMES, zone="+05:30"),
@@ -193,10 +198,10 @@ _VARIABLE_TYPES = {
 
 
 class Client:
-    def __init__(self, server: Server, zone: str) -> None:
+    def __init__(self, server: Server, zone: str, collation: str = "utf8mb4_general_ci") -> None:
         options = {key: value for key, value in server.connect_options().items() if key != "connect_timeout"}
         self.connection: Any = mysql.connector.connect(
-            **options, database=DATABASE, use_pure=True, ssl_disabled=True, collation="utf8mb4_general_ci", time_zone=zone
+            **options, database=DATABASE, use_pure=True, ssl_disabled=True, collation=collation, time_zone=zone
         )
         self.connection._socket.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)  # else each parameter waits 40 ms
 
@@ -298,7 +303,7 @@ def reproduction(column: Column, case: Case, problem: str) -> str:
 @contextlib.contextmanager
 def loaded(server: Server, column: Column) -> Iterator[Client]:
     with server.database(DATABASE):
-        client = Client(server, column.zone)
+        client = Client(server, column.zone, column.connection_collation)
         try:
             client.fill("small", column, SMALL)
             client.fill("large", column, LARGE)
