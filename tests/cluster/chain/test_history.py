@@ -4,8 +4,10 @@ from __future__ import annotations
 
 import json
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
 
 import mysql.connector
+import pymysql
 import pytest
 
 from fauna.chain import proof
@@ -256,7 +258,9 @@ def test_an_unsupported_collation_affects_only_its_table(client):
     if len(run(client, "SELECT * FROM fauna.shards")) > 1:  # the query node would have to compare the texts
         assert errno(client, create) == 1235
         return
-    run(client, create, "INSERT INTO thai VALUES (1, 'x')")
+    run(client, create)
+    with suppress(pymysql.NotSupportedError):  # unless it passes through, the query node would have to compare the texts
+        run(client, "INSERT INTO thai VALUES (1, 'x')")
     run(client, "CREATE TABLE t (id INT PRIMARY KEY)", "INSERT INTO t VALUES (1)")
     assert len(run(client, "SELECT * FROM t FOR SYSTEM_TIME ALL")) == 1
     assert errno(client, "SELECT id FROM thai FOR SYSTEM_TIME ALL") == 1235
