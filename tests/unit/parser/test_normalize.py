@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import random
 import time
+import timeit
 
 import pytest
 
@@ -176,9 +177,9 @@ def test_literals_a_shared_plan_must_agree_on(text: str, structural: tuple[int, 
 def test_a_large_insert_is_normalized_in_linear_time() -> None:
     rows = ",".join(f"({i},'name {i}','some text {i}',{i * 7},NULL)" for i in range(40_000))
     text = f"INSERT INTO t (a,b,c,d,e) VALUES {rows}"
-    started = time.process_time()
     normalized = normalize(text)
-    taken_s = time.process_time() - started
+    # timeit suspends the garbage collector, whose pause depends on what earlier tests left; other threads are not counted.
+    taken_s = min(timeit.repeat(lambda: normalize(text), timer=time.thread_time, repeat=3, number=1))
     assert normalized is not None and normalized.rows == 40_000 and normalized.more == ()
     assert len(text) / taken_s > 5_000_000, "bytes per second; about 40 million on an idle machine"
 
