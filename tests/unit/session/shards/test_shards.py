@@ -199,7 +199,10 @@ def test_explain_names_the_shards_and_what_is_pushed(node: Instance) -> None:
     assert extras("DELETE FROM line WHERE n > 5") == ["Shards 0, 1, 2, 3"]
     assert extras("SELECT user_id, SUM(total) FROM orders WHERE total > 1 GROUP BY user_id") == [
         "Shards 0, 1, 2, 3; pushed: filter, aggregate; Using temporary",
-        "At the query node: rows of one shard after another",
+        "At the query node, on what was fetched",
+    ]
+    assert extras("SELECT o.id FROM orders o JOIN orders p USING (user_id)")[-1:] == [
+        "At the query node: rows of one shard after another"
     ]
     ask(session, "INSERT INTO orders VALUES (1, 1, 5), (2, 2, 6), (3, 3, 7)")
     ((tree,),) = ask(session, "EXPLAIN ANALYZE SELECT total, COUNT(*) FROM orders WHERE total > 5 GROUP BY total")
