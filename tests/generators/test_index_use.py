@@ -231,11 +231,11 @@ class Client:
             return problem.errno
 
     def work(self, case: Case, table: str) -> int:
-        before = self._work_so_far()
+        before = self.work_so_far()
         self.answer(case, table)
-        return self._work_so_far() - before
+        return self.work_so_far() - before
 
-    def _work_so_far(self) -> int:
+    def work_so_far(self) -> int:
         names = "Innodb_buffer_pool_read_requests", "Handler_read_rnd_next"
         return sum(int(self.run(f"SHOW STATUS LIKE '{name}'")[0][1]) for name in names)
 
@@ -338,6 +338,6 @@ def test_exists_without_an_index_is_linear(faunadb_server: Server, subquery: str
         client = Client(faunadb_server, "+00:00")
         with contextlib.closing(client.connection):
             client.run(f"CREATE TABLE t (id INT PRIMARY KEY, n INT) SELECT seq id, -seq n FROM seq_1_to_{LARGE}")
-            before = client._work_so_far()
+            before = client.work_so_far()
             client.run(f"SELECT COUNT(*) FROM t o WHERE EXISTS ({subquery})")
-            assert client._work_so_far() - before < 20 * LARGE
+            assert client.work_so_far() - before < 20 * LARGE

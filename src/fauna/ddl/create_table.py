@@ -50,7 +50,7 @@ def create_table(work: DdlWork, statement: ast.CreateTable) -> None:
     else:
         table, first = _defined(work, statement, schema)
     table = with_time_zone(work.context, table)
-    if statement.or_replace:  # tells it from the identical table that an older release's TRUNCATE left: see `continues`
+    if statement.or_replace:  # without an origin, `lineage.continues` takes an identical table for a truncated one
         table = replace(table, origin=table.id)
     work.put(table)
     work.script += tables.create_whole(table, work.context, first)

@@ -50,6 +50,7 @@ def selected_rows(run: Run, plan: InsertPlan, selected: SelectedRows, args: Args
 
 
 def _completed(run: Run, per_row: RowQuery, args: Args, found: Iterable[Row]) -> Iterator[Row]:
+    """Yield the rows to write.  Each is computed only when it is requested, after the one before it has been written."""
     for run.context.row_values in found:
         yield from list(run.read(per_row.statement, per_row.distribution, args, (), False))
 

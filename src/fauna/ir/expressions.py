@@ -403,6 +403,13 @@ def is_random_call(node: object) -> bool:
     return isinstance(node, Op) and not node.deterministic and node.name in _RANDOM and _callback(node) != "recall_"
 
 
+def conjuncts(node: Typed | None) -> list[Typed]:
+    """Return the terms of a conjunction; none for an absent condition."""
+    if isinstance(node, Op) and node.name == "AND":
+        return [term for arg in node.args for term in conjuncts(arg)]
+    return [] if node is None else [node]
+
+
 def is_stored_call(node: object) -> bool:
     """Tell whether the node itself is a call of a stored function."""
     return isinstance(node, Op) and _callback(node) == "routine_"

@@ -18,7 +18,7 @@ from fauna.catalog.values import format_scaled
 from fauna.execute.engine import COMPILER
 from fauna.execute.run import Counts
 from fauna.ir import operations as ops
-from fauna.ir.expressions import BoundSelect, ColumnRef, Const, Op, OutputColumn, SessionValue, Slot, Typed
+from fauna.ir.expressions import BoundSelect, ColumnRef, Const, Op, OutputColumn, SessionValue, Slot, Typed, conjuncts
 from fauna.ir.row_statements import is_on_update
 from fauna.ir.statements import Sets
 from fauna.plan.parameters import BuildOne, ShardStatement, Supply, value_of
@@ -29,7 +29,6 @@ from fauna.rowstore.expressions import EXACT_KINDS, ExpressionWriter, NotPushabl
 from fauna.rowstore.layout import Layout
 from fauna.rowstore.server import Reply
 from fauna.rowstore.values import Codec
-from fauna.sql.bind.terms import conjuncts
 from fauna.sqltypes import INT64_MAX, INTEGERS, Kind, Stored, scaled_of
 
 WritePlan = InsertPlan | UpdatePlan | DeletePlan

@@ -1,6 +1,6 @@
 """Shared methods for frozen dataclasses, to keep a server small.
 
-The decorator compiles `__repr__`, `__setattr__` and `__delattr__` anew for every class. With `slots=True` the last two also
+The decorator compiles `__repr__`, `__setattr__` and `__delattr__` separately for each class. With `slots=True` the last two also
 keep the class alive that the decorator has replaced. A server has hundreds of such classes, so one shared function for each
 method saves megabytes.
 """

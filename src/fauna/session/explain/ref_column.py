@@ -6,12 +6,11 @@ from collections.abc import Iterator, Sequence, Set
 from typing import Final
 
 from fauna.catalog.schema import Column, Table
-from fauna.ir.expressions import BoundSelect, ColumnRef, JoinSource, Op, Typed
+from fauna.ir.expressions import BoundSelect, ColumnRef, JoinSource, Op, Typed, conjuncts
 from fauna.ir.operations import Comparison
 from fauna.ir.statements import ChangedRow, Delete, Matching, NewValues, Statement, Update
 from fauna.parser.trees import walk
 from fauna.session.explain.access_paths import Select
-from fauna.sql.bind.terms import conjuncts
 from fauna.sqltypes import SqlType
 
 _BY_EQUALITY: Final = frozenset({"const", "eq_ref", "ref"})

@@ -25,9 +25,9 @@ from fauna.ir.expressions import (
     TableSource,
     Typed,
     WindowOp,
+    conjuncts,
 )
 from fauna.plan.query import AccessRule
-from fauna.sql.bind.terms import conjuncts
 
 _LEAVES: Final = (ColumnRef, Slot, Const, SessionValue)
 _Bounds = tuple[Slot | Const | SessionValue | None, Slot | Const | SessionValue | None]

@@ -26,7 +26,7 @@ from fauna.sql.bind.bound_trees import contains, rewritten
 from fauna.sql.bind.call_effects import calls_read_tables
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.row_queries import row_value
-from fauna.sql.bind.sorted_first import aliases_in, carry
+from fauna.sql.bind.sorted_first import carry, source_aliases
 from fauna.sqltypes import NULL_TYPE
 
 
@@ -49,7 +49,7 @@ def split_calls(context: BindContext, query: BoundQuery) -> Split | None:
         return None
     if context.users.assignments and contains(query.where, _may_vary):  # the select list may decide about later rows
         return None
-    alias, own = context.new_alias(), set(aliases_in(query.source))
+    alias, own = context.new_alias(), set(source_aliases(query.source))
     carried: dict[Typed, OutputColumn] = {}
     found, completed = [], []
     for output in query.outputs:

@@ -18,6 +18,7 @@ from fauna.ir.expressions import (
     OutputColumn,
     QueryOp,
     Typed,
+    conjuncts,
 )
 from fauna.ir.operations import FullTextRelevance, LibraryAggregate, OneValue
 from fauna.parser import ast
@@ -25,7 +26,6 @@ from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.coerce import to_text
 from fauna.sql.bind.hashed import must_not_have
 from fauna.sql.bind.searched_columns import Origin
-from fauna.sql.bind.terms import conjuncts
 from fauna.sql.fulltext.words import Rules
 from fauna.sqltypes import BIGINT_TYPE, CHARS, DOUBLE_TYPE
 

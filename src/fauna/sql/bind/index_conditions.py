@@ -15,7 +15,19 @@ from typing import Final
 from fauna.catalog.charsets import find_collation
 from fauna.catalog.values import implicit_default
 from fauna.errors import error
-from fauna.ir.expressions import BoundSelect, ColumnRef, Const, Op, QueryOp, SessionValue, Slot, Typed, ValueList, runtime_scale
+from fauna.ir.expressions import (
+    BoundSelect,
+    ColumnRef,
+    Const,
+    Op,
+    QueryOp,
+    SessionValue,
+    Slot,
+    Typed,
+    ValueList,
+    conjuncts,
+    runtime_scale,
+)
 from fauna.ir.operations import (
     SAME,
     Among,
@@ -45,7 +57,7 @@ from fauna.sql.bind.exact_constants import MIRRORED
 from fauna.sql.bind.instants import converted_instant
 from fauna.sql.bind.operators import EXACT_KINDS, all_of, any_of, collation_beside, is_test
 from fauna.sql.bind.security_barrier import is_leakproof
-from fauna.sql.bind.terms import conjuncts, mentions
+from fauna.sql.bind.terms import mentions
 from fauna.sql.runtime.index_bounds import FUNCTIONS, HIGH, LOW, like_range, number_form
 from fauna.sqltypes import BIGINT_TYPE, BLOBS, BOOL_TYPE, BYTES, CHARS, INTEGERS, TEXTS, Kind, Stored, varchar
 

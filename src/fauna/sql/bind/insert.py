@@ -298,8 +298,9 @@ class InsertBinder:
         return stored(self.context, value, self.table, column, insert=True) if column.is_hashed else value
 
     def _is_updated(self, column: Column) -> bool:
-        """Return whether ON DUPLICATE KEY UPDATE sets the column.  MariaDB then lets VALUES leave it out."""
-        if as_given(self.table, column, "UPDATE") is not column:  # but not in a table with a BEFORE trigger
+        """Return whether ON DUPLICATE KEY UPDATE sets the column.  MariaDB then lets VALUES leave it out, unless the table
+        has a BEFORE UPDATE trigger."""
+        if as_given(self.table, column, "UPDATE") is not column:
             return False
         names = [assignment.column.parts[-1] for assignment in self.statement.on_duplicate]
         return self.statement.query is None and any(self.target.column(name) is column for name in names)

@@ -209,7 +209,8 @@ def _charset_collation(charset: str, collation: str) -> str:
 
 def decimal_literal_type(text: str) -> SqlType:
     whole, _, fraction = text.partition(".")
-    digits = len(whole) if len(whole) <= 9 else max(len(whole.lstrip("0")), 1)  # MariaDB counts the zeros of one word
+    # MariaDB counts leading zeros toward the precision if the whole part has at most nine digits.
+    digits = len(whole) if len(whole) <= 9 else max(len(whole.lstrip("0")), 1)
     scale = min(len(fraction), DECIMAL_SCALE_MAX, max(DECIMAL_DIGITS_MAX - digits, 0))
     return decimal_type(digits + scale, scale)
 

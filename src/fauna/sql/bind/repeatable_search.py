@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from fauna.ir.expressions import BoundSelect, Op, Typed, is_volatile_call
+from fauna.ir.expressions import BoundSelect, Op, Typed, conjuncts, is_volatile_call
 from fauna.ir.operations import CallbackFunction
 from fauna.parser import ast
 from fauna.plan.query import SKIP_LOCKED
@@ -17,7 +17,6 @@ from fauna.sql.bind.call_effects import has_call_with_effects
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.locked_tables import locked_tables
 from fauna.sql.bind.operators import all_of
-from fauna.sql.bind.terms import conjuncts
 
 
 def repeatable_search(context: BindContext, select: BoundSelect, locking: ast.Locking) -> BoundSelect | None:

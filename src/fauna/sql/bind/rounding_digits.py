@@ -3,8 +3,7 @@
 from __future__ import annotations
 
 from fauna.errors import SqlError
-from fauna.ir.expressions import BoundSelect, Const, Op, QueryOp, SessionValue, Slot, Typed
-from fauna.ir.operations import CallbackFunction
+from fauna.ir.expressions import BoundSelect, Const, Op, QueryOp, SessionValue, Slot, Typed, is_stored_call
 from fauna.parser import ast
 from fauna.parser.trees import walk
 from fauna.sql.bind.binder import Binder
@@ -34,7 +33,7 @@ def constant_digits(binder: Binder, syntax: ast.Expr, bound: Typed) -> int | Non
 def _is_constant(node: Typed) -> bool:
     """Tell whether the value depends only on literals and on variables that the statement does not change."""
     if isinstance(node, Op):
-        is_routine = isinstance(node.operation, CallbackFunction) and node.operation.name == "routine_"
+        is_routine = is_stored_call(node)
         return node.deterministic and not is_routine and all(map(_is_constant, node.args))
     if isinstance(node, QueryOp):
         query = node.query

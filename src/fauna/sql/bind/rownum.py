@@ -11,7 +11,18 @@ from dataclasses import replace
 from typing import Any, Final, TypeVar
 
 from fauna.errors import error, unsupported
-from fauna.ir.expressions import BoundSelect, ColumnRef, Const, DerivedSource, Op, Slot, Typed, WindowOp, is_volatile_call
+from fauna.ir.expressions import (
+    BoundSelect,
+    ColumnRef,
+    Const,
+    DerivedSource,
+    Op,
+    Slot,
+    Typed,
+    WindowOp,
+    conjuncts,
+    is_volatile_call,
+)
 from fauna.ir.operations import Between, Comparison, GreatestOrLeast, Window
 from fauna.parser import ast
 from fauna.sql.bind.binder import Binder
@@ -19,7 +30,6 @@ from fauna.sql.bind.bound_trees import contains, rewritten
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.operators import all_of
 from fauna.sql.bind.stages import Stage, split_after_where
-from fauna.sql.bind.terms import conjuncts
 from fauna.sqltypes import INT64_MAX, INTEGERS, Kind, SqlType
 
 OF_ROW: Final = "row"

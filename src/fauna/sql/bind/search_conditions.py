@@ -18,6 +18,7 @@ from fauna.ir.expressions import (
     Source,
     TableSource,
     Typed,
+    conjuncts,
     has_query,
     is_constant,
 )
@@ -32,7 +33,6 @@ from fauna.sql.bind.locked_rows import row_numbers
 from fauna.sql.bind.locked_tables import locked_tables
 from fauna.sql.bind.operators import all_of
 from fauna.sql.bind.security_barrier import is_leakproof
-from fauna.sql.bind.terms import conjuncts
 
 
 def conditions_of_read(

@@ -28,6 +28,7 @@ from fauna.ir.expressions import (
     Source,
     Typed,
     ValueList,
+    conjuncts,
     has_query,
     is_stored_call,
 )
@@ -53,7 +54,6 @@ from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.forms import output_form
 from fauna.sql.bind.operators import all_of, any_of, is_test
 from fauna.sql.bind.scope import Allowed, Scope
-from fauna.sql.bind.terms import conjuncts
 from fauna.sqltypes import BIGINT_TYPE, BOOL_TYPE, TEMPORAL, SqlType
 
 _LEAKPROOF: Final = (Among, Between, Collated, Comparison, Is, Like, Logic, Named, NotZero, Same)

@@ -41,7 +41,7 @@ def sorted_first(context: BindContext, select: BoundSelect, *, always: bool = Fa
         return select
     carried: dict[Typed, OutputColumn] = {}
     alias = context.new_alias()
-    own = set(aliases_in(select.source))
+    own = set(source_aliases(select.source))
     outputs = rewritten(select.outputs, lambda node: carry(node, own, alias, carried, "k"))
     columns = tuple(carried.values()) or (OutputColumn("", "k1", Const(BOOL_TYPE, False, 1)),)
     order_by = tuple(replace(key, position=0) for key in select.order_by)
@@ -71,8 +71,8 @@ def _assigns(node: Typed) -> bool:
     return isinstance(node, Op) and (node.name in (":=", "NEXTVAL", "LAST_INSERT_ID") or any(_assigns(a) for a in node.args))
 
 
-def aliases_in(source: Source) -> list[str]:
-    return [*aliases_in(source.left), *aliases_in(source.right)] if isinstance(source, JoinSource) else [source.alias]
+def source_aliases(source: Source) -> list[str]:
+    return [*source_aliases(source.left), *source_aliases(source.right)] if isinstance(source, JoinSource) else [source.alias]
 
 
 def carry(node: object, own: set[str], alias: str, carried: dict[Typed, OutputColumn], prefix: str) -> Typed | None:

@@ -18,6 +18,7 @@ from fauna.ir.expressions import (
     QueryOp,
     TableSource,
     Typed,
+    conjuncts,
     has_window_call,
     is_random_call,
     is_volatile_call,
@@ -39,7 +40,7 @@ from fauna.sql.bind.operators import all_of, any_of, compare, is_test, not_
 from fauna.sql.bind.outer_references import as_subquery_operand
 from fauna.sql.bind.quotients import as_quotient, before_rounding, keeps_digits
 from fauna.sql.bind.security_barrier import as_materialized
-from fauna.sql.bind.terms import conjuncts, mentions
+from fauna.sql.bind.terms import mentions
 from fauna.sql.bind.volatile import evaluated_once
 from fauna.sqltypes import BOOL_TYPE
 

@@ -6,7 +6,7 @@ from collections.abc import Iterable
 from typing import Literal
 
 from fauna.catalog.placement import placement_of
-from fauna.ir.expressions import ColumnRef, JoinSource, OrderKey, OutputColumn, Source, TableSource, Typed
+from fauna.ir.expressions import ColumnRef, JoinSource, OrderKey, OutputColumn, Source, TableSource, Typed, conjuncts
 from fauna.parser import ast
 from fauna.parser.trees import walk
 from fauna.plan.distribution import Route
@@ -21,7 +21,6 @@ from fauna.sql.bind.row_policies import allowed
 from fauna.sql.bind.scope import Allowed, Scope
 from fauna.sql.bind.security_barrier import allowed_or_none, among_allowed
 from fauna.sql.bind.select_names import SelectNames
-from fauna.sql.bind.terms import conjuncts
 from fauna.sql.bind.volatile import any_volatile
 from fauna.sql.distribute.place import found_place, spread_of
 from fauna.sql.distribute.shard_pruning import route_of

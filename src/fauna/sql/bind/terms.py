@@ -1,15 +1,8 @@
-"""The terms of a condition, and what they read."""
+"""The row sources that the terms of a condition read."""
 
 from __future__ import annotations
 
 from fauna.ir.expressions import AggregateOp, ColumnRef, Op, QueryOp, Typed, WindowOp
-
-
-def conjuncts(node: Typed) -> list[Typed]:
-    """Return the terms of a conjunction."""
-    if isinstance(node, Op) and node.name == "AND":
-        return [term for arg in node.args for term in conjuncts(arg)]
-    return [node]
 
 
 def mentions(node: Typed, source: str) -> bool:

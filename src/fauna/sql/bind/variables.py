@@ -41,13 +41,14 @@ _MOVING = frozenset(
 
 
 def user_variable(binder: Binder, node: ast.UserVariable) -> Typed:
-    value = _read(binder, node)
+    """Bind `@name`.  Where it decides the type of a column, a DECIMAL is as wide as in MariaDB."""
+    value = _variable_value(binder, node)
     if not binder.context.users.define_columns or value.type.kind is not Kind.DECIMAL:
         return value
     return converted(value, decimal_type(DECIMAL_DIGITS_MAX, DECIMAL_SCALE_MAX))
 
 
-def _read(binder: Binder, node: ast.UserVariable) -> Typed:
+def _variable_value(binder: Binder, node: ast.UserVariable) -> Typed:
     context, users = binder.context, binder.context.users
     context.volatile = True
     name = node.name.lower()

@@ -51,7 +51,7 @@ def round_datetime(text: str, digits: int, how: str = "ROUND", more: int = 0) ->
 
 def rounding(source: SqlType, target: SqlType, to_microseconds: Converter | None, *, storing: bool) -> Converter:
     """Return the conversion to `target` that rounds; `to_microseconds` is the conversion to its kind with six digits."""
-    digits, message = target.scale, message_text(source)
+    digits, message, zero = target.scale, message_text(source), zero_datetime(6)
 
     def convert(value: Any) -> Any:
         exact = value if to_microseconds is None else to_microseconds(value)
@@ -61,7 +61,7 @@ def rounding(source: SqlType, target: SqlType, to_microseconds: Converter | None
         more = int(HALF_A_MICROSECOND.search(written if isinstance(written, str) else written.decode("latin-1")) is not None)
         if target.kind is Kind.TIME:
             return round_time(exact - more if exact < 0 else exact + more, digits)
-        if exact == zero_datetime(6):  # it may stand for an invalid value, whose fraction is lost with it
+        if exact == zero:  # an invalid value becomes the zero date, which must not be rounded up
             more = 0
         result = round_datetime(exact, digits, more=more)
         return with_digits(exact, digits) if result is None and storing else result

@@ -33,6 +33,7 @@ SECOND_US: Final = 1_000_000
 DAY_US: Final = 86_400 * SECOND_US
 NUMBER_MAX: Final = 10**30
 TIME_NUMBER_MAX: Final = 8_385_959  # 838:59:59 as a number; a larger one may be a date
+_EIGHT_DIGITS_MIN: Final = 10_000_000
 DATE_NUMBER_MIN: Final = 10_000_101
 DATE_NUMBER_MAX: Final = 99_991_231
 TIMESTAMP_NUMBER_MIN: Final = 10_000_000_000
@@ -100,7 +101,7 @@ def _time_of_number(scaled: int, scale: int) -> TimeFields | None:
     whole, micros, _ = split_number(scaled, scale)
     if abs(whole) > TIMESTAMP_NUMBER_MAX:
         return TimeFields(-TIME_MAX_US if scaled < 0 else TIME_MAX_US, out_of_range=True)
-    if TIME_NUMBER_MAX < abs(whole) and whole < 10**7:  # negative, or too few digits for a date
+    if TIME_NUMBER_MAX < abs(whole) and whole < _EIGHT_DIGITS_MIN:  # negative, or too short for a date
         is_time = abs(whole) % 100 < 60 and abs(whole) // 100 % 100 < 60
         return TimeFields(-TIME_MAX_US if scaled < 0 else TIME_MAX_US, out_of_range=True) if is_time else None
     if TIME_NUMBER_MAX < whole < TIMESTAMP_NUMBER_MIN:

@@ -22,12 +22,13 @@ from fauna.ir.expressions import (
     Source,
     TableSource,
     Typed,
+    conjuncts,
     has_window,
 )
 from fauna.ir.operations import EQUAL, Comparison, InSubquery
 from fauna.sql.bind.bound_trees import everything
 from fauna.sql.bind.target_rows import rowid_of
-from fauna.sql.distribute.conditions import nodes_of, terms_in, varies
+from fauna.sql.distribute.conditions import nodes_of, varies
 from fauna.sql.distribute.partial_aggregates import can_be_merged, has_bare_columns, shows_only_groups
 from fauna.sql.distribute.query_parts import column_of, expressions_of, is_closed, sources_in
 from fauna.sql.distribute.shard_pruning import equal_columns
@@ -74,7 +75,7 @@ def local_of(catalog: Catalog, source: Source | None, where: Sequence[Typed]) ->
         return _of_derived(catalog, source)
     if not isinstance(source, JoinSource):
         return None
-    on = terms_in(source.on)
+    on = conjuncts(source.on)
     # Below an outer join's other side, WHERE says nothing about which rows find a partner.
     terms = [*where, *on]
     for_left = {"INNER": terms, "LEFT": where, "RIGHT": on}[source.kind]
@@ -131,7 +132,7 @@ def _of_rows(catalog: Catalog, select: BoundSelect) -> Local | None:
     """Return the placement of a SELECT's rows before grouping, unless a later step needs the rows of all shards."""
     if select.ctes or select.rollup or has_window(select):
         return None
-    return local_of(catalog, select.source, terms_in(select.where))
+    return local_of(catalog, select.source, conjuncts(select.where))
 
 
 def _is_on_all(catalog: Catalog, source: TableSource) -> bool:
@@ -158,12 +159,12 @@ def pushed_down(catalog: Catalog, select: BoundSelect) -> Local | None:
     of_groups = expressions_of(replace(select, where=None))
     if not all(can_evaluate(catalog, Local(()), each) for each in of_groups):
         return None
-    return local if all(can_evaluate(catalog, local, term, is_term=True) for term in terms_in(select.where)) else None
+    return local if all(can_evaluate(catalog, local, term, is_term=True) for term in conjuncts(select.where)) else None
 
 
 def _is_computed_there(catalog: Catalog, select: BoundSelect, local: Local) -> bool:
     """Return whether the expressions of `select` have the same values on the shard of a row as anywhere else."""
-    if not all(can_evaluate(catalog, local, term, is_term=True) for term in terms_in(select.where)):
+    if not all(can_evaluate(catalog, local, term, is_term=True) for term in conjuncts(select.where)):
         return False
     return all(can_evaluate(catalog, local, each) for each in expressions_of(replace(select, where=None)))
 
@@ -187,7 +188,7 @@ def _is_beside(catalog: Catalog, local: Local, test: QueryOp, *, is_term: bool) 
     query = test.query
     if not local.keys or not isinstance(query, BoundSelect) or query.ctes:
         return False
-    terms = terms_in(query.where)
+    terms = conjuncts(query.where)
     there = local_of(catalog, query.source, terms)
     if there is None or not there.keys:
         return False

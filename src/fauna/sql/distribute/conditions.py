@@ -20,11 +20,11 @@ from fauna.ir.expressions import (
     Slot,
     Typed,
     WindowOp,
+    conjuncts,
     is_volatile_call,
 )
 from fauna.plan.context import current
 from fauna.sql.bind.bound_trees import everything, rewritten
-from fauna.sql.bind.terms import conjuncts
 from fauna.sqltypes import BIGINT_TYPE, SqlType, Stored
 
 # Session values that are fixed when a statement starts, and reach a shard as parameters.
@@ -52,11 +52,6 @@ def nodes_of(node: Any) -> Iterator[Typed]:
         return
     for child in children:
         yield from nodes_of(child)
-
-
-def terms_in(condition: Typed | None) -> list[Typed]:
-    """Return the terms of a conjunction, which may be absent."""
-    return [] if condition is None else conjuncts(condition)
 
 
 def all_of(terms: Sequence[Typed]) -> Typed | None:

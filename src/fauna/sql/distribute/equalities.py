@@ -25,11 +25,12 @@ from fauna.ir.expressions import (
     QueryOp,
     Source,
     Typed,
+    conjuncts,
 )
 from fauna.ir.operations import Among, Between, Comparison
 from fauna.sql.bind.bound_trees import everything
 from fauna.sql.distribute.colocation import equalities_of
-from fauna.sql.distribute.conditions import aliases_in, equated, is_stable, nodes_of, stored_form, terms_in
+from fauna.sql.distribute.conditions import aliases_in, equated, is_stable, nodes_of, stored_form
 from fauna.sql.distribute.fragments import Fragment, is_passed_through
 from fauna.sql.distribute.query_parts import expressions_of, sources_in
 
@@ -101,7 +102,7 @@ class _Search:
         if not isinstance(query, BoundSelect):
             self._subqueries([node for row in query.rows for node in row], outer)
             return
-        terms = terms_in(query.where)
+        terms = conjuncts(query.where)
         tests = [term for term in terms if isinstance(term, QueryOp)]
         pairs = [*outer, *_pairs(terms), *[pair for test in tests for pair in self._semi_join(test)]]
         if query.source is not None:
@@ -124,7 +125,7 @@ class _Search:
             return
         pairs = _pairs(equalities_of(test))
         if query.group_by or not (query.aggregate or query.having is not None):  # otherwise it has a row in any case
-            pairs += _pairs(terms_in(query.where))
+            pairs += _pairs(conjuncts(query.where))
         own = {part.alias for part in everything(query.source) if isinstance(part, (GatheredSource, DerivedSource, CteSource))}
         for one, other in pairs:
             if (one.source in own) != (other.source in own):
@@ -141,10 +142,10 @@ class _Search:
 
     def _source(self, source: Source, pairs: list[_Pair]) -> None:
         if isinstance(source, JoinSource):
-            on = _pairs(terms_in(source.on))
+            on = _pairs(conjuncts(source.on))
             self._source(source.left, pairs if source.kind == "LEFT" else pairs + on)
             self._source(source.right, pairs if source.kind == "RIGHT" else pairs + on)
-            self._subqueries(terms_in(source.on), [])
+            self._subqueries(conjuncts(source.on), [])
         elif isinstance(source, DerivedSource):
             self.query(source.query, pairs + self._outputs_inside(source))
         elif isinstance(source, GatheredSource):
@@ -202,7 +203,7 @@ def correlated_columns(query: BoundQuery) -> Iterator[tuple[str, str]]:
     A column of a derived table or CTE that only passes on another column counts as that one."""
     passed = _passed_columns(query)
     for part in everything(query):
-        for term in terms_in(part.where) if isinstance(part, BoundSelect) else ():
+        for term in conjuncts(part.where) if isinstance(part, BoundSelect) else ():
             if isinstance(term, Op) and term.name == "=" and len(term.args) == 2:
                 for column, value in (term.args, term.args[::-1]):
                     is_outer = [node.outer for node in nodes_of(value) if isinstance(node, ColumnRef)]
@@ -236,11 +237,10 @@ def searched_columns(query: BoundQuery) -> Iterator[tuple[str, str]]:
         if not isinstance(part, BoundSelect) or part.source is None:
             continue
         sources = list(sources_in(part.source))
-        any_term = any(isinstance(each, CteSource) or isinstance(each, JoinSource) and each.kind == "RIGHT" for each in sources)
-        conditions = [part.where, *[each.on for each in sources if isinstance(each, JoinSource)]]
-        terms = [
-            term for each in conditions for term in terms_in(each) if any_term or not (isinstance(term, Op) and term.name == "=")
-        ]
+        joins = [each for each in sources if isinstance(each, JoinSource)]
+        terms = [term for each in (part.where, *[join.on for join in joins]) for term in conjuncts(each)]
+        if not any(isinstance(each, CteSource) for each in sources) and not any(join.kind == "RIGHT" for join in joins):
+            terms = [term for term in terms if not (isinstance(term, Op) and term.name == "=")]
         for node in [node for term in terms for node in nodes_of(term)]:
             if (
                 isinstance(node, Op)

@@ -23,6 +23,7 @@ from fauna.ir.expressions import (
     TableSource,
     Typed,
     ValueList,
+    conjuncts,
     has_window,
 )
 from fauna.ir.operations import Among, Between, Comparison, Native
@@ -30,7 +31,7 @@ from fauna.plan.distribution import ColumnTest, Route
 from fauna.sql.bind.bound_trees import everything, rewritten
 from fauna.sql.bind.security_barrier import without_warnings
 from fauna.sql.bind.target_rows import rowid_of
-from fauna.sql.distribute.conditions import aliases_in, equated, nodes_of, terms_in
+from fauna.sql.distribute.conditions import aliases_in, equated, nodes_of
 from fauna.sql.distribute.partial_aggregates import ALIKE, Split
 from fauna.sql.distribute.query_parts import ROWID, column_of, has_row_numbers, sources_in, unique_keys
 from fauna.sqltypes import NULL_TYPE
@@ -211,7 +212,7 @@ def column_tests(select: BoundSelect, members: Sequence[TableSource]) -> list[tu
     by_alias = {each.alias: each for each in members}
     joins = [each.on for each in sources_in(select.source) if isinstance(each, JoinSource)] if select.source else []
     found = []
-    for term in [term for condition in (select.where, *joins) for term in terms_in(condition)]:
+    for term in [term for condition in (select.where, *joins) for term in conjuncts(condition)]:
         aliases = aliases_in(term)
         source = by_alias.get(next(iter(aliases))) if len(aliases) == 1 else None
         if source is not None:

@@ -8,9 +8,9 @@ from itertools import permutations
 from typing import NamedTuple
 
 from fauna.catalog.schema import Catalog
-from fauna.ir.expressions import BoundSelect, ColumnRef, JoinSource, Source, TableSource, Typed, has_lateral
+from fauna.ir.expressions import BoundSelect, ColumnRef, JoinSource, Source, TableSource, Typed, conjuncts, has_lateral
 from fauna.sql.distribute.colocation import Local, local_of
-from fauna.sql.distribute.conditions import all_of, equated, terms_in
+from fauna.sql.distribute.conditions import all_of, equated
 from fauna.sql.distribute.query_parts import sources_in, unique_keys
 
 
@@ -26,7 +26,7 @@ def filters_of(source: Source, terms: Sequence[Typed]) -> Iterator[tuple[Source,
     if not isinstance(source, JoinSource):
         yield source, terms
     else:
-        on = terms_in(source.on)
+        on = conjuncts(source.on)
         inner = source.kind == "INNER"
         yield from filters_of(source.left, [*terms, *on] if inner else terms if source.kind == "LEFT" else on)
         yield from filters_of(source.right, [*terms, *on] if inner else terms if source.kind == "RIGHT" else on)
@@ -47,9 +47,9 @@ def required_terms(select: BoundSelect) -> list[Typed]:
     def of_joins(source: Source | None) -> list[Typed]:
         if not isinstance(source, JoinSource) or source.kind == "RIGHT":
             return []
-        return of_joins(source.left) + (of_joins(source.right) + terms_in(source.on) if _is_reordered(source) else [])
+        return of_joins(source.left) + (of_joins(source.right) + conjuncts(source.on) if _is_reordered(source) else [])
 
-    return [*terms_in(select.where), *of_joins(select.source)]
+    return [*conjuncts(select.where), *of_joins(select.source)]
 
 
 def _is_reordered(join: JoinSource) -> bool:

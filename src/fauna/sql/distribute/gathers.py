@@ -26,6 +26,7 @@ from fauna.ir.expressions import (
     TableSource,
     Typed,
     ValueList,
+    conjuncts,
     has_window,
 )
 from fauna.ir.operations import AMONG, Is
@@ -36,7 +37,7 @@ from fauna.sql.bind.bound_trees import everything, rewritten
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.security_barrier import is_leakproof
 from fauna.sql.bind.target_rows import rowid_of
-from fauna.sql.distribute.conditions import aliases_in, all_of, is_silent, is_stable, repeated, terms_in
+from fauna.sql.distribute.conditions import aliases_in, all_of, is_silent, is_stable, repeated
 from fauna.sql.distribute.equalities import Edge, correlated_columns, edges_of, searched_columns
 from fauna.sql.distribute.fragments import Fragment, Layout, column_tests, is_indexed, shown, table_name, tables_in
 from fauna.sql.distribute.from_clause import required_sources
@@ -136,7 +137,7 @@ class _Assembly:
 
     def _usable_edges(self, fragment: Fragment) -> list[Edge]:
         # Keys may come from rows that a policy hides, so no warning or error may tell which rows were looked up.
-        if self._context.guards and (fragment.split is not None or not all(map(is_leakproof, terms_in(fragment.select.where)))):
+        if self._context.guards and (fragment.split is not None or not all(map(is_leakproof, conjuncts(fragment.select.where)))):
             return []
         edges = sorted(self._edges.get(fragment.name, ()))
         return [each for each in edges if fragment.stored_column(each.column) and fragment.can_narrow(each.column)][:_LOOKUPS_MAX]
@@ -275,7 +276,7 @@ def _narrowing(
     def narrowed(searched: int, filters: tuple[int, ...], first_rows: bool) -> ShardStatement:
         tests = [among_keys(searched)] if searched >= 0 else []
         tests += [as_filter(among_keys(place)) for place in filters]
-        found = replace(select, where=all_of([*terms_in(select.where), *tests]))
+        found = replace(select, where=all_of([*conjuncts(select.where), *tests]))
         return compiler.statement(replace(found, order_by=order, limit=_FIRST_ROWS) if first_rows else found)
 
     return narrowed

@@ -32,6 +32,7 @@ from fauna.ir.expressions import (
     TableSource,
     Typed,
     WindowOp,
+    conjuncts,
     has_window,
 )
 from fauna.ir.operations import SAME, FullTextRelevance, Near, OneValue
@@ -41,7 +42,7 @@ from fauna.sql.bind.bound_trees import everything, rewritten, with_parts
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.target_rows import rowid_of
 from fauna.sql.distribute.colocation import Local, can_evaluate, local_of, pushed_down, reads_copies_only
-from fauna.sql.distribute.conditions import all_of, implied_by, is_silent, is_stable, nodes_of, terms_in
+from fauna.sql.distribute.conditions import all_of, implied_by, is_silent, is_stable, nodes_of
 from fauna.sql.distribute.derived_tables import with_ctes_inlined, with_filters_inside, without_unused_outputs
 from fauna.sql.distribute.early_aggregation import aggregated_early
 from fauna.sql.distribute.fragments import Fragment, Layout, layout_of, table_name, tables_in
@@ -77,7 +78,7 @@ def distribution_of(context: BindContext, query: BoundQuery) -> Distribution | N
 def _route_of_rows(catalog: Catalog, select: BoundSelect) -> Route:
     """Return the route of a pushed-down SELECT; its subqueries read the same shards."""
     assert select.source is not None
-    tables = terms_of(select.source, terms_in(select.where))
+    tables = terms_of(select.source, conjuncts(select.where))
     derived = [each.query for each in sources_in(select.source) if isinstance(each, DerivedSource)]
     inner = [_route_of_rows(catalog, query) for query in derived if isinstance(query, BoundSelect)]
     return together([*[route_of_source(catalog, source, terms) for source, terms in tables], *inner])
@@ -243,7 +244,7 @@ class _Rewriter:
         if select.source is None:
             return with_parts(select, self.tree)  # type: ignore[no-any-return]
         if isinstance(select.source, JoinSource) and (implied := implied_by(required_terms(select))):
-            select = replace(select, where=all_of([*terms_in(select.where), *implied]))
+            select = replace(select, where=all_of([*conjuncts(select.where), *implied]))
         own = [self._joined(select, group) for group in ([] if self._table_by_table else colocated_in(self._catalog, select))]
         if own:
             select = with_sources(select, _places_of(select, own))
@@ -251,7 +252,7 @@ class _Rewriter:
         named: dict[int, set[str]] = {}
         own += [
             self._fragment([table], Local(()), terms, named)
-            for table, terms in filters_of(select.source, terms_in(select.where))
+            for table, terms in filters_of(select.source, conjuncts(select.where))
             if isinstance(table, TableSource)
         ]
         select = with_parts(_without_pushed(select, own), self.tree)
@@ -302,11 +303,11 @@ def _places_of(select: BoundSelect, fragments: Sequence[Fragment]) -> dict[str, 
 
 def _without_pushed(select: BoundSelect, fragments: Sequence[Fragment]) -> BoundSelect:
     """Replace the tables by their fragments, and remove the terms that ran on the shards, which need not warn again."""
-    pushed = {id(term) for fragment in fragments for term in terms_in(fragment.select.where)}
+    pushed = {id(term) for fragment in fragments for term in conjuncts(fragment.select.where)}
     names = {fragment.alias: fragment.name for fragment in fragments}
 
     def rest(condition: Typed | None) -> Typed | None:
-        terms = terms_in(condition)
+        terms = conjuncts(condition)
         left = [term for term in terms if id(term) not in pushed]
         return condition if len(left) == len(terms) else all_of(left)
 

@@ -23,9 +23,10 @@ from fauna.ir.expressions import (
     Source,
     TableSource,
     Typed,
+    conjuncts,
 )
 from fauna.sql.bind.bound_trees import everything
-from fauna.sql.distribute.conditions import nodes_of, terms_in
+from fauna.sql.distribute.conditions import nodes_of
 from fauna.sql.distribute.shard_pruning import terms_of
 
 ROWID: Final = "_rowid_"
@@ -44,7 +45,7 @@ def mentions_of(query: BoundQuery, outer: Sequence[Typed] = ()) -> Iterator[tupl
             for node in row:
                 yield from _mentions_in(node, outer)
         return
-    terms = [*outer, *terms_in(query.where)]
+    terms = [*outer, *conjuncts(query.where)]
     if query.source is not None:
         yield from terms_of(query.source, terms)
         for source in sources_in(query.source):

@@ -14,11 +14,22 @@ from typing import Final, NamedTuple
 from fauna.catalog.placement import SINGLE_SHARD, placement_of
 from fauna.catalog.schema import Catalog, Column, Table
 from fauna.catalog.shard_slots import comparison_class, slot_function
-from fauna.ir.expressions import ColumnRef, Const, JoinSource, Op, ParamSource, SessionValue, Slot, Source, TableSource, Typed
+from fauna.ir.expressions import (
+    ColumnRef,
+    Const,
+    JoinSource,
+    Op,
+    ParamSource,
+    SessionValue,
+    Slot,
+    Source,
+    TableSource,
+    Typed,
+    conjuncts,
+)
 from fauna.ir.operations import AMONG, EQUAL
 from fauna.plan.distribution import Route
 from fauna.plan.parameters import BuildOne, Supply, value_of
-from fauna.sql.bind.terms import conjuncts
 from fauna.sql.runtime.collation import casefold_key
 from fauna.sqltypes import CHARS, INTEGERS, Kind, Stored
 

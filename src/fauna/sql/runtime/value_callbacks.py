@@ -35,7 +35,7 @@ from fauna.sqltypes import from_unsigned
 
 _SEPARATORS: Final = re.compile(r"(?<=\d)[-: ]")
 _LEADING_YEAR: Final = re.compile(r"\s*+\+?0*([0-9]{1,5})")
-_TWO_DIGITS: Final = re.compile(r"(?!0000$) *\+?0{0,20}[0-9]{1,2} *")  # only exactly '0000' is the year zero
+_SHORT_YEAR: Final = re.compile(r"(?!0000$) *\+?0{0,20}[0-9]{1,2} *")  # only exactly '0000' is the year zero
 _FIRST_OF_1900: Final = 70
 
 
@@ -65,7 +65,7 @@ def _temporal_digits(text: Any) -> Any:
 
 def full_year(value: Any) -> Any:
     """Return a year of one or two digits with its century, and other values unchanged.  The number 0 is the year 0000."""
-    if isinstance(value, str) and _TWO_DIGITS.fullmatch(value):
+    if isinstance(value, str) and _SHORT_YEAR.fullmatch(value):
         return str(_with_century(int(value)))
     return _with_century(value) if isinstance(value, int) and 0 < value < 100 else value
 

@@ -1,6 +1,6 @@
-"""The rewrite of a correlated EXISTS that no index serves as an IN, whose subquery SQLite runs only once.
+"""The rewrite of a correlated EXISTS into IN, where no index serves the correlation.
 
-SQLite would scan the table, or compute the derived table, again for each outer row.
+SQLite runs the subquery of IN once.  For EXISTS it scans the table, or computes the derived table, for each outer row.
 """
 
 from __future__ import annotations
@@ -22,10 +22,11 @@ from fauna.ir.expressions import (
     Source,
     TableSource,
     Typed,
+    conjuncts,
     has_window,
 )
 from fauna.ir.operations import Among, Between, Comparison, Exists, InSubquery, Is, Logic
-from fauna.shard.sqlite.compile.index_rewrites import all_of, is_constant_value, is_in_index, joined_columns, terms_of
+from fauna.shard.sqlite.compile.index_rewrites import all_of, is_constant_value, is_in_index, joined_columns
 from fauna.sqltypes import BOOL_TYPE
 
 
@@ -34,7 +35,7 @@ def exists_as_in(node: QueryOp, unindexed_ctes: Container[str]) -> Typed | None:
     query = node.query
     if not isinstance(node.operation, Exists) or not isinstance(query, BoundSelect) or hides_indexes(query):
         return None
-    source, terms = query.source, terms_of(query.where)
+    source, terms = query.source, conjuncts(query.where)
     if source is None or isinstance(source, JoinSource) or query.having is not None:
         return None
     filters = [term for term in terms if _is_plain_test(term, source.alias)]

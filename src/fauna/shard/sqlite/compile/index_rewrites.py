@@ -21,6 +21,7 @@ from fauna.ir.expressions import (
     TableSource,
     Typed,
     ValueList,
+    conjuncts,
     has_window,
 )
 from fauna.ir.operations import AND, Among, Between, Comparison, Extreme, InSubquery, Native, OneValue
@@ -32,16 +33,10 @@ _CONSTANTS = (Const, Slot, SessionValue, ValueList)
 def for_indexes(select: BoundSelect) -> BoundSelect:
     """Return `select` itself if no rewrite applies."""
     if isinstance(select.source, JoinSource) and select.where is not None:
-        terms = terms_of(select.where)
+        terms = conjuncts(select.where)
         source, where = _with_narrowed_groups(select.source, terms), _with_selectivities(select.where, terms)
         return select if source is select.source and where is select.where else replace(select, source=source, where=where)
     return _extremes_apart(select) if select.aggregate else select
-
-
-def terms_of(condition: Typed | None) -> list[Typed]:
-    if isinstance(condition, Op) and condition.name == "AND":
-        return [term for arg in condition.args for term in terms_of(arg)]
-    return [] if condition is None else [condition]
 
 
 def _searched_column(term: Typed) -> ColumnRef | None:
@@ -55,6 +50,7 @@ def _searched_column(term: Typed) -> ColumnRef | None:
 
 
 def is_constant_value(node: Typed) -> bool:
+    """Tell whether an expression is computed only from literals, parameters and the statement's time."""
     if not isinstance(node, Op):
         return isinstance(node, _CONSTANTS)
     is_now = any(isinstance(arg, SessionValue) and arg.name in ("now", "utc_now") for arg in node.args)
@@ -105,7 +101,7 @@ def _extremes_apart(select: BoundSelect) -> BoundSelect:
     if select.group_by or select.having is not None or select.order_by:
         return select
     fixed: set[str] = set()
-    for term in terms_of(select.where):
+    for term in conjuncts(select.where):
         column = _searched_column(term)
         if column is None or not isinstance(term, Op) or term.name != "=" or column.source != source.alias:
             return select
@@ -147,7 +143,7 @@ def _with_narrowed_groups(join: JoinSource, where: list[Typed]) -> JoinSource:
     left, right = join.left, join.right
     if isinstance(left, JoinSource):
         left = _with_narrowed_groups(left, where)
-    terms = [*terms_of(join.on), *(where if join.kind == "INNER" else ())]
+    terms = [*conjuncts(join.on), *(where if join.kind == "INNER" else ())]
     if isinstance(right, DerivedSource) and join.kind != "RIGHT":
         right = _narrowed(right, left, terms, where)
     if isinstance(left, DerivedSource) and join.kind != "LEFT":
@@ -171,7 +167,7 @@ def _narrowed(derived: DerivedSource, others: Source, terms: list[Typed], where:
             continue
         keys = BoundSelect((OutputColumn("", "k1", other),), table, all_of([term for term, _ in searches]))
         test = QueryOp(BOOL_TYPE, True, "IN", (key,), InSubquery(Among()), keys)
-        return replace(derived, query=replace(query, where=all_of([*terms_of(query.where), test])))
+        return replace(derived, query=replace(query, where=all_of([*conjuncts(query.where), test])))
     return derived
 
 
