@@ -97,7 +97,8 @@ def test_long_data_is_limited_by_max_allowed_packet(deployed, root):
 
 def test_a_slow_condition_of_show_can_be_killed(deployed, root):
     with deployed.connect(**ACCOUNT) as client, ThreadPoolExecutor() as pool:
-        show = pool.submit(errno, client, "SHOW VARIABLES WHERE BENCHMARK(1e12, MD5(Value))")
-        until(lambda: is_running(root, "BENCHMARK"))
+        endless = "SELECT SUM(a.id ^ b.id ^ c.id ^ d.id ^ e.id) FROM t a, t b, t c, t d, t e"
+        show = pool.submit(errno, client, f"SHOW VARIABLES WHERE ({endless})")
+        until(lambda: show.done() or is_running(root, endless))
         run(root, f"KILL QUERY {client.thread_id()}")
         assert show.result() == 1317
