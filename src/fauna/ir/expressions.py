@@ -6,14 +6,14 @@ compute, and the engine decides how to write it; its name and arguments are for 
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from dataclasses import dataclass, replace
 from typing import Final, Literal
 
 from fauna.catalog.schema import Column, Table
 from fauna.catalog.slot_map import SlotMap
-from fauna.ir.operations import Arithmetic, CallbackFunction, Operation
-from fauna.sqltypes import CHARS, Kind, SqlType, Stored
+from fauna.ir.operations import AND, Arithmetic, CallbackFunction, Operation
+from fauna.sqltypes import BOOL_TYPE, CHARS, Kind, SqlType, Stored
 
 Convert = Callable[[Stored], Stored]
 
@@ -408,6 +408,16 @@ def conjuncts(node: Typed | None) -> list[Typed]:
     if isinstance(node, Op) and node.name == "AND":
         return [term for arg in node.args for term in conjuncts(arg)]
     return [] if node is None else [node]
+
+
+def all_of(terms: Sequence[Typed]) -> Typed:
+    """Return the conjunction of one or more conditions."""
+    return terms[0] if len(terms) == 1 else Op(BOOL_TYPE, any(term.nullable for term in terms), "AND", tuple(terms), AND)
+
+
+def condition_of(terms: Sequence[Typed]) -> Typed | None:
+    """Return the conjunction of the terms, or None if there are none.  This is the inverse of `conjuncts`."""
+    return all_of(terms) if terms else None
 
 
 def is_stored_call(node: object) -> bool:

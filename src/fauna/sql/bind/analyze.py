@@ -21,10 +21,10 @@ from fauna.ir.expressions import (
     Source,
     TableSource,
     Typed,
+    all_of,
 )
 from fauna.ir.operations import CallbackFunction
 from fauna.plan.context import LEFT, READ
-from fauna.sql.bind.operators import all_of
 from fauna.sql.bind.target_rows import rowid_of
 from fauna.sqltypes import BOOL_TYPE, varchar
 

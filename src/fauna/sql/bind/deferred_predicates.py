@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from fauna.ir.expressions import JoinSource, Op, Source, Typed, conjuncts, has_query
+from fauna.ir.expressions import JoinSource, Op, Source, Typed, all_of, conjuncts, has_query
 from fauna.ir.operations import Case
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.hashed import compares
-from fauna.sql.bind.operators import all_of
 from fauna.sqltypes import BOOL_TYPE
 
 

@@ -11,12 +11,11 @@ from decimal import ROUND_HALF_EVEN, ROUND_HALF_UP, Decimal
 from typing import Final, NamedTuple
 
 from fauna.errors import error, unsupported
-from fauna.ir.expressions import Const, Op, OrderKey, Typed, runtime_scale
+from fauna.ir.expressions import Const, Op, OrderKey, Typed, all_of, runtime_scale
 from fauna.ir.operations import PLAIN, CallbackFunction
 from fauna.parser import ast
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.coerce import to_real
-from fauna.sql.bind.operators import all_of
 from fauna.sql.runtime.frame_keys import DAY, MONTH
 from fauna.sqltypes import BIGINT_TYPE, BOOL_TYPE, DATETIMES, DOUBLE_TYPE, FLOATS, INTEGERS, Kind
 

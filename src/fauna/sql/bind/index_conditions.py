@@ -25,6 +25,7 @@ from fauna.ir.expressions import (
     Slot,
     Typed,
     ValueList,
+    all_of,
     conjuncts,
     runtime_scale,
 )
@@ -55,7 +56,7 @@ from fauna.sql.bind.coerce import is_utf8, mapped
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.exact_constants import MIRRORED
 from fauna.sql.bind.instants import converted_instant
-from fauna.sql.bind.operators import EXACT_KINDS, all_of, any_of, collation_beside, is_test
+from fauna.sql.bind.operators import EXACT_KINDS, any_of, collation_beside, is_test
 from fauna.sql.bind.security_barrier import is_leakproof
 from fauna.sql.bind.terms import mentions
 from fauna.sql.runtime.index_bounds import FUNCTIONS, HIGH, LOW, like_range, number_form

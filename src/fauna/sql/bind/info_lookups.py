@@ -9,10 +9,9 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from fauna.ir.expressions import ColumnRef, InfoSource, JoinSource, Op, Source, Typed, conjuncts, is_constant
+from fauna.ir.expressions import ColumnRef, InfoSource, JoinSource, Op, Source, Typed, all_of, conjuncts, is_constant
 from fauna.ir.operations import CallbackFunction
 from fauna.sql import fauna_schema
-from fauna.sql.bind.operators import all_of
 from fauna.sql.information_schema.name_filters import COLUMNS, NAMED
 from fauna.sqltypes import BOOL_TYPE
 

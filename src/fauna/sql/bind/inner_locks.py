@@ -15,6 +15,7 @@ from fauna.ir.expressions import (
     InfoSource,
     TableSource,
     Typed,
+    all_of,
 )
 from fauna.parser import ast
 from fauna.plan.query import SKIP_LOCKED, InnerLock, QueryPlan, accesses
@@ -24,7 +25,6 @@ from fauna.sql.bind.call_effects import calls_have_effects
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.locked_rows import check_names, locked_rows, row_numbers, without_locked_rows
 from fauna.sql.bind.locked_tables import has_untraceable_rows, locked_tables
-from fauna.sql.bind.operators import all_of
 from fauna.sql.bind.repeatable_search import repeatable_search, repeatable_terms
 from fauna.sql.bind.search_conditions import conditions_of_read
 from fauna.sql.distribute.query import distribute

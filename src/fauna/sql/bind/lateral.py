@@ -22,6 +22,7 @@ from fauna.ir.expressions import (
     QueryOp,
     Source,
     Typed,
+    all_of,
     has_lateral,
     is_associative,
 )
@@ -29,7 +30,6 @@ from fauna.ir.operations import Case, LibraryAggregate, OneValue
 from fauna.parser import ast
 from fauna.sql.bind.bound_trees import sources_read
 from fauna.sql.bind.context import BindContext
-from fauna.sql.bind.operators import all_of
 from fauna.sql.bind.scope import Scope
 from fauna.sql.bind.security_barrier import allowed_or_none
 from fauna.sqltypes import BYTES_MAX, Kind, SqlType

@@ -11,15 +11,14 @@ from fauna.ir.expressions import (
     ColumnRef,
     DerivedSource,
     JoinSource,
-    Op,
     OutputColumn,
     Source,
     TableSource,
     Typed,
+    condition_of,
     has_window,
 )
-from fauna.ir.operations import AND
-from fauna.sqltypes import BIGINT_TYPE, BOOL_TYPE
+from fauna.sqltypes import BIGINT_TYPE
 
 RowTest = Callable[[TableSource], Typed]
 Names = tuple[str, ...]
@@ -91,7 +90,7 @@ def _tested(source: Source, of: Names, test: RowTest) -> tuple[Source, list[Type
 
 def _all(condition: Typed | None, tests: list[Typed]) -> Typed | None:
     terms = tests if condition is None else [condition, *tests]
-    return Op(BOOL_TYPE, True, "AND", tuple(terms), AND) if len(terms) > 1 else next(iter(terms), None)
+    return condition_of(terms)
 
 
 def with_rowid(source: Source, table: TableSource) -> tuple[Source, Typed | None]:

@@ -25,6 +25,7 @@ from fauna.ir.expressions import (
     Slot,
     TableSource,
     Typed,
+    all_of,
     has_query,
 )
 from fauna.ir.operations import CallbackFunction, Case, Exists
@@ -34,7 +35,7 @@ from fauna.sql.bind.context import BindContext, DeferredCheck
 from fauna.sql.bind.generated_columns import bind_row, generated_value
 from fauna.sql.bind.hashed import as_hash
 from fauna.sql.bind.instants import in_session_zone
-from fauna.sql.bind.operators import all_of, any_of, compare, is_test
+from fauna.sql.bind.operators import any_of, compare, is_test
 from fauna.sql.bind.partitions import in_partitions
 from fauna.sql.bind.query import subqueries
 from fauna.sql.bind.row_policies import Command, allowed, may_be_written, may_differ

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from fauna.catalog.charsets import charset_of
 from fauna.errors import unsupported
-from fauna.ir.expressions import Const, Op, Typed
+from fauna.ir.expressions import Const, Op, Typed, all_of
 from fauna.ir.operations import SAME, Case
 from fauna.parser import ast
 from fauna.sql.bind import functions as core
@@ -17,7 +17,6 @@ from fauna.sql.bind.forms import form_of
 from fauna.sql.bind.hashed import hidden, must_not_have
 from fauna.sql.bind.merge import aggregate_collation
 from fauna.sql.bind.operators import (
-    all_of,
     any_of,
     arithmetic,
     between,

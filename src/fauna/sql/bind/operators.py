@@ -11,9 +11,8 @@ from collections.abc import Sequence
 from typing import Final
 
 from fauna.errors import error
-from fauna.ir.expressions import ColumnRef, Const, Convert, Op, Slot, Typed, ValueList, runtime_scale
+from fauna.ir.expressions import ColumnRef, Const, Convert, Op, Slot, Typed, ValueList, all_of, runtime_scale
 from fauna.ir.operations import (
-    AND,
     NOT,
     OR,
     PLAIN,
@@ -607,12 +606,6 @@ def _one_class(operand: Typed, items: list[Typed]) -> bool:
 
 def any_of(tests: list[Typed]) -> Typed:
     return Op(BOOL_TYPE, any(t.nullable for t in tests), "OR", tuple(tests), OR)
-
-
-def all_of(tests: list[Typed]) -> Typed:
-    if len(tests) == 1:
-        return tests[0]
-    return Op(BOOL_TYPE, any(t.nullable for t in tests), "AND", tuple(tests), AND)
 
 
 # ── logic ────────────────────────────────────────────────────────────────────────────────────────────────────────

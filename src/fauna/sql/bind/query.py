@@ -30,6 +30,7 @@ from fauna.ir.expressions import (
     TableSource,
     Typed,
     WindowOp,
+    all_of,
     has_aggregate,
     has_lateral,
     has_window_call,
@@ -58,7 +59,7 @@ from fauna.sql.bind.lateral import by_position, check_reach, is_lateral, lateral
 from fauna.sql.bind.merge import aggregate_collation, is_coercible, is_explicit, is_implicit
 from fauna.sql.bind.names import loaded
 from fauna.sql.bind.number_rows import number_rows
-from fauna.sql.bind.operators import all_of, compare
+from fauna.sql.bind.operators import compare
 from fauna.sql.bind.ordering import sorted_by
 from fauna.sql.bind.outer_references import selected_column, with_anchor
 from fauna.sql.bind.partitions import in_partitions

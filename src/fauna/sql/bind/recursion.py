@@ -29,6 +29,7 @@ from fauna.ir.expressions import (
     SessionValue,
     Source,
     Typed,
+    all_of,
     has_window,
 )
 from fauna.ir.operations import OR, PLAIN, Arithmetic, CallbackFunction, Cast, Converted, Named
@@ -41,7 +42,6 @@ from fauna.sql.bind.forms import HASH, output_form
 from fauna.sql.bind.hashed import must_not_have
 from fauna.sql.bind.instants import INSTANT, as_instant, with_instants
 from fauna.sql.bind.merge import NOT_FIXED
-from fauna.sql.bind.operators import all_of
 from fauna.sql.bind.quotients import before_rounding
 from fauna.sql.bind.scope import Scope
 from fauna.sql.bind.unify import unify

@@ -8,15 +8,13 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from fauna.ir.expressions import BoundSelect, Op, Typed, conjuncts, is_volatile_call
-from fauna.ir.operations import CallbackFunction
+from fauna.ir.expressions import BoundSelect, Op, Typed, all_of, conjuncts, is_stored_call, is_volatile_call
 from fauna.parser import ast
 from fauna.plan.query import SKIP_LOCKED
 from fauna.sql.bind.bound_trees import everything
 from fauna.sql.bind.call_effects import has_call_with_effects
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.locked_tables import locked_tables
-from fauna.sql.bind.operators import all_of
 
 
 def repeatable_search(context: BindContext, select: BoundSelect, locking: ast.Locking) -> BoundSelect | None:
@@ -42,6 +40,6 @@ def _is_repeatable(context: BindContext, tree: BoundSelect | Typed | tuple[Typed
 
 
 def _is_unrepeatable(context: BindContext, call: Op) -> bool:
-    if isinstance(call.operation, CallbackFunction) and call.operation.name == "routine_":
+    if is_stored_call(call):
         return has_call_with_effects(context, call)
     return is_volatile_call(call) and call.name != "SYSDATE"  # a job queue that compares with it must not lock all jobs

@@ -16,7 +16,7 @@ from fauna.catalog.lineage import present_table
 from fauna.catalog.policies import Policy
 from fauna.catalog.schema import Column, Table
 from fauna.errors import CONDITIONS, SqlError, error
-from fauna.ir.expressions import ColumnRef, Const, QueryOp, Typed
+from fauna.ir.expressions import ColumnRef, Const, QueryOp, Typed, all_of
 from fauna.parser import ast
 from fauna.parser.trees import replaced, walk
 from fauna.sql.bind.binder import BindQuery
@@ -26,7 +26,7 @@ from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.expressions import ExpressionBinder
 from fauna.sql.bind.generated_columns import bind_row, generated_value
 from fauna.sql.bind.instants import in_session_zone
-from fauna.sql.bind.operators import all_of, any_of
+from fauna.sql.bind.operators import any_of
 from fauna.sql.bind.scope import Scope, ScopeSource
 from fauna.sql.bind.secrets.conditions import policy_on_authority
 from fauna.sql.bind.security import in_policy

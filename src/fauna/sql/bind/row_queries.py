@@ -5,13 +5,24 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from fauna.catalog.schema import Column, Table
-from fauna.ir.expressions import BoundSelect, ColumnRef, DerivedSource, Op, OutputColumn, SessionValue, Source, TableSource, Typed
+from fauna.ir.expressions import (
+    BoundSelect,
+    ColumnRef,
+    DerivedSource,
+    Op,
+    OutputColumn,
+    SessionValue,
+    Source,
+    TableSource,
+    Typed,
+    all_of,
+)
 from fauna.ir.operations import EQUAL, Case
 from fauna.plan.context import ROW_VALUE
 from fauna.plan.writing import RowQuery
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.new_rows import as_column, columns_of, of_derived
-from fauna.sql.bind.operators import all_of, is_test
+from fauna.sql.bind.operators import is_test
 from fauna.sql.bind.target_rows import rowid_of
 from fauna.sql.distribute.query import distribute
 from fauna.sqltypes import BOOL_TYPE, SqlType

@@ -6,7 +6,18 @@ from functools import partial
 from typing import Final, TypeAlias
 
 from fauna.errors import error
-from fauna.ir.expressions import BoundQuery, BoundSelect, BoundSetOperation, BoundValues, Const, Op, Slot, Typed, is_volatile_call
+from fauna.ir.expressions import (
+    BoundQuery,
+    BoundSelect,
+    BoundSetOperation,
+    BoundValues,
+    Const,
+    Op,
+    Slot,
+    Typed,
+    all_of,
+    is_volatile_call,
+)
 from fauna.ir.operations import Native
 from fauna.parser import ast
 from fauna.parser.long_lists import LISTED_MIN
@@ -16,7 +27,7 @@ from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.instants import with_instants
 from fauna.sql.bind.literal_widths import widest_type
 from fauna.sql.bind.literals import literal_convert, literal_value
-from fauna.sql.bind.operators import all_of, any_of, compare, in_list, in_normalized_list, not_, rows_in_list
+from fauna.sql.bind.operators import any_of, compare, in_list, in_normalized_list, not_, rows_in_list
 from fauna.sql.bind.outer_references import as_subquery_operand
 from fauna.sql.bind.subqueries import columns_of, row_of, value_over
 from fauna.sql.bind.volatile import all_evaluated_once, evaluated_once

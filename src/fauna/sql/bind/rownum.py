@@ -20,6 +20,7 @@ from fauna.ir.expressions import (
     Slot,
     Typed,
     WindowOp,
+    all_of,
     conjuncts,
     is_volatile_call,
 )
@@ -28,7 +29,6 @@ from fauna.parser import ast
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.bound_trees import contains, rewritten
 from fauna.sql.bind.context import BindContext
-from fauna.sql.bind.operators import all_of
 from fauna.sql.bind.stages import Stage, split_after_where
 from fauna.sqltypes import INT64_MAX, INTEGERS, Kind, SqlType
 

@@ -18,6 +18,7 @@ from fauna.ir.expressions import (
     Source,
     TableSource,
     Typed,
+    all_of,
     conjuncts,
     has_query,
     is_constant,
@@ -31,7 +32,6 @@ from fauna.sql.bind.bound_trees import everything
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.locked_rows import row_numbers
 from fauna.sql.bind.locked_tables import locked_tables
-from fauna.sql.bind.operators import all_of
 from fauna.sql.bind.security_barrier import is_leakproof
 
 

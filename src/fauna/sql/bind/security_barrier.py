@@ -28,6 +28,7 @@ from fauna.ir.expressions import (
     Source,
     Typed,
     ValueList,
+    all_of,
     conjuncts,
     has_query,
     is_stored_call,
@@ -52,7 +53,7 @@ from fauna.parser.trees import walk
 from fauna.sql.bind.binder import Binder
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.forms import output_form
-from fauna.sql.bind.operators import all_of, any_of, is_test
+from fauna.sql.bind.operators import any_of, is_test
 from fauna.sql.bind.scope import Allowed, Scope
 from fauna.sqltypes import BIGINT_TYPE, BOOL_TYPE, TEMPORAL, SqlType
 

@@ -5,11 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import replace
 
-from fauna.ir.expressions import BoundSelect, ColumnRef, DerivedSource
+from fauna.ir.expressions import BoundSelect, ColumnRef, DerivedSource, all_of
 from fauna.sql.bind.bound_trees import everything
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.grouping import needs_finished_totals
-from fauna.sql.bind.operators import all_of
 from fauna.sql.bind.rownum import OF_RESULT, OF_ROW, numbered
 from fauna.sql.bind.scope import Scope
 from fauna.sql.bind.stages import Stage, reused_random_columns, split_after_groups, split_after_where

@@ -6,10 +6,9 @@ from collections.abc import Iterator
 from dataclasses import replace
 from typing import Final
 
-from fauna.ir.expressions import BoundSelect, ColumnRef, Op, Typed, conjuncts, is_constant
+from fauna.ir.expressions import BoundSelect, ColumnRef, Op, Typed, all_of, conjuncts, is_constant
 from fauna.ir.operations import Near, NotZero, Same
 from fauna.sql.bind.context import BindContext
-from fauna.sql.bind.operators import all_of
 from fauna.sqltypes import BIGINT_TYPE, BOOL_TYPE
 
 _MEETING: Final = frozenset(

@@ -18,6 +18,7 @@ from fauna.ir.expressions import (
     QueryOp,
     TableSource,
     Typed,
+    all_of,
     conjuncts,
     has_window_call,
     is_random_call,
@@ -36,7 +37,7 @@ from fauna.sql.bind.forms import output_form
 from fauna.sql.bind.hashed import must_not_have
 from fauna.sql.bind.instants import INSTANT, column_in_session_zone, in_session_zone, with_instants
 from fauna.sql.bind.merge import is_coercible, is_explicit, is_implicit
-from fauna.sql.bind.operators import all_of, any_of, compare, is_test, not_
+from fauna.sql.bind.operators import any_of, compare, is_test, not_
 from fauna.sql.bind.outer_references import as_subquery_operand
 from fauna.sql.bind.quotients import as_quotient, before_rounding, keeps_digits
 from fauna.sql.bind.security_barrier import as_materialized

@@ -30,6 +30,7 @@ from fauna.ir.expressions import (
     Source,
     TableSource,
     Typed,
+    all_of,
 )
 from fauna.ir.operations import Among, Comparison
 from fauna.parser.privilege_words import DECRYPT
@@ -38,7 +39,6 @@ from fauna.plan.writing import ViewCheck
 from fauna.sql.bind.bound_trees import sources_read
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.names import loaded
-from fauna.sql.bind.operators import all_of
 from fauna.sql.bind.required_privileges import PrivilegeCollector
 from fauna.sql.bind.row_policies import note_hidden_children
 from fauna.sql.bind.row_queries import if_present, row_query

@@ -20,6 +20,7 @@ from fauna.ir.expressions import (
     Slot,
     Typed,
     WindowOp,
+    condition_of,
     conjuncts,
     is_volatile_call,
 )
@@ -52,11 +53,6 @@ def nodes_of(node: Any) -> Iterator[Typed]:
         return
     for child in children:
         yield from nodes_of(child)
-
-
-def all_of(terms: Sequence[Typed]) -> Typed | None:
-    """Return the conjunction of the terms; None if there are none."""
-    return Op(BIGINT_TYPE, True, "AND", tuple(terms), o.AND) if len(terms) > 1 else terms[0] if terms else None
 
 
 def varies(node: object) -> bool:
@@ -123,7 +119,7 @@ def implied_by(terms: Sequence[Typed]) -> list[Typed]:
         silent = [[each for each in conjuncts(branch) if is_silent(each)] for branch in branches]
         implied += [each for each in silent[0] if len(aliases_in(each)) > 1 and all(each in other for other in silent[1:])]
         for alias in sorted(aliases):
-            own = [all_of([each for each in branch if aliases_in(each) == {alias}]) for branch in silent]
+            own = [condition_of([each for each in branch if aliases_in(each) == {alias}]) for branch in silent]
             if all(each is not None for each in own):
                 implied.append(Op(BIGINT_TYPE, True, "OR", tuple([each for each in own if each is not None]), o.OR))
     return [repeated(each) for each in implied]

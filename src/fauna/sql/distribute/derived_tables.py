@@ -17,11 +17,12 @@ from fauna.ir.expressions import (
     JoinSource,
     Source,
     Typed,
+    condition_of,
     conjuncts,
 )
 from fauna.sql.bind.bound_trees import everything, rewritten, with_parts
 from fauna.sql.bind.security_barrier import is_leakproof
-from fauna.sql.distribute.conditions import aliases_in, all_of, is_silent, is_stable, nodes_of, repeated, stored_form
+from fauna.sql.distribute.conditions import aliases_in, is_silent, is_stable, nodes_of, repeated, stored_form
 from fauna.sql.distribute.fragments import is_passed_through
 from fauna.sql.distribute.from_clause import filters_of
 from fauna.sql.distribute.query_parts import free_sources
@@ -97,7 +98,7 @@ def _with_terms(query: BoundQuery, names: Sequence[str], terms: Sequence[Typed])
 
     usable = [term for term in terms if all(is_copy(node) for node in nodes_of(term) if isinstance(node, ColumnRef))]
     inside = [rewritten(term, lambda part: copied[part.physical] if isinstance(part, ColumnRef) else None) for term in usable]
-    return replace(query, where=all_of([*conjuncts(query.where), *map(repeated, inside)])) if inside else query
+    return replace(query, where=condition_of([*conjuncts(query.where), *map(repeated, inside)])) if inside else query
 
 
 def without_unused_outputs(query: BoundQuery) -> BoundQuery:

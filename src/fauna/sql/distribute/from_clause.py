@@ -8,9 +8,19 @@ from itertools import permutations
 from typing import NamedTuple
 
 from fauna.catalog.schema import Catalog
-from fauna.ir.expressions import BoundSelect, ColumnRef, JoinSource, Source, TableSource, Typed, conjuncts, has_lateral
+from fauna.ir.expressions import (
+    BoundSelect,
+    ColumnRef,
+    JoinSource,
+    Source,
+    TableSource,
+    Typed,
+    condition_of,
+    conjuncts,
+    has_lateral,
+)
 from fauna.sql.distribute.colocation import Local, local_of
-from fauna.sql.distribute.conditions import all_of, equated
+from fauna.sql.distribute.conditions import equated
 from fauna.sql.distribute.query_parts import sources_in, unique_keys
 
 
@@ -102,4 +112,4 @@ def with_sources(select: BoundSelect, sources: dict[str, Source | None]) -> Boun
         return left or right if left is None or right is None else JoinSource(left, right, "INNER", None)
 
     assert select.source is not None
-    return replace(select, source=change(select.source), where=all_of(required_terms(select)))
+    return replace(select, source=change(select.source), where=condition_of(required_terms(select)))

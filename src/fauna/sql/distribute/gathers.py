@@ -26,6 +26,7 @@ from fauna.ir.expressions import (
     TableSource,
     Typed,
     ValueList,
+    condition_of,
     conjuncts,
     has_window,
 )
@@ -37,7 +38,7 @@ from fauna.sql.bind.bound_trees import everything, rewritten
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.security_barrier import is_leakproof
 from fauna.sql.bind.target_rows import rowid_of
-from fauna.sql.distribute.conditions import aliases_in, all_of, is_silent, is_stable, repeated
+from fauna.sql.distribute.conditions import aliases_in, is_silent, is_stable, repeated
 from fauna.sql.distribute.equalities import Edge, correlated_columns, edges_of, searched_columns
 from fauna.sql.distribute.fragments import Fragment, Layout, column_tests, is_indexed, shown, table_name, tables_in
 from fauna.sql.distribute.from_clause import required_sources
@@ -276,7 +277,7 @@ def _narrowing(
     def narrowed(searched: int, filters: tuple[int, ...], first_rows: bool) -> ShardStatement:
         tests = [among_keys(searched)] if searched >= 0 else []
         tests += [as_filter(among_keys(place)) for place in filters]
-        found = replace(select, where=all_of([*conjuncts(select.where), *tests]))
+        found = replace(select, where=condition_of([*conjuncts(select.where), *tests]))
         return compiler.statement(replace(found, order_by=order, limit=_FIRST_ROWS) if first_rows else found)
 
     return narrowed

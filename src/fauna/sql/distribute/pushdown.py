@@ -32,6 +32,7 @@ from fauna.ir.expressions import (
     TableSource,
     Typed,
     WindowOp,
+    condition_of,
     conjuncts,
     has_window,
 )
@@ -42,7 +43,7 @@ from fauna.sql.bind.bound_trees import everything, rewritten, with_parts
 from fauna.sql.bind.context import BindContext
 from fauna.sql.bind.target_rows import rowid_of
 from fauna.sql.distribute.colocation import Local, can_evaluate, local_of, pushed_down, reads_copies_only
-from fauna.sql.distribute.conditions import all_of, implied_by, is_silent, is_stable, nodes_of
+from fauna.sql.distribute.conditions import implied_by, is_silent, is_stable, nodes_of
 from fauna.sql.distribute.derived_tables import with_ctes_inlined, with_filters_inside, without_unused_outputs
 from fauna.sql.distribute.early_aggregation import aggregated_early
 from fauna.sql.distribute.fragments import Fragment, Layout, layout_of, table_name, tables_in
@@ -244,7 +245,7 @@ class _Rewriter:
         if select.source is None:
             return with_parts(select, self.tree)  # type: ignore[no-any-return]
         if isinstance(select.source, JoinSource) and (implied := implied_by(required_terms(select))):
-            select = replace(select, where=all_of([*conjuncts(select.where), *implied]))
+            select = replace(select, where=condition_of([*conjuncts(select.where), *implied]))
         own = [self._joined(select, group) for group in ([] if self._table_by_table else colocated_in(self._catalog, select))]
         if own:
             select = with_sources(select, _places_of(select, own))
@@ -281,7 +282,7 @@ class _Rewriter:
         route = together([route_of_source(self._catalog, each, self._equalities.get(each.alias, [])) for each in members])
         name = f"g{next(self._numbers)}"
         alias = members[0].alias if len(members) == 1 else name
-        self.fragments.append(Fragment(name, alias, BoundSelect((), source, all_of(pushed)), members, route))
+        self.fragments.append(Fragment(name, alias, BoundSelect((), source, condition_of(pushed)), members, route))
         return self.fragments[-1]
 
     def _can_filter(self, local: Local, term: Typed) -> bool:
@@ -309,7 +310,7 @@ def _without_pushed(select: BoundSelect, fragments: Sequence[Fragment]) -> Bound
     def rest(condition: Typed | None) -> Typed | None:
         terms = conjuncts(condition)
         left = [term for term in terms if id(term) not in pushed]
-        return condition if len(left) == len(terms) else all_of(left)
+        return condition if len(left) == len(terms) else condition_of(left)
 
     def change(source: Source) -> Source:
         if isinstance(source, JoinSource):

@@ -22,11 +22,12 @@ from fauna.ir.expressions import (
     Source,
     TableSource,
     Typed,
+    all_of,
     conjuncts,
     has_window,
 )
 from fauna.ir.operations import Among, Between, Comparison, Exists, InSubquery, Is, Logic
-from fauna.shard.sqlite.compile.index_rewrites import all_of, is_constant_value, is_in_index, joined_columns
+from fauna.shard.sqlite.compile.index_rewrites import is_constant_value, is_in_index, joined_columns
 from fauna.sqltypes import BOOL_TYPE
 
 

@@ -21,10 +21,11 @@ from fauna.ir.expressions import (
     TableSource,
     Typed,
     ValueList,
+    all_of,
     conjuncts,
     has_window,
 )
-from fauna.ir.operations import AND, Among, Between, Comparison, Extreme, InSubquery, Native, OneValue
+from fauna.ir.operations import Among, Between, Comparison, Extreme, InSubquery, Native, OneValue
 from fauna.sqltypes import BOOL_TYPE, CHARS
 
 _CONSTANTS = (Const, Slot, SessionValue, ValueList)
@@ -188,7 +189,3 @@ def _tables(source: Source) -> Iterator[TableSource]:
         yield from _tables(source.right)
     elif isinstance(source, TableSource) and source.past is None:
         yield source
-
-
-def all_of(terms: list[Typed]) -> Typed:
-    return terms[0] if len(terms) == 1 else Op(BOOL_TYPE, True, "AND", tuple(terms), AND)

@@ -43,6 +43,7 @@ from fauna.ir.expressions import (
     Typed,
     ValueList,
     WindowOp,
+    conjuncts,
     has_aggregate,
     has_lateral,
     has_window,
@@ -100,10 +101,6 @@ def _is_integer(node: Typed) -> bool:
 
 def _has_volatile_call(node: Typed) -> bool:
     return isinstance(node, Op) and (is_volatile_call(node) or any(map(_has_volatile_call, node.args)))
-
-
-def _terms(node: Typed) -> list[Typed]:
-    return [term for arg in node.args for term in _terms(arg)] if isinstance(node, Op) and node.operation == AND else [node]
 
 
 def _equates_other_type(term: Typed) -> bool:
@@ -179,7 +176,7 @@ class Emitter:
         Given the term `column = constant`, SQLite puts the constant in place of the column in all other terms, and may test
         those first.  That would open a barrier, and would pass functions a value of another type.  COLLATE hides a term from
         this rewrite, but not from the choice of indexes."""
-        terms = [(term, self.has_barrier or _equates_other_type(term)) for term in _terms(node)]
+        terms = [(term, self.has_barrier or _equates_other_type(term)) for term in conjuncts(node)]
         if not any(hidden for _, hidden in terms):
             return self.expr(node)
         return logic(AND, [f"({self.expr(term)}) COLLATE BINARY" if hidden else self.expr(term) for term, hidden in terms])
