@@ -114,3 +114,12 @@ def test_a_key_that_another_client_deleted_is_written_again(mariadb_server, test
     off = {"snapshot_isolation": False}
     with conflicts.clients(mariadb_server, **off) as theirs, conflicts.clients(tested, **off) as ours:
         assert conflicts.difference(theirs, ours, steps, **off) is None
+
+
+@pytest.mark.parametrize("change", ["INSERT INTO reply VALUES (7, 2, 0)", "UPDATE reply SET post = 2", "DELETE FROM reply"])
+def test_a_child_that_is_newer_than_the_snapshot_restricts_without_a_conflict(mariadb_server, tested, change):
+    read = ("a", "SELECT id, n FROM reply ORDER BY id")
+    steps = [read, ("b", change), ("a", "DELETE FROM post WHERE id = 2"), ("a", "DELETE FROM post WHERE id = 1"), read]
+    mode = {"snapshot_isolation": True}
+    with conflicts.clients(mariadb_server, **mode) as theirs, conflicts.clients(tested, **mode) as ours:
+        assert conflicts.difference(theirs, ours, steps, **mode) is None

@@ -85,8 +85,7 @@ def _restrict(run: Run, child: ChildAction, values: Sequence[Stored], parent: Va
         raise RaisedByTrigger(child.problem)
     match = MatchCheck(child.match, values, child.table.physical)
     for shard in _all(child.shards(values), run.shards):
-        writer = run.transaction.writer(shard)
-        if writer.lock_query(child.match, values, (), match=match, inline=False, shared=True).fetch(1):
+        if run.transaction.writer(shard).lock_violator(match, inline=False):
             raise RaisedByTrigger(child.problem)
 
 

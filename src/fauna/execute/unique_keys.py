@@ -64,7 +64,7 @@ def _taken_on(run: Run, table: Table, wanted: Sequence[_Wanted], shard: int, *, 
     for key, values, lock in wanted:
         match = MatchCheck(key.find, values, table.physical)
         if writer.finds([lock], key.find, values, inline=inline):
-            writer.hold_duplicate(match, inline=inline)  # the client will learn of that row
+            writer.lock_violator(match, inline=inline)  # the client will learn of that row
             return Taken(shard, key)
         if key.identifies:
             writer.check_vacated(match, inline=inline)

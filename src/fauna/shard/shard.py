@@ -438,8 +438,10 @@ class Statements(Protocol):
         """
         ...
 
-    def hold_duplicate(self, match: MatchCheck, *, inline: bool) -> None:
-        """Share-lock the row that has a unique value which the statement wanted, even if it is newer than the snapshot."""
+    def lock_violator(self, match: MatchCheck, *, inline: bool) -> bool:
+        """Share-lock a row that makes a write violate a unique or foreign key, and return whether there is one.
+
+        A row that is newer than the snapshot is no conflict, because the write is not applied."""
         ...
 
     def check_vacated(self, match: MatchCheck, *, inline: bool) -> None:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import itertools
 import time
 from collections.abc import Callable, Hashable, Iterator, Mapping, Sequence
-from contextlib import AbstractContextManager, contextmanager
+from contextlib import AbstractContextManager, closing, contextmanager
 from functools import partial
 from typing import Any, Final, Protocol
 
@@ -342,8 +342,9 @@ class BranchStatements(RemoteStatements):
             self.branch.whole.check_again(self.branch.shard, sql, params)
         return found
 
-    def hold_duplicate(self, match: MatchCheck, *, inline: bool) -> None:
-        self.lock_query(match.sql, match.params, (), match=match, inline=inline, shared=True).close()
+    def lock_violator(self, match: MatchCheck, *, inline: bool) -> bool:
+        with closing(self.lock_query(match.sql, match.params, (), match=match, inline=inline, shared=True)) as rows:
+            return bool(rows.fetch(1))
 
     def check_vacated(self, match: MatchCheck, *, inline: bool) -> None:
         """Read the snapshot with the own changes. `finds` has found no row, so any row there has been removed by others."""

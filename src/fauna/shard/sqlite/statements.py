@@ -493,12 +493,17 @@ class SqliteStatements:
         finally:
             found.close()
 
-    def hold_duplicate(self, match: MatchCheck, *, inline: bool) -> None:
+    def lock_violator(self, match: MatchCheck, *, inline: bool) -> bool:
         branch = self.branch
         branch.lock()
         branch.work.begin_statement()
+        if branch.used_tables is not None:
+            branch.use_tables_of(match.sql)
         branch.rows.await_table(match.table)
-        branch.rows.lock_who_has([(match.table, row[0]) for row in self._all_rows(match.sql, match.params, inline=inline)])
+        with closing(branch.results.query(branch.work.writer.handle, match.sql, match.params, inline=inline)) as rows:
+            found = rows.fetch(1)
+        branch.rows.lock_who_has([(match.table, row[0]) for row in found])
+        return bool(found)
 
     def check_vacated(self, match: MatchCheck, *, inline: bool) -> None:
         snapshot = self.branch.snapshot
