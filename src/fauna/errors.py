@@ -588,6 +588,7 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
     ),
     "ILLEGAL_PARAMETER_DATA_TYPE": (4079, "HY000", "Illegal parameter data type {} for operation '{}'"),
     "GEOJSON_INCORRECT": (4048, "HY000", "Incorrect GeoJSON format specified for {} function."),
+    "INVALID_ARGUMENT": (3047, "HY000", "Invalid argument error: {} in function {}."),
     "GIS_OUT_OF_RANGE": (3048, "HY000", "Out of range error: {} in function {}."),
     "GIS_UNSUPPORTED_ARGUMENT": (3034, "HY000", "Calling geometry function {} with unsupported types of arguments."),
     "PK_INDEX_CANT_BE_IGNORED": (4174, "HY000", "A primary key cannot be marked as IGNORE"),

@@ -31,6 +31,7 @@ _MODULES = (
     "letter_case",
     "numeric",
     "temporal",
+    "to_char",
     "json",
     "json_values",
     "regex",

@@ -75,20 +75,22 @@ def _is_ipv6(text: str | None) -> int:
     return int(text is not None and _ipv6(text) is not None)
 
 
-def _packed(data: bytes | str) -> bytes:
-    """Return an IPv6 address in its 16 bytes; anything else gives none, and text a warning."""
-    if isinstance(data, str):
-        current().warn("WRONG_VALUE", "inet6", data)
-        return b""
-    return data if len(data) == 16 else b""
+def _packed(data: bytes | str | None) -> bytes:
+    """Return the 16 bytes of an IPv6 address, or no bytes for anything else.  An invalid address gives a warning."""
+    packed = _ipv6(data) if isinstance(data, str) else data
+    if packed is not None and len(packed) == 16:
+        return packed
+    if data is not None:
+        current().warn("WRONG_VALUE", "inet6", data if isinstance(data, str) else "".join(f"\\x{byte:02X}" for byte in data[:32]))
+    return b""
 
 
-def _is_compat(data: bytes | str) -> int:
+def _is_compat(data: bytes | str | None) -> int:
     packed = _packed(data)
     return int(packed[:12] == bytes(12) and int.from_bytes(packed[12:], "big") > 1)
 
 
-def _is_mapped(data: bytes | str) -> int:
+def _is_mapped(data: bytes | str | None) -> int:
     return int(_packed(data)[:12] == bytes(10) + b"\xff\xff")
 
 
@@ -98,5 +100,5 @@ register(Function("INET6_ATON", _S, 1, 1, bytes_of(16), _inet6_aton))
 register(Function("INET6_NTOA", _S, 1, 1, text_of(39), _inet6_ntoa, bytes_too=True))
 register(Function("IS_IPV4", _S, 1, 1, _FLAG, _is_ipv4, null_aware=True, nullable=False))
 register(Function("IS_IPV6", _S, 1, 1, _FLAG, _is_ipv6, null_aware=True, nullable=False))
-register(Function("IS_IPV4_COMPAT", _S, 1, 1, _FLAG, _is_compat, bytes_too=True))
-register(Function("IS_IPV4_MAPPED", _S, 1, 1, _FLAG, _is_mapped, bytes_too=True))
+register(Function("IS_IPV4_COMPAT", _S, 1, 1, _FLAG, _is_compat, bytes_too=True, null_aware=True, nullable=False))
+register(Function("IS_IPV4_MAPPED", _S, 1, 1, _FLAG, _is_mapped, bytes_too=True, null_aware=True, nullable=False))

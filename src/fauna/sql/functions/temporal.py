@@ -593,7 +593,8 @@ def _add_time_rule(args: Sequence[ArgInfo]) -> SqlType:
         return datetime_type(scale)
     if kind is Kind.TIME:
         return time_type(scale)
-    scale = max(min(decimals_of(args[0]), FRACTION_MAX), min(decimals_of(args[1]), FRACTION_MAX) if kind in STRINGS else 0)
+    if kind in STRINGS:
+        scale = min(max(decimals_of(args[0]), decimals_of(args[1])), FRACTION_MAX)
     return SqlType(Kind.CHAR, 19 + (scale + 1 if scale else 0), scale)
 
 
