@@ -35,7 +35,7 @@ class Difference(NamedTuple):
     found: list[str]
 
     def __str__(self) -> str:
-        return f"seed {self.seed}: {self.sql}\n  MariaDB: {self.expected[:3]}\n  FaunaDB: {self.found[:3]}"
+        return f"seed {self.seed}: {self.sql}\n  expected: {self.expected[:3]}\n  found:    {self.found[:3]}"
 
 
 def answer(client: Client, sql: str) -> list[str]:

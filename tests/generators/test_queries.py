@@ -7,8 +7,9 @@ import pytest
 
 from fauna.shard.sqlite.compile.arithmetic import ARITHMETIC
 from fauna.shard.sqlite.compile.functions import NATIVE, OF_TIME
-from tests.generators import nesting
+from tests.generators import lateral, nesting
 from tests.generators.queries import differences
+from tests.harness import faunadb, other_releases
 
 
 def test_queries_agree(mariadb_server, faunadb_server):
@@ -20,6 +21,19 @@ def test_queries_agree(mariadb_server, faunadb_server):
 def test_nested_queries_agree(mariadb_server, faunadb_server, count):
     found = nesting.differences([mariadb_server.port, faunadb_server.port], 1, count)
     assert [str(each) for each in itertools.islice(found, 3)] == []
+
+
+def test_lateral_statements_agree_on_one_and_four_shards(faunadb_server):
+    with faunadb.start("--shards", "4") as sharded:
+        found = lateral.differences([faunadb_server.port, sharded.port], 1, 300, has_mysql=False)
+        assert [str(each) for each in itertools.islice(found, 3)] == []
+
+
+@pytest.mark.long
+def test_lateral_statements_agree_with_mysql(faunadb_server):
+    with other_releases.start("mysql84") as mysql, faunadb.start("--shards", "4") as sharded:
+        found = lateral.differences([mysql.port, faunadb_server.port, sharded.port], 1, 2000)
+        assert [str(each) for each in itertools.islice(found, 3)] == []
 
 
 def test_sqlite_templates_can_be_operands():

@@ -45,9 +45,9 @@ def sorted_first(context: BindContext, select: BoundSelect, *, always: bool = Fa
     outputs = rewritten(select.outputs, lambda node: carry(node, own, alias, carried, "k"))
     columns = tuple(carried.values()) or (OutputColumn("", "k1", Const(BOOL_TYPE, False, 1)),)
     order_by = tuple(replace(key, position=0) for key in select.order_by)
-    inner = ordered_by_instants(context, replace(select, outputs=columns, order_by=order_by))
+    inner = ordered_by_instants(context, replace(select, outputs=columns, order_by=order_by, ctes=()))
     context.limited[alias] = inner
-    return BoundSelect(outputs, DerivedSource(inner, alias, materialized=True))
+    return BoundSelect(outputs, DerivedSource(inner, alias, materialized=True), ctes=select.ctes)
 
 
 def may_sort_first(context: BindContext, select: BoundSelect, *, ties: bool) -> bool:

@@ -244,6 +244,8 @@ class ViewMerger:
         if isinstance(source, DerivedSource) and source.alias in self._merged:
             merged = self._merged[source.alias]
             return merged.source, list(merged.conditions)
+        if isinstance(source, DerivedSource) and source.unpacked:  # a lateral source may read the views before it
+            return self.substituted(source), []
         if not isinstance(source, JoinSource):
             return source, []
         (left, of_left), (right, of_right) = self._flattened(source.left), self._flattened(source.right)
