@@ -341,3 +341,21 @@ def test_exists_without_an_index_is_linear(faunadb_server: Server, subquery: str
             before = client.work_so_far()
             client.run(f"SELECT COUNT(*) FROM t o WHERE EXISTS ({subquery})")
             assert client.work_so_far() - before < 20 * LARGE
+
+
+@pytest.mark.parametrize(
+    ("left", "right"), [("DECIMAL(8,2)", "BIGINT"), ("BIGINT UNSIGNED", "DECIMAL(12,4)"), ("CHAR(9)", "INT")]
+)
+@pytest.mark.parametrize("source", ["t", "(SELECT b, RANK() OVER (ORDER BY id) r FROM t)"])
+def test_a_join_of_two_number_types_without_an_index_is_linear(
+    faunadb_server: Server, left: str, right: str, source: str
+) -> None:
+    with faunadb_server.database(DATABASE):
+        client = Client(faunadb_server, "+00:00")
+        with contextlib.closing(client.connection):
+            client.run(
+                f"CREATE TABLE t (id INT PRIMARY KEY, a {left}, b {right}) SELECT seq id, seq a, seq b FROM seq_1_to_{LARGE}"
+            )
+            before = client.work_so_far()
+            client.run(f"SELECT COUNT(x.b) FROM t LEFT JOIN {source} x ON t.a = x.b")
+            assert client.work_so_far() - before < 20 * LARGE

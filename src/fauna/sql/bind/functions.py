@@ -855,7 +855,9 @@ def cast(context: BindContext, operand: Typed, to: ast.TypeName) -> Typed:
         return as_binary(result)
     is_strict = not context.scope.sql_mode.isdisjoint(("STRICT_TRANS_TABLES", "STRICT_ALL_TABLES"))
     nullable = operand.nullable or target.kind in TEMPORAL or target.kind in FLOATS or target.kind in CHARS and is_strict
-    if isinstance(result, (Slot, Const, SessionValue)):
+    if isinstance(result, Const):
+        return with_implicit_collation(replace(result, nullable=nullable, boolean=False))
+    if isinstance(result, (Slot, SessionValue)):
         return with_implicit_collation(replace(result, nullable=nullable))
     return with_implicit_collation(Op(target, nullable, "CAST", (result,), SAME))
 

@@ -154,13 +154,15 @@ class _Inverse:
         return (LOW, HIGH) if self.function == "instant_bound" and not self.exact else (LOW,)
 
 
-def _inverse(context: BindContext, node: Typed) -> _Inverse | None:
-    """Recognize a conversion of a column that keeps the order of its values."""
+def _inverse(context: BindContext, node: Typed, *, is_join_key: bool = False) -> _Inverse | None:
+    """Recognize a conversion of a column that keeps the order of its values.
+
+    is_join_key  it is equated with another column, so the engine can build an index that the column lacks"""
     if not isinstance(node, Op) or len(node.args) != 1:
         return None
     operation, (inner,) = node.operation, node.args
     if operation is SAME and node.name == "CONVERT":
-        return _inverse(context, inner)
+        return _inverse(context, inner, is_join_key=is_join_key)
     if isinstance(operation, Followed):
         if _is_plain(inner):
             assert isinstance(inner, ColumnRef)
@@ -172,7 +174,8 @@ def _inverse(context: BindContext, node: Typed) -> _Inverse | None:
     if converted_instant(node) is not None:
         zone = context.scope.time_zone
         return _Inverse(inner, "", "instant_bound", (zone,), exact=zone.startswith(("+", "-")))
-    if inner.type.kind not in EXACT_KINDS or not _is_indexed(inner):
+    is_rescaled = isinstance(operation, (Rescaled, RescaledUnsigned))
+    if inner.type.kind not in EXACT_KINDS or not (_is_indexed(inner) or is_join_key and is_rescaled):
         return None
     form = runtime_scale(inner), number_form(inner.type)
     if isinstance(operation, (Rescaled, RescaledUnsigned)) and operation.at <= operation.scale:
@@ -236,7 +239,7 @@ def _comparison(context: BindContext, test: Op, operation: Comparison) -> Typed:
     implied: list[Typed] = []
     rest: Typed = test
     for side, facing, value in ((left, operator, right), (right, MIRRORED.get(operator, operator), left)):
-        inverse = _inverse(context, side)
+        inverse = _inverse(context, side, is_join_key=operator == "=" and _reads_columns(value))
         if inverse is None:
             implied += _implied_by_unconverted(side, facing, value, operation.collation)
         elif _is_search_value(value, inverse.column):
@@ -247,7 +250,8 @@ def _comparison(context: BindContext, test: Op, operation: Comparison) -> Typed:
                 # Rows strictly beyond the other bound pass without being converted.
                 surely = _compared(inverse.column, facing[0], inverse.bound(value, HIGH if facing in _LOWER_BOUNDS else LOW))
                 rest = any_of([surely, test]) if inverse.function == "instant_bound" else test
-    return all_of([*implied, rest])
+    # If no index serves a join, its test rejects a pair of rows at less cost than the bounds do.
+    return all_of([rest, *implied] if _reads_columns(left) and _reads_columns(right) else [*implied, rest])
 
 
 def _bounds(inverse: _Inverse, operator: str, value: Typed) -> list[Typed]:
@@ -386,11 +390,20 @@ def _is_test(test: Op, operation: Is, *, of_outer_join: bool) -> Typed:
         return test
     if (instant := converted_instant(operand)) is not None:
         return replace(test, args=(instant,))
-    if operation.negated or of_outer_join or not isinstance(operand, ColumnRef) or operand.column is None:
+    return test if of_outer_join else with_zero_dates_as_null(test)
+
+
+def with_zero_dates_as_null(test: Typed) -> Typed:
+    """Make IS NULL in a condition find the zero date of a NOT NULL column, because ODBC drivers show that date as NULL."""
+    if isinstance(test, Op) and test.name in ("AND", "OR"):
+        return replace(test, args=tuple([with_zero_dates_as_null(arg) for arg in test.args]))
+    if not isinstance(test, Op) or not isinstance(test.operation, Is) or test.operation.what != "NULL" or test.operation.negated:
+        return test
+    (operand,) = test.args
+    if not isinstance(operand, ColumnRef) or operand.column is None:
         return test
     if operand.column.nullable or operand.type.kind not in (Kind.DATE, Kind.DATETIME):
         return test
-    # In a NOT NULL column, IS NULL finds the zero date: ODBC drivers show that date as NULL.
     zero = _compared(operand, "=", Const(operand.type, False, implicit_default(operand.column)))
     return any_of([test, zero]) if operand.nullable or operand.table is None else zero
 

@@ -49,7 +49,7 @@ from fauna.sql.bind.forms import JSON_TYPED, common_form, exact_form, output_for
 from fauna.sql.bind.fulltext import most_relevant_first
 from fauna.sql.bind.grouping import check_grouping, with_shared_literals
 from fauna.sql.bind.hashed import kept, must_not_have, origin_of
-from fauna.sql.bind.index_conditions import with_index_conditions
+from fauna.sql.bind.index_conditions import with_index_conditions, with_zero_dates_as_null
 from fauna.sql.bind.info_lookups import info_source, with_lookups
 from fauna.sql.bind.instants import INSTANT, column_in_session_zone, instant_places, ordered_by_instants, with_instants
 from fauna.sql.bind.joins import expand_star, merge_columns
@@ -218,7 +218,7 @@ class QueryBinder:
             keys = [key.expr for key in group_by if key.expr is not None]
             known = HavingNames(columns, outputs, keys, partial(self._note_hidden, "HAVING"))
             scope.narrowed, scope.grouped = known.find, bool(group_by)
-            having = to_boolean(binder.scalar(select.having))
+            having = with_zero_dates_as_null(to_boolean(binder.scalar(select.having)))
             scope.narrowed = None
             if has_window_call(having):
                 raise error("WRONG_PLACEMENT_OF_WINDOW_FUNCTION")

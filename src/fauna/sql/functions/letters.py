@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from typing import Final
 
 from fauna.catalog.schema import View
-from fauna.ir.expressions import AggregateOp, ColumnRef, Const, Op, OutputColumn, QueryOp, Typed
+from fauna.ir.expressions import AggregateOp, ColumnRef, Const, Op, OutputColumn, QueryOp, Typed, WindowOp
 from fauna.sql.bind.forms import form_of
 from fauna.sql.bind.merged_queries import is_merged
 from fauna.sql.bind.selectors import value_places
@@ -31,10 +31,17 @@ def letters_of(args: Sequence[Typed]) -> str:
 
 
 def _letter(node: Typed) -> str:
-    if node.type.kind in CHARS and form_of(node) == "json":
+    if _is_json(node):
         return "j"
     name = node.name if isinstance(node, (Op, AggregateOp)) else ""
     return type_letter(node.type, name, boolean=_is_boolean(node))
+
+
+def _is_json(node: Typed) -> bool:
+    """Tell whether the value is JSON, also after CONVERT … USING."""
+    if node.type.kind not in CHARS:
+        return False
+    return _is_json(node.args[0]) if isinstance(node, Op) and node.name == "CONVERT" else form_of(node) == "json"
 
 
 def is_merged_boolean(output: OutputColumn, query: object, view: View | None) -> bool:
@@ -49,6 +56,8 @@ def _is_boolean(node: Typed) -> bool:
         return node.boolean
     if isinstance(node, QueryOp) and node.name == "SUBQUERY":
         return _is_boolean(node.query.outputs[0].expr)
+    if isinstance(node, WindowOp):
+        return _is_boolean(node.function)
     if not isinstance(node, (Op, AggregateOp, QueryOp)):
         return False
     if node.name in _PREDICATES or node.name.startswith("IS "):
