@@ -26,7 +26,7 @@ from fauna.ddl.ddl_work import DdlWork
 from fauna.ddl.drop import with_new_id
 from fauna.ddl.planned import OnlineCopy, OrderedCopy
 from fauna.ddl.sqlite import shadows, tables
-from fauna.ddl.sqlite.stored_expressions import stored_expression, stored_value, with_time_zone
+from fauna.ddl.sqlite.stored_expressions import compiled_expressions, stored_expression, stored_value, with_time_zone
 from fauna.errors import unsupported
 from fauna.parser import ast
 from fauna.parser.trees import walk
@@ -174,7 +174,23 @@ def _in_place(work: DdlWork, old: Table, new: Table, renames: Mapping[str, str])
         elif not _same_storage(work, previous, column, renames):
             return False
     # SQLite does not say which CHECK of an added column the old rows fail.
-    return len(added_checks(old, new)) <= 1 and _same_checks(work, old, new, renames)
+    return len(added_checks(old, new)) <= 1 and _same_checks(work, old, new, renames) and _same_expressions(work, old, new)
+
+
+def _same_expressions(work: DdlWork, old: Table, new: Table) -> bool:
+    """Tell whether the generated columns and checks of `old` compile to the same SQL under the new definitions.
+
+    That SQL depends on the columns that it reads: on their members, widths, ranges and defaults."""
+    after = {column.number: column for column in new.columns}
+
+    def redefined(column: Column) -> Column:
+        changed = after[column.number]
+        names_columns = changed.default_expr and any(names_in(work.context.parse_expression(changed.default_expr)))
+        default_expr = column.default_expr if names_columns else changed.default_expr  # it may have their new names
+        return replace(changed, name=column.name, generated=column.generated, default_expr=default_expr)
+
+    altered = replace(old, columns=tuple(map(redefined, old.columns)), collation=new.collation)
+    return altered == old or compiled_expressions(work.context, altered) == compiled_expressions(work.context, old)
 
 
 def added_checks(old: Table, new: Table) -> list[Check]:

@@ -48,10 +48,12 @@ def with_time_zone(context: DdlContext, table: Table) -> Table:
 
 
 def _depends_on_zone(context: DdlContext, table: Table) -> bool:
-    return _expressions(context, replace(table, time_zone="UTC")) != _expressions(context, replace(table, time_zone="+01:00"))
+    in_utc, elsewhere = (compiled_expressions(context, replace(table, time_zone=zone)) for zone in ("UTC", "+01:00"))
+    return in_utc != elsewhere
 
 
-def _expressions(context: DdlContext, table: Table) -> list[str]:
+def compiled_expressions(context: DdlContext, table: Table) -> list[str]:
+    """Return the SQL of the table's generated columns and checks."""
     checks = [context.parse_expression(check.text) for check in table.checks if check.text != json_check(check.column)]
     generated = [stored_expression(context, table, column.generated, column) for column in table.columns if column.generated]
     return generated + [context.compile_expression(table, check)[0] for check in checks]
