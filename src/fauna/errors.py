@@ -493,6 +493,11 @@ CONDITIONS: Final[dict[str, tuple[int, str, str]]] = {
     "READ_ONLY_TRANSACTION": (1792, "25006", "Cannot execute statement in a READ ONLY transaction"),
     "FK_CANNOT_OPEN_PARENT": (1824, "HY000", "Failed to open the referenced table '{}'"),
     "FK_COLUMN_CANNOT_DROP": (1828, "HY000", "Cannot drop column '{}': needed in a foreign key constraint '{}'"),
+    "FK_INCOMPATIBLE_COLUMNS": (
+        3780,
+        "HY000",
+        "Columns '{}' and '{}' of a foreign key constraint are incompatible; give them the same type",
+    ),
     "FK_COLUMN_CANNOT_CHANGE": (1833, "HY000", "Cannot change column '{}': used in a foreign key constraint '{}' of table '{}'"),
     "DUP_CONSTRAINT_NAME": (1826, "HY000", "Duplicate {} constraint name '{}'"),
     "CANNOT_DROP_PARENT": (1451, "23000", "Cannot delete or update a parent row: a foreign key constraint fails"),

@@ -11,7 +11,8 @@ replayed transaction already contains the effects of its triggers.  fauna_hold(t
 depends on the parent row.  A violation is RAISE(ABORT, 'fk:child:<child id>.<number>') or 'fk:parent:…'.  A rename changes no
 ids, so it leaves the triggers alone.  CASCADE to the same table needs PRAGMA recursive_triggers = ON.
 
-A key whose parent table does not exist (created under foreign_key_checks=0) accepts only NULLs.
+Under foreign_key_checks=0, DDL can leave a key without a parent table, which accepts only NULLs, or with columns of
+incompatible types, whose checks and cascades fail with error 3780.
 
 With several shards, the related rows may be on shards that a trigger cannot see.  Such a key has no triggers, and the query
 node enforces it (`is_enforced_by_query_node`).
@@ -24,11 +25,11 @@ from typing import Final, Literal
 
 from fauna.catalog import difference
 from fauna.catalog.cascaded_values import fit_of
-from fauna.catalog.literals import quote_name
+from fauna.catalog.literals import quote_name, sqlite_literal
 from fauna.catalog.schema import Catalog, Column, ForeignKey, ScriptLine, Table
 from fauna.catalog.sqlite.encrypted_columns import assignments, held, referred
 from fauna.errors import SqlError
-from fauna.sqltypes import CHARS
+from fauna.sqltypes import BYTES, CHARS, FLOATS, INTEGERS, Kind, SqlType
 
 _GUARD: Final = "fk_checks() AND NOT fauna_replaying()"
 _TRIGGER_KINDS: Final = ("ci", "cu", "pd", "pu")
@@ -45,6 +46,24 @@ def parent_of(table: Table, key: ForeignKey, catalog: Catalog) -> Table | None:
 
 def is_self_reference(table: Table, key: ForeignKey) -> bool:
     return (key.ref_schema, key.ref_table) == (table.schema, table.name)
+
+
+def search_value(source: tuple[Table, Column], value: str, target: tuple[Table, Column]) -> str:
+    """Return the SQL of the value that finds the related rows in `target`.  It fails if no such value can be computed."""
+    if _are_stored_alike(source[1].sql_type, target[1].sql_type):
+        return referred(source, value, target)
+    names = [sqlite_literal(f"{table.name}.{column.name}") for table, column in (source, target)]
+    return f"incompatible_keys({value}, {names[0]}, {names[1]})"
+
+
+def _are_stored_alike(one: SqlType, other: SqlType) -> bool:
+    """Tell whether equal values of two types have equal stored forms."""
+    if any(one.kind in family and other.kind in family for family in (INTEGERS, FLOATS, CHARS, BYTES)):
+        return True
+    if one.kind in (Kind.ENUM, Kind.SET) and one.kind is other.kind:
+        positions = {member: at for at, member in enumerate(one.members)}
+        return all(positions.get(member, at) == at for at, member in enumerate(other.members))
+    return (one.kind, one.scale, one.wide) == (other.kind, other.scale, other.wide)
 
 
 # ── text ─────────────────────────────────────────────────────────────────────────────────────────────────────────
@@ -202,7 +221,7 @@ def _key_triggers(catalog: Catalog, table: Table, key: ForeignKey) -> list[tuple
         raising = f"SELECT RAISE(ABORT, 'fk:child:{label}')"
     else:
         found = " AND ".join(
-            f"{target.physical} = {referred((table, column), f'NEW.{column.physical}', (parent, target))}"
+            f"{target.physical} = {search_value((table, column), f'NEW.{column.physical}', (parent, target))}"
             for target, column in zip(targets, columns, strict=True) if target is not None
         )  # fmt: skip
         raising = f"SELECT RAISE(ABORT, 'fk:child:{label}') WHERE NOT EXISTS ("
@@ -225,7 +244,7 @@ def _parent_triggers(
 ) -> list[tuple[str, str]]:
     pairs = list(zip(child, columns, strict=True))
     matching = " AND ".join(
-        f"{mine.physical} = {referred((parent, column), f'OLD.{column.physical}', (table, mine))}" for mine, column in pairs
+        f"{mine.physical} = {search_value((parent, column), f'OLD.{column.physical}', (table, mine))}" for mine, column in pairs
     )
     following = assignments(table, {mine.physical: _followed(parent, column, mine, len(pairs)) for mine, column in pairs})
     present = " AND ".join(f"OLD.{column.physical} IS NOT NULL" for column in columns)
@@ -239,7 +258,8 @@ def _parent_triggers(
     nothing = ", ".join(f"{column.physical} = NULL" for column in child)
     # As in InnoDB, a row that refers to itself restricts its own deletion.
     own = " AND ".join(
-        f"OLD.{mine.physical} = {referred((parent, column), f'OLD.{column.physical}', (table, mine))}" for mine, column in pairs
+        f"OLD.{mine.physical} = {search_value((parent, column), f'OLD.{column.physical}', (table, mine))}"
+        for mine, column in pairs
     )
     also = f" OR {own}" if self_reference else ""
     deleting = _parent_action(table, key.on_delete, nothing, matching, label, "", also)

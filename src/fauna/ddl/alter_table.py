@@ -553,6 +553,8 @@ def _check_covered(alteration: Alteration, new: Table, columns: tuple[str, ...])
 def _same_for_foreign_key(old: SqlType, new: SqlType) -> bool:
     if old.kind in CHARS:
         return (old.kind, old.collation) == (new.kind, new.collation) and new.length >= old.length
+    if new.members[: len(old.members)] != old.members:
+        return False
     return (old.kind, old.unsigned, old.scale) == (new.kind, new.unsigned, new.scale) and (
         old.kind is not Kind.DECIMAL or old.length == new.length
     )

@@ -165,6 +165,10 @@ def _null_for(column: str, zero: Any) -> Any:
     return zero
 
 
+def _incompatible_keys(value: Any, one: str, other: str) -> None:
+    raise error("FK_INCOMPATIBLE_COLUMNS", one, other)
+
+
 def _onerow(count: int, value: Any) -> Any:
     if count > 1:
         context = current()
@@ -404,6 +408,7 @@ _FUNCTIONS: tuple[tuple[str, Callable[..., Any], int, bool], ...] = (
     ("seq_last", _seq_last, 1, False),
     ("seq_set", _seq_set, 3, False),
     ("seq_read", _seq_read, 2, False),
+    ("incompatible_keys", _incompatible_keys, 3, False),
     ("fk_checks", _fk_checks, 0, False),
     ("b2t", _b2t, 1, True),
     ("decode_", _decode, 2, True),

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from fauna.catalog.foreign_keys import search_value
 from fauna.catalog.schema import Column, Table
 from fauna.catalog.sqlite.columns import column_collation, key_part_text
 from fauna.catalog.sqlite.encrypted_columns import assignments, differs, held, looked_for, referred
@@ -88,7 +89,7 @@ def read_key(statement: r.ReadKey) -> str:
 def read_equal(statement: r.ReadEqual) -> str:
     table = statement.table
     tests = [
-        f"{column.physical} = {referred(source, f'?{i + 1}', (table, column))}{column_collation(column)}"
+        f"{column.physical} = {search_value(source, f'?{i + 1}', (table, column))}{column_collation(column)}"
         for i, (column, source) in enumerate(zip(statement.columns, statement.sources, strict=True))
     ]
     return f"SELECT _rowid_ FROM {table.physical} WHERE {' AND '.join(tests)}"
