@@ -189,7 +189,7 @@ def _same_expressions(work: DdlWork, old: Table, new: Table) -> bool:
         default_expr = column.default_expr if names_columns else changed.default_expr  # it may have their new names
         return replace(changed, name=column.name, generated=column.generated, default_expr=default_expr)
 
-    altered = replace(old, columns=tuple(map(redefined, old.columns)), collation=new.collation)
+    altered = replace(old, columns=tuple(map(redefined, old.columns)))
     return altered == old or compiled_expressions(work.context, altered) == compiled_expressions(work.context, old)
 
 
