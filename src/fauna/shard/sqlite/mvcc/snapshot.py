@@ -17,7 +17,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Sequence
 from contextlib import closing, suppress
 from functools import partial
-from typing import TYPE_CHECKING, Any, Final, NoReturn
+from typing import TYPE_CHECKING, Any, Final, NamedTuple, NoReturn
 
 import apsw
 
@@ -45,6 +45,14 @@ _CONDITIONS_MAX: Final = 64
 _RESTORED_ROWS_MAX: Final = 1000
 _NO_TABLES: Final[frozenset[str]] = frozenset()
 _UNCHANGED: Final[Changed] = {}
+
+
+class _RefilledRow(NamedTuple):
+    """A row of the snapshot that others have deleted, and whose primary key this transaction has written again."""
+
+    change: int  # the index of that write among the captured changes
+    table: str
+    rowid: int  # in the snapshot
 
 
 class Snapshot:
@@ -98,7 +106,7 @@ class Snapshot:
         self._changed: dict[str, set[int] | None] = {}  # by others, from `_position` up to `_changed_to`
         self._changed_to = 0
         self._deleted_from: set[str] = set()  # the tables among them that have lost rows
-        self._refilled: list[tuple[int, str, int]] = []  # see `_refilled_rows`
+        self._refilled: list[_RefilledRow] = []
         self._pinned = False  # it does not move any more
         self._skipped_phantoms: Changed = _UNCHANGED  # the phantoms that it has moved past, which still count as changed
 
@@ -479,7 +487,7 @@ class Snapshot:
     def note_overwritten(self, mark: int) -> None:
         """Record the snapshot's rows that the writes from `mark` on replace; they stay hidden if the new rows are deleted."""
         if self._refilled:  # later ones belong to writes that were undone
-            self._refilled = [each for each in self._refilled if each[0] < mark]
+            self._refilled = [each for each in self._refilled if each.change < mark]
         if self.reader is not None and self._catch_up():
             self._refilled += self._refilled_rows(mark)
 
@@ -487,11 +495,9 @@ class Snapshot:
         changes = self._work.writer.change_capture.changes
         return {rowid for at, name, rowid in self._refilled if name == table and at < len(changes) and changes[at][0] == table}
 
-    def _refilled_rows(self, mark: int) -> list[tuple[int, str, int]]:
-        """Find the rows that others have deleted, and whose primary keys are in rows written from `mark` on under other rowids.
-
-        Return the index of the change, the table and the rowid in the snapshot for each."""
-        writer, found = self._work.writer, list[tuple[int, str, int]]()
+    def _refilled_rows(self, mark: int) -> list[_RefilledRow]:
+        """Find the rows that the writes from `mark` on have refilled under other rowids."""
+        writer, found = self._work.writer, list[_RefilledRow]()
         if not self._deleted_from or self.reader is None or self.provisional:
             return found
         written: dict[str, list[tuple[int, int]]] = {}
@@ -505,7 +511,7 @@ class Snapshot:
             for at, rowid in rows if key else ():
                 for values in writer.handle.execute(key_of, (rowid,)).fetchall():
                     earlier = self._first_found(MatchCheck(same, values, table))
-                    found += [(at, table, row[0]) for row in earlier if is_changed(table, row[0], self._changed)]
+                    found += [_RefilledRow(at, table, row[0]) for row in earlier if is_changed(table, row[0], self._changed)]
         return found
 
 
