@@ -58,6 +58,8 @@ def _shape(data: bytes) -> Shape | None:
 def _stored(shape: Shape | None, srid: int = 0) -> bytes | None:
     if shape is None:
         return None
+    if shape.is_empty:  # only a collection can be empty in MySQL's format
+        shape = _library().GeometryCollection()
     found: bytes = _library().to_wkb(shape, byte_order=1, output_dimension=2)
     return struct.pack("<I", srid) + found
 
@@ -114,13 +116,17 @@ def _one(name: str, work: Callable[..., Any], result: Any, *synonyms: str, more:
     register(Function(name, (_BLOB, *more), 1 + len(more), 1 + len(more), result, work), *synonyms)
 
 
+def _buffer(shape: Shape, distance: float) -> Shape:
+    return shape.buffer(distance) if distance else shape
+
+
 _one("ST_ISSIMPLE", _of_one(lambda shape: int(shape.is_simple)), BOOL, "ISSIMPLE")
 _one("ST_ISRING", _of_one(lambda shape: int(shape.is_ring), "LineString"), BOOL, "ISRING")
 _one("ST_CENTROID", _made(lambda shape: shape.centroid, "Polygon", "MultiPolygon"), GEOMETRY, "CENTROID")
 _one("ST_CONVEXHULL", _made(lambda shape: shape.convex_hull), GEOMETRY, "CONVEXHULL")
 _one("ST_BOUNDARY", _made(lambda shape: shape.boundary), GEOMETRY, "BOUNDARY")
 _one("ST_POINTONSURFACE", _made(lambda shape: shape.point_on_surface(), "Polygon", "MultiPolygon"), GEOMETRY, "POINTONSURFACE")
-_one("ST_BUFFER", _made(_bounded(lambda shape, distance: shape.buffer(distance), 1)), GEOMETRY, "BUFFER", more=(Arg.REAL,))
+_one("ST_BUFFER", _made(_bounded(_buffer, 1)), GEOMETRY, "BUFFER", more=(Arg.REAL,))
 
 
 # ── two of them ──
