@@ -90,3 +90,19 @@ def test_a_foreign_key_fails_until_both_columns_are_redefined(client, old, new, 
     assert client.outcome(f"{unchecked} c MODIFY k {new}").endswith("affected")
     assert client.outcome(f"INSERT INTO c VALUES (2, {value})") == client.outcome("DELETE FROM p") == "1 affected"
     assert client.outcome("SELECT COUNT(*) FROM c") == "rows [('0',)]"
+
+
+@pytest.mark.parametrize(
+    ("columns", "values", "change"),
+    [
+        ("a INT UNIQUE", ("NULL", "NULL"), "a INT NOT NULL"),
+        ("a INT, g INT AS (a * 2) STORED UNIQUE", ("300", "400"), "a TINYINT"),
+        ("a CHAR(36) CHARACTER SET ascii UNIQUE", ("MD5(1)", "INSERT(MD5(1), 9, 0, '-')"), "a UUID"),
+    ],
+)
+def test_a_change_that_makes_unique_values_equal_is_refused(client, columns, values, change):
+    client.reset()
+    for other in range(2, 6):  # at least one is on another shard than row 1
+        client.outcome(f"CREATE OR REPLACE TABLE t (id INT PRIMARY KEY, {columns})")
+        assert client.outcome(f"INSERT INTO t (id, a) VALUES (1, {values[0]}), ({other}, {values[1]})") == "2 affected"
+        assert client.outcome(f"SET STATEMENT sql_mode = '' FOR ALTER TABLE t MODIFY {change}") == "refused"

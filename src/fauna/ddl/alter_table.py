@@ -534,7 +534,7 @@ def _check_foreign_keys(alteration: Alteration, new: Table) -> None:
         set_null = [k for k in old.foreign_keys if column.name in k.columns and "SET NULL" in (k.on_delete, k.on_update)]
         if column.nullable and not changed.nullable and set_null:
             raise error("FK_COLUMN_NOT_NULL", column.name, set_null[0].name)
-        if _same_for_foreign_key(column.sql_type, changed.sql_type):
+        if column.declared == changed.declared and _same_for_foreign_key(column.sql_type, changed.sql_type):
             continue
         for key in old.foreign_keys:
             if column.name in key.columns:

@@ -58,9 +58,15 @@ def index_of(table: Table, key: CrossShardKey) -> Index:
 
 
 def _unique_values(table: Table, index: Index) -> list[tuple[object, ...]]:
-    """Return an order-independent description of the key's columns, which is equal for a copy of the table."""
-    columns = [(table.by_name[part.column.lower()], part.length) for part in index.parts]
-    return sorted([(column.number, length or 0, column.sql_type, column.generated) for column, length in columns], key=repr)
+    """Return an order-independent description of the key's columns, which is equal only if their values stay the same.
+
+    A rebuild gives the table a new id, and computes generated columns again."""
+
+    def described(column: Column, length: int) -> tuple[object, ...]:
+        computed = (column.generated, table.id) if column.generated else None
+        return column.number, length, column.sql_type, column.declared, column.nullable, column.auto_increment, computed
+
+    return sorted([described(table.by_name[part.column.lower()], part.length or 0) for part in index.parts], key=repr)
 
 
 def find_orphans(session: State, transaction: Transaction, after: Catalog) -> None:
