@@ -433,12 +433,20 @@ def is_volatile_call(node: object) -> bool:
 
 
 def is_constant(node: Typed) -> bool:
-    """Tell whether the value is the same for all rows of a statement."""
+    """Tell whether the value depends only on literals, parameters and variables."""
     if isinstance(node, Op):
         return node.deterministic and all(map(is_constant, node.args))
     if isinstance(node, QueryOp) and node.name == "SUBQUERY" and isinstance(node.query, BoundSelect):
         return node.query == BoundSelect(node.query.outputs) and is_constant(node.query.outputs[0].expr)
     return isinstance(node, (Const, Slot, SessionValue))
+
+
+def is_fixed(node: Typed) -> bool:
+    """Tell whether the value is the same throughout the statement: it is constant, or like CURDATE()."""
+    if isinstance(node, Op) and not is_volatile_call(node):
+        reads_session = any(isinstance(each, SessionValue) for each in node.args)
+        return (node.deterministic or reads_session) and all(map(is_fixed, node.args))
+    return is_constant(node)
 
 
 def _callback(node: Op) -> str:

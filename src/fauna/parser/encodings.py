@@ -45,6 +45,17 @@ def _raw_bytes(problem: UnicodeError) -> tuple[str | bytes, int]:
 
 codecs.register_error(RAW_BYTES, _raw_bytes)
 
+QUESTION_MARKS: Final = "fauna-question-marks"
+"""The error handler that decodes malformed bytes as MariaDB does: in UTF-8, each becomes a question mark."""
+
+
+def _question_marks(problem: UnicodeError) -> tuple[str, int]:
+    assert isinstance(problem, UnicodeDecodeError)
+    return "?" * (problem.end - problem.start if problem.encoding == "utf-8" else 1), problem.end
+
+
+codecs.register_error(QUESTION_MARKS, _question_marks)
+
 
 def _bytes(*ranges: tuple[int, int]) -> frozenset[int]:
     return frozenset(byte for first, last in ranges for byte in range(first, last + 1))

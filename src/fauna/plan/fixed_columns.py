@@ -15,8 +15,7 @@ from fauna.ir.expressions import (
     SessionValue,
     Slot,
     Typed,
-    is_constant,
-    is_volatile_call,
+    is_fixed,
 )
 from fauna.ir.operations import AND, CallbackFunction, Comparison
 from fauna.ir.statements import Computed, Matching, Statement
@@ -59,16 +58,8 @@ def _equalities(node: Typed | None) -> Iterator[tuple[ColumnRef, Typed]]:
     elif isinstance(node.operation, Comparison) and len(node.args) == 2:
         is_equality = node.operation.operator in ("=", "<=>")
         for column, value in (node.args, node.args[::-1]):
-            if isinstance(column, ColumnRef) and _is_fixed(value) and (is_equality or _is_earliest_instant(node, value)):
+            if isinstance(column, ColumnRef) and is_fixed(value) and (is_equality or _is_earliest_instant(node, value)):
                 yield column, value
-
-
-def _is_fixed(node: Typed) -> bool:
-    """Tell whether the value is the same throughout the statement, as CURDATE() is."""
-    if isinstance(node, Op) and not is_volatile_call(node):
-        reads_session = any(isinstance(each, SessionValue) for each in node.args)
-        return (node.deterministic or reads_session) and all(map(_is_fixed, node.args))
-    return is_constant(node)
 
 
 def _is_earliest_instant(test: Op, value: Typed) -> bool:

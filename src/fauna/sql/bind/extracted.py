@@ -6,7 +6,7 @@ from fauna.ir.expressions import BoundSelect, ColumnRef, Op, OutputColumn, Typed
 from fauna.ir.operations import SAME, CallbackFunction
 from fauna.sql.bind.forms import EXTRACTED, JSON_TYPED, exact_form, output_form
 from fauna.sql.convert import Mode
-from fauna.sqltypes import BIGINT_TYPE, CHARS, DOUBLE_TYPE, FLOATS, INTEGERS, SqlType
+from fauna.sqltypes import BIGINT_TYPE, CHARS, DOUBLE_TYPE, FLOATS, INTEGERS, STRINGS, SqlType
 
 
 def json_typed(node: Typed) -> Typed:
@@ -80,7 +80,7 @@ def beside(left: Typed, right: Typed, *, both_json: bool) -> tuple[Typed, Typed]
         return left, right
     out = []
     for node, other in ((left, right), (right, left)):
-        if is_extracted(node) and other.type.kind in CHARS and not is_extracted(other):
+        if is_extracted(node) and other.type.kind in STRINGS and not is_extracted(other):
             node = Op(node.type, node.nullable, "JSON SCALAR", (node,), CallbackFunction("f_json_unquote"))  # as coercible as it
         out.append(node)
     return out[0], out[1]

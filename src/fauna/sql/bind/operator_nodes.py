@@ -33,7 +33,7 @@ from fauna.sql.bind.row_values import row_comparison
 from fauna.sql.bind.unify import unified_unrounded
 from fauna.sql.bind.volatile import evaluated_once
 from fauna.sql.bind.years import as_plain_number
-from fauna.sqltypes import CHARS, INT64_MAX, Kind, decimal_type, to_wide, varbinary
+from fauna.sqltypes import CHARS, INT64_MAX, STRINGS, Kind, decimal_type, to_wide, varbinary
 
 _ARITHMETIC = frozenset({"+", "-", "*", "/", "DIV", "%"})
 _COMPARISON = frozenset({"=", "<=>", "<>", "<", "<=", ">", ">="})
@@ -151,7 +151,7 @@ def _in_common_collation(binder: Binder, operand: Typed, whens: list[Typed]) -> 
 def _case_equals(binder: Binder, operand: Typed, when: Typed) -> Typed:
     """Compare as CASE does. Unlike `=`, it uses all digits of a quotient, gives a year no century and keeps JSON's quotes."""
     pair = [as_plain_number(unrounded(each)) for each in (operand, when)]
-    if all(each.type.kind in CHARS for each in pair):
+    if all(each.type.kind in STRINGS for each in pair):
         pair = [as_json_text(without_json_type(each)) for each in pair]
     return compare(binder.context, "=", *pair)
 

@@ -532,7 +532,7 @@ def in_list(b: BindContext, operand: Typed, items: list[Typed], negate: bool) ->
     forms = {_family(n) for n in items if n.type.kind is not Kind.NULL}
     is_stored = isinstance(operand, ColumnRef) and operand.table is not None
     is_key_lookup = is_stored and isinstance(items[0], Constant) and not negate  # it then waits like `=`
-    is_equality = len(items) == 1 and (is_key_lookup or extracted.is_extracted(operand))
+    is_equality = len(items) == 1 and (is_key_lookup or extracted.is_extracted(operand) or extracted.is_extracted(items[0]))
     if len(forms) > 1 and not _one_class(operand, items) or is_comparable(operand) or is_equality:
         # MySQL compares pair by pair when the list mixes types, and reads a list of one value as `=`.
         tests = [compare(b, "=", operand, item) for item in items]

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from fauna.ir.expressions import Op, Typed, is_constant
+from fauna.ir.expressions import Op, Typed, is_fixed
 from fauna.ir.operations import SAME, CallbackFunction, Generated
 from fauna.sql.bind.coerce import mapped, to_datetime, to_integer, to_real
 from fauna.sql.bind.forms import is_column
@@ -14,7 +14,7 @@ def with_years(operands: list[Typed]) -> list[Typed]:
     """Convert the constants of a comparison whose other operands are all YEAR, one of them a column."""
     if not any(n.type.kind is Kind.YEAR and (is_column(n) or _is_computed_column(n)) for n in operands):
         return operands
-    if not all(n.type.kind is Kind.YEAR or is_constant(n) for n in operands):
+    if not all(n.type.kind is Kind.YEAR or is_fixed(n) for n in operands):
         return operands
     return [_as_year(n) for n in operands]
 

@@ -13,6 +13,7 @@ from typing import Any, Final
 from fauna.catalog.charsets import Charset, charset_of, string_codec
 from fauna.catalog.values import format_double, format_scaled, single, text_of
 from fauna.errors import error
+from fauna.parser.encodings import QUESTION_MARKS
 from fauna.parser.raw_text import raw
 from fauna.plan.context import DateModes, current
 from fauna.sql.convert.modes import Mode, note, report, shown
@@ -402,7 +403,7 @@ def decoded(value: str | bytes, charset: Charset) -> str:
     except UnicodeDecodeError as failure:
         if charset.maxlen > 1:
             report("INVALID_CHARACTER_STRING", charset.name, shown(value[failure.start : failure.start + 6]))
-        return value.decode(charset.codec, "replace").replace("\ufffd", "?")
+        return value.decode(charset.codec, QUESTION_MARKS)
 
 
 def _padded(data: bytes, size: int) -> bytes:

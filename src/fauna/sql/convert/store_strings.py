@@ -7,6 +7,7 @@ from typing import Any
 
 from fauna.catalog.charsets import SHOWN_BYTES, charset_of, string_codec, unfit_bytes
 from fauna.catalog.values import format_double
+from fauna.parser.encodings import QUESTION_MARKS
 from fauna.parser.raw_text import as_text, is_text, kept, raw
 from fauna.sql.convert.modes import Reporter
 from fauna.sql.convert.numbers import (
@@ -244,7 +245,7 @@ def _decoder(target: SqlType, reporter: Reporter) -> Callable[[bytes], str]:
             return value.decode(codec)
         except UnicodeDecodeError as failure:
             reporter.incorrect("string", _from_unfit(value[failure.start :]))
-            return value.decode(codec, "replace").replace("\ufffd", "?")
+            return value.decode(codec, QUESTION_MARKS)
 
     return decode
 
