@@ -422,6 +422,8 @@ def _stronger(a: tuple[int, str], b: tuple[int, str]) -> tuple[int, str] | None:
             return a
         elif _charset(b[1]).startswith("utf8"):
             return b
+        elif a[1].startswith(("utf", "ucs")) != b[1].startswith(("utf", "ucs")):
+            return a if a[1].startswith(("utf", "ucs")) else b
         elif "ascii" in (_charset(a[1]), _charset(b[1])):
             return b if _charset(a[1]) == "ascii" else a
     return None
